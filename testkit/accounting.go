@@ -14,10 +14,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// MessageChecker checks that a system loses no message: each one that was sent to an actor
-// is handled, or becomes a dead letter with a reason. A stashed message counts as sent
-// again. Every system of [New] has a checker. To check another, set its observer to
-// [MessageChecker.Observer]. The zero value is ready. It is safe for concurrent use.
+// MessageChecker checks that an actor system loses no message: each message that is sent to an
+// actor must be handled, or become a dead letter with a reason. A stashed message must be handled
+// or dropped a second time. Every system created by [New] has a MessageChecker. To check a system
+// that you create yourself, set its observer to [MessageChecker.Observer]. The zero value is ready
+// to use, and is safe for concurrent use.
 type MessageChecker struct {
 	mu       sync.Mutex
 	accounts map[actor.PID]*account
@@ -34,21 +35,22 @@ func (a *account) String() string {
 	return fmt.Sprintf("%d sent and %d stashed, but %d handled and %d dead letters", a.sent, a.stashed, a.handled, a.dropped)
 }
 
-// Observer returns the observer for the configuration of the system.
+// Observer returns the observer through which the checker counts messages. Set it as
+// actor.Config.Observer of the system to check.
 func (l *MessageChecker) Observer() *actor.Observer {
 	return &actor.Observer{Send: l.send, Activity: l.act}
 }
 
 func (l *MessageChecker) send(s actor.Sending) (any, error) {
-	if !s.Answer && !order(s.Message) {
+	if !s.Answer && !isStopRequest(s.Message) {
 		l.enter(s.To, func(a *account) { a.sent++ })
 	}
 	return s.Message, nil
 }
 
-// order reports whether a message only asks the runtime to stop the actor. Nothing is
-// lost if the actor has already stopped.
-func order(msg any) bool {
+// isStopRequest reports whether msg is a PoisonPill or a Kill. These messages aren't counted,
+// because nothing is lost if their receiver has already stopped.
+func isStopRequest(msg any) bool {
 	switch msg.(type) {
 	case actor.PoisonPill, actor.Kill:
 		return true
@@ -57,7 +59,7 @@ func order(msg any) bool {
 }
 
 func (l *MessageChecker) act(act actor.Activity) {
-	if order(act.Message) {
+	if isStopRequest(act.Message) {
 		return
 	}
 	switch act.Kind {
@@ -78,6 +80,7 @@ func (l *MessageChecker) act(act actor.Activity) {
 	}
 }
 
+// enter applies change to the message counts of the actor who, with l.mu held.
 func (l *MessageChecker) enter(who actor.PID, change func(*account)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,23 +100,25 @@ func (l *MessageChecker) enter(who actor.PID, change func(*account)) {
 func (l *MessageChecker) Check(t testing.TB, sys *actor.System) {
 	t.Helper()
 	var wrong []string
-	for range settleLooks {
+	for range settleAttempts {
 		wrong = l.Violations(sys)
 		if len(wrong) == 0 {
 			return
 		}
-		time.Sleep(settlePause) // a sender outside the system may not have finished
+		time.Sleep(settlePause) // a goroutine outside the system may still be sending
 	}
 	t.Errorf("messages are unaccounted for:\n  %s", strings.Join(wrong, "\n  "))
 }
 
-// How often Check looks, and how long it waits in between, before it fails the test.
+// Check looks for unaccounted messages up to settleAttempts times, settlePause apart, before it
+// fails the test.
 const (
-	settleLooks = 100
-	settlePause = 10 * time.Millisecond
+	settleAttempts = 100
+	settlePause    = 10 * time.Millisecond
 )
 
-// Violations returns the actors of a stopped system with unaccounted messages.
+// Violations returns a description of each actor whose messages aren't all accounted for, and of
+// dead letters that are missing from the system's counters. Call it after sys has stopped.
 func (l *MessageChecker) Violations(sys *actor.System) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -132,11 +137,11 @@ func (l *MessageChecker) Violations(sys *actor.System) []string {
 }
 
 func (l *MessageChecker) sorted() []actor.PID {
-	return slices.SortedFunc(maps.Keys(l.accounts), byBirth)
+	return slices.SortedFunc(maps.Keys(l.accounts), bySpawnOrder)
 }
 
-// byBirth orders the actors of one system by the time of their spawn.
-func byBirth(a, b actor.PID) int { return cmp.Compare(a.Location().ID, b.Location().ID) }
+// bySpawnOrder orders the actors of one system by the time of their spawn.
+func bySpawnOrder(a, b actor.PID) int { return cmp.Compare(a.Location().ID, b.Location().ID) }
 
 // CombineObservers combines several observers into one. Messages pass through each Send,
 // and factories through each Spawn, in the order of the arguments. Nil observers are
@@ -185,7 +190,8 @@ func CombineObservers(observers ...*actor.Observer) *actor.Observer {
 	}
 }
 
-// combineTick gives each tick to the first observer that takes it.
+// combineTick returns an Observer.Tick function that offers each timer tick to the observers in
+// order, until one of them schedules it and returns a Timer.
 func combineTick(observers []*actor.Observer) func(any, time.Duration, func()) actor.Timer {
 	return func(msg any, d time.Duration, f func()) actor.Timer {
 		for _, o := range observers {
@@ -200,7 +206,8 @@ func combineTick(observers []*actor.Observer) func(any, time.Duration, func()) a
 	}
 }
 
-// combineUnsendable returns nil if no observer has the function, which keeps the check off.
+// combineUnsendable returns an Observer.Unsendable function that calls those of all observers. If
+// no observer has one, it returns nil, so that the system doesn't check message types at all.
 func combineUnsendable(observers []*actor.Observer) func(reflect.Type, error) {
 	observers = slices.DeleteFunc(slices.Clone(observers), func(o *actor.Observer) bool { return o.Unsendable == nil })
 	if len(observers) == 0 {

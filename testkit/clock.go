@@ -15,10 +15,10 @@ type Clock struct {
 	mu    sync.Mutex
 	now   time.Time
 	count uint64
-	calls []*call // by time, then by order
+	calls []*call // pending timers, sorted by due time and then by creation
 }
 
-// call is a pending call of a Clock.
+// call is a timer created by [Clock.AfterFunc]: a function and the time at which it is due.
 type call struct {
 	clock *Clock
 	at    time.Time
@@ -61,8 +61,9 @@ func (k *call) Stop() bool {
 	return true
 }
 
-// Advance moves the clock forward by d. Calls that become due run on the caller's
-// goroutine, each at its own time.
+// Advance moves the clock forward by d, and runs the functions of the timers that become due, in
+// order, on the caller's goroutine. While such a function runs, the clock shows the due time of its
+// timer.
 func (c *Clock) Advance(d time.Duration) {
 	c.mu.Lock()
 	end := c.now.Add(d)
@@ -70,6 +71,7 @@ func (c *Clock) Advance(d time.Duration) {
 		k := c.calls[0]
 		c.calls = c.calls[1:]
 		c.now = k.at
+		// Release the lock, because the function may read the clock or start another timer.
 		c.mu.Unlock()
 		k.f()
 		c.mu.Lock()
@@ -78,7 +80,7 @@ func (c *Clock) Advance(d time.Duration) {
 	c.mu.Unlock()
 }
 
-// Pending returns the number of calls that are not yet due.
+// Pending returns the number of timers that have neither fired nor been stopped.
 func (c *Clock) Pending() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -94,7 +96,8 @@ func (c *Clock) next() (time.Time, bool) {
 	return c.calls[0].at, true
 }
 
-// advanceToNext runs the next call at its time, and reports whether there was one.
+// advanceToNext advances the clock to the earliest pending timer, which fires. It returns false if
+// no timer is pending.
 func (c *Clock) advanceToNext() bool {
 	at, ok := c.next()
 	if ok {

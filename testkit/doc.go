@@ -28,5 +28,20 @@
 // The package works with any testing.TB and brings no assertion library.
 package testkit
 
-// Read the files in this order: kit, accounting, roundtrip, lifecycle, probe, expect,
-// eventually, logs, clock, harness, effect, inbox, stepper, schema.
+// # Design
+//
+// The package tests the real runtime instead of a mock of it. Its checks are attached to an
+// ordinary actor system through actor.Observer, which reports each spawn, each send and each
+// activity of an actor. Start combines the observers that Config selects. The checkers are called
+// from the goroutines of many actors, so each has its own mutex. They collect violations during the
+// test, and the test's cleanup function reports them.
+//
+// A Harness also replaces the system's clock and executor. Its executor, stepper, runs one task at
+// a time while the test waits, which is why Harness and Inbox need no locks. The harness converts
+// the observer's reports into Effect values.
+//
+// A Probe is an ordinary actor that appends its messages to a queue, from which the test's
+// goroutine removes them. Its timeouts use package time, not the system's clock, so they expire
+// even if a fake Clock stands still.
+//
+// Start reading with kit.go, then probe.go and harness.go.

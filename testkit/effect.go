@@ -16,70 +16,81 @@ import (
 type Effect interface{ effect() }
 
 type (
-	// Spawned means that the actor spawned a child. [Harness.Child] returns its inbox.
+	// Spawned records that the actor under test spawned a child. [Harness.Child] returns the
+	// [Inbox] that stands in for the child.
 	Spawned struct {
 		Name string
 		Ref  actor.PID
 	}
-	// Told means that it sent Message, with itself or no actor as the sender.
+	// Told records that the actor under test sent Message to the actor To, with itself or no actor
+	// as the sender.
 	Told struct {
 		To      actor.PID
 		Message any
 	}
-	// Forwarded means that it sent Message with From as the sender.
+	// Forwarded records that the actor under test sent Message to the actor To, naming another
+	// actor, From, as the sender.
 	Forwarded struct {
 		To, From actor.PID
 		Message  any
 	}
-	// Asked means that it sent Message and waits for an answer.
+	// Asked records that the actor under test sent Message to the actor To as an ask, which expects
+	// a reply.
 	Asked struct {
 		To      actor.PID
 		Message any
 	}
-	// Replied means that it answered an ask with Message.
+	// Replied records that the actor under test answered an ask with Message.
 	Replied struct{ Message any }
-	// Watched means that it watches Who. With, if not nil, is the message that it wants
-	// instead of a Terminated.
+	// Watched records that the actor under test began to watch the actor Who. With, if not nil, is
+	// the message to deliver instead of a Terminated.
 	Watched struct {
 		Who  actor.PID
 		With any
 	}
-	// Unwatched means that it no longer watches Who.
+	// Unwatched records that the actor under test stopped watching the actor Who.
 	Unwatched struct{ Who actor.PID }
-	// TimerScheduled means that it started a timer for Message.
+	// TimerScheduled records that the actor under test started a timer that delivers Message.
 	TimerScheduled struct {
 		actor.Schedule
 		Message any
 	}
-	// TimerCancelled means that it cancelled the timer for Message.
+	// TimerCancelled records that the actor under test cancelled the timer that would have
+	// delivered Message.
 	TimerCancelled struct{ Key, Message any }
-	// ReceiveTimeoutSet means that it set its receive timeout; zero turns it off.
+	// ReceiveTimeoutSet records that the actor under test set its receive timeout to After. Zero
+	// turns the timeout off.
 	ReceiveTimeoutSet struct{ After time.Duration }
-	// StopRequested means that it asked Who to stop, which may be itself.
+	// StopRequested records that the actor under test asked the actor Who, possibly itself, to
+	// stop.
 	StopRequested struct{ Who actor.PID }
-	// Stashed means that it stashed Message.
+	// Stashed records that the actor under test stashed Message.
 	Stashed struct{ Message any }
-	// Unhandled means that it didn't handle Message.
+	// Unhandled records that the actor under test didn't handle Message.
 	Unhandled struct{ Message any }
-	// Published means that it published Event.
+	// Published records that the actor under test published Event.
 	Published struct{ Event any }
-	// Dropped means that Message, which it sent or stashed, became a dead letter.
+	// Dropped records that Message, which the actor under test sent or stashed, became a dead
+	// letter.
 	Dropped struct {
 		Message any
 		Reason  actor.DropReason
 	}
-	// AdapterCreated means that it has a message adapter; see [actor.Adapt].
+	// AdapterCreated records that the actor under test created a message adapter; see
+	// [actor.Adapt].
 	AdapterCreated struct{ Ref actor.PID }
-	// AsyncStarted means that it started a function outside its turn; see [actor.Go].
+	// AsyncStarted records that the actor under test started a function in the background; see
+	// [actor.Go].
 	AsyncStarted struct{}
-	// Logged means that it logged a line.
+	// Logged records that the actor under test wrote a log line.
 	Logged struct {
 		Level   zerolog.Level
 		Message string
 	}
-	// Failed means that it failed with Err. What follows is up to its supervisor.
+	// Failed records that the actor under test failed with Err. Its supervisor decides what happens
+	// next.
 	Failed struct{ Err error }
-	// Stopped means that it has stopped.
+	// Stopped records that the actor under test has stopped.
 	Stopped struct{}
 )
 

@@ -9,9 +9,9 @@ import (
 
 const pollEvery = 10 * time.Millisecond
 
-// Eventually calls check until it returns nil. If that takes longer than timeout, the
-// test fails with the last error. Use it only where no event says that the condition
-// holds: the expectations of a [Probe] don't need to poll.
+// Eventually calls check repeatedly until it returns nil. If that takes longer than timeout, the
+// test fails with the last error. If a message or event signals the condition, wait for it with a
+// [Probe] instead, which doesn't need to poll.
 func Eventually(t testing.TB, timeout time.Duration, check func() error) {
 	t.Helper()
 	for end := time.Now().Add(timeout); ; time.Sleep(pollEvery) {
@@ -25,8 +25,8 @@ func Eventually(t testing.TB, timeout time.Duration, check func() error) {
 	}
 }
 
-// Consistently calls check for the given time and fails the test with the first error
-// that it returns.
+// Consistently calls check repeatedly until period has passed, and fails the test as soon as check
+// returns an error.
 func Consistently(t testing.TB, period time.Duration, check func() error) {
 	t.Helper()
 	for began := time.Now(); ; time.Sleep(pollEvery) {

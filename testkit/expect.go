@@ -20,7 +20,8 @@ func (p *Probe) ExpectAnyOf(want ...any) any {
 	return got
 }
 
-// ExpectAllOf waits for one message for each argument. They may come in any order.
+// ExpectAllOf waits for one message that equals each argument. The messages may arrive in any
+// order; any other message fails the test.
 func (p *Probe) ExpectAllOf(want ...any) {
 	p.t.Helper()
 	left := slices.Clone(want)
@@ -44,9 +45,10 @@ func (p *Probe) NextN(n int) []any {
 	return all
 }
 
-// NextWhile takes messages of type T until accept refuses one, no message comes for idle,
-// or timeout has passed. A refused message stays in the probe. A nil accept takes every
-// T.
+// NextWhile receives and returns consecutive messages of type T. It stops when a message has
+// another type or accept returns false, when no message arrives for the duration idle, or when
+// timeout has passed in total. A rejected message stays in the probe's queue. If accept is nil,
+// every T is accepted.
 func NextWhile[T any](p *Probe, timeout, idle time.Duration, accept func(T) bool) []T {
 	p.t.Helper()
 	var all []T
@@ -65,24 +67,25 @@ func NextWhile[T any](p *Probe, timeout, idle time.Duration, accept func(T) bool
 	}
 }
 
-// FishingOutcome says what [Probe.FishFor] does with a message.
+// FishingOutcome specifies what [Probe.FishFor] does with a message.
 type FishingOutcome uint8
 
-// The outcomes for a message.
+// The values that the callback of [Probe.FishFor] can return for a message.
 const (
-	// FishComplete ends the search: FishFor returns the messages that were kept, and this
-	// one.
+	// FishComplete ends the search: FishFor returns the messages kept so far, followed by the
+	// current message.
 	FishComplete FishingOutcome = iota + 1
-	// FishKeep keeps the message and waits for the next.
+	// FishKeep makes FishFor add the message to its result and wait for the next message.
 	FishKeep
-	// FishSkip drops the message and waits for the next.
+	// FishSkip makes FishFor discard the message and wait for the next message.
 	FishSkip
 	// FishFail fails the test.
 	FishFail
 )
 
-// FishFor takes messages until judge returns [FishComplete], and returns those that were
-// kept. A failure names the hint.
+// FishFor passes each received message to judge until judge returns [FishComplete]. It returns the
+// messages for which judge returned [FishKeep], followed by the last message. hint describes the
+// awaited message, and is printed if the test fails.
 func (p *Probe) FishFor(hint string, judge func(msg any) FishingOutcome) []any {
 	p.t.Helper()
 	var kept []any
@@ -122,17 +125,19 @@ func (p *Probe) SetAutopilot(pilot Autopilot) {
 	p.pilot = pilot
 }
 
-// LastSender returns the sender of the message that the test took last.
+// LastSender returns the sender of the message that the test most recently received from the probe.
 func (p *Probe) LastSender() actor.PID { return p.last.From }
 
-// Forward passes on the message that the test took last, with its sender.
+// Forward sends the message that the test most recently received from the probe to another actor,
+// keeping the original sender.
 func (p *Probe) Forward(to actor.Addressable) {
 	_ = to.PID().TellFrom(p.last.Message, p.last.From) // an undeliverable message becomes a dead letter
 }
 
-// Within runs f and fails the test if that takes less than least or more than most. The
-// expectations in f share the time that is left. Calls can be nested: the inner one ends
-// with the outer one at the latest. The time is real time, or that of a synctest bubble.
+// Within runs f, and fails the test unless the time that f takes is between least and most. The
+// probe's expectations inside f wait only until that deadline. Calls can be nested, but an inner
+// call can't extend the deadline of an outer one. Within measures real time, or the time of a
+// synctest bubble.
 func (p *Probe) Within(least, most time.Duration, f func()) {
 	p.t.Helper()
 	began, outer := p.now(), p.until
@@ -141,6 +146,8 @@ func (p *Probe) Within(least, most time.Duration, f func()) {
 	defer func() { p.until = outer }()
 	f()
 	took := p.now().Sub(began)
+	// An expectation that waits for silence may use up all the remaining time, and so return just
+	// after the deadline. That isn't a failure.
 	if took < least || took > bound && !p.silent {
 		p.t.Fatalf("it took %v, not %v to %v; before: %s", took, least, bound, p.history())
 	}

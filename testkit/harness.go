@@ -13,12 +13,12 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Harness runs one actor alone, step by step and in virtual time, and returns its effects
-// as a list. (Akka has the BehaviorTestKit for this.) The actor is a real one, with
-// mailbox, supervisor and hooks; an [Inbox] takes the place of each child.
+// Harness runs one actor in isolation, step by step and in virtual time, and returns what the actor
+// did as a list of effects. (It corresponds to Akka's BehaviorTestKit.) The actor is a real one,
+// with mailbox, supervisor and hooks; an [Inbox] replaces each child.
 //
-// Use a Harness only from the goroutine of its test. When the actor blocks in an ask,
-// time passes until the answer comes.
+// Use a Harness only from the goroutine of its test. If the actor blocks in an ask, virtual time
+// advances until the reply arrives.
 type Harness struct {
 	t       testing.TB
 	sys     *actor.System
@@ -26,7 +26,7 @@ type Harness struct {
 	exec    *stepper
 	pid     actor.PID
 	inboxes map[actor.PID]*Inbox
-	sender  actor.PID // of the message that the actor handles
+	sender  actor.PID // sender of the message that the actor is handling
 	effects []Effect
 	started []Effect
 	ended   bool
@@ -34,7 +34,8 @@ type Harness struct {
 
 const harnessPath = "/user/subject"
 
-// NewHarness starts an actor in a new system, supervised as the options say.
+// NewHarness creates an actor system and starts the actor under test in it. opts are the actor's
+// spawn options, such as its supervision.
 func NewHarness(t testing.TB, factory func() actor.Actor, opts ...actor.SpawnOption) *Harness {
 	t.Helper()
 	return newHarness(t, func(sys *actor.System) (actor.PID, error) { return sys.Spawn("subject", factory, opts...) })
@@ -147,8 +148,8 @@ func (h *Harness) RunAll() []Effect {
 	return nil
 }
 
-// Advance lets d pass. Timers fire at their own time, and the actor handles the message of
-// one before the next fires.
+// Advance moves virtual time forward by d, and returns the actor's effects. Timers fire in the
+// order of their due times, and the actor handles their messages before the clock moves further.
 func (h *Harness) Advance(d time.Duration) []Effect {
 	h.t.Helper()
 	var all []Effect
@@ -163,8 +164,8 @@ func (h *Harness) Advance(d time.Duration) []Effect {
 	}
 }
 
-// Ask sends a request and returns the answer. Time passes until the answer comes or the
-// ask times out.
+// Ask sends a request to the actor and returns the reply. Virtual time advances until the reply
+// arrives or the ask times out.
 func (h *Harness) Ask(request any) (any, error) {
 	answer, err := actor.AskAs[any](context.Background(), h.pid, request)
 	h.exec.settle()
@@ -196,7 +197,7 @@ func (h *Harness) spawned(parent, child actor.PID, s actor.Supervise, factory fu
 	}
 	name := path.Base(child.Path())
 	if strings.HasPrefix(name, "$") {
-		name = "" // it was generated
+		name = "" // the runtime generated the name
 	}
 	i := &Inbox{harness: h, ref: child, name: name, factory: factory, supervise: s}
 	h.inboxes[child] = i
@@ -220,7 +221,8 @@ func (h *Harness) sent(m actor.Sending) (any, error) {
 	return m.Message, nil
 }
 
-// acted records what else the actor does.
+// acted is the observer's Activity callback. It records the actor's effects other than spawning,
+// sending and logging.
 func (h *Harness) acted(a actor.Activity) {
 	if a.Kind == actor.ActivityMisused {
 		h.t.Errorf("%v", a.Err)
@@ -230,7 +232,7 @@ func (h *Harness) acted(a actor.Activity) {
 		switch ev := a.Message.(type) {
 		case actor.DeadLetter:
 			h.note(Dropped{Message: ev.Message, Reason: ev.Reason})
-		case actor.Unhandled: // has its own effect
+		case actor.Unhandled: // recorded below, as ActivityUnhandled
 		default:
 			h.note(Published{ev})
 		}
@@ -269,8 +271,8 @@ func (h *Harness) acted(a actor.Activity) {
 // harnessLog records the lines that the actor itself logs.
 type harnessLog struct{ h *Harness }
 
-// runtimeLines are logged by the runtime during the actor's turn. Each has its own
-// effect.
+// runtimeLines is the set of log messages that the runtime itself writes during an actor's turn.
+// The harness doesn't record them as Logged effects, because other effects report those events.
 var runtimeLines = map[string]bool{
 	"actor failed": true, "supervisor decided": true, "unhandled message": true, "dead letter": true,
 	"dead letter of a protocol": true, "hook failed before the restart": true, "PostStop failed": true,

@@ -33,7 +33,8 @@ func (h *Harness) Inbox(name string) *Inbox {
 	return i
 }
 
-// Child returns the inbox of a living child.
+// Child returns the inbox that stands in for the running child with the given name. It fails the
+// test if there is no such child.
 func (h *Harness) Child(name string) *Inbox {
 	h.t.Helper()
 	for pid, i := range h.inboxes { //det:ok a name is that of one living child
@@ -45,7 +46,7 @@ func (h *Harness) Child(name string) *Inbox {
 	return nil
 }
 
-// InboxOf returns the inbox of a child, by the ref of its [Spawned] effect.
+// InboxOf returns the inbox that stands in for child, which is the ref in a [Spawned] effect.
 func (h *Harness) InboxOf(child actor.PID) *Inbox {
 	h.t.Helper()
 	i := h.inboxes[child]
@@ -88,13 +89,13 @@ func (i *Inbox) PID() actor.PID { return i.ref }
 // inbox that isn't a child.
 func (i *Inbox) Factory() func() actor.Actor { return i.factory }
 
-// Supervise returns the child's supervision as the actor has set it.
+// Supervise returns the supervision settings with which the actor under test spawned this child.
 func (i *Inbox) Supervise() actor.Supervise { return i.supervise }
 
 // Len returns the number of messages in the inbox.
 func (i *Inbox) Len() int { return len(i.received) }
 
-// Next takes the oldest message. It fails the test if there is none.
+// Next removes and returns the oldest message. It fails the test if the inbox is empty.
 func (i *Inbox) Next() any {
 	i.harness.t.Helper()
 	if len(i.received) == 0 {
@@ -105,7 +106,7 @@ func (i *Inbox) Next() any {
 	return i.last.Message
 }
 
-// Expect takes the oldest message and fails the test if it doesn't equal want.
+// Expect removes the oldest message, and fails the test if it doesn't equal want.
 func (i *Inbox) Expect(want any) {
 	i.harness.t.Helper()
 	if got := i.Next(); !reflect.DeepEqual(got, want) {
@@ -113,7 +114,7 @@ func (i *Inbox) Expect(want any) {
 	}
 }
 
-// Take takes all messages, oldest first.
+// Take removes and returns all messages, oldest first.
 func (i *Inbox) Take() []any {
 	var all []any
 	for i.Len() > 0 {
@@ -132,7 +133,8 @@ func (i *Inbox) Tell(msg any) []Effect {
 	return i.send(i.harness.pid, msg)
 }
 
-// Reply answers the message that was taken last, then runs the actor.
+// Reply sends msg to the sender of the message that the test last removed from the inbox. It then
+// runs the actor under test and returns its effects.
 func (i *Inbox) Reply(msg any) []Effect {
 	i.harness.t.Helper()
 	if i.last.From.IsZero() {
@@ -146,13 +148,15 @@ func (i *Inbox) send(to actor.PID, msg any) []Effect {
 	return i.harness.RunAll()
 }
 
-// Fail makes the child fail with err, then runs the actor.
+// Fail makes the child that the inbox stands in for fail with err. It then runs the actor under
+// test and returns its effects.
 func (i *Inbox) Fail(err error) []Effect {
 	i.ref.Tell(inboxFails{err})
 	return i.harness.RunAll()
 }
 
-// Stop stops the inbox, then runs the actor, which gets a Terminated if it watches.
+// Stop stops the inbox, then runs the actor under test and returns its effects. That actor receives
+// a Terminated if it watches the inbox.
 func (i *Inbox) Stop() []Effect {
 	i.harness.sys.StopActor(i.ref)
 	return i.harness.RunAll()

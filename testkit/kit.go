@@ -16,28 +16,28 @@ import (
 	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
-// Config configures [Start]. The zero value does what [New] does.
+// Config configures [Start]. With the zero value, Start is equivalent to [New].
 type Config struct {
-	// System configures the actor system. Without a Logger it logs to the test. An
-	// Observer sees everything that the checks see.
+	// System configures the actor system. If its Logger is nil, the system writes to the test's
+	// log. Its Observer, if set, is called in addition to the test kit's own checkers.
 	System actor.Config
-	// RoundTrip encodes and decodes every message before it is delivered, so that a
-	// test with one node finds messages that can't go to another. Such a message
-	// fails the test, and is delivered unchanged.
+	// RoundTrip encodes and decodes every message before it is delivered, so that a single-node
+	// test finds messages that can't be sent to another node. Such a message fails the test, and is
+	// delivered unchanged.
 	RoundTrip bool
 	// CheckRegistrations is like RoundTrip, but only for what may reach another node in
 	// production: messages to entities, singletons, cluster routers, topics and services of a
 	// cluster, and their replies. Other actors may use any type.
 	CheckRegistrations bool
-	// Local has a value of each message type that never leaves the process.
-	// RoundTrip and CheckRegistrations accept these.
+	// Local lists one sample value of each message type that never leaves the process. These types
+	// are exempt from RoundTrip and CheckRegistrations.
 	Local []any
 	// Strict fails the test if there is a dead letter or an unhandled message before
 	// the system is stopped. It also finds every use of a Context on another goroutine; without
 	// Strict, a use while the actor runs may go unnoticed.
 	Strict bool
-	// Unchecked turns off the [MessageChecker], the [LifecycleChecker] and the check of contexts. Benchmarks
-	// run without them anyway.
+	// Unchecked turns off the [MessageChecker], the [LifecycleChecker] and the check that an
+	// actor.Context is used only during its turn. Benchmarks always run without these checks.
 	Unchecked bool
 }
 
@@ -113,7 +113,8 @@ func (k *kit) noteMisuse(a actor.Activity) {
 	}
 }
 
-// strict records what a strict system must not do.
+// strict records dead letters and unhandled messages, which fail the test if [Config.Strict] is
+// set. It ignores those that occur during shutdown.
 func (k *kit) strict(a actor.Activity) {
 	var what string
 	switch ev := a.Message.(type) {

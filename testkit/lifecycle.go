@@ -39,15 +39,17 @@ const (
 	notStarted stage = iota
 	starting         // PreStart is running
 	alive
-	replaced // by a restart, which makes a new value unless the actor is stopped first
+	replaced // PreRestart was called; no new value has started yet
 	failed   // PreStart has failed; a restart may follow
-	ended    // after PostStop
+	ended    // PostStop has been called
 )
 
 var stageNames = [...]string{"unborn", "starting", "alive", "replaced", "failed to start", "ended"}
 
 func (s stage) String() string { return stageNames[s] }
 
+// moment is a lifecycle event of an actor: the call or return of a hook, or the handling of a
+// message.
 type moment uint8
 
 const (
@@ -63,8 +65,8 @@ var momentNames = [...]string{"PreStart", "end of PreStart", "failure of PreStar
 
 func (m moment) String() string { return momentNames[m] }
 
-// next returns the stage after a moment. It returns false if the moment must not occur in
-// this stage.
+// next returns the stage that an actor in stage s enters at the lifecycle event m. The boolean is
+// false if m is illegal in stage s.
 func (s stage) next(m moment) (stage, bool) {
 	switch {
 	case m == begins && (s == notStarted || s == replaced || s == failed):
@@ -83,19 +85,20 @@ func (s stage) next(m moment) (stage, bool) {
 	return s, false
 }
 
+// life is the lifecycle state that a [LifecycleChecker] tracks for one actor.
 type life struct {
 	pid      actor.PID
 	path     string
 	stage    stage
 	busy     bool
-	parent   *life // the nearest ancestor that is checked
+	parent   *life // nearest ancestor that the checker also tracks
 	children map[*life]struct{}
 }
 
 // lives reports whether the actor has started and not stopped.
 func (v *life) lives() bool { return v.stage == alive || v.stage == starting }
 
-// Actor returns a factory like the given one, whose actors are checked.
+// Actor wraps factory, so that l checks the lifecycle of every actor that it creates.
 func (l *LifecycleChecker) Actor(factory func() actor.Actor) func() actor.Actor {
 	return func() actor.Actor {
 		a := factory()
@@ -114,7 +117,7 @@ func (l *LifecycleChecker) Check(t testing.TB) {
 	}
 }
 
-// Violations returns the broken guarantees, oldest first.
+// Violations returns a description of each lifecycle violation found so far, oldest first.
 func (l *LifecycleChecker) Violations() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +144,7 @@ func (l *LifecycleChecker) happens(ctx *actor.Context, m moment) {
 		l.violation("%v: %v comes to an actor that is %v", self, m, v.stage)
 		return
 	}
-	if m == ends || m == begins { // PreRestart comes before the children are stopped
+	if m == ends || m == begins { // not at PreRestart, when the children still run
 		l.childrenHaveEnded(v, m)
 	}
 	v.stage = to
@@ -173,7 +176,8 @@ func (l *LifecycleChecker) birth(self actor.PID) *life {
 	return v
 }
 
-// childrenHaveEnded checks that no child is left.
+// childrenHaveEnded records a violation for each child of v that is still running at the lifecycle
+// event m. The caller holds l.mu.
 func (l *LifecycleChecker) childrenHaveEnded(v *life, m moment) {
 	var left []actor.PID
 	for child := range v.children { //det:ok sorted below
@@ -181,13 +185,14 @@ func (l *LifecycleChecker) childrenHaveEnded(v *life, m moment) {
 			left = append(left, child.pid)
 		}
 	}
-	slices.SortFunc(left, byBirth)
+	slices.SortFunc(left, bySpawnOrder)
 	for _, child := range left {
 		l.violation("%v of %v comes before the end of its descendant %v", m, v.pid, child)
 	}
 }
 
-// Observer returns the observer for the configuration of the system.
+// Observer returns the observer that applies the checker to every actor of a system. Set it as
+// actor.Config.Observer.
 func (l *LifecycleChecker) Observer() *actor.Observer {
 	return &actor.Observer{
 		Spawn: func(_, _ actor.PID, _ actor.Supervise, factory func() actor.Actor) func() actor.Actor {
@@ -197,7 +202,8 @@ func (l *LifecycleChecker) Observer() *actor.Observer {
 	}
 }
 
-// act records events that the actor itself doesn't see.
+// act is the observer's Activity callback. It checks the events that a wrapper around the actor
+// can't see, such as watches and messages handled by a behaviour set with Become.
 func (l *LifecycleChecker) act(a actor.Activity) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -210,7 +216,7 @@ func (l *LifecycleChecker) act(a actor.Activity) {
 		l.watches[pair] = true
 	case actor.ActivityUnwatched:
 		delete(l.watches, pair)
-	case actor.ActivityFailed: // by ctx.Fail in a PreStart that returned nil
+	case actor.ActivityFailed: // PreStart may have called ctx.Fail and returned nil
 		if v := l.lives[a.Actor]; v != nil && v.stage == alive && a.Own {
 			v.stage = failed
 		}
@@ -229,15 +235,16 @@ func (l *LifecycleChecker) act(a actor.Activity) {
 	}
 }
 
-// hasEnded checks that the actor of a Terminated has stopped.
+// hasEnded records a violation if watcher receives a Terminated while watched is still running. The
+// caller holds l.mu.
 func (l *LifecycleChecker) hasEnded(watcher, watched actor.PID) {
 	if v := l.lives[watched]; v != nil && v.lives() {
 		l.violation("%v gets a Terminated for %v, which is %v", watcher, watched, v.stage)
 	}
 }
 
-// CheckEnd is [LifecycleChecker.Check] for a system that has stopped: it also finds actors
-// that have not.
+// CheckEnd is like [LifecycleChecker.Check], but is called after the system has stopped. It also
+// fails the test if any actor is still running.
 func (l *LifecycleChecker) CheckEnd(t testing.TB) {
 	t.Helper()
 	l.mu.Lock()
@@ -247,7 +254,7 @@ func (l *LifecycleChecker) CheckEnd(t testing.TB) {
 			pids = append(pids, p)
 		}
 	}
-	slices.SortFunc(pids, byBirth)
+	slices.SortFunc(pids, bySpawnOrder)
 	for _, p := range pids {
 		l.violation("%v is still %v when its system has stopped", p, l.lives[p].stage)
 	}
@@ -257,7 +264,8 @@ func (l *LifecycleChecker) CheckEnd(t testing.TB) {
 	}
 }
 
-// turn records the beginning or the end of a turn.
+// turn records that an actor enters Receive (busy is true) or returns from it. Overlapping calls of
+// Receive are a violation.
 func (l *LifecycleChecker) turn(ctx *actor.Context, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -271,14 +279,14 @@ func (l *LifecycleChecker) turn(ctx *actor.Context, busy bool) {
 	v.busy = busy
 }
 
-// terminated checks that the actor of a Terminated has stopped.
+// terminated records a violation if the actor that m reports as terminated is still running.
 func (l *LifecycleChecker) terminated(ctx *actor.Context, m actor.Terminated) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.hasEnded(ctx.Self(), m.Ref)
 }
 
-// checked wraps an actor for its [LifecycleChecker].
+// checked wraps an actor, and reports each of its messages and hook calls to a [LifecycleChecker].
 type checked struct {
 	checker *LifecycleChecker
 	actor   actor.Actor

@@ -31,9 +31,10 @@ type Logs struct {
 type LogPattern struct {
 	// Level is the level of the line; zerolog.NoLevel matches every level.
 	Level zerolog.Level
-	// Message is a part of the message. An empty one matches every message.
+	// Message is a substring that the log message must contain. If it is empty, every message
+	// matches.
 	Message string
-	// Fields are names of fields, each with a part of its text.
+	// Fields maps the name of each field that the log line must have to a substring of its value.
 	Fields map[string]string
 }
 
@@ -66,8 +67,8 @@ func (l *Logs) Write(line []byte) (int, error) {
 // Count returns the number of lines that match.
 func (l *Logs) Count(line LogPattern) int { return l.count(line, 0) }
 
-// Expect runs f and fails the test unless exactly n lines match, written while f runs or
-// soon afterwards. It doesn't wait if n is 0.
+// Expect runs f, and fails the test unless exactly n new log lines match the pattern. If fewer have
+// been written when f returns, it waits up to 10 s for the rest. It doesn't wait if n is 0.
 func (l *Logs) Expect(n int, line LogPattern, f func()) {
 	l.t.Helper()
 	l.mu.Lock()

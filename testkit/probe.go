@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// defaultWait is the time after which a probe that gets no message fails the test. A test
-// that passes never waits for it.
+// defaultWait is how long a probe waits for an expected message before it fails the test. The value
+// is generous, because only a failing test waits that long.
 const defaultWait = 10 * time.Second
 
 // Received is a message with its sender.
@@ -27,15 +27,17 @@ type Probe struct {
 	sys  *actor.System
 	pid  actor.PID
 	last Received
-	// For the test's goroutine only:
-	until   time.Time // the end of the innermost Within
-	silent  bool      // the last expectation was that no message comes
+	// The next three fields need no lock, because only the test's goroutine uses them.
+	until time.Time // deadline of the innermost Within; zero outside of one
+	// silent is set if the last expectation was ExpectNoMessage or NextWhile. These may wait until
+	// the deadline, so Within doesn't enforce its upper bound after them.
+	silent  bool
 	watched map[actor.PID]bool
 
 	mu     sync.Mutex
 	queue  []Received
-	waiter chan struct{} // non-nil while the test waits for a message
-	seen   []string      // for the message of a failed expectation
+	waiter chan struct{} // closed at the next message, to wake the waiting test
+	seen   []string      // messages consumed so far, for failure reports
 	ignore func(any) bool
 	pilot  Autopilot
 }
@@ -76,6 +78,8 @@ func (p *Probe) receive(ctx *actor.Context) {
 	p.mu.Lock()
 	ignored, pilot := p.ignore != nil && p.ignore(ctx.Message()), p.pilot
 	p.mu.Unlock()
+	// The autopilot runs before the message is queued, so it has acted by the time that the test
+	// sees the message.
 	if pilot != nil {
 		p.SetAutopilot(pilot(ctx))
 	}
@@ -102,7 +106,7 @@ func (p *Probe) Tell(to actor.Addressable, msg any) {
 	_ = to.PID().TellFrom(msg, p.pid) // an undeliverable message becomes a dead letter
 }
 
-// Reply sends msg to the sender of the message that the test took last.
+// Reply sends msg to the sender of the message that the test most recently received from the probe.
 func (p *Probe) Reply(msg any) {
 	p.t.Helper()
 	if p.last.From.IsZero() {
@@ -120,7 +124,8 @@ func (p *Probe) Watch(who actor.Addressable) {
 	p.pid.Tell(watch{who.PID()})
 }
 
-// Spawn starts a child of the probe, supervised as the options say.
+// Spawn starts an actor as a child of the probe. opts are the child's spawn options, such as its
+// supervision.
 func (p *Probe) Spawn(name string, factory func() actor.Actor, opts ...actor.SpawnOption) (actor.PID, error) {
 	s := &spawn{name: name, factory: factory, opts: opts, done: make(chan struct{})}
 	if err := p.pid.TryTell(s); err != nil {
@@ -174,8 +179,8 @@ func ExpectAs[T any](p *Probe) T {
 	return v
 }
 
-// Fish drops messages until a T comes for which accept returns true, and returns that. A
-// nil accept takes every T.
+// Fish discards messages until it receives a T for which accept returns true, and returns that
+// message. If accept is nil, it returns the first T.
 func Fish[T any](p *Probe, accept func(T) bool) T {
 	p.t.Helper()
 	for {
@@ -185,8 +190,9 @@ func Fish[T any](p *Probe, accept func(T) bool) T {
 	}
 }
 
-// ExpectTerminated waits until who has stopped. If the probe doesn't watch it yet, it
-// begins to; the actor may have stopped before.
+// ExpectTerminated waits for the next message, which must be the Terminated of the actor who. It
+// first watches that actor if the probe doesn't already, so it also works for an actor that has
+// already stopped.
 func (p *Probe) ExpectTerminated(who actor.Addressable) {
 	p.t.Helper()
 	if !p.watched[who.PID()] {
@@ -207,6 +213,8 @@ func (p *Probe) ExpectNoMessage(d time.Duration) {
 	p.silent = true
 }
 
+// take removes the oldest message from the probe's queue, waiting up to d for one. It returns false
+// on timeout.
 func (p *Probe) take(d time.Duration) (Received, bool) {
 	p.silent = false
 	var expired <-chan time.Time
@@ -235,7 +243,7 @@ func (p *Probe) take(d time.Duration) (Received, bool) {
 	}
 }
 
-// putBack undoes a take.
+// putBack returns r, which take has just removed, to the front of the probe's queue.
 func (p *Probe) putBack(r Received) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -244,7 +252,8 @@ func (p *Probe) putBack(r Received) {
 	p.silent = true
 }
 
-// now returns the time of the test.
+// now returns the current time from package time. A probe ignores the system's clock, which may be
+// a fake one.
 func (p *Probe) now() time.Time { return time.Now() }
 
 func (p *Probe) history() string {

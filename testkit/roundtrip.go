@@ -44,7 +44,8 @@ func (r *roundTrip) send(s actor.Sending) (any, error) {
 	return msg, nil
 }
 
-// report fails the test, once for each type.
+// report fails the test because a message of type typ couldn't be encoded or decoded. Each type is
+// reported only once.
 func (r *roundTrip) report(typ reflect.Type, to actor.PID, err error) {
 	r.mu.Lock()
 	again := r.reported[typ]
@@ -57,7 +58,8 @@ func (r *roundTrip) report(typ reflect.Type, to actor.PID, err error) {
 	}
 }
 
-// unsendable fails the test for what the system's own check has found.
+// unsendable is called when the system finds that typ can't be sent to another node. It fails the
+// test, unless [Config.Local] lists the type.
 func (r *roundTrip) unsendable(typ reflect.Type, err error) {
 	if !r.local[typ] {
 		r.t.Errorf("%v", err)
@@ -93,7 +95,9 @@ func RoundTrip[T any](t testing.TB, sys *actor.System, msg T) T {
 	return got
 }
 
-// unexported returns a hint at the most common reason for a difference.
+// unexported returns a hint for the failure message if typ is a struct with an unexported field,
+// and "" otherwise. Such fields are the most common reason why a decoded message differs from the
+// original.
 func unexported(typ reflect.Type) string {
 	if typ.Kind() != reflect.Struct {
 		return ""

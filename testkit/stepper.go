@@ -8,19 +8,19 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// stepper is the executor of a [Harness]. It runs one task at a time, and the actor only
-// on demand. Each task has its own goroutine, and the caller waits for it; a task may end
-// its goroutine.
+// stepper is the executor of a [Harness]. It runs one task at a time, and runs the actor under test
+// only on demand. Each task runs on a new goroutine while the caller waits, so that a task can call
+// runtime.Goexit without ending the test's goroutine.
 type stepper struct {
-	path  string // of the actor
+	path  string // path of the actor under test
 	clock *Clock
 	fail  func(format string, args ...any)
 
 	mu      sync.Mutex
-	own     []actor.Task // the actor's turns
+	own     []actor.Task // queued turns of the actor under test
 	others  []func()
 	depth   int
-	inTurn  bool // the actor's own code is running, not something that it waits for
+	inTurn  bool // the innermost running task is the actor under test
 	stalled string
 }
 
@@ -43,7 +43,8 @@ func (e *stepper) Go(f func()) {
 	e.others = append(e.others, f)
 }
 
-// Wait runs tasks until the latch is open. If there are none, it lets time pass.
+// Wait runs tasks until the latch g is open. When no task is queued, it advances the clock to the
+// next timer.
 func (e *stepper) Wait(g *actor.Latch) {
 	for range maxSteps {
 		if g.IsOpen() {
@@ -57,8 +58,9 @@ func (e *stepper) Wait(g *actor.Latch) {
 	e.stall(fmt.Sprintf("still waits after %d steps", maxSteps))
 }
 
-// stall fails the test. In a turn, which doesn't run on the test's goroutine, it leaves
-// that to the caller, who waits for the turn.
+// stall fails the test because a wait can't finish; what describes the problem. Only the test's
+// goroutine may call Fatalf, so inside a task stall records the problem and exits the task's
+// goroutine. The outermost call of run then reports it.
 func (e *stepper) stall(what string) {
 	e.mu.Lock()
 	inside := e.depth > 0
@@ -80,7 +82,8 @@ func (e *stepper) reportFailure() {
 	}
 }
 
-// other runs one task that isn't a turn of the actor.
+// other runs one queued task that isn't a turn of the actor under test. It returns false if there
+// is none.
 func (e *stepper) other() bool {
 	e.mu.Lock()
 	if len(e.others) == 0 {
@@ -107,7 +110,7 @@ func (e *stepper) turn() bool {
 	return true
 }
 
-// settle runs everything but the actor.
+// settle runs queued tasks until only turns of the actor under test remain.
 func (e *stepper) settle() {
 	for range maxSteps {
 		if !e.other() {
@@ -139,7 +142,7 @@ func (e *stepper) run(f func(), turn bool) {
 	}
 }
 
-// acting reports whether the code that runs now is the actor's.
+// acting reports whether the running task is a turn of the actor under test.
 func (e *stepper) acting() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
