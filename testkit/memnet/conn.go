@@ -13,7 +13,7 @@ var errClosedByPeer = errors.New("the other end closed the connection")
 type pipe struct {
 	net     *Network
 	link    *link
-	ends    [2]*conn // the one that dialed first
+	ends    [2]*conn // the dialing end, then the accepting end
 	writers sync.WaitGroup
 	done    chan struct{}
 
@@ -22,7 +22,7 @@ type pipe struct {
 	reason [2]error
 }
 
-// conn is one end.
+// conn is one end of an in-memory connection. It implements transport.Conn.
 type conn struct {
 	pipe    *pipe
 	local   string
@@ -49,7 +49,8 @@ func (p *pipe) run() {
 
 func (c *conn) Peer() string { return c.peer }
 
-// MakeLifeline implements transport.LifelineConn. All nodes share one process, so no connection ends with io.EOF.
+// MakeLifeline implements transport.LifelineConn. All nodes share one process, so a connection
+// never reports io.EOF, the sign that the peer's process has exited.
 func (c *conn) MakeLifeline() (local, remote string) { return c.local, c.peer }
 
 func (c *conn) Start(h transport.Handler) {
@@ -60,14 +61,14 @@ func (c *conn) Start(h transport.Handler) {
 func (c *conn) Flush() {
 	select {
 	case c.wake <- struct{}{}:
-	default: // it is already awake
+	default: // a wake-up is already pending
 	}
 }
 
 func (c *conn) Close() { c.pipe.end(c, errClosedByPeer) }
 
-// end ends the connection. The end that closed it, by, gets no error; by is nil if
-// neither end did.
+// end closes the connection. by is the side that called Close, or nil if the network broke the
+// connection. The handler of by is closed without an error; any other side receives reason.
 func (p *pipe) end(by *conn, reason error) {
 	p.mu.Lock()
 	if p.over {
@@ -94,8 +95,8 @@ func (p *pipe) isOver() bool {
 	return p.over
 }
 
-// carry moves bytes from one end to the other until the connection ends, and then tells the
-// sending end.
+// carry waits until both ends have started, and then copies bytes from p.ends[from] to p.ends[to].
+// When the connection closes, it calls Closed on the sender's handler.
 func (p *pipe) carry(from, to int) {
 	out, in := p.ends[from], p.ends[to]
 	for _, c := range []*conn{out, in} {
@@ -107,8 +108,9 @@ func (p *pipe) carry(from, to int) {
 	p.keepCarrying(from, to, nil)
 }
 
-// keepCarrying is the rest of carry. It begins with pieces that were taken from the sending end. If
-// the receiving handler ends the goroutine, another goroutine takes over.
+// keepCarrying is the copy loop for one direction of a connection. It first delivers pieces, which
+// were already fetched from the sender. If the receiver's handler calls runtime.Goexit, the loop
+// continues on a new goroutine.
 func (p *pipe) keepCarrying(from, to int, pieces [][]byte) {
 	out, in := p.ends[from], p.ends[to]
 	receiving := false
@@ -142,6 +144,7 @@ func (p *pipe) keepCarrying(from, to int, pieces [][]byte) {
 			deliver()
 		}
 	}
+	// Wait for the opposite direction too, so that the handler receives no Data after Closed.
 	p.writers.Done()
 	p.writers.Wait()
 	p.mu.Lock()

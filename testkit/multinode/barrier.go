@@ -14,7 +14,7 @@ type barriers struct {
 	absent  map[string]bool // roles that are dead or frozen, for which no barrier waits
 	passed  []string
 	next    map[string]int // for each role, the index in passed of the first barrier that it hasn't passed
-	open    string         // the barrier at which the roles in waiting wait
+	open    string         // name of the barrier at which nodes currently wait
 	waiting []string
 }
 
@@ -37,19 +37,22 @@ func (b *barriers) enter(role, name string) (released []string, err error) {
 	return b.release(), nil
 }
 
-// setAbsent says whether barriers ignore a role, and returns the roles that may continue.
+// setAbsent sets whether role is dead or frozen, in which case no barrier waits for it. It returns
+// the waiting roles that may continue as a result.
 func (b *barriers) setAbsent(role string, absent bool) []string {
 	b.absent[role] = absent
 	return b.release()
 }
 
-// forget records that the process of a role has ended. Its successor begins before the first barrier.
+// forget discards the progress of a role whose process is being stopped. If the role is restarted,
+// it begins again before the first barrier.
 func (b *barriers) forget(role string) {
 	b.waiting = slices.DeleteFunc(b.waiting, func(r string) bool { return r == role })
 	b.next[role] = 0
 }
 
-// missing returns the roles for which the open barrier waits.
+// missing returns the roles that haven't reached the current barrier, except those that are dead or
+// frozen.
 func (b *barriers) missing() []string {
 	return slices.DeleteFunc(slices.Clone(b.roles), func(r string) bool { return b.absent[r] || slices.Contains(b.waiting, r) })
 }
@@ -66,7 +69,7 @@ func (b *barriers) release() (released []string) {
 	return released
 }
 
-// finished reports whether a role has passed the end of the body.
+// finished reports whether role has passed the implicit barrier at the end of the test body.
 func (b *barriers) finished(role string) bool {
 	return slices.Contains(b.passed[:b.next[role]], endBarrier)
 }

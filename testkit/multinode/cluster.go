@@ -11,28 +11,31 @@ import (
 	"time"
 )
 
-// Cluster is the processes and the network of one test, which it drives from outside.
+// Cluster manages the child processes of one test and the network between them. The test uses it to
+// start programs and to inject faults from outside.
 type Cluster struct {
 	Control
 	cfg      Config
 	events   *stream
 	reported sync.Once
-	closers  []func() // run last to first
+	closers  []func() // cleanup functions, which close runs in reverse order
 
 	env      []variable
-	ports    map[route]string  // by role and name
-	services map[string]string // the address of each
-	relays   map[route]*relay  // by role and service
+	ports    map[route]string  // address of each named port, keyed by {role, port name}
+	services map[string]string // address of each external service, by name
+	relays   map[route]*relay  // proxies to external services, keyed by {role, service}
 	shapes   shapes
-	// conducted says that the processes are the nodes of Run.
+	// conducted is set if [Run] started the processes, rather than the test with [Cluster.Start].
 	conducted bool
 
-	netMu     sync.Mutex          // orders changes of the network with the ends of processes
-	net       network             // nil after the test
-	listeners map[string]*Process // by role
+	// netMu serialises changes to the network, which are made both by the test and by the
+	// goroutines that wait for processes to exit.
+	netMu     sync.Mutex
+	net       network             // network between the roles; nil after cleanup
+	listeners map[string]*Process // latest process to accept connections for each role
 
 	mu        sync.Mutex
-	processes []*Process // all that were started, in order
+	processes []*Process // every process started so far, in order
 }
 
 // variable is an environment variable of some processes, or of all if names is empty.
@@ -41,7 +44,8 @@ type variable struct {
 	names []string
 }
 
-// New prepares the addresses and the network of a test. It starts no process. Everything ends with the test.
+// New sets up the addresses and the network for a test, but starts no process. The network and all
+// processes that are started later are shut down when the test ends.
 func New(t testing.TB, cfg Config) *Cluster {
 	t.Helper()
 	if os.Getenv(mainVariable) != "" {
@@ -155,7 +159,8 @@ func (c *Cluster) start(name string, program Program, onLine func(*Process, stri
 	c.mu.Lock()
 	c.processes = append(c.processes, p)
 	c.mu.Unlock()
-	// The process ends before whatever the test has created for it, such as a folder or a database.
+	// Cleanups run in reverse order. Registering this one here kills the process before the removal
+	// of anything that the test created for it, such as a folder or a database.
 	c.t.Cleanup(func() {
 		c.reportFailure()
 		p.Kill()
@@ -184,14 +189,14 @@ func (c *Cluster) environment(name string) (env []string) {
 	return env
 }
 
-// The variables that tell a role its addresses.
+// The environment variables that pass a role's cluster addresses to its process.
 const (
 	listenVariable    = "TROUPE_CLUSTER_LISTEN"
 	advertiseVariable = "TROUPE_CLUSTER_ADVERTISE"
 	seedsVariable     = "TROUPE_CLUSTER_SEEDS"
 )
 
-// setListening lets connections through to the role of a process, until the process ends.
+// setListening makes the network accept connections for the role of p, until p exits.
 func (c *Cluster) setListening(p *Process) {
 	c.t.Helper()
 	c.netMu.Lock()
@@ -231,7 +236,8 @@ func (c *Cluster) named(name string) []*Process {
 
 func (c *Cluster) isRole(name string) bool { return slices.Contains(c.cfg.Roles, name) }
 
-// reportFailure logs the report, once, if the test has failed.
+// reportFailure logs the output of all processes, and the goroutines of those that may hang, if the
+// test has failed. It does so at most once.
 func (c *Cluster) reportFailure() {
 	if all := c.all(); len(all) > 0 && (c.t.Failed() || panicking()) {
 		c.reported.Do(func() {
@@ -240,8 +246,8 @@ func (c *Cluster) reportFailure() {
 	}
 }
 
-// watchDeadline prints the report shortly before go test's timeout, which runs no cleanup and
-// discards what the test has logged.
+// watchDeadline arranges for the failure report to be printed shortly before go test's timeout
+// expires. The timeout itself would run no cleanup, and would discard what the test has logged.
 func (c *Cluster) watchDeadline() {
 	timed, ok := c.t.(interface{ Deadline() (time.Time, bool) })
 	if !ok {

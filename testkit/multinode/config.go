@@ -11,16 +11,18 @@ import (
 
 // Config describes the nodes of a test.
 type Config struct {
-	// Roles are the names of the nodes, one node for each, at most 250. Each role has an address. All
-	// are seeds, so the first role forms the cluster. They are not the roles of package cluster; set
-	// those in Configure. Default: none, which suits programs that choose their own addresses.
+	// Roles lists the names of the test's nodes, at most 250. Each role is one node with its own
+	// address. All are seed nodes, so the first role forms the cluster. These names are unrelated
+	// to the roles of package cluster, which you set in Configure. Default: none, which suits
+	// programs that choose their own addresses.
 	Roles []string
 	// Namespaces puts each role into a Linux network namespace, so that faults apply to IP packets.
 	// It needs root or a user namespace, /dev/net/tun and the program ip. Without them the test logs
 	// the reason and uses proxies. Default false: TCP proxies.
 	Namespaces bool
-	// Timeout bounds each wait: for a barrier, a line, a join, or the end of a process. Shorter
-	// reports a hang sooner, and fails on a busy machine sooner. Default 1 min.
+	// Timeout limits each wait for a barrier, a line of output, a join, or the exit of a process. A
+	// shorter timeout reports hangs sooner, but is more likely to fail the test on a busy machine.
+	// Default 1 min.
 	Timeout time.Duration
 	// Setup is called once, in the test's own process, before any node starts. With [Run], it is the
 	// place to start a database, and for [Cluster.AddService] and [Cluster.Setenv]. Default: none.
@@ -30,7 +32,7 @@ type Config struct {
 	Configure func(role string, system *actor.Config, node *cluster.Config)
 }
 
-// maxRoles is the number of addresses that namespaces have.
+// maxRoles limits the nodes of a test, so that their network namespaces fit into one /24 subnet.
 const maxRoles = 250
 
 func (c Config) validate() error {

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// Control has the addresses and the faults of a test. [Cluster] and [Node] embed it. A fault is in
-// force when its method returns. An unknown name fails the test.
+// Control provides the addresses of a test's nodes, and injects faults. [Cluster] and [Node] embed
+// it. A fault is in effect when its method returns. Passing an unknown name fails the test.
 //
-// Network faults accumulate until [Control.Heal], and survive restarts. They don't affect the test's
-// own connections. In Cut, CutOneWay, Throttle and Delay, one of the two names may be a service; see
-// [Cluster.AddService].
+// Network faults accumulate until [Control.Heal], and survive restarts. They don't affect the
+// test's own connections. In Cut, CutOneWay, Throttle and Delay, one of the two names may be a
+// service; see [Cluster.AddService].
 type Control struct {
 	t  testing.TB
 	do func(request) string
@@ -69,8 +69,9 @@ func (c Control) Addr(role string) string { c.t.Helper(); return c.call(opAddr, 
 // [Control.Addr] arrive there.
 func (c Control) Listen(role string) string { c.t.Helper(); return c.call(opListen, 0, role) }
 
-// Port returns a further "host:port" of a role, such as for HTTP: the same one for the same name. The
-// role listens on it and the test dials it. Faults apply to it only between namespaces.
+// Port returns an additional "host:port" on which role can listen and which the test can dial, for
+// example for HTTP. Repeated calls with the same role and name return the same address. Network
+// faults affect this port only if the nodes run in network namespaces.
 func (c Control) Port(role, name string) string { c.t.Helper(); return c.call(opPort, 0, role, name) }
 
 // ServiceAddr returns the "host:port" through which a role reaches a service. Each role has its own.
@@ -79,11 +80,12 @@ func (c Control) ServiceAddr(role, service string) string {
 	return c.call(opService, 0, role, service)
 }
 
-// Kill kills a process and its descendants, and waits for their end.
+// Kill kills the named process and its descendants, and waits until they have exited.
 func (c Control) Kill(name string) { c.t.Helper(); c.call(opKill, 0, name) }
 
-// Terminate sends SIGTERM to a process, waits for its end, and returns its exit code, or -1 if a
-// signal ended it. A node of [Run] stops its [Node.System], which leaves the cluster, and is then killed.
+// Terminate sends SIGTERM to the named process, waits until it exits, and returns its exit code, or
+// -1 if a signal killed it. A node started by [Run] stops its [Node.System], which leaves the
+// cluster, and is then killed.
 func (c Control) Terminate(name string) int {
 	c.t.Helper()
 	code, _ := strconv.Atoi(c.call(opTerminate, 0, name))
@@ -102,22 +104,25 @@ func (c Control) Restart(name string) { c.t.Helper(); c.call(opRestart, 0, name)
 // Partition cuts the given roles from all other roles, in both directions. Services stay reachable.
 func (c Control) Partition(roles ...string) { c.t.Helper(); c.call(opPartition, 0, roles...) }
 
-// Cut stops all traffic between a and b. Neither gets an error, and connections that both keep
-// open continue after [Control.Heal].
+// Cut blocks all traffic between a and b, in both directions. Neither side receives an error.
+// Connections that neither side has closed resume after [Control.Heal].
 func (c Control) Cut(a, b string) { c.t.Helper(); c.call(opCut, 0, a, b) }
 
-// CutOneWay stops what from sends to to, whichever of them has dialed. Between namespaces that includes
-// the acknowledgements of TCP, so the opposite direction of each connection soon stalls too.
+// CutOneWay blocks the traffic from the first node to the second, regardless of which one opened
+// the connection. With network namespaces it also blocks TCP acknowledgements, so the opposite
+// direction of each connection soon stalls too.
 func (c Control) CutOneWay(from, to string) { c.t.Helper(); c.call(opCutOneWay, 0, from, to) }
 
-// Throttle limits what from sends to to. The limit applies to each connection, or between namespaces
-// to their sum. A rate of 0 removes the limit.
+// Throttle limits the bandwidth from the first node to the second. With proxies the limit applies
+// to each connection; with network namespaces it applies to all of them together. A rate of 0
+// removes the limit.
 func (c Control) Throttle(from, to string, bytesPerSecond int) {
 	c.t.Helper()
 	c.call(opThrottle, int64(bytesPerSecond), from, to)
 }
 
-// Delay delays what from sends to to. A delay of 0 removes the delay.
+// Delay adds the latency d to the traffic from the first node to the second. A d of 0 removes the
+// delay.
 func (c Control) Delay(from, to string, d time.Duration) {
 	c.t.Helper()
 	c.call(opDelay, int64(d), from, to)

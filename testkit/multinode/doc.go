@@ -24,6 +24,22 @@
 //   - Code before Run, and TestMain, also run in every node. Start shared servers in [Config.Setup].
 package multinode
 
-// Reading order: config, ports, output, goroutines, group_unix, group_windows, procs_linux,
-// procs_other, program, process, network, proxies, namespaces, tun_linux, tun_other, control, report,
-// cluster, faults, barrier, node, run.
+// # Design
+//
+// The test's own process owns everything that must survive the death of a node: the ports, the
+// network and the collected output. Cluster holds this state. Each Process runs in its own process
+// group (a job object on Windows), which is killed when the test binary exits.
+//
+// The network interface has two implementations. proxies puts a TCP proxy between each pair of
+// roles, and namespaces routes IP packets between Linux network namespaces.
+//
+// Every method of Control creates a request. In the test's process, Cluster executes the request
+// directly. A node started by Run writes it to standard output instead, and reads the reply from
+// standard input, so that network faults can't affect it. The conductor executes these requests one
+// at a time on the test's goroutine, and manages the barriers.
+//
+// Most of Cluster is used only by the test's goroutine. netMu guards the network, which also
+// changes when a process exits, and mu guards the list of processes, which the timeout report
+// reads.
+//
+// Start reading with cluster.go, then control.go and run.go.

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
-// relay connects one role with one service.
+// relay is the fault-injecting proxy through which one role reaches one external service.
 type relay struct {
 	front *acceptor
 	proxy *netfault.Proxy
@@ -42,7 +42,7 @@ func (c *Cluster) AddService(name, addr string) {
 	}
 }
 
-// execute carries out a call of Control.
+// execute performs the [Control] method that r describes, and returns its result as text.
 func (c *Cluster) execute(r request) string {
 	c.t.Helper()
 	switch r.Op {
@@ -60,7 +60,7 @@ func (c *Cluster) execute(r request) string {
 	c.events.add(r.String())
 	switch r.Op {
 	case opKill, opTerminate, opFreeze, opResume, opRestart:
-		return c.hit(r.Op, c.Process(r.Names[0]))
+		return c.injectProcessFault(r.Op, c.Process(r.Names[0]))
 	}
 	c.reshape(r)
 	return ""
@@ -105,14 +105,16 @@ func (c *Cluster) serviceAddr(r route) string {
 	return c.relays[r].front.listener.Addr().String()
 }
 
-// hit injects a fault into a process.
-func (c *Cluster) hit(op string, p *Process) string {
+// injectProcessFault kills, terminates, freezes, resumes or restarts p, depending on op. It returns
+// the exit code for opTerminate, and "" otherwise.
+func (c *Cluster) injectProcessFault(op string, p *Process) string {
 	c.t.Helper()
 	switch op {
 	case opKill:
 		p.Kill()
 	case opTerminate:
 		p.Signal(syscall.SIGTERM)
+		// A frozen process can't handle the signal until it is resumed.
 		p.setFrozen(false)
 		return strconv.Itoa(p.Wait())
 	case opFreeze:
@@ -129,12 +131,13 @@ func (c *Cluster) hit(op string, p *Process) string {
 	return ""
 }
 
-// reshape changes the faults of the network.
+// reshape applies the network fault that r describes, or removes all network faults for opHeal.
 func (c *Cluster) reshape(r request) {
 	c.t.Helper()
 	if r.Amount < 0 {
 		c.t.Fatalf("multinode: %v: pass a positive amount, or 0 to end the fault", r)
 	}
+	// Change a copy, because the packet routers read the current map without a lock.
 	next := shapes{}
 	if r.Op != opHeal {
 		maps.Copy(next, c.shapes)

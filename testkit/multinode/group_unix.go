@@ -9,15 +9,16 @@ import (
 	"syscall"
 )
 
-// hasSignals says whether the system can interrupt, terminate and freeze a process.
+// hasSignals indicates whether the operating system can interrupt, terminate and freeze a process.
 const hasSignals = true
 
 // watchdogScript kills its process group when its input ends. The kernel closes the input when the
 // test binary ends, in whatever way.
 const watchdogScript = `trap '' HUP INT QUIT TERM; read line; kill -s KILL 0`
 
-// group is a process and its descendants. Its leader is a watchdog, which starts first, so that the
-// process is never unguarded and the group's id is not reused before close.
+// group is a Unix process group that contains a process and its descendants. Its leader is a
+// watchdog shell that kills the group when the test binary exits. The watchdog starts first, so
+// that the process can never be orphaned and the group's id isn't reused before close.
 type group struct {
 	watchdog *exec.Cmd
 	lifeline io.Closer

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// hasSignals says whether the system can interrupt, terminate and freeze a process.
+// hasSignals indicates whether the operating system can interrupt, terminate and freeze a process.
 const hasSignals = false
 
 // Constants of the Windows API.
@@ -21,7 +21,8 @@ const (
 type jobLimits struct {
 	_     [2]int64
 	flags uint32
-	_     [92 + 32*(unsafe.Sizeof(uintptr(0))/8)]byte // 144 bytes in all, or 112 with 32-bit pointers
+	// Pads the struct to 144 bytes (112 on 32-bit systems).
+	_ [92 + 32*(unsafe.Sizeof(uintptr(0))/8)]byte
 }
 
 // group is a process and its descendants, in a job object. Windows kills them when the handle of the

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// subnet has the addresses of the roles. They are loopback addresses, so that a node needs neither
-	// TLS nor a secret, and the test can listen on the same addresses in its own namespace.
+	// subnet is the prefix of the roles' IP addresses. They are loopback addresses, so that a node
+	// needs neither TLS nor a secret, and the test can listen on the same addresses in its own
+	// namespace.
 	subnet = "127.77.0."
 	mtu    = 9000
 	// queueMax is how many packets may wait on a route. Further packets are dropped.
@@ -27,7 +28,7 @@ const (
 // namespaces is a network in which each role has a network namespace with a TUN device. The kit
 // routes the IP packets among the devices, so faults need no module of the kernel.
 type namespaces struct {
-	hosts   []*namespaceHost // the last byte of a host's address is its index plus 1
+	hosts   []*namespaceHost // hosts[i] is the host whose IP address ends in i+1
 	shapes  atomic.Pointer[shapes]
 	closed  chan struct{}
 	workers sync.WaitGroup
@@ -72,7 +73,7 @@ func newNamespaces(roles []string, reserve func() int) (_ *namespaces, err error
 	return n, nil
 }
 
-// connect gives a host its device, and routes the subnet through the device.
+// connect creates the TUN device in the host's namespace, and routes the roles' subnet through it.
 func (h *namespaceHost) connect() error {
 	err := h.space.Do(func() (err error) {
 		if h.tun, err = openTUN("eth0"); err != nil {
@@ -136,7 +137,7 @@ func (n *namespaces) deliver(queue <-chan packet, to *namespaceHost) {
 	}
 }
 
-// host returns nil if the name is not a role.
+// host returns the host of role, or nil if there is no such role.
 func (n *namespaces) host(role string) *namespaceHost {
 	if i := slices.IndexFunc(n.hosts, func(h *namespaceHost) bool { return h.role == role }); i >= 0 {
 		return n.hosts[i]
@@ -169,7 +170,8 @@ func (n *namespaces) expose(role string, port int) (string, error) {
 
 func (n *namespaces) within(role string, f func() error) error { return n.host(role).space.Do(f) }
 
-// The kernel knows who has sent a packet and who listens, so these three have nothing to do.
+// started, setListening and canShape have nothing to do with namespaces: a packet's device
+// identifies its sender, and the kernel refuses connections if no process listens.
 func (n *namespaces) started(string, *Process)        {}
 func (n *namespaces) setListening(string, bool) error { return nil }
 func (n *namespaces) canShape() error                 { return nil }

@@ -13,17 +13,20 @@ type route struct{ from, to string }
 
 func (r route) reverse() route { return route{r.to, r.from} }
 
-// shape has the faults of a route. The zero value has none.
+// shape holds the faults that apply to one direction between two nodes. The zero value means no
+// faults.
 type shape struct {
 	cut   bool
-	rate  int // bytes a second
+	rate  int // bandwidth limit in bytes per second; 0 means none
 	delay time.Duration
 }
 
-// shapes has the faults of all routes. A map is not changed after it was passed on.
+// shapes holds the network faults of each route. The map must not be modified once it has been
+// passed to network.apply.
 type shapes map[route]shape
 
-// faults returns the faults of connections that are dialed along a route.
+// faults returns the proxy settings, for both directions, of the connections that r.from opens to
+// r.to.
 func (s shapes) faults(r route) netfault.Faults {
 	direction := func(s shape) netfault.Direction {
 		return netfault.Direction{Hold: s.cut, Silent: true, Rate: s.rate, Latency: s.delay}
@@ -37,13 +40,16 @@ type network interface {
 	addrs(role string) (listen, advertise string)
 	// expose returns the address at which a role can listen on a reserved port, and the test can dial it.
 	expose(role string, port int) (string, error)
-	// within calls f so that its sockets and child processes are on the host of a role.
+	// within calls f such that the sockets and child processes that f creates belong to the host of
+	// role, for example to its network namespace.
 	within(role string, f func() error) error
-	// started tells the network which process has a role.
+	// started records that p is the current process of role.
 	started(role string, p *Process)
-	// setListening says whether a role may be listening. If not, connections to it are refused.
+	// setListening sets whether role has a process that may be listening. While it has none,
+	// connections to it are refused.
 	setListening(role string, listening bool) error
-	// canShape returns why there can be no faults between nodes, or nil.
+	// canShape returns nil if the network can inject faults between nodes, and otherwise the reason
+	// why it can't.
 	canShape() error
 	apply(shapes) error
 	close()
@@ -57,7 +63,8 @@ type acceptor struct {
 
 func accept(addr string, handle func(net.Conn)) (*acceptor, error) {
 	l, err := net.Listen("tcp4", addr)
-	// A process that is being forked holds a copy of each socket, even of one that was just closed.
+	// Retry, because the port may still be in use: a child that is being forked briefly holds a
+	// copy of each socket, even of one that was just closed.
 	for try := 0; err != nil && try < 100; try++ {
 		time.Sleep(10 * time.Millisecond)
 		l, err = net.Listen("tcp4", addr)

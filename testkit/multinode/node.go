@@ -21,14 +21,18 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// nodeVariable has the identity of a node as JSON, in the processes that Run starts.
+// nodeVariable is the environment variable through which Run passes an [identity], as JSON, to each
+// node's process.
 const nodeVariable = "TROUPE_MULTINODE_NODE"
 
-// requestPrefix marks a request in the standard output of a node. The answer is a line on its standard
-// input. So requests need no network, and keep their order with the messages of the node's test.
+// requestPrefix marks a line in a node's standard output as a request to the test's process, which
+// replies on the node's standard input. Requests therefore need no network, and stay in order with
+// the log output of the node's test.
 const requestPrefix = "\x00multinode:"
 
-// statusQuestion is a line on the standard input of a node. The node sends opStatus, whatever its body is doing.
+// statusQuestion is the line that the test's process writes to a node's standard input to ask
+// whether the node's test has failed. The node replies with opStatus, even while the test body is
+// busy.
 const statusQuestion = requestPrefix + opStatus + "\n"
 
 // The operations of Node.
@@ -37,10 +41,10 @@ const (
 	opListening = "listening"
 	opFail      = "fail"
 	opSkip      = "skip"
-	opStatus    = "status" // it gets no answer
+	opStatus    = "status" // a node's reply to statusQuestion; not acknowledged
 )
 
-// identity is what the test's process tells a node at its start.
+// identity holds the parameters that the test's process passes to a node when it starts the node.
 type identity struct {
 	Test, Role string
 	Restarted  bool
@@ -51,7 +55,8 @@ type identity struct {
 // work that only the test's own process needs, such as starting a database.
 func InNode() bool { return os.Getenv(nodeVariable) != "" }
 
-// Node is the view that the body of [Run] has of its own process. Any node may inject faults.
+// Node represents the current process in the test body that is passed to [Run]. Any node may inject
+// faults.
 type Node struct {
 	Control
 	id    identity
@@ -65,8 +70,8 @@ type Node struct {
 	mu      sync.Mutex // allows one request at a time
 	out     *os.File
 	in      *bufio.Reader
-	answers chan string // from listen, which closes the channel when it stops reading
-	ending  atomic.Bool // the next answer is for the end of the body
+	answers chan string // replies from the test's process; closed when listen exits
+	ending  atomic.Bool // set if the pending request is the test's final barrier
 }
 
 func runNode(t *testing.T, id identity, cfg Config, body func(*testing.T, *Node)) {
@@ -121,7 +126,8 @@ func (n *Node) write(r request) error {
 	return err
 }
 
-// listen reads the standard input until the end of the body, so that no goroutine outlives the node's test.
+// listen reads replies and status queries from standard input. It returns after the reply to the
+// final barrier, so that its goroutine doesn't outlive the node's test.
 func (n *Node) listen() {
 	defer close(n.answers)
 	for {
@@ -143,8 +149,9 @@ func (n *Node) listen() {
 // Role returns the role of this node.
 func (n *Node) Role() string { return n.id.Role }
 
-// Restarted reports whether [Control.Restart] has started this process. It runs the body from the
-// top, and passes at once the barriers that the others have passed.
+// Restarted reports whether this process was started by [Control.Restart]. A restarted node runs
+// the test body from the beginning, and doesn't wait at barriers that the other nodes have already
+// passed.
 func (n *Node) Restarted() bool { return n.id.Restarted }
 
 // RunOn calls f if this node has the role.
@@ -204,7 +211,7 @@ func (n *Node) System() *actor.System {
 		signal.Stop(terminated)
 		close(finished)
 		if n.cluster != nil { // leaving would wait for the nodes that the test has killed
-			_ = n.cluster.Down(n.cluster.Self().Addr) // it may be no member any more
+			_ = n.cluster.Down(n.cluster.Self().Addr) // the node may no longer be a member
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), n.id.Timeout/2)
 		defer cancel()

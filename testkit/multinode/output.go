@@ -16,7 +16,8 @@ const (
 	maxOutput = 4 << 20
 	// maxLine is the length above which a line is split.
 	maxLine = 64 << 10
-	// lineCost is the memory of a line without its text.
+	// lineCost is the memory overhead, in bytes, that each stored line adds to the length of its
+	// text.
 	lineCost = 64
 )
 
@@ -29,13 +30,13 @@ type line struct {
 // stream is the standard output or standard error of a process. It is safe for concurrent use.
 type stream struct {
 	source string
-	added  chan struct{} // has a value after a line was added
+	added  chan struct{} // signals a waiting reader that a line was added
 
 	mu      sync.Mutex
 	lines   []line
 	size    int
-	dropped int // lines before lines[0]
-	next    int // the number of the first line that take hasn't passed
+	dropped int // number of old lines discarded to stay within maxOutput
+	next    int // number of the line at which the next search starts
 }
 
 func newStream(source string) *stream { return &stream{source: source, added: make(chan struct{}, 1)} }
@@ -54,7 +55,8 @@ func (s *stream) add(text string) {
 	}
 }
 
-// take returns the first group of the next line that matches, or the whole line if there is no group.
+// take consumes lines until one matches want. It returns the first capture group, or the whole line
+// if want has no group. The boolean is false if no unread line matches.
 func (s *stream) take(want *regexp.Regexp) (string, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,7 +72,7 @@ func (s *stream) take(want *regexp.Regexp) (string, bool) {
 	return "", false
 }
 
-// kept returns the lines that are kept, and the number of earlier ones.
+// kept returns a copy of the buffered lines, and the number of older lines that were discarded.
 func (s *stream) kept() (lines []line, dropped int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

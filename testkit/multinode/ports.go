@@ -8,7 +8,8 @@ import (
 	"strconv"
 )
 
-// The ports lie below the range from which systems choose for outgoing connections and for port 0.
+// Tests reserve ports from this range. It is below the ephemeral range, which operating systems use
+// for outgoing connections and for port 0.
 const (
 	portFirst = 20_000
 	portCount = 12_000

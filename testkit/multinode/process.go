@@ -27,22 +27,24 @@ type Process struct {
 	t       testing.TB
 	timeout time.Duration
 	name    string
-	label   string // the name in reports: "a", then "a#2"
+	label   string // name in reports, such as "a", or "a#2" after a restart
 	program Program
-	events  *stream // of the cluster
+	events  *stream // the cluster's log of starts, exits and faults
 
 	cmd            *exec.Cmd
 	stdin          io.WriteCloser
 	stdout, stderr *stream
 	pipes          []*os.File
-	exited         chan struct{} // the process has ended
-	drained        chan struct{} // the pipes have ended
-	done           chan struct{} // both, or drainTimeout has passed since exited
-	hangs          atomic.Bool   // a wait for it has timed out
+	exited         chan struct{} // closed when the process has exited
+	drained        chan struct{} // closed when stdout and stderr are completely read
+	// done is closed when the process has exited and its output has been read, or at the latest
+	// drainTimeout after the exit.
+	done  chan struct{}
+	hangs atomic.Bool // set if a wait for this process has timed out
 
 	mu     sync.Mutex
 	group  *group
-	killed bool // the group is closed
+	killed bool // set once Kill has killed the process group
 }
 
 // start starts cmd. Lines of the standard output go to onLine.
@@ -144,6 +146,8 @@ func (p *Process) await(s *stream, kind, pattern string) string {
 		p.t.Fatalf("multinode: %v", err)
 	}
 	for timeout := time.After(p.timeout); ; {
+		// Check for the exit before searching the output. In the opposite order, a line that is
+		// written just before the exit could be missed.
 		running := p.running()
 		if found, ok := s.take(want); ok {
 			return found
@@ -181,7 +185,7 @@ func needSignals(t testing.TB, action string) {
 	}
 }
 
-// Wait waits for the end of the process, and returns its exit code, or -1 if a signal ended it.
+// Wait waits until the process exits, and returns its exit code, or -1 if a signal killed it.
 func (p *Process) Wait() int {
 	p.t.Helper()
 	if !closedWithin(p.done, p.timeout) {
@@ -198,7 +202,8 @@ func (p *Process) Stop(sig os.Signal) int {
 	return p.Wait()
 }
 
-// Kill kills the process and its descendants, as a crash of their machine does, and waits for their end.
+// Kill kills the process and its descendants, without a chance to clean up, and waits until they
+// have exited.
 func (p *Process) Kill() {
 	p.t.Helper()
 	p.mu.Lock()
@@ -244,7 +249,8 @@ func (p *Process) quit() {
 	closedWithin(p.done, dumpTimeout/2)
 }
 
-// awaitStill waits until no thread of the group runs.
+// awaitStill waits until every thread of the process and its descendants is stopped or dead. It
+// returns false on timeout.
 func (p *Process) awaitStill() bool {
 	for end := time.Now().Add(max(p.timeout, drainTimeout)); groupRuns(p.group.id()); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {

@@ -10,18 +10,19 @@ import (
 	"strings"
 )
 
-// canIdentifyDialers returns why dialerGroup doesn't work here, or nil.
+// canIdentifyDialers returns nil if this machine can show which process opened a connection, and
+// otherwise the reason why it can't.
 func canIdentifyDialers() error {
 	_, err := os.Stat(tcpTable + "tcp")
 	return err
 }
 
-// tcpTable is the folder with the sockets of the test's namespace. The main thread, to which
-// /proc/net refers, may be in another namespace for a moment.
+// tcpTable is the directory whose files list the sockets of the test's network namespace. /proc/net
+// is unsuitable: it refers to the main thread, which may briefly be in another namespace.
 const tcpTable = "/proc/thread-self/net/"
 
-// dialerGroup returns the process group that has dialed an accepted connection, or 0 if the dialer has
-// closed its socket. It examines the likely processes first.
+// dialerGroup returns the id of the process group that opened the accepted connection c, or 0 if
+// the dialer has closed its socket. It examines the process ids in likely before all others.
 func dialerGroup(c net.Conn, likely []int) int {
 	inode := ""
 	for try := 0; try < 3 && inode == ""; try++ { // a read can miss a socket while the table changes

@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// canIdentifyDialers returns why dialerGroup doesn't work here, or nil.
+// canIdentifyDialers returns nil if this machine can show which process opened a connection, and
+// otherwise the reason why it can't.
 func canIdentifyDialers() error {
 	_, err := exec.LookPath("lsof")
 	return err

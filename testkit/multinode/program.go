@@ -10,14 +10,15 @@ import (
 	"testing"
 )
 
-// Program is what a process runs.
+// Program specifies the executable, arguments and environment of a process.
 type Program struct {
 	// Path is the executable, or a name in PATH. Default: the main function that TestMain passes
 	// to [Main], which needs no build and shares the test's race detector.
 	Path string
 	// Args are the arguments, without the name of the program.
 	Args []string
-	// Env has variables as "KEY=value". They override those of the test, the kit and [Cluster.Setenv].
+	// Env lists environment variables as "KEY=value". They override the variables inherited from
+	// the test, and those set by this package and by [Cluster.Setenv].
 	Env []string
 	// Dir is the working directory. Default: the test's.
 	Dir string
@@ -26,7 +27,8 @@ type Program struct {
 	Stdout io.Writer
 }
 
-// Self returns the program of the package under test, with arguments. See [Main].
+// Self returns a Program that runs the main function of the package under test with the given
+// arguments. TestMain must call [Main].
 func Self(args ...string) Program { return Program{Args: args} }
 
 // mainVariable is set in a process that runs the function passed to Main.
@@ -59,7 +61,7 @@ func Build(t testing.TB, pkg string, flags ...string) string {
 	return path
 }
 
-// command returns the command of a program, with more variables.
+// command returns the command that runs p, with the additional environment variables env.
 func (p Program) command(env []string) (*exec.Cmd, error) {
 	path, marker := p.Path, ""
 	if path == "" {

@@ -13,26 +13,30 @@ import (
 // kit. For each connection to that address, the kit finds the process that owns the dialing socket,
 // and passes the connection to the proxy of that pair.
 type proxies struct {
-	hosts  map[string]*proxyHost
-	shapes shapes
-	blind  error // why dialers can't be identified
+	hosts       map[string]*proxyHost
+	shapes      shapes
+	identifyErr error // non-nil if the OS can't show who opened a connection
 
 	mu      sync.Mutex
-	current map[string]*Process // by role
+	current map[string]*Process // most recently started process of each role
 }
 
 // proxyHost is the part of the network that belongs to one role.
 type proxyHost struct {
 	listen, advertise string
 	listening         bool
-	front             *acceptor                  // at advertise; nil while connections are refused
-	from              map[string]*netfault.Proxy // by the role that dials
-	outside           *netfault.Proxy            // for the test and other processes; it has no faults
-	orphans           *netfault.Proxy            // for dialers that have closed their socket; any cut holds them
+	// front listens on the role's advertised address. It is nil while connections are to be
+	// refused.
+	front   *acceptor
+	from    map[string]*netfault.Proxy // proxy for the connections from each dialing role
+	outside *netfault.Proxy            // fault-free proxy for dialers that aren't roles
+	// orphans is the proxy for connections whose dialer can't be identified, because it has already
+	// closed its socket. It holds back their data while any route to this host is cut.
+	orphans *netfault.Proxy
 }
 
 func newProxies(roles []string, reserve func() int) *proxies {
-	n := &proxies{hosts: map[string]*proxyHost{}, current: map[string]*Process{}, blind: canIdentifyDialers()}
+	n := &proxies{hosts: map[string]*proxyHost{}, current: map[string]*Process{}, identifyErr: canIdentifyDialers()}
 	for _, role := range roles {
 		h := &proxyHost{listen: hostPort(loopback, reserve()), advertise: hostPort(loopback, reserve()), from: map[string]*netfault.Proxy{}}
 		h.outside, h.orphans = netfault.New(dialer(h.listen)), netfault.New(dialer(h.listen))
@@ -57,12 +61,14 @@ func (n *proxies) within(_ string, f func() error) error {
 	return f()
 }
 
-// started is called inside within.
+// started records p as the process of role. It must be called from a callback of [proxies.within],
+// which holds n.mu.
 func (n *proxies) started(role string, p *Process) { n.current[role] = p }
 
-// proxyFor returns the proxy for a connection that a host has accepted.
+// proxyFor identifies the process that opened the connection c to the host h, and returns the proxy
+// that applies the faults of that pair.
 func (n *proxies) proxyFor(h *proxyHost, c net.Conn) *netfault.Proxy {
-	if n.blind != nil {
+	if n.identifyErr != nil {
 		return h.outside
 	}
 	var pids []int
@@ -87,8 +93,9 @@ func (n *proxies) setListening(role string, listening bool) error {
 	return n.updateFront(role)
 }
 
-// updateFront opens or closes the advertised port of a role. Seeds treat a refused connection as
-// proof that no node runs at an address, so a refusal must not cross a partition.
+// updateFront opens or closes the advertised port of role. The port is open while the role may be
+// listening, and also while any of its routes is cut: seed nodes treat a refused connection as
+// proof that no node runs at an address, and a real partition wouldn't let that refusal through.
 func (n *proxies) updateFront(role string) (err error) {
 	h := n.hosts[role]
 	open := h.listening
@@ -106,8 +113,8 @@ func (n *proxies) updateFront(role string) (err error) {
 }
 
 func (n *proxies) canShape() error {
-	if n.blind != nil {
-		return fmt.Errorf("this system doesn't show which process has dialed a connection: %w", n.blind)
+	if n.identifyErr != nil {
+		return fmt.Errorf("this system doesn't show which process has dialed a connection: %w", n.identifyErr)
 	}
 	return nil
 }

@@ -60,8 +60,8 @@ func dumpGoroutines(processes []*Process) string {
 	return strings.Join(dumps, "")
 }
 
-// panicking reports whether a panic has called the caller. A test counts as failed only after the
-// cleanup that its panic runs.
+// panicking reports whether the calling goroutine is unwinding from a panic. t.Failed can't detect
+// this, because a test that panics is marked as failed only after its cleanup functions have run.
 func panicking() bool {
 	callers := make([]uintptr, 64)
 	for frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers)]); ; {

@@ -12,12 +12,13 @@ import (
 	"time"
 )
 
-// Run runs body on one process for each role, in a subtest named "nodes". It returns when all have
-// finished, and stops the test if a node fails, skips, or ends without the test having ended it. No node
-// shuts down before all have reached the end of the body.
+// Run runs body in a separate process for each role, in a subtest named "nodes", and returns when
+// all the processes have finished. It stops the test if a node fails, skips, or exits unexpectedly.
+// No node shuts down before all nodes have reached the end of body.
 //
-// Each process is the test binary, which runs the test from its start with the same flags. Code after
-// Run runs only in the test's own process. The kit uses the standard input of the nodes.
+// Each process is the test binary, which runs the test from its start with the same flags. Code
+// after Run runs only in the test's own process. Run reserves the standard input of the nodes for
+// its own use.
 func Run(t *testing.T, cfg Config, body func(t *testing.T, n *Node)) {
 	t.Helper()
 	skipped := false
@@ -50,12 +51,13 @@ type conductor struct {
 	program  Program
 	messages chan message
 	over     chan struct{}
-	failed   map[*Process]chan bool // the answers to statusQuestion
-	expected map[*Process]bool      // processes that the test has ended
-	running  int                    // processes whose end hasn't been handled
+	failed   map[*Process]chan bool // each node's reply to whether its test has failed
+	expected map[*Process]bool      // processes that the test stopped on purpose
+	running  int                    // number of processes whose exit is yet to be handled
 }
 
-// message is a request of a node, or its end if the request is nil.
+// message carries a node's request to the conductor. A nil request means that the node's process
+// has exited.
 type message struct {
 	from    *Process
 	request *request
@@ -70,7 +72,7 @@ func conduct(t *testing.T, cfg Config) {
 	if err != nil {
 		t.Fatalf("multinode: %v", err)
 	}
-	temp := t.TempDir() // killed nodes can't remove their own
+	temp := t.TempDir() // killed nodes can't remove their temporary files
 	c := &conductor{
 		Cluster: New(t, cfg), barriers: newBarriers(cfg.Roles), messages: make(chan message), over: make(chan struct{}),
 		failed: map[*Process]chan bool{}, expected: map[*Process]bool{},
@@ -211,7 +213,9 @@ func (c *conductor) checkStatus(role string) {
 	}
 }
 
-// inject carries out a call of Control, and tells the barriers which nodes take part.
+// inject performs a node's call of a [Control] method, and returns the result. If the call stops,
+// freezes, resumes or restarts a node, inject also updates the set of nodes for which barriers
+// wait.
 func (c *conductor) inject(r request) (result string) {
 	c.t.Helper()
 	switch r.Op {
@@ -276,7 +280,8 @@ func (c *conductor) timedOut() {
 	c.t.Fatalf("multinode: %q didn't arrive at %s within %v; %q did", c.barriers.missing(), describe(c.barriers.open), c.cfg.Timeout, c.barriers.waiting)
 }
 
-// missedBarrier names the barrier at which others wait for a role, if there is one.
+// missedBarrier returns a clause for a failure message, naming the barrier at which other nodes
+// wait for role. It returns "" if no node waits for role.
 func (c *conductor) missedBarrier(role string) string {
 	if len(c.barriers.waiting) == 0 || slices.Contains(c.barriers.waiting, role) {
 		return ""
@@ -284,7 +289,7 @@ func (c *conductor) missedBarrier(role string) string {
 	return ", and didn't arrive at " + describe(c.barriers.open)
 }
 
-// lastLines returns the end of a node's output, which has the reason of a failure.
+// lastLines returns the last 40 lines of the merged streams, which usually show why a node failed.
 func lastLines(streams ...*stream) string {
 	lines := merge(streams...)
 	return textOf(lines[max(0, len(lines)-40):])

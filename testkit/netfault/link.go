@@ -7,28 +7,29 @@ import (
 	"time"
 )
 
-// waiting is the number of pieces that a direction may hold before the proxy stops reading
-// from the sender.
-const waiting = 64
+// maxQueuedPieces is the number of chunks that the proxy buffers for one direction before it stops
+// reading from the sender.
+const maxQueuedPieces = 64
 
 // link is one proxied connection.
 type link struct {
 	p              *Proxy
 	dialer, target net.Conn
-	half           bool // the target's end is closed, and the dialer must not notice
+	half           bool // half-open: the target was reset, unknown to the dialer
 }
 
-// piece is some bytes and their delay. An empty piece is the end of the
-// stream.
+// piece holds the bytes of one read, and the time for which the proxy delays them. An empty piece
+// marks the end of the stream.
 type piece struct {
 	b     []byte
 	read  time.Time
 	delay time.Duration
 }
 
-// pipe carries one direction until it ends.
+// pipe copies one direction of a connection until the stream ends. way selects the faults of this
+// direction, and opposite those of the reverse direction.
 func (l *link) pipe(from, to net.Conn, way, opposite func(*Faults) *Direction) {
-	pieces := make(chan piece, waiting)
+	pieces := make(chan piece, maxQueuedPieces)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -39,18 +40,19 @@ func (l *link) pipe(from, to net.Conn, way, opposite func(*Faults) *Direction) {
 	<-done
 }
 
-// read reads bytes and decides when they are due.
+// read reads from a connection until it ends, and sends each chunk that isn't dropped to pieces,
+// together with its delay.
 func (l *link) read(from net.Conn, pieces chan<- piece, way func(*Faults) *Direction) {
 	b := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(b)
 		if n > 0 {
-			if wait, kept := l.judge(b[:n], way); kept {
+			if wait, kept := l.applyFaults(b[:n], way); kept {
 				pieces <- piece{append([]byte(nil), b[:n]...), time.Now(), wait}
 			}
 		}
 		if errors.Is(err, io.EOF) {
-			wait, _ := l.judge(nil, way)
+			wait, _ := l.applyFaults(nil, way)
 			pieces <- piece{nil, time.Now(), wait}
 		}
 		if err != nil {
@@ -59,8 +61,9 @@ func (l *link) read(from net.Conn, pieces chan<- piece, way func(*Faults) *Direc
 	}
 }
 
-// judge corrupts bytes as the faults say, and returns their delay and whether they are kept.
-func (l *link) judge(b []byte, way func(*Faults) *Direction) (wait time.Duration, kept bool) {
+// applyFaults flips bits of b in place, if the faults selected by way require it. It returns the
+// delay for b; kept is false if b must be dropped.
+func (l *link) applyFaults(b []byte, way func(*Faults) *Direction) (wait time.Duration, kept bool) {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()
 	d := way(&l.p.faults)
@@ -76,8 +79,8 @@ func (l *link) judge(b []byte, way func(*Faults) *Direction) (wait time.Duration
 	return wait, !d.Drop && !l.half
 }
 
-// write writes pieces when they are due. After an error it still takes all of them, so that
-// read can end.
+// write forwards each piece when its delay has passed. After an error it keeps draining the
+// channel, so that the reading goroutine doesn't block forever.
 func (l *link) write(from, to net.Conn, pieces <-chan piece, way, opposite func(*Faults) *Direction) {
 	over := false
 	for p := range pieces {
@@ -138,7 +141,8 @@ func (l *link) isHalf() bool {
 	return l.half
 }
 
-// pass writes one piece: split, held and throttled as the current faults say.
+// pass writes b to a connection, and splits, holds or throttles the data according to the current
+// faults. It returns false if a write fails.
 func (l *link) pass(to net.Conn, b []byte, way func(*Faults) *Direction) bool {
 	for len(b) > 0 {
 		d := l.open(way)
@@ -158,7 +162,8 @@ func (l *link) pass(to net.Conn, b []byte, way func(*Faults) *Direction) bool {
 	return true
 }
 
-// open waits while the direction is held, and returns its faults.
+// open blocks while [Direction.Hold] is set for the direction that way selects, and then returns
+// that direction's faults.
 func (l *link) open(way func(*Faults) *Direction) Direction {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()

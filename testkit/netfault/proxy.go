@@ -8,24 +8,27 @@ import (
 	"time"
 )
 
-// Direction has the faults of one direction. The zero value has none.
+// Direction specifies the faults for one direction of a connection. The zero value means no faults.
 type Direction struct {
-	// Latency delays every byte, and the end of the stream. Lowering it also shortens the delay of
-	// bytes that wait. At most 64 reads of 32 KiB wait, which limits the throughput. Default 0.
+	// Latency is the delay of every byte, and of the end of the stream. Lowering it also shortens
+	// the delay of bytes that are already buffered. The proxy buffers at most 64 reads of 32 KiB,
+	// so a high latency limits the throughput. Default 0.
 	Latency time.Duration
 	// Jitter is the largest random addition to Latency. Bytes stay in order.
 	Jitter time.Duration
 	// Slice is the largest number of bytes in one write. Default 0: no limit.
 	Slice int
-	// Rate is the number of bytes a second. Default 0: no limit.
+	// Rate limits the bandwidth of each connection, in bytes per second. Default 0: no limit.
 	Rate int
-	// Flip flips one bit in about this many bytes. Default 0: none.
+	// Flip is the approximate number of bytes between two bits that the proxy flips. Default 0:
+	// none.
 	Flip int
-	// Hold keeps the bytes until it is set to false: a partition that the connection
-	// survives. The proxy holds a limited amount, then it stops reading.
+	// Hold makes the proxy hold back all bytes until Hold is cleared, which simulates a partition
+	// that the connection survives. When its buffer is full, the proxy stops reading from the
+	// sender.
 	Hold bool
-	// Silent extends Hold to the start and the end of connections: the receiver learns of
-	// neither while the direction is held. Default false: both pass at once.
+	// Silent makes Hold also hold back the opening and closing of connections, so that the receiver
+	// notices neither. Default false: both are forwarded at once.
 	Silent bool
 	// Drop discards bytes while the connection stays open, as a broken middlebox does.
 	// The receiver sees a stream with a hole.
@@ -45,11 +48,11 @@ func Both(d Direction) Faults { return Faults{Out: d, Back: d} }
 
 // Proxy forwards TCP connections to a target. It is safe for concurrent use.
 type Proxy struct {
-	l  net.Listener // nil if New made the proxy
+	l  net.Listener // the proxy's listener; nil if it was created by New
 	wg sync.WaitGroup
 
 	mu      sync.Mutex
-	changed *sync.Cond // signals changes of faults and closed
+	changed *sync.Cond // broadcast when the faults change or the proxy closes
 	dial    func() (net.Conn, error)
 	faults  Faults
 	rng     *rand.Rand
@@ -182,7 +185,8 @@ func (p *Proxy) Forward(c net.Conn) {
 func out(f *Faults) *Direction  { return &f.Out }
 func back(f *Faults) *Direction { return &f.Back }
 
-// awaitAudible waits while a direction is held silently.
+// awaitAudible blocks while both Hold and Silent are set for the direction that way selects. It is
+// called before the opening or closing of a connection is forwarded.
 func (p *Proxy) awaitAudible(way func(*Faults) *Direction) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -211,6 +215,7 @@ func (p *Proxy) carry(c net.Conn) {
 	p.links[l] = struct{}{}
 	closed = p.closed
 	p.mu.Unlock()
+	// Close may have run during the dial, and then it hasn't reset this link.
 	if closed {
 		reset(c)
 		reset(t)
