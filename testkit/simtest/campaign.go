@@ -9,24 +9,27 @@ import (
 	"testing"
 )
 
-// minCampaign is the number of seeds from which on a test fails if something expected
-// never happened.
+// minCampaign is the minimum number of seeds for which a test fails if a case declared with
+// [World.Sometimes] never occurred. Fewer seeds may miss a rare case by chance.
 const minCampaign = 200
 
-// campaign counts expected events over all seeds of a test. If an expected event never
-// happens, the test proves less than it seems to.
+// campaign accumulates statistics over all seeds of a test. They reveal a test that proves less
+// than it seems to, for example because an expected case never occurs.
 type campaign struct {
 	mu     sync.Mutex
 	counts map[string]int
-	// searches counts the checked objects of histories, undecided those without a result.
+	// searches counts the linearizability searches, one for each checked key of a [History].
+	// undecided counts the searches that reached their step limit.
 	searches, undecided int
-	// histories counts the checks of histories, and answered those that found a request with an answer.
+	// histories counts the calls of [History.Check]. answered counts the calls whose history
+	// contained at least one successful request.
 	histories, answered int
-	lastError           error // of a request in a history without answers
+	lastError           error // sample error from a history in which no request succeeded
 	availability        Availability
 }
 
-// measured adds the availability of a world. A single seed has no campaign.
+// measured adds the availability figures of one seed to the totals. It does nothing if c is nil, as
+// in the replay of a single seed.
 func (c *campaign) measured(a Availability) {
 	if c == nil {
 		return
@@ -38,7 +41,8 @@ func (c *campaign) measured(a Availability) {
 	c.availability.Answered += a.Answered
 }
 
-// checked counts the check of a history. A single seed has no campaign.
+// checked counts one call of [History.Check]. answered is true if any request in the history
+// succeeded; otherwise lastError is kept for the failure message. It does nothing if c is nil.
 func (c *campaign) checked(answered bool, lastError error) {
 	if c == nil {
 		return
@@ -53,7 +57,8 @@ func (c *campaign) checked(answered bool, lastError error) {
 	}
 }
 
-// searched counts the check of one object of a history. A single seed has no campaign.
+// searched counts one linearizability search; undecided is true if the search reached its step
+// limit. It does nothing if c is nil.
 func (c *campaign) searched(undecided bool) {
 	if c == nil {
 		return
@@ -66,19 +71,22 @@ func (c *campaign) searched(undecided bool) {
 	}
 }
 
-// Sometimes declares something that should happen in some worlds, and how often it happened
-// in this one. A test of 200 seeds or more fails if it never did.
+// Sometimes declares a case that at least one seed of the test should reach. what names the case,
+// and times is how often it occurred in this world, which may be 0. A test with 200 or more seeds
+// fails if the total over all seeds is 0.
 func (w *World) Sometimes(what string, times int) {
 	c := w.campaign
 	if c == nil {
-		return // a single seed
+		return // replays and reruns aren't counted
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.counts[what] += times
 }
 
-// finish logs the totals, and fails the test if something never happened.
+// finish logs the totals of all seeds. It fails the test if a case declared with [World.Sometimes]
+// never occurred, if no request in any history succeeded, or if more than a tenth of the
+// linearizability searches were undecided.
 func (c *campaign) finish(t testing.TB, seeds int) {
 	t.Helper()
 	c.mu.Lock()

@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// Chaos injects the faults of the world's [Swarm] into the given nodes for the time d. Then
-// it heals the network, resumes and restarts the nodes, and leaves only latency. Without nodes,
-// it takes all nodes of the world.
+// Chaos runs the world for the duration d, and injects random faults into the given nodes, as
+// configured by the world's [Swarm]. Afterwards it heals the network, resumes or restarts the
+// nodes, and turns off the swarm's faults while keeping its latencies. If no nodes are given, it
+// uses all nodes.
 func (w *World) Chaos(d time.Duration, nodes ...*Node) {
 	w.t.Helper()
 	w.onlyScript("Chaos")
@@ -35,15 +36,16 @@ func (w *World) Chaos(d time.Duration, nodes ...*Node) {
 
 type chaos struct {
 	w      *World
-	number int           // of the call of Chaos
-	origin time.Duration // the world's time at the time 0 of the chaos
+	number int           // index of this call among the script's calls of Chaos
+	origin time.Duration // virtual time from which the times of faults are measured
 	source *counted
-	r      *rand.Rand // draws from source
+	r      *rand.Rand // random generator that chooses the faults
 	nodes  []*Node
 	on     bool
 }
 
-// counted is a source of random numbers that knows its position.
+// counted is a random source that counts the numbers drawn from it, so that a replay can return to
+// the same position.
 type counted struct {
 	rand.Source
 	draws int
@@ -54,7 +56,8 @@ func (c *counted) Uint64() uint64 {
 	return c.Source.Uint64()
 }
 
-// seek sets the position in the stream of random numbers.
+// seek restarts the random stream of the faults, and skips its first draws numbers. A fault that is
+// replayed without its predecessors thereby draws the same parameters as in the original run.
 func (c *chaos) seek(draws int) {
 	c.source = &counted{Source: c.w.Rand("chaos")}
 	c.r = rand.New(c.source)
@@ -63,7 +66,8 @@ func (c *chaos) seek(draws int) {
 	}
 }
 
-// family is a kind of fault, with the mean time between two of them.
+// family is one kind of fault, such as crashes, with the mean interval at which [World.Chaos]
+// injects it.
 type family struct {
 	name   string
 	every  time.Duration
@@ -95,7 +99,8 @@ func (c *chaos) families() []family {
 	return append(all, family{"burst", s.Burst, func() { w.Burst(c.node(), c.upTo(s.BurstMax)) }})
 }
 
-// begin schedules the faults that the plan lists, or else the first of each family.
+// begin schedules the first random fault of each enabled kind. In a shrunk run that has a list of
+// faults, it schedules the listed ones instead, omitting those before the offset from.
 func (c *chaos) begin(from time.Duration) {
 	c.seek(0)
 	for _, f := range c.families() {
@@ -174,8 +179,8 @@ func (c *chaos) pair() (a, b *Node) {
 	return a, b
 }
 
-// upTo draws a duration: from a uniform distribution, or from one that favours short
-// times.
+// upTo returns a random duration of up to about most. Half of the results are distributed
+// uniformly, and the other half favour short durations.
 func (c *chaos) upTo(most time.Duration) time.Duration {
 	if c.r.IntN(2) == 0 {
 		return time.Duration(c.r.Int64N(int64(most) + 1))
@@ -197,6 +202,7 @@ func (c *chaos) sides() (a, b []*Node) {
 	return a, b
 }
 
+// oneWay reduces the result of across(a, b) to the links from a to b.
 func oneWay(links [][2]*Node) (half [][2]*Node) {
 	for i := 0; i < len(links); i += 2 {
 		half = append(half, links[i])
@@ -213,6 +219,7 @@ func (c *chaos) cutFor(d time.Duration, links [][2]*Node, format string, args ..
 		c.w.net.cut(l[0], l[1])
 	}
 	c.w.after(d, kindFault, "mend", 0, func() {
+		// If Heal has already removed these cuts, mending the links could undo a newer fault.
 		if c.w.net.healed != healed {
 			return
 		}
@@ -282,7 +289,8 @@ func (c *chaos) sever() {
 	c.w.Sever(a, b)
 }
 
-// leave stops a cluster node gracefully. Relaunch applies.
+// leave gracefully stops a random node, if it runs a cluster member. The node restarts after its
+// [Relaunch] delay.
 func (c *chaos) leave() {
 	n := c.node()
 	if p := n.proc; p != nil && p.cluster != nil {

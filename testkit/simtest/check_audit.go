@@ -1,8 +1,8 @@
 package simtest
 
-// audited checks that no cluster has found a singleton or shard that ran on two of its
-// members for long. No fault excuses that, because members that can talk to each other agree
-// on one owner.
+// audited is a checker that fails the seed if the cluster's own audit has found a singleton or
+// shard running on two members for a long time. No fault excuses that, because members that can
+// communicate must agree on one owner.
 type audited struct{}
 
 func (audited) Name() string { return "one owner, says the audit" }
@@ -10,7 +10,7 @@ func (audited) Name() string { return "one owner, says the audit" }
 // Check has nothing to do after an event.
 func (audited) Check(*World) error { return nil }
 
-// CheckEnd asks the auditors that are still alive.
+// CheckEnd returns an error if the audit on any running node has found a duplicate.
 func (audited) CheckEnd(w *World) error {
 	for _, n := range w.nodes {
 		if cl := n.Cluster(); n.Alive() && cl != nil && cl.Audit().Found() > 0 {

@@ -16,7 +16,8 @@ import (
 // the detection of a fault, the longest wait for a decision, and the recovery of a connection.
 const quietFor = 30 * time.Second
 
-// Availability has the figures of a world that show the cost of its faults. A test of several seeds logs their sums.
+// Availability measures how much the injected faults disrupted the simulated service. A test with
+// several seeds logs the totals.
 type Availability struct {
 	// HealthyStopped counts the processes that were downed although, for 30 s, they weren't paused and
 	// had working links to a majority of their cluster.
@@ -34,7 +35,7 @@ func (a Availability) String() string {
 	return text
 }
 
-// Availability returns the figures of the world so far.
+// Availability returns the world's availability counters so far.
 func (w *World) Availability() Availability { return w.availability }
 
 // RequireMajority makes the world check one more invariant, for processes that start afterwards:
@@ -48,18 +49,20 @@ func (w *World) RequireMajority() {
 	w.Watch(w.majority)
 }
 
-// majority checks SB-6.
+// majority checks invariant SB-6: no process downs all members while a healthy majority exists. See
+// [World.RequireMajority].
 type majority struct{ err error }
 
 func (m *majority) Name() string       { return "SB" }
 func (m *majority) Check(*World) error { return m.err }
 
-// follow checks the decisions of a process.
+// follow subscribes the checker to the downing decisions of p.
 func (m *majority) follow(p *process) error {
 	return actor.Subscribe[downing.Decision](p.sys, p.sys.NewRef("/simtest/decisions", decisions{m, p}))
 }
 
-// decisions takes the downing decisions of one process.
+// decisions receives the downing decisions of one process, and checks them against the invariant of
+// [World.RequireMajority].
 type decisions struct {
 	*majority
 	p *process
@@ -78,7 +81,8 @@ func (d decisions) Deliver(event any, _ actor.PID) error {
 	return nil
 }
 
-// noteEnd counts a process that has ended without a fault of its own.
+// noteEnd is called when p ceases to be a cluster member. It increments Availability.HealthyStopped
+// if p was downed or evicted although it was healthy and connected to a majority.
 func (w *World) noteEnd(p *process) {
 	seen := w.Members().views[p]
 	if err := p.cluster.Err(); seen == nil || !w.quiet(p) || !errors.Is(err, cluster.ErrDowned) && !errors.Is(err, cluster.ErrEvicted) {
@@ -98,7 +102,8 @@ func (w *World) noteEnd(p *process) {
 	}
 }
 
-// healthyMembers returns the processes of the members that are Up and have had no fault.
+// healthyMembers returns the running processes that are Up in v, haven't been paused recently, and
+// still consider themselves members.
 func (w *World) healthyMembers(v membership.View) (healthy []*process) {
 	for _, m := range v.Members() {
 		if p := w.processOf(m.Node); m.Status == membership.Up && p != nil && w.quiet(p) && !w.Members().out(p) {
@@ -108,8 +113,8 @@ func (w *World) healthyMembers(v membership.View) (healthy []*process) {
 	return healthy
 }
 
-// connected extends a group by candidates until it has the size and all its links have had no fault. It
-// returns nil if that is impossible.
+// connected adds candidates to group until it has size processes, all connected to each other by
+// links without recent faults. It returns that group, or nil if there is none.
 func (w *World) connected(group, candidates []*process, size int) []*process {
 	if len(group) >= size {
 		return group
@@ -125,16 +130,19 @@ func (w *World) connected(group, candidates []*process, size int) []*process {
 	return nil
 }
 
-// isQuiet reports whether a fault that ended at a time is long past. 0 means that there was none.
+// isQuiet reports whether a fault that ended at the virtual time ended is more than quietFor in the
+// past. It also returns true for 0, which means that there was no fault.
 func (w *World) isQuiet(ended time.Duration) bool { return ended == 0 || w.Elapsed()-ended > quietFor }
 
 func (w *World) quiet(p *process) bool { return !p.paused && w.isQuiet(p.woke) }
 
-// linked reports whether both directions between two nodes have had no fault.
+// linked reports whether the links between a and b, in both directions, have been free of faults
+// for at least quietFor.
 func (w *World) linked(a, b *Node) bool {
 	works := func(l *link) bool { return l.cuts == 0 && !l.refuses() && w.isQuiet(l.disturbed) }
 	return works(w.net.link(a, b)) && works(w.net.link(b, a))
 }
 
-// disturb records a fault of a link that ends after d.
+// disturb records that l has a fault that lasts for d from now, so that the availability checks
+// don't treat the link as healthy.
 func (w *World) disturb(l *link, d time.Duration) { l.disturbed = max(l.disturbed, w.Elapsed()+d, 1) }

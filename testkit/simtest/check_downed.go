@@ -9,41 +9,41 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Downed checks processes that others have declared dead:
+// Downed is a [Checker] for processes that are downed while they are still running:
 //
-//	SB-5  a process that others have declared dead knows that it is out before
-//	      the removal margin is over, after which they start its singletons and
-//	      shards elsewhere
+//	SB-5  a process that others have declared dead learns that it is no longer a
+//	      member before the removal margin has passed, after which the others
+//	      start its singletons and shards elsewhere
 //
-// A process that doesn't know yet that it is Up runs none. A process that was paused
-// meanwhile is excused. The process that declared the other dead must still
-// be running and in the cluster when the time is up: one that goes down itself starts nothing.
-// Nor does one that hasn't removed the other yet, so the check waits for that.
+// The check exempts a downed process that never saw itself as Up, because it runs no singletons or
+// shards, and cases in which either process was paused. It also requires that the declaring process
+// is still a running member, and waits until that process has removed the downed one; otherwise it
+// would start no replacements.
 //
-// Every world with a node that is [Clustered] is checked, see [World.Members].
+// The check is active in every world that has a [Clustered] node; see [World.Members].
 type Downed struct {
 	w        *World
-	known    map[condemnation]bool
-	due      []sentence // ordered by time
-	expired  []sentence // their time is up; they wait for the removal of their victim
+	known    map[downDeclaration]bool
+	due      []downDeadline // downings whose removal margin still runs, oldest first
+	expired  []downDeadline // downings past their margin that await the member's removal
 	declared int
 	err      error
 }
 
-// condemnation says that a process considers an incarnation dead.
-type condemnation struct {
+// downDeclaration records that one process regards an incarnation of another node as dead.
+type downDeclaration struct {
 	by   *process
 	dead membership.Node
 }
 
-// sentence is a condemnation, with the time when it was made and the time by which its
-// victim must know.
-type sentence struct {
-	condemnation
+// downDeadline records when a running process was declared dead (from), and the time by which it must
+// have learned that it is no longer a member (until).
+type downDeadline struct {
+	downDeclaration
 	from, until time.Duration
 }
 
-func newDowned(w *World) *Downed { return &Downed{w: w, known: map[condemnation]bool{}} }
+func newDowned(w *World) *Downed { return &Downed{w: w, known: map[downDeclaration]bool{}} }
 
 // Name implements Checker.
 func (d *Downed) Name() string { return "SB" }
@@ -51,8 +51,9 @@ func (d *Downed) Name() string { return "SB" }
 // Declared returns how many times a living process was declared dead.
 func (d *Downed) Declared() int { return d.declared }
 
-// saw handles a new view of a process; before has the statuses of the members in its
-// previous views.
+// saw records the members that p regards as dead in its new view v: those that are Down, and those
+// that were removed without p having seen them Exiting or Down. before holds each member's last
+// status in the earlier views of p.
 func (d *Downed) saw(p *process, before map[membership.Node]membership.Status, v membership.View) {
 	for _, m := range v.Members() {
 		if m.Status == membership.Down {
@@ -67,7 +68,7 @@ func (d *Downed) saw(p *process, before map[membership.Node]membership.Status, v
 }
 
 func (d *Downed) declare(p *process, n membership.Node) {
-	v := condemnation{p, n}
+	v := downDeclaration{p, n}
 	victim := d.w.processOf(n)
 	if d.known[v] || victim == p || !d.w.Members().wasUp(victim) {
 		return
@@ -78,10 +79,10 @@ func (d *Downed) declare(p *process, n membership.Node) {
 	if p.cluster != nil {
 		margin, d.err = p.cluster.RemovalMargin(0)
 	}
-	d.due = append(d.due, sentence{v, d.w.Elapsed(), d.w.Elapsed() + margin})
+	d.due = append(d.due, downDeadline{v, d.w.Elapsed(), d.w.Elapsed() + margin})
 }
 
-// processOf returns the process that is this incarnation, or nil if it is dead.
+// processOf returns the running process with the address and UID of n, or nil if there is none.
 func (w *World) processOf(n membership.Node) *process {
 	for _, o := range w.nodes {
 		if o.proc != nil && o.addr == n.Addr && o.proc.uid == n.UID {
@@ -103,9 +104,10 @@ func (d *Downed) Check(w *World) error {
 	return d.err
 }
 
-// overdue removes the sentences whose time is over, and yields them.
-func overdue(queue *[]sentence, now time.Duration) iter.Seq[sentence] {
-	return func(yield func(sentence) bool) {
+// overdue removes the entries whose deadline is before now from the front of queue, and yields
+// them.
+func overdue(queue *[]downDeadline, now time.Duration) iter.Seq[downDeadline] {
+	return func(yield func(downDeadline) bool) {
 		for len(*queue) > 0 && (*queue)[0].until < now {
 			s := (*queue)[0]
 			*queue = (*queue)[1:]
@@ -116,8 +118,10 @@ func overdue(queue *[]sentence, now time.Duration) iter.Seq[sentence] {
 	}
 }
 
-// judge checks that the victim knows by now, and reports whether that settles the sentence.
-func (d *Downed) judge(s sentence) bool {
+// judge sets d.err if the downed process of s still considers itself a member after its deadline.
+// It returns false if s must be checked again later, because the declaring process hasn't removed
+// that member yet.
+func (d *Downed) judge(s downDeadline) bool {
 	w, victim := d.w, d.w.processOf(s.dead)
 	if d.err != nil || victim == nil || w.Members().out(victim) || s.by.dead || w.Members().out(s.by) || w.hidden(victim, s.from) || w.hidden(s.by, s.from) {
 		return true
@@ -130,11 +134,12 @@ func (d *Downed) judge(s sentence) bool {
 	return true
 }
 
-// marginDefault is the margin for a process without a cluster, as in tests of the oracle.
+// marginDefault is the removal margin assumed for a process without a cluster.Cluster, as in the
+// checker's own tests.
 const marginDefault = 2750 * time.Millisecond
 
-// hidden reports whether a pause since from, or shortly before it, hid events from the
-// process.
+// hidden reports whether p may have missed events at or after the time from because of a pause: p
+// is still paused, or resumed later than from minus hiddenFor.
 func (w *World) hidden(p *process, from time.Duration) bool {
 	return p.paused || p.woke > 0 && p.woke+hiddenFor > from
 }

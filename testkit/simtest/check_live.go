@@ -9,26 +9,28 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Instances checks that there is one instance at a time of each entity or singleton.
-// Call Began and Ended for each instance. A crash ends all instances of its
-// process, without a call of Ended.
+// Instances is a [Checker] that tracks the running instances of entities or singletons. Call Began
+// when an instance starts, and Ended when it stops. A crash ends all instances of its process
+// without a call of Ended. The checker verifies that:
 //
-//   - if Strict, there is never more than one instance
-//   - no two processes have the same epoch; if Strict, epochs never go back
-//   - a process that knows that it is out of the cluster soon stops starting instances
+//   - if Strict is set, no id ever has more than one instance
+//   - no two processes run an id under the same epoch; if Strict is set, epochs never decrease
+//   - a process stops starting instances soon after it learns that it is no longer a member
 //
-// [Writes] checks that of two instances only one can write.
+// Use [Writes] to check that only one of two simultaneous instances can write.
 type Instances struct {
 	w       *World
 	what    string
 	members *Membership
-	// Strict is for worlds whose only faults are crashes and broken connections. In
-	// others, a partition or a pause can hide an instance, and a second one may start.
+	// Strict makes two simultaneous instances of an id, or a decreasing epoch, fail the seed. Set
+	// it only if the world's faults are limited to crashes and broken connections. A partition or a
+	// pause can hide a running instance, so that a second one legitimately starts.
 	Strict bool
-	// About, if not nil, returns the words by which messages and actor paths name an id.
-	// The report of a failing seed uses it. Default: the id itself.
+	// About, if not nil, returns the strings that identify id in messages and actor paths. The
+	// failure report uses them to select the relevant steps. Default: the id itself.
 	About func(id string) []string
-	// Most is the largest number of instances of one id at the same time.
+	// Most is the largest number of simultaneous instances that the checker has observed for any
+	// id.
 	Most int
 
 	ids map[string][]instance
@@ -42,17 +44,20 @@ type instance struct {
 	since time.Duration
 }
 
-// mark is the newest epoch of an id, and the process that had it.
+// mark holds the newest epoch seen for an entity or singleton, and the UID of the process that ran
+// it under that epoch.
 type mark struct {
 	epoch actor.Epoch
 	uid   uint64
 }
 
-// stopBound is how long a process may continue after it has learned that it is out.
+// stopBound is how long a process may still start instances after it has learned that it is no
+// longer a cluster member.
 const stopBound = 3 * time.Second
 
-// NewInstances returns a checker for one kind of instance, and adds it to the world. Members
-// may be nil.
+// NewInstances creates an [Instances] checker and adds it to w. what names the kind of instance in
+// failure messages. members may be nil, which disables the check for instances that start on former
+// members.
 func NewInstances(w *World, what string, members *Membership) *Instances {
 	l := &Instances{w: w, what: what, members: members, ids: map[string][]instance{}, new: map[string]mark{}}
 	w.Watch(l)
@@ -65,7 +70,7 @@ func (l *Instances) Name() string { return "one instance of each " + l.what }
 // Check implements Checker.
 func (l *Instances) Check(*World) error { return l.err }
 
-// Began reports that an instance of id has started on n.
+// Began records that an instance of id has started on n under the given epoch.
 func (l *Instances) Began(n *Node, id string, epoch actor.Epoch) {
 	p := n.running()
 	if p.dead {
@@ -95,15 +100,16 @@ func (l *Instances) Began(n *Node, id string, epoch actor.Epoch) {
 	}
 }
 
-// Acts reports that an instance of id does something. Call it where a lease protects the
-// instances: then an old one never acts after a newer one has begun, whatever the faults are.
+// Acts records that the instance of id with the given epoch performs an action on n. The seed fails
+// if an instance with a newer epoch has already started. Call Acts only for instances that are
+// protected by a lease, which must prevent this under any faults.
 func (l *Instances) Acts(n *Node, id string, epoch actor.Epoch) {
 	if p := n.running(); !p.dead && epoch.Older(l.new[id].epoch) {
 		l.broken(id, "%s %s acts on %v under epoch %v, although another one has begun under %v", l.what, id, n, epoch, l.new[id].epoch)
 	}
 }
 
-// Ended reports that the oldest instance of id on n has stopped.
+// Ended records that the oldest instance of id on n has stopped.
 func (l *Instances) Ended(n *Node, id string) {
 	p := n.running()
 	if p.dead {

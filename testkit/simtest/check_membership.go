@@ -11,34 +11,35 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// Membership checks the views that nodes have of the cluster:
+// Membership is a [Checker] for the nodes' views of the cluster. It checks these invariants:
 //
-//	MB-1  an incarnation's status never goes back in any view, and moves only
-//	      along the allowed edges
+//	MB-1  in each node's views, a member's status makes only the allowed transitions,
+//	      and never returns to an earlier status
 //	MB-3  an incarnation has the same up-number in all views, past and present, and
-//	      no two incarnations of one cluster ever have the same
-//	MB-4  a removed member never comes back
-//	MB-5  merging two views gives the same result in either order, and merging a
-//	      view again changes nothing; checked for a sample
-//	MB-6  only members have seen the state, observe, are observed, or are in the clock
-//	MB-7  a view isn't larger than its members, records and tombstones account
-//	      for; checked for a sample
-//	MB-9  a process is in at most one cluster during its life
+//	      no two incarnations in one cluster ever share an up-number
+//	MB-4  a removed member never reappears
+//	MB-5  merging views is commutative and idempotent (checked for a sample)
+//	MB-6  the set of nodes that have seen the state, the reachability records and the
+//	      vector clock contain only members
+//	MB-7  the encoded size of a view is bounded by its numbers of members, reachability
+//	      records and tombstones (checked for a sample)
+//	MB-9  a process belongs to at most one cluster during its life
 //
-// Feed it every view of every node with Saw.
+// Pass every view of every node to [Membership.Saw].
 type Membership struct {
-	views    map[*process]*witness
+	views    map[*process]*viewHistory
 	clusters map[int64]bool
-	owners   map[age]membership.Node
+	owners   map[upNumberKey]membership.Node
 	ages     map[lifetime]uint64
 	last     membership.View // the latest view of any process
-	count    int             // number of views
-	downed   *Downed         // nil outside of a world
+	count    int             // number of views checked so far, used for sampling
+	downed   *Downed         // checker of downed processes; set only by World.Members
 	err      error
 }
 
-// age is an up-number of one cluster, lifetime an incarnation in one.
-type age struct {
+// upNumberKey is a map key that identifies an up-number within one cluster. The cluster is identified by
+// its creation stamp.
+type upNumberKey struct {
 	created int64
 	number  uint64
 }
@@ -48,25 +49,27 @@ type lifetime struct {
 	node    membership.Node
 }
 
-// everyNth is the number of views for each one that gets the expensive checks.
+// everyNth is the sampling interval of the expensive membership checks: they run on one view out of
+// this many.
 const everyNth = 32
 
-// witness is what one process has seen so far.
-type witness struct {
+// viewHistory summarises the membership views that one process has had so far.
+type viewHistory struct {
 	view   membership.View
 	begun  bool
 	latest map[membership.Node]membership.Status
 	gone   map[membership.Node]bool
-	ended  time.Duration // when its own view first said that it is out; 0: it is in
+	// ended is the virtual time at which the process learned that it is no longer a member, or 0 if
+	// it hasn't.
+	ended time.Duration
 }
 
-// NewMembership returns an oracle that has seen nothing yet. Add it to the
-// world with [World.Watch].
+// NewMembership returns an empty [Membership] checker. Add it to the world with [World.Watch].
 func NewMembership() *Membership {
 	return &Membership{
-		views:    map[*process]*witness{},
+		views:    map[*process]*viewHistory{},
 		clusters: map[int64]bool{},
-		owners:   map[age]membership.Node{},
+		owners:   map[upNumberKey]membership.Node{},
 		ages:     map[lifetime]uint64{},
 	}
 }
@@ -77,7 +80,7 @@ func (m *Membership) Name() string { return "MB" }
 // Check implements Checker.
 func (m *Membership) Check(*World) error { return m.err }
 
-// Saw tells the oracle that the current process of n has a new view.
+// Saw records and checks v, a new view of the current process of n.
 func (m *Membership) Saw(n *Node, v membership.View) {
 	if m.err != nil || v.State.IsZero() {
 		return
@@ -85,15 +88,15 @@ func (m *Membership) Saw(n *Node, v membership.View) {
 	p := n.running()
 	w := m.views[p]
 	if w == nil {
-		w = &witness{latest: map[membership.Node]membership.Status{}, gone: map[membership.Node]bool{}}
+		w = &viewHistory{latest: map[membership.Node]membership.Status{}, gone: map[membership.Node]bool{}}
 		m.views[p] = w
 	}
 	if m.downed != nil {
 		m.downed.saw(p, w.latest, v)
 	}
-	checks := []func(*witness, membership.View) error{m.oneCluster, m.statuses, m.numbers, m.relations, m.sample}
+	checks := []func(*viewHistory, membership.View) error{m.oneCluster, m.statuses, m.numbers, m.relations, m.sample}
 	if w.begun && sameMembers(w.view, v) {
-		checks = []func(*witness, membership.View) error{m.oneCluster, m.relations, m.sample}
+		checks = []func(*viewHistory, membership.View) error{m.oneCluster, m.relations, m.sample}
 	}
 	for _, check := range checks {
 		if err := check(w, v); err != nil {
@@ -112,21 +115,21 @@ func sameMembers(a, b membership.View) bool {
 	return len(x) == len(y) && len(x) > 0 && &x[0] == &y[0]
 }
 
-// ended reports that the current process of n knows that it is out.
+// ended records that the current process of n has learned that it is no longer a cluster member.
 func (m *Membership) ended(n *Node) {
 	if w := m.views[n.running()]; w != nil && w.ended == 0 {
 		w.ended = max(1, n.w.Elapsed())
 	}
 }
 
-func (m *Membership) oneCluster(w *witness, v membership.View) error {
+func (m *Membership) oneCluster(w *viewHistory, v membership.View) error {
 	if w.begun && w.view.Created != v.Created {
 		return fmt.Errorf("MB-9: it was in cluster %d and is now in %d", w.view.Created, v.Created)
 	}
 	return nil
 }
 
-func (m *Membership) statuses(w *witness, v membership.View) error {
+func (m *Membership) statuses(w *viewHistory, v membership.View) error {
 	present := map[membership.Node]bool{}
 	for _, member := range v.Members() {
 		present[member.Node] = true
@@ -147,8 +150,8 @@ func (m *Membership) statuses(w *witness, v membership.View) error {
 	return nil
 }
 
-// reachable reports whether steps along the allowed edges lead from one status
-// to another.
+// reachable reports whether zero or more allowed transitions lead from the first member status to
+// the second.
 func reachable(from, to membership.Status) bool {
 	if from == to {
 		return true
@@ -161,10 +164,10 @@ func reachable(from, to membership.Status) bool {
 	return false
 }
 
-// numbers compares a view with all earlier ones. A leader announces a number to all
-// members before it gives it, so even a leader that is cut off or dies never gives a
-// number that another node could get.
-func (m *Membership) numbers(_ *witness, v membership.View) error {
+// numbers checks that the up-numbers in v are unique, and agree with all earlier views (MB-3). This
+// must hold even if a leader is cut off or dies, because a leader announces each number to all
+// members before it assigns the number.
+func (m *Membership) numbers(_ *viewHistory, v membership.View) error {
 	for _, member := range v.Members() {
 		n := member.UpNumber
 		if n == 0 {
@@ -173,7 +176,7 @@ func (m *Membership) numbers(_ *witness, v membership.View) error {
 			}
 			continue
 		}
-		life, number := lifetime{v.Created, member.Node}, age{v.Created, n}
+		life, number := lifetime{v.Created, member.Node}, upNumberKey{v.Created, n}
 		if known, ok := m.ages[life]; ok && known != n {
 			return fmt.Errorf("MB-3: %v has up-number %d, and %d in another view", member, n, known)
 		}
@@ -185,8 +188,9 @@ func (m *Membership) numbers(_ *witness, v membership.View) error {
 	return nil
 }
 
-// sample makes the checks that are too expensive for every view.
-func (m *Membership) sample(_ *witness, v membership.View) error {
+// sample checks the encoded size (MB-7) and the merge properties (MB-5) of one view in everyNth.
+// These checks are too expensive to run on every view.
+func (m *Membership) sample(_ *viewHistory, v membership.View) error {
 	m.count++
 	if m.count%everyNth != 0 {
 		return nil
@@ -217,7 +221,7 @@ func stateBytes(s membership.State) []byte {
 	return b
 }
 
-func (m *Membership) relations(_ *witness, v membership.View) error {
+func (m *Membership) relations(_ *viewHistory, v membership.View) error {
 	for _, n := range v.SeenBy() {
 		if _, ok := v.Member(n); !ok {
 			return fmt.Errorf("MB-6: %v has seen the state and is no member", n)

@@ -6,9 +6,9 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 )
 
-// proofs checks every [Clustered] process that uses proof of death:
+// proofs checks that proof of death is never wrong, in every [Clustered] process that uses it:
 //
-//	LL-1  no lifeline reports the end of a process that is alive
+//	LL-1  no lifeline reports the exit of a process that is still running
 type proofs struct {
 	w   *World
 	err error
@@ -17,7 +17,8 @@ type proofs struct {
 func (p *proofs) Name() string       { return "LL" }
 func (p *proofs) Check(*World) error { return p.err }
 
-// checkProofs checks the lifelines of a process.
+// checkProofs subscribes the world's proof-of-death checker to the lifeline events of p. The first
+// call creates the checker.
 func (w *World) checkProofs(p *process) error {
 	if w.proofs == nil {
 		w.proofs = &proofs{w: w}
@@ -26,7 +27,8 @@ func (w *World) checkProofs(p *process) error {
 	return actor.Subscribe[lifeline.Ended](p.sys, p.sys.NewRef("/simtest/proofs", w.proofs))
 }
 
-// Deliver takes the proofs of all processes.
+// Deliver receives a lifeline.Ended event, and records a violation if the process that it reports
+// as dead is still running.
 func (p *proofs) Deliver(event any, _ actor.PID) error {
 	ended, _ := event.(lifeline.Ended)
 	p.w.Sometimes("a lifeline proved the end of a process", 1)

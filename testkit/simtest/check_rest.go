@@ -7,9 +7,11 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// Resources counts what a process uses for its work and must release afterwards.
+// Resources counts the resources that a simulated process holds. The counts are used to detect
+// leaks once the process is idle.
 type Resources struct {
-	// Names counts the temporary names of asks that other nodes can answer.
+	// Names is the number of temporary names under which pending asks can receive replies from
+	// other nodes.
 	Names int
 	// Reserved is the memory for incoming large messages, in bytes. Waiting counts the
 	// messages that wait for memory.
@@ -17,23 +19,24 @@ type Resources struct {
 	// Timers counts running timers, Descriptors open ends of connections, and Blocked
 	// functions that wait for a latch.
 	Timers, Descriptors, Blocked int
-	// Actors and Peers, the living actors and known nodes, explain some of the others.
+	// Actors is the number of running actors, and Peers the number of known remote nodes. They
+	// determine how many timers and connections an idle process may keep.
 	Actors, Peers int
 }
 
-// An idle process still has some timers of the runtime, one for each entity and one for
-// each peer, and for each peer some connections, a few of them half open. A leak soon
-// exceeds these limits.
+// Limits of the leak check. An idle process may keep minTimers timers for the runtime, plus one for
+// each actor and peer. It may keep connsPerPeer connections for each peer, which allows for some
+// half-open ones. A real leak soon exceeds these limits.
 const (
 	minTimers    = 20
 	connsPerPeer = 12
 )
 
-// Uses sets the remoting of the node's current process, for [Node.Resources]. A
-// [Clustered] node does this itself.
+// Uses registers r as the remoting layer of the node's current process, so that [Node.Resources]
+// can include its counters. A [Clustered] node does this automatically.
 func (n *Node) Uses(r *remote.Remote) { n.running().remote = r }
 
-// Resources returns what the node's current process uses.
+// Resources returns the resources that the node's current process holds.
 func (n *Node) Resources() Resources {
 	p := n.running()
 	h := Resources{Blocked: len(p.parked)}
@@ -62,9 +65,11 @@ func (n *Node) Resources() Resources {
 	return h
 }
 
-// excess names what an idle process of n can't have, or returns "".
+// excess describes the first count in h that exceeds the limit for an idle process of n. It returns
+// "" if all counts are within their limits.
 func (h Resources) excess(n *Node) string {
-	further := 2 * max(n.running().config.Remote.Connections-1, 0) // in both directions
+	// Extra connections per peer, in both directions.
+	further := 2 * max(n.running().config.Remote.Connections-1, 0)
 	switch {
 	case h.Names > 0:
 		return fmt.Sprintf("%d names of asks", h.Names)
@@ -80,9 +85,9 @@ func (h Resources) excess(n *Node) string {
 	return ""
 }
 
-// AtRest returns the condition that the nodes, which have no more work, have released all
-// resources: names of asks, memory for large messages, waiting functions, timers, and all
-// but a few connections for each peer. [Run] checks it at the end of every seed.
+// AtRest returns a condition that holds when the given nodes have released the resources of their
+// past work: temporary names of asks, memory for large messages, blocked functions, and all but a
+// few timers and connections. [Run] checks it at the end of every seed.
 func (w *World) AtRest(nodes ...*Node) Cond {
 	return func() string {
 		for _, n := range nodes {
@@ -121,6 +126,6 @@ func (w *World) checkRest() {
 	})
 }
 
-// StaysBusy declares that functions of the script still run on the nodes when it returns.
-// Their timers and waits are then no leak; see [World.AtRest].
+// StaysBusy declares that the script deliberately leaves functions running on the nodes when it
+// returns. The final leak check then ignores timers and blocked functions; see [World.AtRest].
 func (w *World) StaysBusy() { w.busy = true }

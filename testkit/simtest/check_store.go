@@ -11,15 +11,16 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Writes checks what is stored for each persistence id:
+// Writes is a [Checker] for the journal. For each persistence id, it verifies that:
 //
-//   - sequence numbers have no gaps and no duplicates, epochs never go back, and
-//     each epoch has one writer; no living owner's write conflicts with another's,
-//     since its epoch must stop it before
-//   - every later recovery finds all acknowledged events, in order
-//   - there is at most one effective writer
+//   - sequence numbers have no gaps or duplicates, and epochs never decrease
+//   - only one process writes under each epoch, so there is at most one effective writer
+//   - no write of a running process fails with a sequence number conflict, because fencing should
+//     have refused it first
+//   - a recovery finds all events that were acknowledged before it
 //
-// It sees all appends. Report acknowledgements with Acked and recoveries with Recovered.
+// The checker observes all appends automatically. Report acknowledgements with Acked, and
+// recoveries with Recovered.
 type Writes struct {
 	w     *World
 	ids   map[string]*written
@@ -31,8 +32,10 @@ type written struct {
 	highest uint64
 	epoch   actor.Epoch
 	writer  uint64
-	acked   uint64            // the highest acknowledged sequence number
-	claimed map[uint64]uint64 // by process: the acknowledged events at its last claim
+	acked   uint64 // the highest acknowledged sequence number
+	// claimed maps a process's UID to the highest sequence number that had been acknowledged when
+	// that process last claimed the persistence id.
+	claimed map[uint64]uint64
 }
 
 // NewWrites returns a checker and adds it to the world.
@@ -89,15 +92,17 @@ func (c *Writes) appended(a Appended) {
 	}
 }
 
-// clashed handles an append that was refused for its sequence numbers and not for its
-// epoch: two owners have the same epoch, or an owner wrote without reading first.
+// clashed records a violation for an append whose epoch was accepted but whose sequence numbers
+// conflicted. That means that two owners share an epoch, or that an owner wrote without recovering
+// first. Appends without an epoch are exempt.
 func (c *Writes) clashed(a Appended) {
 	if !a.Epoch.IsZero() {
 		c.broken(a.ID, "the append of %v to %s under epoch %v conflicts with what is stored up to event %d", a.Node, a.ID, a.Epoch, c.id(a.ID).highest)
 	}
 }
 
-// Acked reports that the events of id up to seq were acknowledged.
+// Acked records that the events of id up to seq were acknowledged. The seed fails if they aren't
+// stored.
 func (c *Writes) Acked(id string, seq uint64) {
 	s := c.id(id)
 	if seq > s.highest {
@@ -106,16 +111,17 @@ func (c *Writes) Acked(id string, seq uint64) {
 	s.acked = max(s.acked, seq)
 }
 
-// Recovered reports that the current process of n has claimed id and recovered it from
-// the events up to seq. If others wrote after the claim, it has missed that, and its own
-// writes are refused.
+// Recovered records that the current process of n has recovered id from the events up to seq. The
+// seed fails if the recovery missed an event that was acknowledged before the process claimed id.
+// It may miss later events of other writers, because its own writes are then refused.
 func (c *Writes) Recovered(n *Node, id string, seq uint64) {
 	if acked := c.id(id).claimed[n.UID()]; seq < acked {
 		c.broken(id, "%v recovered %s up to event %d, event %d was acknowledged before", n, id, seq, acked)
 	}
 }
 
-// CheckEnd implements EndChecker: it reads the whole database.
+// CheckEnd implements [EndChecker]. It reads the whole journal, and returns an error if the events
+// of an id end before the last acknowledged one.
 func (c *Writes) CheckEnd(w *World) error {
 	for _, id := range slices.Sorted(maps.Keys(c.ids)) {
 		s := c.ids[id]

@@ -8,7 +8,7 @@ import (
 // Checker checks invariants of a world. Its Check runs after every event, so it must be
 // quick if nothing has changed. An error fails the seed.
 type Checker interface {
-	// Name names the invariants.
+	// Name returns the name of the checked invariants, for failure messages.
 	Name() string
 	// Check checks the world after an event.
 	Check(w *World) error
@@ -20,13 +20,14 @@ type EndChecker interface {
 	CheckEnd(w *World) error
 }
 
-// Violation is an error of a [Checker] that names its subject. The report of a failing seed
-// tells the story of that subject.
+// Violation is an error that a [Checker] can return to identify the entity or node involved. The
+// failure report then shows the steps that concern that entity or node.
 type Violation struct {
-	// About has words by which events, calls and messages name the subject, such as ids and
-	// addresses of nodes. Default: the ids that occur in Text.
+	// About lists strings, such as entity ids or node addresses, that identify the subject of the
+	// violation. The report shows the events, calls and messages that contain them. Default: the
+	// ids that occur in Text.
 	About []string
-	// Text says which invariant is broken, and how.
+	// Text describes which invariant is broken, and how.
 	Text string
 }
 
@@ -48,7 +49,8 @@ func (w *World) broken(c Checker, when string, err error) {
 	w.fail(fmt.Sprintf("invariant %s is broken%s: %v", c.Name(), when, err))
 }
 
-// concerns names the subject of the failure that follows, unless the seed has failed before.
+// concerns sets the ids or addresses on which the failure report focuses. Call it just before
+// failing the seed. It has no effect if the seed has already failed.
 func (w *World) concerns(words ...string) {
 	if !w.t.Failed() {
 		w.about = words

@@ -10,52 +10,60 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 )
 
-// topic is the kind of an entry of the chronicle.
+// topic classifies the entries of the timeline from which failure reports are built. The order of
+// the values matters, because the reports select ranges of topics.
 type topic uint8
 
 const (
-	topicFault    topic = iota // the world harms a node, a link, the database or a service
+	topicFault    topic = iota // a fault of a node, a link, the database or a service
 	topicRepair                // a fault ends, or a process starts
-	topicNote                  // [World.Note]
-	topicRequest               // an attempt of a client
+	topicNote                  // a note added with [World.Note]
+	topicRequest               // one attempt of a client's request
 	topicCall                  // a call to an outside service
 	topicStored                // an event in the journal, or another write to the database
 	topicMove                  // an entity starts on a node
 	topicRead                  // a projection reads an event
 	topicLog                   // a warning or an error in the log of a node
-	topicMessage               // a message of user code
-	topicProtocol              // a message of Troupe
+	topicMessage               // delivery of an application message
+	topicProtocol              // delivery of one of Troupe's internal messages
 )
 
-// The lanes of a diagram that are neither nodes nor services.
+// The names of the columns for the clients and the database in a failure diagram. The other columns
+// (lanes) are named after nodes and services.
 const (
 	laneClients  = "clients"
 	laneDatabase = "database"
 )
 
-// entry is something that a report can show. Its methods do nothing for nil, which stands
-// for an entry that isn't recorded.
+// entry is one step in the timeline of a run, such as a fault, a request or a write. The methods
+// that annotate an entry accept a nil receiver, so callers needn't check whether recording is on.
 type entry struct {
-	topic      topic
-	at, until  time.Duration // until is when an answer arrived; 0: none did
-	done       time.Duration // when a request was answered, or a writer learned the result; 0: never
-	lane, peer string        // where it happened or began, and the other side; "": the whole world, none
-	id         string        // the entity, if it is known
+	topic     topic
+	at, until time.Duration // start of the step, and arrival of its reply (0 if none)
+	// done is the virtual time at which a request's handler replied, or a writer learned the result
+	// of its write. It is 0 if that never happened.
+	done time.Duration
+	// lane names the participant, such as a node, at which the step began; it is empty for steps
+	// that affect the whole world. peer names the other side of a call or write, if any.
+	lane, peer string
+	id         string // id of the entity involved, if known
 	text       string
 	outcome    string
-	alarm      string        // what went wrong
-	remark     string        // what is worth knowing, but also happens in a healthy run
-	lost       bool          // the request or the write had no effect
-	leap       bool          // the wall clocks leap; see World.FastForward
-	rehandled  bool          // a projection has handled an event again, which can corrupt its table for any subject
-	repeats    int           // identical requests that a story has folded into this one
-	repeated   time.Duration // when the last of them was sent
-	down       []string      // the lanes that were dead, paused or unavailable
-	cut        bool          // some link was cut
-	then       *then         // what waits for the write; nil: nothing
+	alarm      string // description of what went wrong in this step, if anything
+	remark     string // annotation for the report that doesn't indicate an error
+	lost       bool   // the request or the write had no effect
+	leap       bool   // set if this step is a clock jump by World.FastForward
+	// rehandled is set if a projection handled an event twice. Reports show this even for unrelated
+	// entities, because it can corrupt any part of the projection's table.
+	rehandled bool
+	repeats   int           // number of later identical requests merged into this entry
+	repeated  time.Duration // send time of the last request merged into this entry
+	down      []string      // participants that were dead, paused or unavailable then
+	cut       bool          // set if any network link was cut at the time of this step
+	then      *then         // Effect.Then callback that waits for this write, or nil
 }
 
-// warn adds something that went wrong.
+// warn annotates the entry with a description of a problem, which the report highlights.
 func (e *entry) warn(text string) {
 	switch {
 	case e == nil:
@@ -66,15 +74,16 @@ func (e *entry) warn(text string) {
 	}
 }
 
-// note adds a remark.
+// note annotates the entry with a remark that the report doesn't highlight as a problem.
 func (e *entry) note(text string) {
 	if e != nil {
 		e.remark += " (" + text + ")"
 	}
 }
 
-// abandon records that the caller no longer waits, because ctx has ended. Only a timeout is a failure: passivations, moves
-// and orderly stops cancel calls too.
+// abandon annotates the entry with text when the caller stops waiting because ctx is done. A
+// timeout is marked as a problem. A cancellation is only a remark, because passivation, shard moves
+// and graceful stops routinely cancel calls.
 func (e *entry) abandon(ctx context.Context, text string) {
 	if cause := context.Cause(ctx); errors.Is(cause, context.Canceled) || errors.Is(cause, actor.ErrStopped) {
 		e.note(text)
@@ -83,7 +92,9 @@ func (e *entry) abandon(ctx context.Context, text string) {
 	e.warn(text)
 }
 
-// outlive records that the process p has ended before a call of its own. An orderly stop doesn't wait for cancelled calls.
+// outlive annotates the entry of a call with text when the calling process p has died before the
+// call completed. This is marked as a problem unless p was stopped gracefully, because a graceful
+// stop doesn't wait for cancelled calls.
 func (e *entry) outlive(p *process, text string) {
 	if p.stopped && !p.crashed {
 		e.note(text)
@@ -100,7 +111,7 @@ func (e *entry) lose(why string) {
 	}
 }
 
-// applied records what the database has made of a write.
+// applied records the result of the entry's database write. err is nil if the write was stored.
 func (e *entry) applied(err error) {
 	switch {
 	case e == nil:
@@ -127,15 +138,19 @@ func (e *entry) result(value any, err error) {
 	}
 }
 
-// maxChronicle is the number of entries that a world keeps.
+// maxChronicle is the maximum number of timeline entries that a world keeps. At the limit, protocol
+// messages and the oldest entries are discarded.
 const maxChronicle = 100_000
 
-// chronicle records what happens in a world, in the terms of its user. Faults and notes are
-// always recorded. The rest costs time, so a seed that has failed runs again for the details.
+// chronicle is the readable timeline of a run, from which the failure report is built. Faults and
+// notes are always recorded. Recording requests, writes and messages is slow, so it is done only
+// when a failed seed is run again with detailed set.
 type chronicle struct {
 	detailed bool
-	about    []string // the subject of the failure in the first run, if a checker named one
-	entries  []*entry
+	// about lists the ids or addresses that a checker blamed when the seed failed before. If there
+	// are any, only protocol messages that mention one are recorded.
+	about   []string
+	entries []*entry
 }
 
 func (w *World) record(e entry) *entry {
@@ -152,7 +167,8 @@ func (w *World) record(e entry) *entry {
 	return &e
 }
 
-// impaired returns the lanes that are out of order, and whether a link is cut.
+// impaired returns the names of the nodes, services and database that are currently dead, paused or
+// unavailable, and whether any link is cut.
 func (w *World) impaired() (down []string, cut bool) {
 	for _, n := range w.nodes {
 		if !n.Alive() || n.Paused() {

@@ -15,25 +15,29 @@ import (
 // clientLatency is the mean time of a round trip between a client and a node.
 const clientLatency = 2 * time.Millisecond
 
-// Client is a user of the simulated service. It lives outside of the nodes, so it survives their faults, and
-// reaches them with [Call]. [World.Load] and [World.Client] make clients; change the fields before a call.
+// Client simulates a user of the service under test, and sends requests to the nodes with [Call].
+// It runs outside the nodes, so it survives their faults. [World.Load] and [World.Client] create
+// clients; set their fields before making a call.
 type Client struct {
 	// Timeout is how long one attempt waits for its answer. Default: 3 s.
 	Timeout time.Duration
-	// Attempts is how often a request is sent at most. Default: 5.
+	// Attempts is the maximum number of times that a request is sent. Default: 5.
 	Attempts int
 	// Backoff is the wait between two attempts. Default: from 100 ms to 2 s.
 	Backoff actor.Backoff
 	// Retry reports whether an attempt that returned err is repeated. Default: after every error.
 	Retry func(err error) bool
-	// Nodes are the nodes that take requests. Default: all that have a program.
+	// Nodes lists the nodes to which the client sends requests. Default: all nodes that have a
+	// program.
 	Nodes []*Node
 
 	w      *World
 	name   string
 	number int
 	rng    *rand.Rand
-	own    *rand.Rand // for backoff and the choice of nodes, so that retries don't change what rng yields
+	// own is the random generator for backoff and for choosing nodes. It is separate from
+	// [Client.Rand], so that retries don't change the numbers that the test draws.
+	own *rand.Rand
 }
 
 func (w *World) newClient(name string, number int) *Client {
@@ -49,12 +53,13 @@ func (w *World) Client() *Client {
 	return w.newClient(fmt.Sprint("script/", w.scripted), 0)
 }
 
-// Number returns the number of the client's operation within its [Load], from 1. Derive ids from the
-// number and not from a counter: the number stays the same when shrinking leaves out other operations.
+// Number returns the sequence number of the client's operation within its [Load], starting at 1.
+// Derive ids from it rather than from your own counter: it stays the same when a failing run is
+// shrunk by omitting other operations.
 func (c *Client) Number() int { return c.number }
 
-// Rand returns the client's own random generator. It yields the same numbers when shrinking leaves out
-// other operations.
+// Rand returns the client's own random generator. Its numbers stay the same when a failing run is
+// shrunk by omitting other operations.
 func (c *Client) Rand() *rand.Rand { return c.rng }
 
 // Sleep blocks the client for d.
@@ -132,19 +137,21 @@ func (c *Client) pick() *process {
 	return ready[int(draw>>1)%len(ready)]
 }
 
-// Load describes operations that begin at random times, each with a [Client] of its own.
+// Load describes a workload for [World.Load]: operations that start at random times, each with its
+// own [Client].
 type Load struct {
 	// Rate is the mean number of operations that begin in a second. Default: 10.
 	Rate float64
-	// For is the time during which operations begin. Default: 1 minute.
+	// For is how long the workload keeps starting new operations. Default: 1 minute.
 	For time.Duration
-	// Clients is the largest number of operations at the same time. An operation that finds all clients
-	// busy is left out. Default: 16. With more, a [History] takes longer to check.
+	// Clients is the maximum number of concurrent operations. An operation that is due while all
+	// clients are busy is skipped. Default: 16. With more, a [History] takes longer to check.
 	Clients int
 }
 
-// Load starts a load and returns at once; operations run while the script lets time pass, as in
-// [World.Chaos]. An operation may block. The condition holds when the last operation has returned.
+// Load starts the workload l, which calls operation at random times, and returns immediately. The
+// operations run while the script advances time, for example in [World.Chaos], and they may block.
+// The returned condition holds when the last operation has returned.
 func (w *World) Load(l Load, operation func(c *Client)) (done Cond) {
 	w.t.Helper()
 	if !(l.Rate >= 0) || math.IsInf(l.Rate, 0) || l.For < 0 || l.Clients < 0 || operation == nil {
@@ -180,18 +187,20 @@ type arrivals struct {
 	rate      float64
 	clients   int
 	rng       *rand.Rand
-	planned   map[operationID]bool // nil: all
+	planned   map[operationID]bool // operations that a shrunk run keeps; nil means all
 
-	origin      time.Duration // the world's time at the load's time 0
+	origin      time.Duration // virtual time from which operation times are measured
 	from, until time.Duration
-	id          operationID   // of the next operation
-	at          time.Duration // its time
+	id          operationID   // id of the next operation to start
+	at          time.Duration // start time of the next operation, relative to origin
 	running     int
 }
 
 func (a *arrivals) schedule() {
 	for {
 		a.id.number++
+		// Draw the gap even for an operation that a shrunk run omits, so that the remaining
+		// operations keep their times.
 		gap := min(a.rng.ExpFloat64()/a.rate, a.until.Seconds()+1)
 		a.at += max(time.Duration(gap*float64(time.Second)), 1)
 		if a.at >= a.until {

@@ -15,19 +15,19 @@ import (
 // has exited.
 const relaunchDefault = 2 * time.Second
 
-// Clustered makes the program of a node that is a member of a cluster. It is an option of
-// [World.Node]. A process that has left its cluster permanently exits, and is restarted
-// after the node's [Relaunch], by default 2 s.
+// Clustered is an option of [World.Node] that makes the node run a cluster member. When the member
+// has left the cluster permanently, its process exits, and is restarted after the node's [Relaunch]
+// delay, by default 2 s.
 type Clustered struct {
-	// Seeds are the names of the nodes to join through, the same for all.
-	// Default: the node alone.
+	// Seeds lists the names of the seed nodes. Use the same list for all nodes. Default: the node
+	// forms a cluster alone.
 	Seeds []string
 	// Roles are the roles of the node.
 	Roles []string
 	// Adjust, if not nil, changes the configuration before it is used.
 	Adjust func(n *Node, cfg *cluster.Config)
-	// Open, if not nil, is called as soon as the node has begun to join, Then when it is
-	// Up. An error ends the process.
+	// Open and Then are optional callbacks. Open is called as soon as the node has begun to join,
+	// and Then is called when the node is Up. If either returns an error, the process exits.
 	Open, Then func(n *Node, cl *cluster.Cluster) error
 }
 
@@ -70,7 +70,7 @@ func (c Clustered) boot(n *Node) error {
 	sys.Stopped().Notify(func() { n.exit(p, fmt.Sprintf("its system has stopped: %v", cl.Err())) })
 	cl.Ended().Notify(func() {
 		n.w.noteEnd(p)
-		p.Go(func() { // as a program does that waits for the end of its node
+		p.Go(func() { // a real program also stops when its membership ends
 			err := sys.Stop(context.Background())
 			if !sys.Stopped().IsOpen() {
 				n.exit(p, fmt.Sprintf("its system doesn't stop: %v", err))
@@ -87,7 +87,7 @@ func (c Clustered) boot(n *Node) error {
 	cl.Ended().Notify(func() { settled.Open() })
 	p.Wait(&settled)
 	if !cl.Up().IsOpen() {
-		return nil // the end of the system follows
+		return nil // the Ended callback above stops the system
 	}
 	if c.Then != nil {
 		return c.Then(n, cl)
@@ -104,8 +104,8 @@ func (n *Node) Cluster() *cluster.Cluster {
 	return n.proc.cluster
 }
 
-// Members returns the oracle that follows the views of all [Clustered] nodes. It checks
-// the world from the first call on.
+// Members returns the checker that tracks the views of all [Clustered] nodes. The first call
+// creates it and adds it to the world.
 func (w *World) Members() *Membership {
 	if w.members == nil {
 		w.members = NewMembership()
@@ -117,7 +117,7 @@ func (w *World) Members() *Membership {
 	return w.members
 }
 
-// follow feeds every view of a node to the oracle.
+// follow subscribes to cl, and passes each new view of n to the checker.
 func (m *Membership) follow(n *Node, cl *cluster.Cluster) error {
 	cl.Ended().Notify(func() { m.ended(n) })
 	pid, err := n.System().Internal().Spawn("simtest-observer", func() actor.Actor {
@@ -158,8 +158,8 @@ func (w *World) Fleet(size int, c Clustered) []*Node {
 	return nodes
 }
 
-// Join makes nodes that have no program members of one cluster, with each as a seed for
-// all. It doesn't wait; see [World.AllUp].
+// Join starts a cluster member on each of the given nodes, which must not have a program yet. All
+// of them are seed nodes. Join doesn't wait for the cluster to form; see [World.AllUp].
 func (w *World) Join(nodes ...*Node) {
 	w.t.Helper()
 	var seeds []string
@@ -181,8 +181,9 @@ func (w *World) Join(nodes ...*Node) {
 // agree on that.
 func (w *World) AllUp(nodes ...*Node) Cond { return w.Members().Settled(nodes...) }
 
-// Down is the condition that a process is out of the cluster, in the view of all living
-// nodes that were in one with it: the process that n had when Down was called.
+// Down returns a condition that holds when every other running node sees the process of n as Down,
+// or doesn't list it as a member. It refers to the process that n runs when Down is called, even if
+// n restarts later.
 func (w *World) Down(n *Node) Cond {
 	self := membership.Node{Addr: n.addr, UID: n.UID()}
 	return func() string {

@@ -18,11 +18,14 @@ type conn struct {
 	n    *network
 	id   uint64
 	ends [2]*end
-	// broken: the middle is gone; later bytes get lost.
+	// broken is set once the network has broken the connection. Bytes that are sent afterwards are
+	// lost.
 	broken bool
-	// lingers: the bytes in flight when it broke still arrive, with a delay.
+	// lingers is set if the bytes that were in flight when the connection broke are still
+	// delivered, possibly late.
 	lingers bool
-	// proxied: the acceptor sees another port than the dialer has, and no reset of a lifeline.
+	// proxied is set if the connection passes through a proxy. The accepting side then sees the
+	// proxy's port instead of the dialer's, and a lifeline's reset arrives as an orderly close.
 	proxied bool
 }
 
@@ -33,39 +36,39 @@ type end struct {
 	p    *process
 	node *Node
 	peer *end
-	name string // of the pipe: "a>b"
+	name string // trace label of the outgoing direction, such as "a>b"
 
 	local, remote string // the addresses of both ends, as this end sees them
-	lifeline      bool   // Close resets the connection
+	lifeline      bool   // set for a lifeline, whose Close sends a TCP reset
 
-	h        transport.Handler
-	flushing bool // an event that calls Outgoing is scheduled
-	full     bool // Outgoing waits until the window has room
-	doomed   bool // it writes into a broken connection
-	gone     bool // closed, failed, or the process is dead
+	h               transport.Handler
+	flushing        bool // an event that fetches outgoing bytes is scheduled
+	full            bool // sending is paused because the send window is full
+	wroteAfterBreak bool // a write after the break has scheduled a timeout
+	gone            bool // this end is closed or has failed, or its process is dead
 
-	// The pipe from here to the peer.
-	queue    []segment
-	armed    bool // an event for the head of the queue is scheduled
-	lastAt   int64
-	busyTill int64 // when the last queued byte has entered the link
-	inFlight int
-	window   int
-	stalled  bool   // the link is cut: the head waits for a retransmission
-	stall    uint64 // number of stalls, to recognise an old timeout
-	mute     bool   // bytes arrived whose acknowledgement is blocked
-	unacked  int    // bytes read since then
+	// queue holds the segments in flight from this end to the peer.
+	queue      []segment
+	armed      bool // the arrival of the first queued segment is scheduled
+	lastAt     int64
+	busyTill   int64 // virtual time at which all queued bytes are transmitted
+	inFlight   int
+	window     int
+	stalled    bool   // delivery is suspended by a cut link until a retransmission
+	stall      uint64 // generation counter that invalidates old stall timeouts
+	ackBlocked bool   // sent bytes arrived, but a cut blocks their acknowledgement
+	unacked    int    // bytes the peer read while acknowledgements were blocked
 
-	in      []byte // bytes that have arrived and not been handed over
-	handing bool   // an event that hands them over is scheduled
-	last    bool   // the connection ends once in is read
+	in      []byte // received bytes not yet passed to the handler
+	handing bool   // delivery of received bytes to the handler is scheduled
+	last    bool   // report EOF once the handler has read the buffered bytes
 }
 
 // segment is a piece of the stream that arrives as a whole.
 type segment struct {
 	at  int64
 	b   []byte
-	end error // what the receiver learns from the last segment; nil for the others
+	end error // EOF or reset that ends the stream; nil for data
 }
 
 func (n *network) newConn(client, server *process, addr string) *conn {
@@ -124,7 +127,8 @@ func (e *end) event(label string, after time.Duration, f func()) {
 	e.c.n.w.push(event{kind: kindNet, proc: e.p, label: label, arg: e.c.id, call: f}, after)
 }
 
-// pump takes bytes from the handler until the window is full.
+// pump fetches outgoing bytes from the handler and sends them, until there are no more or the send
+// window is full.
 func (e *end) pump() {
 	e.flushing = false
 	for !e.gone && e.h != nil {
@@ -146,10 +150,10 @@ func (e *end) send(b []byte) {
 	n := e.c.n
 	if e.c.broken {
 		// The bytes are never acknowledged, so the kernel gives up after a time.
-		if e.doomed {
+		if e.wroteAfterBreak {
 			return
 		}
-		e.doomed = true
+		e.wroteAfterBreak = true
 		e.fails(errTimedOut, n.between(n.w.swarm.Patience/2, n.w.swarm.Patience))
 		return
 	}
@@ -164,8 +168,9 @@ func (e *end) send(b []byte) {
 // maxSegmentTime is the longest time for which one segment occupies a link.
 const maxSegmentTime = int64(100 * time.Millisecond)
 
-// enqueue adds a segment to the pipe. On a slow link it arrives in parts, so that the receiver sees progress as with TCP.
-// The parts share one latency: splitting draws no random number, and the last byte arrives no later.
+// enqueue schedules s for delivery to the peer. On a slow link it splits s into parts, so that the
+// receiver sees steady progress, as with TCP. All parts use the same latency, so splitting neither
+// consumes random numbers nor delays the last byte.
 func (e *end) enqueue(s segment) {
 	n := e.c.n
 	from := max(e.busyTill, n.w.now)
@@ -177,14 +182,16 @@ func (e *end) enqueue(s segment) {
 		e.queue = append(e.queue, segment{at: max(e.lastAt, from+latency), b: s.b[:size]})
 		s.b = s.b[size:]
 	}
+	// Latencies are random, but a segment must not overtake the previous one.
 	s.at = max(e.lastAt, until+latency)
 	e.lastAt = s.at
 	e.queue = append(e.queue, s)
 	e.arm()
 }
 
-// leaves returns when the last of these bytes has entered the link. All connections with
-// bytes to send share the link.
+// leaves reserves the link for the given number of bytes, and returns the virtual time at which
+// their transmission is complete. The connections that are sending on the link share its bandwidth
+// equally.
 func (e *end) leaves(bytes int) int64 {
 	n := e.c.n
 	if n.w.swarm.Rate == 0 || e.node == e.peer.node {
@@ -226,7 +233,7 @@ func (e *end) arrive() {
 	}
 	s := e.queue[0]
 	if s.at > n.w.now {
-		e.arm() // linger has delayed it
+		e.arm() // conn.linger has postponed the segment
 		return
 	}
 	if peer.gone {
@@ -246,13 +253,14 @@ func (e *end) arrive() {
 	}
 	peer.hand()
 	if n.blocked(peer.node, e.node) {
-		e.mute = true
+		e.ackBlocked = true
 		e.timeout()
 	}
 	e.arm()
 }
 
-// answerReset answers bytes for an end that is gone with a reset.
+// answerReset handles a segment that arrives after the peer has closed or died. As in TCP, the
+// sender of data receives a reset, unless the return link is blocked.
 func (e *end) answerReset(s segment) {
 	n := e.c.n
 	if n.blocked(e.peer.node, e.node) {
@@ -265,7 +273,8 @@ func (e *end) answerReset(s segment) {
 	}
 }
 
-// stalls makes the pipe wait for the link, until the sender's kernel gives up.
+// stalls suspends delivery from e because the link is blocked, and starts the timeout after which
+// the connection fails.
 func (e *end) stalls() {
 	e.stalled = true
 	e.timeout()
@@ -276,7 +285,7 @@ func (e *end) timeout() {
 	e.stall++
 	stall := e.stall
 	n.w.after(n.between(n.w.swarm.Patience/2, n.w.swarm.Patience), kindNet, "user timeout", e.c.id, func() {
-		if e.stall == stall && (e.stalled || e.mute) && !e.gone {
+		if e.stall == stall && (e.stalled || e.ackBlocked) && !e.gone {
 			e.fails(errTimedOut, 0)
 		}
 	})
@@ -285,7 +294,7 @@ func (e *end) timeout() {
 // retransmit resumes a stalled pipe some time after a link was restored.
 func (e *end) retransmit() {
 	n := e.c.n
-	if !e.stalled && !e.mute {
+	if !e.stalled && !e.ackBlocked {
 		return
 	}
 	n.w.after(n.between(0, n.w.swarm.Retransmit), kindNet, "retransmit", e.c.id, func() {
@@ -293,7 +302,7 @@ func (e *end) retransmit() {
 			return
 		}
 		e.stall++
-		e.stalled, e.mute = false, false
+		e.stalled, e.ackBlocked = false, false
 		acked := e.unacked
 		e.unacked = 0
 		e.release(acked)
@@ -301,7 +310,7 @@ func (e *end) retransmit() {
 	})
 }
 
-// hand schedules the process to read the bytes that have arrived.
+// hand schedules an event that passes the received bytes to the connection's handler.
 func (e *end) hand() {
 	if e.handing || e.h == nil || e.gone || len(e.in) == 0 {
 		return
@@ -315,8 +324,8 @@ func (e *end) hand() {
 		b := e.in
 		e.in = nil
 		e.h.Data(b)
-		poison(b) // they were valid during the call only
-		if e.peer.mute {
+		poison(b) // exposes a handler that keeps b after Data returns
+		if e.peer.ackBlocked {
 			e.peer.unacked += len(b)
 		} else {
 			e.peer.release(len(b))
@@ -327,7 +336,8 @@ func (e *end) hand() {
 	})
 }
 
-// poison overwrites b, which isn't empty.
+// poison overwrites b with garbage, to expose code that uses the buffer after it has become
+// invalid. b must not be empty.
 func poison(b []byte) {
 	b[0] = 0xdb
 	for done := 1; done < len(b); done *= 2 {
@@ -335,7 +345,7 @@ func poison(b []byte) {
 	}
 }
 
-// release frees room in the sender's window.
+// release acknowledges n sent bytes. If that frees capacity in a full send window, sending resumes.
 func (e *end) release(n int) {
 	e.inFlight = max(0, e.inFlight-n)
 	if e.full && e.inFlight < e.window && !e.gone {
@@ -345,7 +355,8 @@ func (e *end) release(n int) {
 	}
 }
 
-// fails ends this side of the connection. Its process learns of it after the given time.
+// fails schedules the failure of this end of the connection: after the given delay, the end is
+// closed and its handler receives err.
 func (e *end) fails(err error, after time.Duration) {
 	e.c.n.w.after(after, kindNet, "conn fails on "+e.node.name, e.c.id, func() {
 		if e.gone {
@@ -378,12 +389,12 @@ func (e *end) tell(err error) {
 	})
 }
 
-// halfOpen makes sure that the other side finds out, by its keepalive at the latest, that
-// this one is gone.
+// halfOpen schedules a keepalive timeout on the peer, so that the peer eventually notices that e is
+// gone, even if no close or reset reaches it.
 func (e *end) halfOpen() {
 	n := e.c.n
 	if !e.peer.gone {
-		e.peer.fails(errTimedOut, n.between(keepaliveMi, keepaliveMa))
+		e.peer.fails(errTimedOut, n.between(keepaliveMin, keepaliveMax))
 	}
 }
 
@@ -400,7 +411,8 @@ func (e *end) Close() {
 	}
 }
 
-// finish closes the connection for the other side, after the bytes in flight.
+// finish sends the end of the stream to the peer, behind the bytes in flight. how is the error that
+// the peer will see: io.EOF or a reset.
 func (e *end) finish(how error) {
 	if !e.c.broken {
 		e.enqueue(segment{end: how})
@@ -409,8 +421,8 @@ func (e *end) finish(how error) {
 	e.c.forget()
 }
 
-// abandon ends this side because its process died. If told is true, the kernel closes the
-// connection.
+// abandon closes this end because its process has died; some bytes in flight may be lost. If told
+// is true, the machine is still running and sends an orderly close to the peer.
 func (e *end) abandon(told bool) {
 	e.gone = true
 	n := e.c.n
@@ -427,8 +439,8 @@ func (e *end) abandon(told bool) {
 	e.c.forget()
 }
 
-// sever breaks the connection in the middle: the last of the bytes in flight are lost,
-// and each side finds out separately, by its keepalive at the latest.
+// sever simulates a connection that is broken by the network. A random suffix of the bytes in
+// flight is lost, and each end notices independently, through a reset or a keepalive timeout.
 func (c *conn) sever() {
 	n := c.n
 	c.broken = true
@@ -446,23 +458,24 @@ func (c *conn) sever() {
 		case 1:
 			e.fails(errReset, n.between(0, 3*time.Second))
 		default:
-			e.fails(errTimedOut, n.between(keepaliveMi, keepaliveMa))
+			e.fails(errTimedOut, n.between(keepaliveMin, keepaliveMax))
 		}
 	}
 }
 
-// vanish breaks the connection in the middle. Each side finds out by itself, by its keepalive or
-// because its kernel gives up.
+// vanish breaks the connection silently, and drops all bytes in flight. Each end notices only
+// through a keepalive or write timeout.
 func (c *conn) vanish() {
 	c.broken = true
 	for _, e := range c.ends {
 		e.queue = nil
-		e.fails(errTimedOut, c.n.between(keepaliveMi, keepaliveMa))
+		e.fails(errTimedOut, c.n.between(keepaliveMin, keepaliveMax))
 	}
 }
 
-// linger breaks the connection for one side, which soon finds out and may connect again.
-// The other side goes on reading the bytes in flight, which arrive later by late.
+// linger resets one random end of the connection within a second, but still delivers the bytes that
+// this end has sent, with the extra delay late. The peer may therefore receive old data after a new
+// connection has been established.
 func (c *conn) linger(late time.Duration) {
 	n := c.n
 	c.lingers = true
@@ -473,7 +486,7 @@ func (c *conn) linger(late time.Duration) {
 	writer.lastAt += int64(late)
 	writer.peer.queue = nil
 	writer.fails(errReset, n.between(0, time.Second))
-	writer.peer.fails(errTimedOut, late+n.between(time.Second, keepaliveMi))
+	writer.peer.fails(errTimedOut, late+n.between(time.Second, keepaliveMin))
 }
 
 // forget removes the connection from the network's list once both ends are gone.

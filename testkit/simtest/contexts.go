@@ -5,17 +5,20 @@ import (
 	"slices"
 )
 
-// watchedContext is a context of the standard library for whose end code on a node waits.
+// watchedContext is a standard-library context with a callback that a simulated process has
+// registered. The world polls the context between events, and schedules the callback when the
+// context is done.
 type watchedContext struct {
 	ctx   context.Context
 	proc  *process
 	call  func()
-	timer *event // that makes the call; nil until the context has ended
-	over  bool   // stopped or called
+	timer *event // event that runs the callback; nil until the context is done
+	over  bool   // set once the callback is scheduled or cancelled
 }
 
-// AfterEnd implements ending.Watcher. context.AfterFunc would call f on a goroutine of its own, at the same
-// time as the world's next event.
+// AfterEnd implements ending.Watcher: it runs f as a simulated event once ctx is done.
+// context.AfterFunc can't be used, because it would run f on a separate goroutine, racing with the
+// world's events.
 func (p *process) AfterEnd(ctx context.Context, f func()) (stop func() bool) {
 	c := &watchedContext{ctx: ctx, proc: p, call: f}
 	p.w.contexts = append(p.w.contexts, c)
@@ -29,7 +32,8 @@ func (p *process) AfterEnd(ctx context.Context, f func()) (stop func() bool) {
 	}
 }
 
-// nextAt schedules the functions of the contexts that have ended, and returns the time of the next event.
+// nextAt returns the virtual time of the next event; ok is false if there is none. It first
+// schedules the callbacks of all watched contexts that are done.
 func (w *World) nextAt() (at int64, ok bool) {
 	w.contexts = slices.DeleteFunc(w.contexts, func(c *watchedContext) bool {
 		if !c.over && !c.proc.dead && c.ctx.Err() != nil {

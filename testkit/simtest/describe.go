@@ -12,18 +12,20 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// Limits for the description of a value.
+// Limits on the nesting depth, the number of slice elements and the length of a value that is
+// printed in a report.
 const (
 	describeDepth = 5
 	describeItems = 12
 	describeBytes = 400
 )
 
-// describe formats a value for a report. Unlike the verb %+v it prints no memory addresses, so
-// the text is the same in every run, and it doesn't print refs, which would give an ask a name.
+// describe formats a value for a report. Unlike %+v, it prints no memory addresses, so the text is
+// the same in every run. It also omits refs, because printing the reply ref of an ask registers a
+// temporary name, which would change the run.
 func describe(value any) (text string) {
 	defer func() {
-		if recover() != nil { // package fmt contains a panic of a method, unless printing that panic fails too
+		if recover() != nil { // fmt recovers a method's panic, but not a nested one
 			text = fmt.Sprintf("(a %T that panics when it is printed)", value)
 		}
 	}()
@@ -100,7 +102,8 @@ func (d *description) value(v reflect.Value, depth int, named bool) {
 	}
 }
 
-// special writes the values that have a text of their own, and reports whether v is one.
+// special writes v if its type needs special formatting, as refs, times, errors and Stringers do.
+// It reports whether it wrote v.
 func (d *description) special(v reflect.Value, depth int, named bool) bool {
 	name, _, _ := strings.Cut(v.Type().String(), "[")
 	if name == "actor.Ref" || name == "actor.PID" {
@@ -114,7 +117,7 @@ func (d *description) special(v reflect.Value, depth int, named bool) bool {
 	case time.Time:
 		d.WriteString(x.UTC().Format("15:04:05.000"))
 	case reminder.Delivery:
-		x.ID = "" // it consists of Troupe's own tokens
+		x.ID = "" // an internal token that means nothing to the user
 		d.fields(reflect.ValueOf(x), depth, named)
 	case error:
 		fmt.Fprint(d, x)

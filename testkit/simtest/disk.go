@@ -16,36 +16,36 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// disk is the database that all nodes of a world share. Its data survive every fault. Its
-// answers are subject to latency, to outages, and to doubt about the outcome of writes.
+// disk is the simulated database that all nodes of a world share. It never loses stored data, but
+// calls are subject to latency and outages, and writes can be left in doubt.
 type disk struct {
-	w         *World
-	rng       *rand.Rand
-	store     *persistence.Memory
-	offsets   projection.Memory
-	reminders reminder.Memory
-	leases    *lease.Memory
-	scribe    *scribe
-	// down: every call fails until the outage is over.
+	w            *World
+	rng          *rand.Rand
+	store        *persistence.Memory
+	offsets      projection.Memory
+	reminders    reminder.Memory
+	leases       *lease.Memory
+	diskRecorder *diskRecorder
+	// down is set during an outage of the database, in which every call fails.
 	down bool
-	// sent are writes that haven't arrived yet.
+	// sent holds the writes that are on their way to the database.
 	sent []*write
-	// late are writes that their callers gave up on and that may still arrive.
+	// late holds the writes that were reported as in doubt and may still take effect.
 	late    []*write
 	appends []func(Appended)
-	clashes []func(Appended) // called for appends that are refused for their sequence numbers
+	clashes []func(Appended) // callbacks for appends with conflicting sequence numbers
 	stats   DiskStats
 
-	appended      int             // how many appends have had events
-	reminderKinds map[string]bool // those that workers deliver
+	appended      int             // number of successful appends that contained events
+	reminderKinds map[string]bool // kinds of reminders set so far, except saga indexes
 }
 
 // DiskStats counts the effects of the database's faults on its callers.
 type DiskStats struct {
-	// Fenced and Conflicts are writes that were refused for their epoch and
-	// for their sequence number.
+	// Fenced counts the writes that were refused for an outdated epoch, and Conflicts those refused
+	// for a wrong sequence number.
 	Fenced, Conflicts int
-	// Unavailable counts calls during an outage.
+	// Unavailable counts the writes that failed because of an outage.
 	Unavailable int
 	// Applied, Lost and Late count writes in doubt: those that took effect, those that
 	// didn't, and those still in flight when the caller gave up.
@@ -66,9 +66,10 @@ type write struct {
 	err    error
 }
 
-// Appended is an append, or a claim, that took effect, as an oracle sees it.
+// Appended describes an append or a claim that has taken effect in the simulated journal; see
+// [World.OnAppend].
 type Appended struct {
-	// Node is the writer, UID its process.
+	// Node is the node that made the write, and UID identifies its process.
 	Node *Node
 	UID  uint64
 	// ID, Epoch and Events are the arguments of the append; a claim has no
@@ -79,7 +80,7 @@ type Appended struct {
 }
 
 func newDisk(w *World) *disk {
-	return &disk{w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), leases: lease.NewMemory(), scribe: newScribe(w),
+	return &disk{w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), leases: lease.NewMemory(), diskRecorder: newDiskRecorder(w),
 		reminderKinds: map[string]bool{}}
 }
 
@@ -95,8 +96,8 @@ func (d *disk) tell(a Appended) {
 	}
 }
 
-// Stored returns the database itself, without latency or faults, for the script and for
-// oracles.
+// Stored returns the in-memory journal behind the simulated database. Scripts and checkers can use
+// it to access the data without latency or faults.
 func (w *World) Stored() *persistence.Memory { return w.disk.store }
 
 // Store gives one process of a node access to the database: it is a [persistence.Journal], a
@@ -116,23 +117,24 @@ var (
 	_ persistence.Submitter     = (*Store)(nil)
 )
 
-// sleep blocks the caller for a drawn latency, or until ctx ends.
+// sleep blocks the caller for a random database latency, or until it notices that ctx is done.
 func (s *Store) sleep(ctx context.Context, label string) error {
 	g := &actor.Latch{}
 	s.d.w.after(s.d.latency(), kindDisk, label, s.p.uid, func() { g.Open() })
-	s.watch(ctx, g, patienceFirst)
+	s.watch(ctx, g, firstContextPoll)
 	s.p.Wait(g)
 	return ctx.Err()
 }
 
-// How often a slow call checks whether its context has ended. A context could report that
-// at once, but only on another goroutine.
+// A slow database call polls its context, first after firstContextPoll and then every
+// nextContextPoll. A notification by the context would arrive on another goroutine, which would
+// make the run nondeterministic.
 const (
-	patienceFirst = time.Second
-	patienceNext  = 200 * time.Millisecond
+	firstContextPoll = time.Second
+	nextContextPoll  = 200 * time.Millisecond
 )
 
-// watch opens g when ctx has ended.
+// watch polls ctx, starting after the given delay, and opens g once ctx is done.
 func (s *Store) watch(ctx context.Context, g *actor.Latch, after time.Duration) {
 	s.d.w.after(after, kindDisk, "look at the context", s.p.uid, func() {
 		switch {
@@ -140,7 +142,7 @@ func (s *Store) watch(ctx context.Context, g *actor.Latch, after time.Duration) 
 		case ctx.Err() != nil:
 			g.Open()
 		default:
-			s.watch(ctx, g, patienceNext)
+			s.watch(ctx, g, nextContextPoll)
 		}
 	})
 }
@@ -154,7 +156,9 @@ func (d *disk) latency() time.Duration {
 	return min(t, 5*time.Second)
 }
 
-// do sends a mutation to the database and returns its outcome. e is its entry in the chronicle, or nil.
+// do sends a write to the simulated database, and blocks until the result arrives or ctx is done.
+// action performs the write, label names it in errors and traces, and e is its timeline entry, or
+// nil.
 func (s *Store) do(ctx context.Context, label, id string, e *entry, action func() error) error {
 	if err := ctx.Err(); err != nil {
 		if e != nil {
@@ -171,12 +175,14 @@ func (s *Store) do(ctx context.Context, label, id string, e *entry, action func(
 			g.Open()
 		}
 	})
-	s.watch(ctx, g, patienceFirst)
+	s.watch(ctx, g, firstContextPoll)
 	s.p.Wait(g)
 	return result
 }
 
-// send sends a mutation to the database. done gets its outcome, unless the process dies.
+// send starts a write to the simulated database without blocking. action performs the write when it
+// arrives, unless a fault prevents that. done receives the result, but may never be called if the
+// process dies.
 func (s *Store) send(label, id string, e *entry, action func() error, done func(error)) {
 	d := s.d
 	m := &write{proc: s.p, id: id, label: label, entry: e, action: action}
@@ -215,7 +221,8 @@ func (s *Store) send(label, id string, e *entry, action func() error, done func(
 	})
 }
 
-// fate draws whether the outcome of a write stays unknown to its caller, and what the outcome is.
+// fate randomly decides whether a write completes normally or is left in doubt: with its reply
+// lost, its request lost, or its effect delayed.
 func (d *disk) fate(label string) fate {
 	chance := d.w.swarm.DiskDoubt
 	doubt, drawn := d.rng.Float64() < chance, fateAnswerLost+fate(d.rng.IntN(3))
@@ -228,11 +235,12 @@ func (d *disk) fate(label string) fate {
 	return d.w.decide(d.w.identify(label), drawn)
 }
 
-// diskLateDefault is how late a write in doubt may take effect.
+// diskLateDefault is the default of [Swarm.DiskLate]: the longest delay before a write that is in
+// doubt takes effect.
 const diskLateDefault = 3 * time.Second
 
-// inDoubt decides the fate of a write whose caller won't learn the outcome: it takes
-// effect now, later, or never.
+// inDoubt handles a write whose caller won't learn the outcome. Depending on f, it applies m
+// immediately, later or never.
 func (d *disk) inDoubt(m *write, f fate) {
 	switch f {
 	case fateAnswerLost:
@@ -274,8 +282,9 @@ func (d *disk) settle(m *write) {
 	d.late = slices.DeleteFunc(d.late, func(o *write) bool { return o == m })
 }
 
-// decide settles the earlier writes about id of the same process, because a claim must come
-// after them. Those left in doubt are settled one way or the other.
+// decide resolves all outstanding writes of p for id, so that none of them takes effect after a new
+// claim by p. Writes in transit are applied. Delayed writes that are in doubt are applied or
+// dropped at random.
 func (d *disk) decide(p *process, id string) {
 	for _, m := range d.sent {
 		if m.proc == p && m.id == id {
@@ -302,7 +311,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (highes
 		highest, err = s.d.store.Claim(context.Background(), id, epoch)
 		if err == nil {
 			s.d.tell(Appended{Node: node, UID: uid, ID: id, Epoch: epoch})
-			s.d.scribe.claimed(s.p, id, highest)
+			s.d.diskRecorder.claimed(s.p, id, highest)
 		}
 		return err
 	})
@@ -314,22 +323,24 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (highes
 
 // Append implements [persistence.EventWriter].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
-	return s.do(ctx, "append "+id, id, s.d.scribe.appending(s.p, id, events), s.appending(id, epoch, events))
+	return s.do(ctx, "append "+id, id, s.d.diskRecorder.appending(s.p, id, events), s.appending(id, epoch, events))
 }
 
-// Submit implements [persistence.Submitter]. Sometimes it has no room.
+// Submit implements [persistence.Submitter]. It randomly refuses some calls, as a store with a full
+// queue would.
 func (s *Store) Submit(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event, done func(error)) bool {
 	if ctx.Err() != nil || s.d.rng.Float64() < submitRefused {
 		return false
 	}
-	s.send("append "+id, id, s.d.scribe.appending(s.p, id, events), s.appending(id, epoch, events), func(err error) { s.p.Go(func() { done(err) }) })
+	s.send("append "+id, id, s.d.diskRecorder.appending(s.p, id, events), s.appending(id, epoch, events), func(err error) { s.p.Go(func() { done(err) }) })
 	return true
 }
 
-// submitRefused is how often Submit leaves the append to Append.
+// submitRefused is the probability that Submit refuses an append, so that the caller has to fall
+// back to Append.
 const submitRefused = 0.1
 
-// appending returns the mutation of an append.
+// appending returns a function that applies an append to the journal and notifies the checkers.
 func (s *Store) appending(id string, epoch actor.Epoch, events []persistence.Event) func() error {
 	node, uid := s.p.node, s.p.uid
 	events = slices.Clone(events)
@@ -355,7 +366,8 @@ func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq 
 	})
 }
 
-// read waits for a latency, and returns an error if the database serves no reads.
+// read simulates the round trip of a database read. It blocks for a random latency, and returns an
+// error if ctx is done or the database is unavailable.
 func (s *Store) read(ctx context.Context, label string) error {
 	if err := s.sleep(ctx, label); err != nil {
 		return fmt.Errorf("%s: %w", label, err)
@@ -377,7 +389,8 @@ func (s *Store) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) it
 	}
 }
 
-// breakOff yields what the database reads, until the connection breaks or all is read.
+// breakOff passes the results of all to yield. At each item, it aborts the read with an error with
+// the probability [Swarm.DiskBreak].
 func breakOff[T any](d *disk, label string, all iter.Seq2[T, error], yield func(T, error) bool) {
 	for v, err := range all {
 		if err == nil && d.rng.Float64() < d.w.swarm.DiskBreak {
@@ -397,7 +410,7 @@ func (s *Store) Events(ctx context.Context, f persistence.Filter, after persiste
 			yield(persistence.Envelope{}, err)
 			return
 		}
-		s.d.scribe.reading(s.p, func(yield func(persistence.Envelope, error) bool) {
+		s.d.diskRecorder.reading(s.p, func(yield func(persistence.Envelope, error) bool) {
 			breakOff(s.d, "events", s.d.store.Events(context.WithoutCancel(ctx), f, after), yield)
 		})(yield)
 	}
@@ -411,12 +424,12 @@ func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (persistenc
 	return s.d.store.OffsetOf(context.Background(), id, seq)
 }
 
-// Transact carries out f at the database as one transaction: for tables beside the journal.
-// It is subject to the same faults as an append. If the error wraps persistence.ErrInDoubt,
-// f may have run, may still run, or never will.
+// Transact runs f atomically when the request reaches the simulated database. Use it to simulate
+// writes to your own tables. It is subject to the same faults as an append: if the error wraps
+// persistence.ErrInDoubt, f may have run, may run later, or may never run.
 func (s *Store) Transact(ctx context.Context, table string, f func() error) error {
 	label := "write to " + table
-	return s.do(ctx, label, table, s.d.scribe.writing(s.p, "", func() string { return label }), f)
+	return s.do(ctx, label, table, s.d.diskRecorder.writing(s.p, "", func() string { return label }), f)
 }
 
 // HighestSeq implements [persistence.EventReader].

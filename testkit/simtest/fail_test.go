@@ -263,7 +263,7 @@ func TestTheMembershipOracleSeesWhatIsWrong(t *testing.T) {
 	require.False(t, reachable(states["leaving"], states["up"]))
 	require.False(t, reachable(states["down"], membership.Exiting))
 	m := NewMembership()
-	w := &witness{latest: map[membership.Node]membership.Status{one: membership.Down}, gone: map[membership.Node]bool{}}
+	w := &viewHistory{latest: map[membership.Node]membership.Status{one: membership.Down}, gone: map[membership.Node]bool{}}
 	view := membership.ViewOf(membership.State{Created: 5}, two)
 	require.NoError(t, m.statuses(w, view))
 	require.True(t, w.gone[one], "a missing member is permanently gone")
@@ -273,8 +273,8 @@ func TestTheMembershipOracleSeesWhatIsWrong(t *testing.T) {
 	up := func(created int64, n membership.Node, number uint64) membership.View {
 		return membership.ViewOf(membership.Assemble(created, []membership.Member{{Node: n, Status: membership.Up, UpNumber: number}}), n)
 	}
-	fresh := func() *witness {
-		return &witness{latest: map[membership.Node]membership.Status{}, gone: map[membership.Node]bool{}}
+	fresh := func() *viewHistory {
+		return &viewHistory{latest: map[membership.Node]membership.Status{}, gone: map[membership.Node]bool{}}
 	}
 	require.NoError(t, m.numbers(fresh(), up(5, one, 1)))
 	require.NoError(t, m.numbers(fresh(), up(6, two, 1)), "in another cluster")

@@ -12,7 +12,7 @@ func lasting(d time.Duration) string {
 	return "for " + brief(d).String()
 }
 
-// Side returns its arguments: one side of a partition.
+// Side returns nodes as a slice, for use as one side in [World.Partition] and similar methods.
 func (w *World) Side(nodes ...*Node) []*Node { return nodes }
 
 // Partition cuts every link between the two sides, in both directions, until [World.Heal].
@@ -22,7 +22,8 @@ func (w *World) Partition(a, b []*Node) {
 	w.cutAll(b, a)
 }
 
-// OneWay cuts the links in one direction: from still hears to, but to doesn't hear from.
+// OneWay blocks the traffic from the first group of nodes to the second until [World.Heal]. The
+// links in the opposite direction aren't cut.
 func (w *World) OneWay(from, to []*Node) {
 	w.fault("", "cut %v -> %v", from, to)
 	w.cutAll(from, to)
@@ -106,7 +107,8 @@ func (w *World) Heal() {
 	}
 }
 
-// Sever breaks every connection between the two nodes, without telling them.
+// Sever breaks every connection between a and b. Each end notices separately, through a reset or a
+// timeout. New connections are possible at once.
 func (w *World) Sever(a, b *Node) {
 	w.fault("", "sever %v - %v", a, b)
 	w.disturb(w.net.link(a, b), w.swarm.Linger)
@@ -134,8 +136,8 @@ func (w *World) Forget(a, b *Node) {
 // Crash kills the node's process as kill -9 does. Its kernel closes the connections.
 func (w *World) Crash(n *Node) { w.crash(n, true) }
 
-// PowerOff turns the node's machine off. Its peers hear nothing, not even a reset, until
-// [World.Restart].
+// PowerOff turns the node's machine off. Its peers receive nothing from it, not even a TCP reset,
+// until [World.Restart].
 func (w *World) PowerOff(n *Node) { w.crash(n, false) }
 
 func (w *World) crash(n *Node, told bool) {
@@ -150,8 +152,9 @@ func (w *World) crash(n *Node, told bool) {
 	n.end(told)
 }
 
-// Stop asks the node's process to stop gracefully, as SIGTERM does: a member hands its work over and leaves. Stop returns at
-// once, with the condition that the process has ended. The node stays down until [World.Restart].
+// Stop asks the node's process to stop gracefully, as SIGTERM does: a member hands its work over
+// and leaves. Stop doesn't wait; the returned condition holds once the process has exited. The node
+// stays down until [World.Restart].
 func (w *World) Stop(n *Node) (stopped Cond) {
 	p := n.proc
 	if p != nil && !p.stopped {
@@ -173,8 +176,8 @@ func (w *World) Stop(n *Node) (stopped Cond) {
 	}
 }
 
-// Restart starts a new process on a node that has none. The address is the same, the uid is
-// new.
+// Restart starts a new process on n, with the same address and a new UID. It does nothing if n has
+// a running process.
 func (w *World) Restart(n *Node) {
 	if n.proc == nil {
 		n.start()
@@ -200,7 +203,7 @@ func (w *World) Pause(n *Node, d time.Duration) {
 	}
 }
 
-// Resume ends a pause.
+// Resume continues the node's process after [World.Pause].
 func (w *World) Resume(n *Node) {
 	if n.proc != nil {
 		n.proc.resume()
@@ -226,5 +229,5 @@ func (w *World) SetSwarm(s Swarm) {
 	w.drawn = w.swarm
 }
 
-// Swarm returns the current configuration.
+// Swarm returns the world's current latency and fault settings.
 func (w *World) Swarm() Swarm { return w.swarm }

@@ -9,16 +9,19 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// leapMargin is how long the world runs before a reminder is due, and at least after it. Each worker of reminders reads
-// its store within that time, and so notices that the clock has leapt.
+// leapMargin is how long before the next reminder a clock jump of [World.FastForward] ends. The
+// world then runs normally for twice this time. Every reminder worker polls its store within the
+// margin, and so notices the jump before the reminder is due.
 const leapMargin = 15 * time.Second
 
-// FastForward lets the time d pass on the wall clocks, but simulates only the periods in which something happens. Use it
-// for the hours or days that a saga or a reminder waits, in which [World.Run] would simulate every heartbeat.
+// FastForward advances the wall clocks by d, and skips the idle periods instead of simulating them.
+// Use it when a saga or a reminder waits for hours or days, during which [World.Run] would simulate
+// every heartbeat.
 //
-// Whenever no event has been appended for 30 s, the wall clocks of all machines and [World.Now] leap to shortly before the next
-// reminder, or the end of d. So reminders and the waits of sagas are due in their order, and on time. A leap counts neither
-// for [World.Elapsed] nor for timers, such as those of actor.Context.After and of faults.
+// Whenever no event has been appended to the journal for 30 s, the wall clocks of all nodes and
+// [World.Now] jump to shortly before the next reminder, or the end of d. Reminders and the waits of
+// sagas therefore expire in order and on time. A jump advances neither [World.Elapsed] nor timers,
+// such as those of actor.Context.After and of faults.
 func (w *World) FastForward(d time.Duration) {
 	w.t.Helper()
 	w.onlyScript("FastForward")
@@ -34,7 +37,8 @@ func (w *World) FastForward(d time.Duration) {
 	}
 }
 
-// nextReminder returns the time of the next delivery of a reminder, or latest if that is earlier.
+// nextReminder returns the time at which the earliest stored reminder is due, but no later than
+// latest.
 func (d *disk) nextReminder(latest time.Time) time.Time {
 	for kind := range d.reminderKinds { //det:ok it finds a minimum
 		first, _ := d.reminders.Next(context.Background(), kind, reminder.Slices{To: persistence.SliceCount - 1}, 1) // memory can't fail

@@ -22,8 +22,8 @@ type frame struct {
 
 func (f frame) place() string { return fmt.Sprintf("%s:%d", path.Base(f.file), f.line) }
 
-// machinery reports whether the frame belongs to the simulator, the runtime or the test libraries, and so
-// explains nothing.
+// machinery reports whether the frame belongs to the simulator, the Go runtime or a test library.
+// Failure reports omit these frames.
 func (f frame) machinery() bool {
 	if strings.HasSuffix(f.file, "_test.go") {
 		return false
@@ -39,7 +39,8 @@ func library(pkg string) bool {
 	return strings.HasPrefix(pkg, module) && !strings.HasSuffix(pkg, "_test") && !strings.Contains(pkg, "/examples/")
 }
 
-// callers returns the stack of the caller, without the machinery.
+// callers returns the caller's stack, without the frames of the simulator, the Go runtime and test
+// libraries.
 func callers() (frames []frame) {
 	pcs := make([]uintptr, 64)
 	all := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs)])
@@ -59,14 +60,15 @@ func listFrames(frames []frame, most int) string {
 	return strings.Join(lines, "\n")
 }
 
-// goroutine is an entry of a dump of all stacks.
+// goroutine is one goroutine's entry in a parsed stack dump.
 type goroutine struct {
 	id, parent string
-	state      string  // such as "runnable" or "sync.Mutex.Lock"
-	frames     []frame // the innermost first
+	state      string  // scheduler state, such as "runnable" or "sync.Mutex.Lock"
+	frames     []frame // call stack, innermost frame first
 }
 
-// own returns the frames without the machinery.
+// own returns the stack of g without the frames of the simulator, the Go runtime and test
+// libraries.
 func (g goroutine) own() []frame { return slices.DeleteFunc(slices.Clone(g.frames), frame.machinery) }
 
 // calls reports whether a function with the prefix is on the stack.
@@ -102,7 +104,8 @@ func goroutines() (all []goroutine) {
 	return all
 }
 
-// parse reads a stack, in which each call has one line for the function and one for the place.
+// parse fills in the frames and the parent of g from the lines of a stack dump. Each call has one
+// line for the function, and one for the file and line number.
 func (g *goroutine) parse(lines []string) {
 	for i := 1; i < len(lines); i++ {
 		place, indented := strings.CutPrefix(lines[i], "\t")

@@ -21,8 +21,9 @@ type Model[State, Req, Resp any] struct {
 	Key func(request Req) string
 }
 
-// History records the requests of clients and their answers, and checks that they are linearizable: that
-// each request took effect at one instant between its call and its return, as the [Model] says.
+// History records client requests and their replies, and checks that they are linearizable: the
+// replies must match the [Model] if each request takes effect at some single instant between its
+// call and its return.
 type History[Req, Resp any] struct {
 	w         *World
 	key       func(Req) string
@@ -30,19 +31,21 @@ type History[Req, Resp any] struct {
 	step      func(state any, request Req) (any, Resp)
 	objects   map[string][]*operation[Req, Resp]
 	maxSteps  int
-	clock     int64 // orders calls and returns, also those at the same virtual time
-	checked   int64 // clock at the last check
-	answered  bool  // some request has an answer
+	clock     int64 // logical clock, incremented at every call and return
+	checked   int64 // value of the logical clock at the last Check
+	answered  bool  // set once any request has succeeded
 	lastError error
 }
 
 // operation is a request in a history. Until it has an answer, its outcome is unknown.
 type operation[Req, Resp any] struct {
-	request      Req
-	answer       Resp
-	known        bool
-	unsent       bool  // no attempt has reached a node, so it has had no effect
-	call, back   int64 // by the history's clock; for an unknown outcome, back is when the client gave up
+	request Req
+	answer  Resp
+	known   bool
+	unsent  bool // no attempt reached a node, so the request had no effect
+	// call and back are the logical times of the request's call and return. If the outcome is
+	// unknown, back is the time at which the client gave up.
+	call, back   int64
 	began, ended time.Duration
 }
 
@@ -61,9 +64,10 @@ func NewHistory[State, Req, Resp any](w *World, m Model[State, Req, Resp]) *Hist
 	return h
 }
 
-// Record calls do, which carries out the request, and records the request with its outcome. After an error, or if
-// do never returns, the outcome is unknown: the request may take effect once, at any later time, or never. So a
-// refusal that the model knows, such as for insufficient funds, has to be an answer and not an error.
+// Record calls do, which performs the request, and adds the request and its result to the history.
+// If do returns an error or never returns, the outcome is unknown: the request may take effect
+// once, at any later time, or never. A rejection that is part of the model, such as for
+// insufficient funds, must therefore be returned as a response, not as an error.
 func (h *History[Req, Resp]) Record(request Req, do func() (Resp, error)) (Resp, error) {
 	return h.record(&operation[Req, Resp]{request: request}, do)
 }
@@ -83,7 +87,8 @@ func (h *History[Req, Resp]) record(op *operation[Req, Resp], do func() (Resp, e
 	return answer, err
 }
 
-// Call is [Call], recorded as one operation with all its attempts.
+// Call sends a request with the package-level function [Call], and records it in the history. All
+// attempts together count as one operation.
 func (h *History[Req, Resp]) Call(c *Client, request Req, handle func(ctx context.Context, n *Node, request Req) (Resp, error)) (Resp, error) {
 	op := &operation[Req, Resp]{request: request, unsent: true}
 	return h.record(op, func() (Resp, error) {
@@ -94,8 +99,9 @@ func (h *History[Req, Resp]) Call(c *Client, request Req, handle func(ctx contex
 	})
 }
 
-// maxSearch is how many steps of the model one search may take, which is a fraction of a second. It isn't
-// a time, so that a seed has the same result on every machine.
+// maxSearch limits the model steps of one linearizability search, to a number that takes a fraction
+// of a second. The limit counts steps rather than time, so that a seed has the same result on every
+// machine.
 const maxSearch = 300_000
 
 // Check fails the seed unless the history so far is linearizable. The search for an order is bounded. An object

@@ -30,10 +30,10 @@ func TestSeedsRejoinTheirCluster(t *testing.T) {
 		w.Until("all up", time.Minute, w.AllUp(nodes...))
 		r := w.Rand("schedule")
 		lost := nodes[:1+r.IntN(2)]
-		dark := false
+		poweredOff := false
 		for _, n := range lost {
 			if r.IntN(4) == 0 {
-				dark = true
+				poweredOff = true
 				w.PowerOff(n)
 			} else {
 				w.Crash(n)
@@ -44,7 +44,7 @@ func TestSeedsRejoinTheirCluster(t *testing.T) {
 			w.Restart(n)
 		}
 		w.Until("one cluster", 3*time.Minute, w.AllUp(nodes...))
-		if !dark { // a machine without power refuses no connections, so asking it takes long
+		if !poweredOff { // a machine without power refuses no connections, so asking it takes long
 			require.Len(w.T(), w.Members().Clusters(), 1)
 		}
 	})

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// WithFailover returns s with ProofOfDeath, Proxied, Reject and ProxyEnd drawn from r: all or some processes use
-// proof of death, and firewalls and proxies imitate crashes. Set the swarm before you add nodes.
+// WithFailover returns a copy of s with random values from r for ProofOfDeath, Proxied, Reject and
+// ProxyEnd. All or some processes then use proof of death, while firewalls and proxies break
+// connections in ways that resemble a crash. Call [World.SetSwarm] before you add nodes.
 func (s Swarm) WithFailover(r *rand.Rand) Swarm {
 	s.ProofOfDeath = []float64{1, 1, 1, 0.7}[r.IntN(4)]
 	if on, d := r.IntN(2) == 0, logUniform(r, 8*time.Second, 2*time.Minute); on {
@@ -69,7 +70,8 @@ func (w *World) isolate(n *Node, d time.Duration, breakOff func(*conn)) {
 	})
 }
 
-// closeInTheMiddle loses the last of the bytes in flight, and sends an orderly close to both ends.
+// closeInTheMiddle simulates the death of a proxy: it drops a random suffix of the bytes in flight,
+// and sends an orderly close to both ends.
 func (c *conn) closeInTheMiddle() {
 	c.broken, c.lingers = true, true
 	for _, e := range c.ends {

@@ -22,11 +22,11 @@ var (
 )
 
 const (
-	dialTries   = 5           // attempts of a dial while the link is cut
-	dialRetry   = time.Second // between them
-	minStall    = 200 * time.Millisecond
-	keepaliveMi = 15 * time.Second // least time until keepalive finds a half-open end
-	keepaliveMa = 60 * time.Second // and the most
+	dialTries    = 5           // attempts after which a dial over a cut link times out
+	dialRetry    = time.Second // interval between the attempts of a dial
+	minStall     = 200 * time.Millisecond
+	keepaliveMin = 15 * time.Second // shortest time for keepalive to detect a dead peer
+	keepaliveMax = 60 * time.Second // longest time for keepalive to detect a dead peer
 
 	firstDialerPort = 50_000
 	firstProxyPort  = 20_000
@@ -38,22 +38,22 @@ type network struct {
 	w         *World
 	rng       *rand.Rand
 	listeners map[string]*listener
-	conns     []*conn // connections with a living end, in the order in which they were made
+	conns     []*conn // connections with at least one open end, oldest first
 	lastConn  uint64
 	lastPort  int
-	// healed counts the calls of World.Heal, so that a repair that was scheduled before a
-	// call does nothing after it.
+	// healed counts the calls of World.Heal. The scheduled end of a fault does nothing if this
+	// count has changed, because Heal has then ended the fault already.
 	healed int
 }
 
-// link is one direction between two nodes.
+// link holds the faults of the network path from one node to another, in that direction only.
 type link struct {
-	cuts      int           // how many faults currently cut it
+	cuts      int           // number of active faults that cut this link
 	refuse    bool          // new connections are refused
 	rejects   int           // how many firewalls and dead proxies refuse new connections
-	clogged   int64         // nothing arrives before this instant
-	far       time.Duration // added to the latency
-	disturbed time.Duration // the world's time at which its last fault ended; 0: it had none
+	clogged   int64         // virtual time until which the link holds back new traffic
+	far       time.Duration // extra latency set by World.Distance
+	disturbed time.Duration // virtual time when the link's last fault ends; 0 if none
 }
 
 func (l *link) refuses() bool { return l.refuse || l.rejects > 0 }
@@ -69,12 +69,13 @@ func (n *network) link(from, to *Node) *link {
 	return from.links[to.number]
 }
 
-// blocked reports whether no bytes get from one node to the other.
+// blocked reports whether traffic from the first node to the second is blocked, because the link is
+// cut or the receiver is powered off.
 func (n *network) blocked(from, to *Node) bool {
-	return to.dark || n.link(from, to).cuts > 0
+	return to.poweredOff || n.link(from, to).cuts > 0
 }
 
-// latency draws how long a message takes from one node to the other.
+// latency returns a random one-way latency from the first node to the second.
 func (n *network) latency(from, to *Node) time.Duration {
 	s := &n.w.swarm
 	d := s.LatencyBase + time.Duration(float64(s.LatencyTail)*n.rng.ExpFloat64())
@@ -94,8 +95,8 @@ func (n *network) between(lo, hi time.Duration) time.Duration {
 
 func (n *network) cut(from, to *Node) { n.link(from, to).cuts++ }
 
-// mend removes one cut from a link. The stalled pipes resume with a delay, because TCP
-// notices only when it retransmits.
+// mend undoes one cut of a link. When no cut remains, stalled connections resume after a delay,
+// because TCP notices the repair only when it retransmits.
 func (n *network) mend(from, to *Node) {
 	l := n.link(from, to)
 	if l.cuts == 0 {
@@ -108,7 +109,7 @@ func (n *network) mend(from, to *Node) {
 	}
 }
 
-// flow wakes the pipes that a cut between two nodes has stalled.
+// flow schedules a retransmission on every stalled connection between the two nodes.
 func (n *network) flow(from, to *Node) {
 	for _, c := range n.conns {
 		for _, e := range c.ends {
@@ -119,8 +120,8 @@ func (n *network) flow(from, to *Node) {
 	}
 }
 
-// processGone applies the death of p to the network. If told is true, the machine still
-// runs, and its kernel closes the connections. Otherwise the other ends hear nothing.
+// processGone removes the listeners and connections of the dead process p. If told is true, the
+// machine is still running and closes the connections. Otherwise the peers aren't notified.
 func (n *network) processGone(p *process, told bool) {
 	for addr, l := range n.listeners {
 		if l.p == p {
@@ -136,7 +137,7 @@ func (n *network) processGone(p *process, told bool) {
 	}
 }
 
-// nodeBack lets stalled bytes reach the kernel of a machine that runs again.
+// nodeBack resumes the stalled connections to a machine that has been powered on again.
 func (n *network) nodeBack(back *Node) {
 	for _, other := range n.w.nodes {
 		if !n.blocked(other, back) {
@@ -230,7 +231,8 @@ func (d *dial) cancel() {
 	}
 }
 
-// end tells the dialer the outcome.
+// end completes the dial. After the given delay, the dialer's callback receives the connection e,
+// or err.
 func (d *dial) end(e *end, err error, after time.Duration) {
 	d.over = true
 	p := d.t.p
@@ -249,7 +251,8 @@ func (d *dial) end(e *end, err error, after time.Duration) {
 	}}, after+p.turnDelay())
 }
 
-// syn is one try to reach the other side.
+// syn simulates one TCP connection attempt; try counts the attempts from 0. If the link is blocked,
+// it retries, up to dialTries attempts in total.
 func (d *dial) syn(try int) {
 	n, from := d.t.n, d.t.p.node
 	n.w.after(n.latency(from, d.to), kindNet, "syn "+from.name+">"+d.addr, uint64(try), func() {

@@ -17,36 +17,36 @@ const port = ":2551"
 
 const systemName = "sim"
 
-// Node is a machine that runs one process at a time. Its address stays the same. After a
-// crash, the new process has only the contents of the database. The script and the code
-// in the world may call its methods.
+// Node is a simulated machine with a fixed address, which runs one process at a time. Only data in
+// the simulated database survives from one process to the next. Both the test script and simulated
+// code may call its methods.
 type Node struct {
 	w            *World
 	name         string
-	number       int // in the order of creation
+	number       int // index of this node in World.nodes
 	addr         string
-	links        []*link // from here to each node, by number
+	links        []*link // outgoing links, indexed by the destination's number
 	boot         func(*Node) error
 	relaunch     time.Duration
 	proc         *process
 	incarnations int
-	proxied      bool          // its connections pass through a proxy
-	dark         bool          // the whole machine is off: not even its kernel answers
-	crashed      time.Duration // when a fault last ended its process; 0: never
-	wall         time.Duration // offset of its wall clock
+	proxied      bool          // the node's connections pass through a proxy
+	poweredOff   bool          // the machine is powered off, and sends no TCP resets
+	crashed      time.Duration // virtual time of the last crash or power-off; 0 if none
+	wall         time.Duration // offset of the node's wall clock, from World.SetWall
 }
 
 // NodeOption is one of the options of [World.Node]: [Boot], [Relaunch], [BehindProxy].
 type NodeOption interface{ applyNode(*Node) }
 
-// Boot is the program of a node. Every new process calls it. It may block. An error ends
-// the process.
+// Boot is an option of [World.Node] that sets the node's program. The function is called at the
+// start of each process, and may block. If it returns an error, the process exits.
 type Boot func(n *Node) error
 
 func (b Boot) applyNode(n *Node) { n.boot = b }
 
-// Relaunch is the time after which an orchestrator restarts a process that has exited. The
-// zero value means that it stays down.
+// Relaunch is an option of [World.Node]: the delay after which a process that has exited is
+// restarted, as by an orchestrator. With the zero value, the node stays down.
 type Relaunch time.Duration
 
 func (r Relaunch) applyNode(n *Node) { n.relaunch = time.Duration(r) }
@@ -77,8 +77,8 @@ func (w *World) Nodes() []*Node { return append([]*Node(nil), w.nodes...) }
 func (n *Node) start() {
 	p := newProcess(n)
 	n.proc = p
-	if n.dark {
-		n.dark = false
+	if n.poweredOff {
+		n.poweredOff = false
 		n.w.net.nodeBack(n)
 	}
 	n.w.repair(n.name, "%s starts process %d", n.name, p.number)
@@ -134,7 +134,8 @@ func (n *Node) Clock() actor.Clock { return clock{n.running()} }
 // Executor returns the executor of the node's current process.
 func (n *Node) Executor() actor.Executor { return n.running() }
 
-// Rand returns a random generator of the node's current process for a stream.
+// Rand returns a new random generator whose sequence is determined by the seed, the node's current
+// process and the name stream.
 func (n *Node) Rand(stream string) *rand.Rand { return n.running().rand(stream) }
 
 // Logger returns the logger of the node's current process. It writes into the
@@ -178,8 +179,8 @@ func (n *Node) System() *actor.System {
 // Go runs f in the node's current process; f may block.
 func (n *Node) Go(f func()) { n.running().Go(f) }
 
-// Do runs f in the node's current process, and the world until f returns or the process
-// dies. It reports whether f has returned. Only the script may call it.
+// Do starts f in the node's current process, and runs the simulation until f returns or the process
+// dies. It reports whether f returned. Only the test script may call Do.
 func (n *Node) Do(f func()) bool {
 	p := n.running()
 	finished := false
@@ -188,7 +189,8 @@ func (n *Node) Do(f func()) bool {
 	return finished
 }
 
-// Exit ends the node's current process from inside, as os.Exit does. [Relaunch] applies.
+// Exit terminates the node's current process, like os.Exit, and may be called by code in that
+// process. why is logged. If the node has a [Relaunch] delay, it restarts after that delay.
 func (n *Node) Exit(why string) {
 	if p := n.proc; p != nil {
 		n.exit(p, why)
@@ -196,6 +198,8 @@ func (n *Node) Exit(why string) {
 }
 
 func (n *Node) exit(p *process, why string) {
+	// The caller may be running in p. Kill p in a separate event, when none of its coroutines is
+	// running and all can be unwound.
 	n.w.after(0, kindFault, "exit "+n.name, p.uid, func() {
 		if p.dead {
 			return
@@ -213,17 +217,21 @@ func (n *Node) exit(p *process, why string) {
 	})
 }
 
-// end kills the process. If told is true, its machine lives and closes the connections.
+// end kills the node's process. If told is true, the machine keeps running and closes the
+// connections; otherwise it is powered off.
 func (n *Node) end(told bool) {
 	p := n.proc
 	if p == nil {
 		return
 	}
 	p.kill()
-	n.dark = !told
+	n.poweredOff = !told
 	n.w.net.processGone(p, told)
 }
 
+// running returns the process that a method of n refers to, and fails the seed if there is none.
+// Code that runs on n always receives its own process, even a dead one whose deferred functions are
+// running.
 func (n *Node) running() *process {
 	if n.w.current != nil && n.w.current.proc != nil && n.w.current.proc.node == n {
 		return n.w.current.proc

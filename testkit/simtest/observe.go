@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// frequent are the messages that a report without a subject leaves out.
+// frequent lists the type name prefixes of routine protocol messages, such as heartbeats. They are
+// omitted from the timeline unless the failure names something to filter by.
 var frequent = []string{"cluster.heartbeat", "cluster.beatDue", "cluster.reapDue", "cluster.tick", "membership.Digest", "membership.Seen",
 	"membership.Gossip", "membership.Delta", "membership.Recent", "singleton.tick", "sharding.tick", "cluster.viewChanged", "cluster.Change"}
 
@@ -25,7 +26,7 @@ func (p *process) delivers(s actor.Sending) {
 	if typ == nil || p.dead {
 		return
 	}
-	to := "an asker" // printing an ask would give it a name, which it may not have yet
+	to := "an asker" // printing an ask's ref would register a temporary name
 	if !s.Answer {
 		to = s.To.Location().Path
 	}
@@ -66,10 +67,11 @@ func entityAt(actorPath string) string {
 	return parts[0] + "/" + id
 }
 
-// spawns records the start of a sharded entity. The claim of a persistent one completes the entry.
+// spawns adds a timeline entry if child is a sharded entity. For a persistent entity, the recovered
+// sequence number is added to the entry later, at its claim.
 func (p *process) spawns(child actor.PID) {
 	if id := entityAt(child.Location().Path); id != "" {
-		p.w.disk.scribe.spawned(p, id)
+		p.w.disk.diskRecorder.spawned(p, id)
 	}
 }
 

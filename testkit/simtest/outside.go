@@ -9,11 +9,12 @@ import (
 	"time"
 )
 
-// Measure runs script once, without a test, for programs that measure in virtual time. It
-// returns an error where a test would fail. It blocks until the script returns.
+// Measure runs script once with the given seed, outside of a Go test. It is meant for programs that
+// take measurements in virtual time. It blocks until the script returns, and returns an error in
+// the cases in which a test would fail.
 func Measure(seed uint64, script func(w *World)) error {
 	t := &outside{}
-	s := &scenario{t: t, where: ".", script: script, limits: defaultPatience(24 * time.Hour)}
+	s := &scenario{t: t, where: ".", script: script, limits: defaultHangLimits(24 * time.Hour)}
 	apart(func() { s.conclude([]*outcome{s.play(take{seed: seed, first: true})}) })
 	if t.failed {
 		return errors.New(strings.Join(t.said, "\n"))
@@ -21,9 +22,9 @@ func Measure(seed uint64, script func(w *World)) error {
 	return nil
 }
 
-// outside takes the place of the test if there is none.
+// outside is the minimal testing.TB that [Measure] uses in place of a real test.
 type outside struct {
-	testing.TB // nil: a world uses no other methods
+	testing.TB // always nil; embedded only to satisfy the interface
 	failed     bool
 	said       []string
 }

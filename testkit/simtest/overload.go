@@ -29,7 +29,8 @@ func (s Swarm) WithOverload(r *rand.Rand) Swarm {
 	return s
 }
 
-// messageMax is the default of codec.MaxSize, less room for the other fields of a message.
+// messageMax is the largest simulated payload: the default of codec.MaxSize, minus 1 KiB for the
+// message's other fields.
 const messageMax = 1<<20 - 1<<10
 
 // MessageSize draws the size in bytes for the payload of a message. Most payloads are empty, so that a seed stays
@@ -44,7 +45,8 @@ func (s Swarm) MessageSize(r *rand.Rand) int {
 	return int(logUniformF(r, 1, float64(s.MessageMax)))
 }
 
-// memory is the actor.Memory of a process. It ignores the real machine.
+// memory implements actor.Memory for a simulated process. It derives the memory use from the
+// mailboxes and from injected bursts, not from the real heap.
 type memory struct{ p *process }
 
 func (m memory) Limit() int64 { return m.p.memoryLimit }
@@ -62,14 +64,16 @@ func (m memory) Live() int64 {
 	return m.p.sys.MailboxBytes()
 }
 
-// ballast stands for the messages of a burst.
+// ballast is a dummy message whose reported size in bytes is its value. [World.Burst] uses it to
+// fill the mailboxes without allocating memory.
 type ballast int
 
 func (b ballast) MessageSize() int { return int(b) }
 
-// Burst floods an unrelated actor of a node for the time d, so that the mailboxes have no room left. In the second half of
-// that time, the whole memory is short too, and the node refuses the application's messages from other nodes. Burst doesn't
-// wait. It does nothing to a process that has started without the MemoryLimit of the [Swarm].
+// Burst simulates an overload of n for the duration d. It floods a dummy actor, which uses up the
+// memory budget that all mailboxes share. During the second half of d, the whole process is also
+// low on memory, and refuses application messages from other nodes. Burst returns immediately. It
+// has no effect on a process that started without [Swarm.MemoryLimit].
 func (w *World) Burst(n *Node, d time.Duration) {
 	p := n.proc
 	if p == nil || p.sys == nil || p.memoryLimit <= 0 {
@@ -94,10 +98,11 @@ func (w *World) Burst(n *Node, d time.Duration) {
 	p.Go(func() { p.flood(name, over) })
 }
 
-// flood starts an actor that takes all the room of the mailboxes until over opens.
+// flood spawns an actor that occupies the remaining memory budget of the mailboxes until the latch
+// over opens.
 func (p *process) flood(name string, over *actor.Latch) {
 	limit := cmp.Or(p.sys.Config().MailboxBytes, p.memoryLimit/4)
-	_, _ = p.sys.Spawn(name, func() actor.Actor { // a system that is stopping has no burst
+	_, _ = p.sys.Spawn(name, func() actor.Actor { // if the system is stopping, the burst is skipped
 		return floodedActor{p, limit, over}
 	})
 }

@@ -15,11 +15,11 @@ import (
 //go:embed page.html
 var pageSource string
 
-// The size of a page.
+// The dimensions of the HTML failure report.
 const (
 	pageRows   = 400
 	tailEvents = 60
-	laneWidth  = 88 // pixels
+	laneWidth  = 88 // width of a diagram column, in pixels
 )
 
 // page is the HTML form of a report: a space-time diagram in which time runs downwards, with one row for each
@@ -44,20 +44,21 @@ type pageLane struct {
 type pageRow struct {
 	Class, Time, Place   string
 	Text, Outcome, Alarm string
-	Answered             string // when
+	Answered             string // formatted time at which the reply arrived
 	Cut                  bool
 	Lanes                []pageLane
-	X                    int // of the entry's lane; 0: it has none
+	X                    int // x coordinate of the step's column; 0 if it has none
 	Request, Answer      *pageArrow
 }
 
-// pageArrow is an arrow between two lanes. A lost one ends halfway.
+// pageArrow is an arrow between two columns of the diagram. The arrow of a lost message stops short
+// of its target.
 type pageArrow struct {
 	From, To int
 	Lost     bool
 }
 
-// Back returns where the base of the arrow's head is.
+// Back returns the x coordinate of the base of the arrowhead.
 func (a *pageArrow) Back() int {
 	if a.To > a.From {
 		return a.To - 8
@@ -72,7 +73,8 @@ func newArrow(from, to int, lost bool) *pageArrow {
 	return &pageArrow{From: from, To: to, Lost: lost}
 }
 
-// writePage writes the page of a report, and returns its URL or why there is none.
+// writePage writes r as an HTML file, and returns the file's URL, or an error text if writing
+// failed. It returns "" if HTML reports are disabled.
 func (s *scenario) writePage(r *report) string {
 	if s.pages == "" {
 		return ""
@@ -144,7 +146,7 @@ func newPage(test string, r *report) *page {
 	return p
 }
 
-// x returns the position of a lane, or 0 if the diagram has no such lane.
+// x returns the x coordinate of the named column, or 0 if the diagram has no such column.
 func (p *page) x(name string) int {
 	for _, l := range p.Lanes {
 		if l.Name == name {

@@ -6,14 +6,16 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// plan says which parts of a seed take place. The zero plan leaves out nothing. Shrinking
-// searches for a small plan that fails like the whole seed.
+// plan selects which of a seed's client operations and faults a run includes. The zero plan
+// includes all of them. Shrinking searches for a small plan that still fails in the same way.
 type plan struct {
 	off   []string       // fields of Swarm that are set to zero
 	sizes map[string]int // upper limits for World.Size
-	// Only this window of each Chaos and Load takes place. until == 0: up to the end.
+	// from and until restrict each Chaos and Load to this time window, measured from its start. If
+	// until is 0, the window extends to the end.
 	from, until time.Duration
-	// A list that isn't nil replaces what the seed would draw.
+	// operations lists the client operations to run. If this list or one of the next two is nil,
+	// the run includes all that the seed generates.
 	operations []operationID
 	faults     []injection
 	mishaps    []mishap
@@ -21,46 +23,50 @@ type plan struct {
 
 type operationID struct{ load, number int }
 
-// injection is a fault of Chaos, with all that is needed to inject it without the others.
+// injection describes one fault injected by [World.Chaos], in enough detail to replay it without
+// the other faults.
 type injection struct {
-	chaos  int // the number of the call of Chaos
+	chaos  int // index of the Chaos call that injected the fault
 	family string
-	at     time.Duration // since that call
-	draws  int           // how many numbers had been drawn from the stream of Chaos
+	at     time.Duration // time of the fault, from the start of its Chaos call
+	draws  int           // position in the random stream just before the fault
 }
 
-// mishap is a fault of one call or write. The key depends on the content of the call and not
-// on its time, so it stays the same when other parts of the seed are left out.
+// mishap records that one call or write was lost or delayed, or that its reply was lost. Its key is
+// derived from the content of the call rather than its time, so the key stays valid when shrinking
+// omits other parts of the run.
 type mishap struct {
 	key  uint32
 	fate fate
 }
 
-// fate is what happens to a call or a write.
+// fate specifies the fault, if any, that the simulator injects into one call or write.
 type fate uint8
 
 const (
 	fateNone        fate = iota
-	fateAnswerLost       // it takes effect, and the caller doesn't learn that
-	fateRequestLost      // it has no effect
-	fateLate             // it takes effect after the caller has given up
+	fateAnswerLost       // the call takes effect, but its reply is lost
+	fateRequestLost      // the request is lost, and has no effect
+	fateLate             // the call takes effect after the caller has given up
 )
 
-// usage is what took place in a run: the material for a smaller plan.
+// usage lists the client operations and faults that actually occurred in a run. The shrinker builds
+// smaller plans from it.
 type usage struct {
 	operations []operationID
 	faults     []injection
 	mishaps    []mishap
 	sizes      map[string]int
-	span       time.Duration // the longest Chaos or Load
-	first      time.Duration // the earliest operation or fault, since its Load or Chaos began
-	last       time.Duration // the latest
+	span       time.Duration // duration of the longest Chaos or Load
+	first      time.Duration // offset of the first operation or fault in its Load or Chaos
+	last       time.Duration // offset of the last operation or fault in its Load or Chaos
 	loads      int
 	chaoses    int
 	repeats    map[uint64]uint64 // how often each call was made, by the hash of its content
 }
 
-// window returns the part of the time d that the plan keeps.
+// window returns the time range to simulate of a Chaos or Load with the duration d. The range is 0
+// to d, unless shrinking has narrowed it.
 func (w *World) window(d time.Duration) (from, until time.Duration) {
 	w.used.span = max(w.used.span, d)
 	if w.plan.until > 0 {
@@ -69,7 +75,9 @@ func (w *World) window(d time.Duration) (from, until time.Duration) {
 	return min(w.plan.from, d), d
 }
 
-// begins records the time of an operation or a fault, before it is added to its list.
+// begins extends the range from u.first to u.last to include at, the time of an operation or fault.
+// Call it before appending the item to its list, because it recognises the first item by the empty
+// lists.
 func (u *usage) begins(at time.Duration) {
 	if len(u.operations)+len(u.faults) == 0 || at < u.first {
 		u.first = at
@@ -77,10 +85,12 @@ func (u *usage) begins(at time.Duration) {
 	u.last = max(u.last, at)
 }
 
-// events returns the size of a run, which shrinking reduces.
+// events returns the total number of client operations and faults in the run. Shrinking tries to
+// minimise it.
 func (u *usage) events() int { return len(u.operations) + len(u.faults) + len(u.mishaps) }
 
-// identify returns a key for a call, made of its content and the number of such calls before.
+// identify returns a key for a call that doesn't depend on the call's time: a hash of content and
+// of the number of earlier calls with the same content.
 func (w *World) identify(content string) uint64 {
 	h := xxhash.Sum64String(content)
 	before := w.used.repeats[h]
@@ -88,7 +98,9 @@ func (w *World) identify(content string) uint64 {
 	return mix(h^before, 0x9e3779b97f4a7c15)
 }
 
-// decide returns the fate of a call: the one that was drawn, unless the plan lists the mishaps.
+// decide returns the fault to inject into the call with the given key, and records it for
+// shrinking. Normally this is the random choice drawn. If a shrunk run has a list of faulty calls,
+// that list decides instead.
 func (w *World) decide(key uint64, drawn fate) fate {
 	m := mishap{key: uint32(key), fate: drawn}
 	if w.plan.mishaps != nil {

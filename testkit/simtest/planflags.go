@@ -95,7 +95,8 @@ func fields(text string, separator rune) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == separator || r == ' ' })
 }
 
-// maxPlanItems bounds the numbers in -sim.keep that cost time or memory.
+// maxPlanItems is the largest integer accepted in the flag -sim.keep, so that a mistyped value
+// can't exhaust time or memory.
 const maxPlanItems = 10_000_000
 
 // set reads one part of -sim.keep, and reports whether the part is valid.

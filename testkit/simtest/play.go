@@ -6,27 +6,31 @@ import (
 	"strings"
 )
 
-// take says how to run a seed once.
+// take holds the parameters for one run of a seed.
 type take struct {
 	seed uint64
 	plan plan
-	// first is true for the run that counts for the test. Later runs of the seed log nothing.
+	// first is true for the original run of a seed. Reruns, such as those for shrinking, don't log
+	// and don't count towards the test's statistics.
 	first bool
 	echo  bool
-	// detailed asks for a detailed chronicle, with the protocol messages about the given words.
+	// detailed makes the run record requests, writes and messages for the failure report. If about
+	// isn't empty, it records only those protocol messages that mention one of its strings.
 	detailed bool
 	about    []string
-	keep     bool     // see trace
-	follow   []record // see trace
+	keep     bool     // keep all trace records, to compare with a second run
+	follow   []record // trace of an earlier run that this run must reproduce
 }
 
 type outcome struct {
 	take
-	index   int // in the list of seeds
-	w       *World
-	v       *verdict
-	hang    string // why the run never ended; w and v are then nil, because they are still in use
-	differs string // how a second run differed
+	index int // position of this seed in the test's list of seeds
+	w     *World
+	v     *verdict
+	// hang describes why the run hung, and is empty if it finished. After a hang the fields w and v
+	// are nil, because the stuck goroutines may still use their values.
+	hang    string
+	differs string // how two runs of the seed diverged; empty if they didn't
 }
 
 func (o *outcome) passed() bool {
@@ -37,8 +41,10 @@ func (o *outcome) skipped() bool {
 	return o.hang == "" && o.differs == "" && !o.v.failed && o.v.skipped
 }
 
-// rank orders failures for the report. When an outer test fails, all running seeds see that. Then the seed
-// whose script was cut short is the cause, or else most likely the seed that ended first.
+// rank returns a sort key for failed seeds; the seed with the lowest key is reported. Seeds that
+// failed through [World.T] come first, in list order. If a script fails the enclosing test
+// directly, all running seeds appear to fail. A seed whose script was aborted is then the cause,
+// and ranks before the others; without one, the stable sort selects the seed that finished first.
 func (o *outcome) rank() int {
 	switch {
 	case !o.v.outer:
@@ -62,7 +68,7 @@ func (s *scenario) play(r take) *outcome {
 	}
 	dog := &watchdog{w: w, limits: s.limits, progress: s.progress, replay: func() string { return s.replay(r) }}
 	if hang := dog.run(func() { w.perform(v, s.script) }); hang != "" {
-		v.quiet.Store(true) // the run may continue when the test has ended
+		v.quiet.Store(true) // a hung run must not log after the test has ended
 		return &outcome{take: r, hang: hang}
 	}
 	if r.echo {

@@ -13,34 +13,37 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// process is one incarnation of a node. It is the actor.Executor and, through clock, the
-// actor.Clock of the node's system. Once it is dead, both do nothing.
+// process is one incarnation of a simulated node. It provides the actor.Executor and the
+// actor.Clock of the node's actor system. Once the process is dead, new tasks and timers are
+// ignored.
 type process struct {
 	w       *World
 	node    *Node
-	number  int // of the incarnation, from 1
+	number  int // incarnation number on its node, starting at 1
 	uid     uint64
 	sys     *actor.System
-	cluster *cluster.Cluster // nil unless the node is Clustered
-	config  cluster.Config   // of cluster
-	remote  *remote.Remote   // nil if unknown
+	cluster *cluster.Cluster // cluster handle; nil unless the node is Clustered
+	config  cluster.Config   // configuration with which the cluster was opened
+	remote  *remote.Remote   // remoting layer, for the leak check; nil if not registered
 	rng     *rand.Rand
 	born    int64
 	skew    time.Duration
 
 	memoryLimit int64
-	floods      int // bursts that fill the mailboxes now
-	shortages   int // bursts that make the memory short now
+	floods      int // number of bursts that currently fill the mailboxes
+	shortages   int // number of bursts that currently simulate low memory
 
-	booted  bool // the node's program has returned
-	stopped bool // the script has asked it to stop
-	crashed bool // a fault has ended it
+	booted  bool // the node's Boot function has returned successfully
+	stopped bool // World.Stop has asked this process to stop
+	crashed bool // a crash or power-off has killed this process
 	dead    bool
 	paused  bool
-	woke    time.Duration // when the last pause ended; 0: there was none
+	woke    time.Duration // virtual time at which the last pause ended; 0 if none
 	held    []*event      // events that became due during a pause
 	parked  map[uint64]*strand
-	thens   map[string]*then // by persistence id; only for a detailed chronicle
+	// thens holds the pending Effect.Then callback of each persistence id. It is filled only when a
+	// failure is rerun for its report.
+	thens map[string]*then
 }
 
 func newProcess(n *Node) *process {
@@ -56,17 +59,19 @@ func newProcess(n *Node) *process {
 	return p
 }
 
-// rand returns the incarnation's own random generator for a stream.
+// rand returns a new random generator whose sequence is determined by the seed, this process and
+// the name stream.
 func (p *process) rand(stream string) *rand.Rand {
 	return p.w.Rand(fmt.Sprintf("%s/%d/%s", p.node.name, p.number, stream))
 }
 
-// ready reports whether the process takes requests of clients.
+// ready reports whether clients may send requests to p: it has booted and, if it is clustered, has
+// become Up and hasn't left.
 func (p *process) ready() bool {
 	return p.booted && (p.cluster == nil || p.cluster.Up().IsOpen() && !p.cluster.Ended().IsOpen())
 }
 
-// turnDelay draws the time that a task waits for a processor.
+// turnDelay returns a random scheduling delay, which simulates a task's wait for a processor.
 func (p *process) turnDelay() time.Duration {
 	return time.Duration(p.rng.Int64N(int64(p.w.swarm.TurnMax) + 1))
 }
@@ -104,8 +109,8 @@ func (c clock) AfterFunc(d time.Duration, f func()) actor.Timer {
 	return p.w.push(event{kind: kindTimer, proc: p, arg: uint64(d), call: f}, d)
 }
 
-// kill ends the process. Of its code, only the deferred functions of parked strands still
-// run.
+// kill marks the process as dead and unwinds its blocked coroutines. Their deferred functions run,
+// but no other code of the process does.
 func (p *process) kill() {
 	if p.dead {
 		return
@@ -116,6 +121,7 @@ func (p *process) kill() {
 		p.skipThens()
 	}
 	p.thens = nil
+	// Unwind in a fixed order, so that the deferred functions run deterministically.
 	for _, id := range slices.Sorted(maps.Keys(p.parked)) {
 		p.w.unwind(p.parked[id])
 	}

@@ -11,8 +11,8 @@ import (
 // progressEvery is the real time between two lines about the progress of a test.
 const progressEvery = 10 * time.Second
 
-// progress tells how far a long run has got. It bypasses the test's log, which appears only at the end. Its
-// methods do nothing for nil.
+// progress periodically prints how far a long test has advanced. It bypasses the test's log, which
+// appears only at the end. Its methods do nothing on a nil receiver.
 type progress struct {
 	name  string
 	out   io.Writer
@@ -21,14 +21,15 @@ type progress struct {
 	mu          sync.Mutex
 	began, last time.Time
 	done, total int
-	phase       string // replaces the count of seeds
+	phase       string // if set, status text to print instead of the seed count
 }
 
 func newProgress(name string, out io.Writer) *progress {
 	return &progress{name: name, out: out, every: progressEvery, began: time.Now(), last: time.Now(), total: 1}
 }
 
-// update calls change, and prints the state with the detail if a line is due.
+// update calls change with p.mu held. If p.every has passed since the last progress line, it prints
+// a new one, with detail appended to the seed count.
 func (p *progress) update(change func(), detail string) {
 	if p == nil {
 		return
@@ -57,7 +58,8 @@ func (p *progress) running(seed uint64, at time.Duration) {
 	p.update(func() {}, fmt.Sprintf("; seed %d is at %v of virtual time", seed, at.Round(time.Second)))
 }
 
-// ended counts a seed. A hang is printed at once, because its report comes only after the other seeds.
+// ended counts a finished seed. If the seed hung, ended prints that immediately, because the full
+// report appears only after all other seeds have run.
 func (p *progress) ended(o *outcome) {
 	p.update(func() {
 		p.done++

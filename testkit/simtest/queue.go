@@ -6,13 +6,13 @@ import "github.com/troupe-go/troupe/actor"
 type kind uint8
 
 const (
-	kindTurn    kind = iota + 1 // a task of an executor
+	kindTurn    kind = iota + 1 // an executor task runs, such as an actor's turn
 	kindGo                      // the start of a function given to Executor.Go
 	kindResume                  // a parked coroutine continues
 	kindTimer                   // a timer of a node's clock
 	kindNet                     // something happens to a connection
 	kindDisk                    // an operation of the simulated database ends
-	kindFault                   // the world does something to a node or a link
+	kindFault                   // a fault is injected or ends
 	kindNote                    // a note by the script or a checker
 	kindDeliver                 // bytes reach the other end of a connection
 )
@@ -27,19 +27,19 @@ func (k kind) String() string {
 	return "?"
 }
 
-// event is one entry of the world's heap. Exactly one of task, strand and call
-// is set. It is also the actor.Timer of a clock's timer.
+// event is an action that is scheduled for a point in virtual time. Exactly one of task, strand and
+// call is set. For a timer, the event also serves as the actor.Timer.
 type event struct {
-	at   int64  // virtual nanoseconds since the world began
-	tie  uint64 // drawn by push: orders events at the same instant
-	seq  uint64 // decides if the ties are equal
+	at   int64  // due time, in virtual nanoseconds since the world began
+	tie  uint64 // random number that orders events with the same due time
+	seq  uint64 // sequence number of scheduling; the final tie-breaker
 	kind kind
-	done bool // fired or stopped
+	done bool // the event has run or was cancelled
 	home *queue
 
-	proc   *process // nil for the world's own events
-	label  string   // stable text for the trace
-	arg    uint64   // stable number for the trace
+	proc   *process // process that runs the event; nil for simulator events
+	label  string   // description for the trace; must be deterministic
+	arg    uint64   // numeric detail for the trace; must be deterministic
 	task   actor.Task
 	strand *strand
 	call   func()
@@ -54,12 +54,12 @@ func (e *event) Stop() bool {
 	return true
 }
 
-// queue is the heap of events. Stopped timers stay in it until they are due or until most
-// events are stopped ones.
+// queue is the priority queue of scheduled events. Cancelled timers are removed lazily: when they
+// reach the front, or when they make up more than half of the queue.
 type queue struct {
 	events  events
 	stopped int
-	spent   []*event // for reuse
+	spent   []*event // free list of finished events, to save allocations
 }
 
 // recycle keeps an event that has happened for reuse. It doesn't reuse timers: their
@@ -71,7 +71,8 @@ func (q *queue) recycle(e *event) {
 	}
 }
 
-// fresh returns a copy of what, in a recycled event if there is one.
+// fresh returns a pointer to a copy of its argument, reusing an event from the free list if
+// possible.
 func (q *queue) fresh(what event) *event {
 	last := len(q.spent) - 1
 	if last < 0 {
@@ -127,7 +128,8 @@ func (q *queue) compact() {
 	q.events.init()
 }
 
-// before orders events by time, then by random ties.
+// before reports whether e runs before o. Events are ordered by due time, then by their random
+// tie-breaker, and then by sequence number.
 func (e *event) before(o *event) bool {
 	if e.at != o.at {
 		return e.at < o.at

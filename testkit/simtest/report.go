@@ -10,17 +10,18 @@ import (
 	"unicode/utf8"
 )
 
-// The size of a report, which fits one screen unless its subjects have many writes.
+// Size limits of the text report, chosen to fit one screen. A report exceeds them if the affected
+// entities have many writes.
 const (
 	reportLines  = 42
 	storyLines   = 34
 	failureLines = 10
 	lineWidth    = 170
-	minText      = 40 // characters that remain of a step, whatever else its line has
+	minText      = 40 // a step's text is never clipped to fewer characters
 )
 
 type report struct {
-	run      *outcome // whose failure and chronicle are shown
+	run      *outcome // the run whose failure and timeline the report shows
 	story    *story
 	headline string
 	remarks  []string
@@ -67,7 +68,8 @@ func (s *scenario) explain(failed *outcome, others []*outcome) (text string) {
 	return r.text(s.writePage(r))
 }
 
-// bareReport has what a user needs most, for a failure whose report has ended in the panic p.
+// bareReport returns a minimal report with the seed, the replay command and the failure. It is the
+// fallback if building the full report panics with the value p.
 func (s *scenario) bareReport(failed *outcome, p any) string {
 	r := &report{run: failed}
 	return fmt.Sprintf("seed %d fails\nreplay: %s\n\nbroken:\n%s\n\nThe story is missing because of a bug in the simulator; please report it:\npanic: %v\n%s",
@@ -82,7 +84,7 @@ func (u *usage) summary() string {
 	return text + ")"
 }
 
-// failure returns the messages of the failure, the first with its place in the code.
+// failure returns the run's failure messages, with the source location appended to the first line.
 func (r *report) failure() string {
 	v := r.run.v
 	first, rest, more := strings.Cut(strings.Join(v.text, "\n"), "\n")
@@ -149,10 +151,11 @@ func (e *entry) place() string {
 	return e.lane
 }
 
-// slowAnswer is the delay from which on a line says when the answer came.
+// slowAnswer is the response time above which a report also prints when the reply arrived.
 const slowAnswer = 100 * time.Millisecond
 
-// line formats an entry for the text. What went wrong is never clipped in favour of the rest.
+// line formats the entry as one line of the text report. If space is short, the description of a
+// problem has priority over the rest of the line.
 func (e *entry) line(placeWidth int) string {
 	head := fmt.Sprintf("%9s  %-*s  ", seconds(e.at), placeWidth, e.place())
 	var outcome, alarm string
@@ -173,7 +176,8 @@ func (e *entry) line(placeWidth int) string {
 	return printable(head + clip(e.text, max(room-utf8.RuneCountInString(outcome), minText)) + outcome + alarm)
 }
 
-// repetitions describes the requests that were folded into the entry.
+// repetitions returns a suffix such as " (3 times, until 1.500s)" if identical requests were merged
+// into the entry, and "" otherwise.
 func (e *entry) repetitions() string {
 	if e.repeats == 0 {
 		return ""

@@ -32,29 +32,30 @@ var (
 	flagHang   = flag.Duration("sim.hang", 2*time.Minute, "real time without an event after which a seed counts as hanging, if no cause was found earlier")
 )
 
-// Run runs script for the given number of seeds, each in its own [World], until one fails. It shrinks the
-// lowest seed that fails, and reports the story of the shrunk run, the command that replays it, and the
-// path of an HTML page with a diagram. A seed that hangs is reported too, and doesn't stop the others. These
-// flags change what runs:
+// Run calls script once for each of the given number of random seeds, each time with a new [World],
+// until a seed fails. It then shrinks the lowest failing seed, by omitting faults and operations
+// that the failure doesn't need. The report shows a timeline of the shrunk run, the command that
+// replays it, and the path of an HTML diagram. A seed that hangs is reported too, and doesn't stop
+// the others. These flags control the runs:
 //
-//	-sim.seed=N    only seed N, with logs, and without shrinking
+//	-sim.seed=N    run only seed N, with logs, and without shrinking
 //	-sim.shrink    with -sim.seed: shrink the failure
-//	-sim.keep=P    with -sim.seed: only the parts P, which a report has printed
-//	-sim.seeds=N   N seeds, whatever the test asks for
-//	-sim.times=N   N times as many seeds as the test asks for
+//	-sim.keep=P    with -sim.seed: run only the parts P, as printed by a report
+//	-sim.seeds=N   run N seeds, whatever the test asks for
+//	-sim.times=N   run N times as many seeds as the test asks for
 //	-sim.first=N   begin with seed N
 //	-sim.off=A,B   turn off the faults A and B of the seed's [Swarm]
 //	-sim.budget=D  shrink for at most the real time D, by default 45 s
 //	-sim.pages=F   write HTML pages into the folder F
-//	-sim.twice=P   run the share P of the seeds twice and compare the traces
+//	-sim.twice=P   run the fraction P of the seeds twice and compare the traces
 //
-// Put seeds that have failed into testdata/seeds/NAME_OF_TEST.txt, one in each line, with a
+// List seeds that have failed in testdata/seeds/NAME_OF_TEST.txt, one per line, followed by a
 // remark. They always run first.
 //
-// As many seeds run at the same time as there are processors, and a seed may run many times. So
-// script must keep its state in its own variables. Inside script, use [World.T] and not an outer test.
-// Its Skip ends one seed; the test is skipped if all seeds are. The replay command selects a test by its
-// name, so give each call of Run its own test or subtest.
+// Seeds run in parallel, one per processor, and a seed may run many times, so script must keep all
+// its state in local variables. Inside script, use [World.T] instead of the enclosing test. Calling
+// Skip on it skips one seed; the test is skipped if all seeds are. The replay command selects a
+// test by name, so give each call of Run its own test or subtest.
 func Run(t *testing.T, seeds int, script func(w *World)) {
 	t.Helper()
 	s := newScenario(t, script)
@@ -90,16 +91,17 @@ func Replay(t *testing.T, script func(w *World), seeds ...uint64) {
 	s.all(seeds, 1)
 }
 
-// scenario is a script with its test.
+// scenario holds a simulation script, the test that runs it, and the settings that all its seeds
+// share.
 type scenario struct {
 	t        testing.TB
 	where    string // the import path of the test's package
 	script   func(w *World)
-	plan     plan          // from the command line
-	budget   time.Duration // for shrinking
-	pages    string        // the folder for HTML pages; "": none are written
-	limits   patience
-	campaign *campaign // nil: nothing is counted
+	plan     plan          // restrictions from the flags -sim.keep and -sim.off
+	budget   time.Duration // real time that shrinking a failure may take
+	pages    string        // folder for HTML reports; empty disables them
+	limits   hangLimits
+	campaign *campaign // statistics over all seeds; nil if none are collected
 	progress *progress
 }
 
@@ -115,7 +117,7 @@ func newScenario(t *testing.T, script func(w *World)) *scenario {
 		t.Fatal("-sim.keep selects parts of one seed: add -sim.seed, as in the report")
 	}
 	s := &scenario{t: t, where: testPackage(), script: script, plan: p, budget: *flagBudget, pages: cmp.Or(*flagPages, os.TempDir()),
-		limits: defaultPatience(*flagHang), progress: newProgress(t.Name(), os.Stderr)}
+		limits: defaultHangLimits(*flagHang), progress: newProgress(t.Name(), os.Stderr)}
 	if t.Name() == "" { // an example has no real test
 		return s
 	}
@@ -128,7 +130,7 @@ func newScenario(t *testing.T, script func(w *World)) *scenario {
 	return s
 }
 
-// single runs the seed of the command line.
+// single runs the one seed that the flag -sim.seed selects, and reports its result.
 func (s *scenario) single(seed uint64) {
 	s.t.Helper()
 	if !*flagShrink {
@@ -149,7 +151,7 @@ func (s *scenario) all(seeds []uint64, lanes int) {
 		next, hangs int
 		passed      int
 		stop        bool
-		ended       []*outcome // without those that passed
+		ended       []*outcome // outcomes of the seeds that didn't pass
 		wg          sync.WaitGroup
 	)
 	claim := func(last *outcome) (index int, ok bool) {
@@ -192,7 +194,9 @@ func (s *scenario) all(seeds []uint64, lanes int) {
 	s.conclude(ended)
 }
 
-// verify runs a seed, and for some seeds checks that a second run does the same.
+// verify runs a seed and returns its outcome. For the fraction -sim.twice of the seeds, it runs the
+// seed again and checks that the traces are identical. If echo is true, logs are printed as they
+// are written.
 func (s *scenario) verify(seed uint64, echo bool) *outcome {
 	// The seed alone decides whether it runs twice.
 	twice := float64(mix(seed, 0x9e3779b97f4a7c15)>>11)/(1<<53) < *flagTwice
@@ -247,8 +251,8 @@ func (s *scenario) conclude(ended []*outcome) {
 	}
 }
 
-// saved reads the seeds that have failed before. After most code changes a seed does
-// something else, so this is a reminder more than a proof.
+// saved returns the previously failing seeds that are listed for t in testdata/seeds. They are only
+// weak regression tests, because most code changes alter what a seed does.
 func saved(t *testing.T) (seeds []uint64) {
 	t.Helper()
 	name := strings.ReplaceAll(t.Name(), "/", "_")

@@ -9,34 +9,41 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// search looks for an order of the operations on one object.
+// search is the linearizability check for one key of a [History]. It looks for a sequential order
+// of the operations that agrees with the model.
 type search[Req, Resp any] struct {
 	h        *History[Req, Resp]
 	ops      []*operation[Req, Resp]
 	steps    int
 	panicked any
-	stack    string // of the panic
+	stack    string // stack trace of a panic in Model.Step
 }
 
 // modelFailed is the panic that replaces runtime.Goexit when an assertion in Model.Step fails. Porcupine would wait
 // forever for a goroutine that has exited.
 type modelFailed struct{}
 
-// position is the state of a search.
+// position is the state of a linearizability search after it has put some of the operations in
+// order.
 type position struct {
 	state  any
-	latest int64 // the last call among the operations with answers that are placed
-	ended  bool  // the history is over; what is placed now never took effect
+	latest int64 // latest call time of the answered operations ordered so far
+	// ended is set once the search has passed the end-of-history marker. Operations that are
+	// ordered after the marker count as never having taken effect.
+	ended bool
 }
 
-// candidate is an operation in a search. An unknown outcome can't be placed after a call at limit or later.
+// candidate is an operation in a linearizability search. If its outcome is unknown, limit bounds
+// how late it may take effect: it must precede every answered operation that was called at or after
+// the logical time limit.
 type candidate[Req, Resp any] struct {
 	*operation[Req, Resp]
 	limit int64
 }
 
-// candidates returns the operations for porcupine, followed by the end of the history. An operation with an unknown
-// outcome takes effect before reach later ones have, or never.
+// candidates converts the history to porcupine's input, and appends an end-of-history marker. reach
+// narrows the search: an operation with an unknown outcome must take effect before the reach-th
+// answered operation that was called after it failed, or never.
 func (s *search[Req, Resp]) candidates(reach int) (all []porcupine.Operation) {
 	var calls []int64
 	for _, op := range s.ops {
@@ -57,10 +64,12 @@ func (s *search[Req, Resp]) candidates(reach int) (all []porcupine.Operation) {
 	return append(all, porcupine.Operation{Call: s.h.clock + 1, Return: s.h.clock + 2})
 }
 
-// run reports whether there is an order. If not, it returns the longest order of some of the operations.
+// run reports whether the operations are linearizable. If they aren't, longest holds the indexes of
+// the longest valid partial order.
 //
-// Each unknown outcome doubles the work for all later operations. Nearly all such requests take effect soon or
-// never, so the first searches assume that. Any order that they find is valid; only the last search can refute.
+// Each operation with an unknown outcome doubles the work for all later ones. Nearly all of them
+// take effect soon or never, so run first tries two cheaper searches that assume this. Any order
+// that these find is valid, but only the final, unrestricted search can prove that none exists.
 func (s *search[Req, Resp]) run() (ok bool, longest []int) {
 	var all []porcupine.Operation
 	model := porcupine.Model{Init: func() any { return position{state: s.h.init} }, Step: s.step, Equal: reflect.DeepEqual}
@@ -76,7 +85,7 @@ func (s *search[Req, Resp]) run() (ok bool, longest []int) {
 		return len(slices.DeleteFunc(slices.Clone(order), func(i int) bool { return !s.ops[i].known }))
 	}
 	orders := info.PartialLinearizations()[0]
-	slices.SortFunc(orders, slices.Compare) // they come from a map
+	slices.SortFunc(orders, slices.Compare) // porcupine returns them in random map order
 	most := -1
 	for _, order := range orders {
 		if n := known(order); n > most {
@@ -86,7 +95,9 @@ func (s *search[Req, Resp]) run() (ok bool, longest []int) {
 	return false, longest
 }
 
-// step is the model as porcupine needs it. It runs on a goroutine of porcupine, while the world waits.
+// step adapts Model.Step to porcupine. It reports whether the operation input may come next in
+// state, and returns the resulting state. It runs on one of porcupine's goroutines, while the
+// simulation waits.
 func (s *search[Req, Resp]) step(state, input, _ any) (ok bool, next any) {
 	s.steps++
 	if s.steps > s.h.maxSteps || s.panicked != nil {
@@ -108,13 +119,14 @@ func (s *search[Req, Resp]) step(state, input, _ any) (ok bool, next any) {
 		}
 	}()
 	after, answer := s.h.step(at.state, op.request)
-	if !op.known { // if it changes nothing here, it may as well come after the end
+	if !op.known { // prune: changing nothing equals never taking effect
 		return !reflect.DeepEqual(at.state, after), position{state: after, latest: at.latest}
 	}
 	return reflect.DeepEqual(answer, op.answer), position{state: after, latest: max(at.latest, op.call)}
 }
 
-// explain names the first operation that can't continue the longest order.
+// explain returns the failure message for a history that isn't linearizable. It replays order, the
+// longest valid partial order, and compares the next operation's actual reply with the model's.
 func (s *search[Req, Resp]) explain(order []int) string {
 	state, placed, after := s.h.init, map[int]bool{}, "at the beginning"
 	for len(order) > 0 && !s.ops[order[len(order)-1]].known {

@@ -13,9 +13,9 @@ const (
 	serviceTimeout = 2 * time.Second
 )
 
-// Service is something outside of the cluster, such as a payment provider: a function behind a
-// simulated network. Its state survives every fault. Calls are subject to RequestLost, AnswerLost and
-// RequestLate of the world's [Swarm], and [World.Chaos] injects outages.
+// Service simulates an external system, such as a payment provider, as a function behind an
+// unreliable network. Its state survives every fault. Calls are subject to RequestLost, AnswerLost
+// and RequestLate of the world's [Swarm], and [World.Chaos] injects outages.
 type Service[Req, Resp any] struct {
 	// Latency is the mean time of a round trip. Default: 20 ms.
 	Latency time.Duration
@@ -25,10 +25,11 @@ type Service[Req, Resp any] struct {
 	w       *World
 	state   *availability
 	handle  func(Req) (Resp, error)
-	handled map[string]int // by request; only for a detailed chronicle
+	handled map[string]int // how often each request was handled, for failure reports
 }
 
-// availability is what the world knows of a service, whatever its types are.
+// availability holds the name of a [Service] and its number of active outages. It has no type
+// parameters, so the world can keep all services in one list.
 type availability struct {
 	name    string
 	outages int

@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// shrinker searches for a small plan with which a seed fails in the same way. It is delta debugging: a
-// candidate leaves something out, and is kept if its failure has the same identity.
+// shrinker minimises a failing run by delta debugging. It reruns the seed with some operations or
+// faults omitted, and keeps each omission with which the run still fails in the same way.
 type shrinker struct {
 	s     *scenario
 	best  *outcome
 	end   time.Time
-	tried map[string]bool // by flags
+	tried map[string]bool // plans already run, keyed by their command-line flags
 	gains int
 }
 
 // shrink returns the smallest failing run that it finds within the budget, which may be the given one.
 func (s *scenario) shrink(failed *outcome) *outcome {
 	k := &shrinker{s: s, best: failed, end: time.Now().Add(s.budget), tried: map[string]bool{failed.plan.flags(): true}}
-	// Coarse steps come first for all parts, because each gain makes the later runs shorter.
+	// Remove large chunks of every kind before trying small ones, because each success makes the
+	// later runs shorter.
 	for _, pieces := range []int{4, 16, math.MaxInt} {
 		for gains := -1; gains != k.gains; {
 			gains = k.gains
@@ -37,7 +38,8 @@ func (s *scenario) shrink(failed *outcome) *outcome {
 	return k.best
 }
 
-// try runs the best plan with a change, and keeps the result if it fails in the same way.
+// try applies change to a copy of the smallest failing plan so far, and runs it. If the run fails
+// in the same way, try makes it the new best run and returns true.
 func (k *shrinker) try(change func(p *plan)) bool {
 	p := k.best.plan
 	change(&p)
@@ -61,18 +63,21 @@ func (k *shrinker) try(change func(p *plan)) bool {
 
 func (k *shrinker) over() bool { return !time.Now().Before(k.end) }
 
-// reduce removes runs of items from one of the lists, down to runs of one of so many pieces.
+// reduce tries to remove consecutive chunks from one list of operations or faults. It starts with
+// the whole list, and halves the chunk size until it is less than 1/pieces of the list. used reads
+// the list from a run, and set stores it in a plan.
 func reduce[T any](k *shrinker, pieces int, used func(*usage) []T, set func(*plan, []T)) {
 	items := func() []T { return used(&k.best.w.used) }
 	for size := len(items()); size > 0 && size >= len(items())/pieces && !k.over(); size = min(size/2, len(items())) {
 		for end := len(items()); end > 0 && !k.over(); end = min(end-size, len(items())) {
+			// The list must not be nil, because a nil list in a plan means that nothing is omitted.
 			rest := append(append([]T{}, items()[:max(0, end-size)]...), items()[end:]...)
 			k.try(func(p *plan) { set(p, rest) })
 		}
 	}
 }
 
-// until returns the end of the best plan's window.
+// until returns the offset at which Chaos and Load stop in the smallest failing run so far.
 func (k *shrinker) until() time.Duration {
 	if until := k.best.plan.until; until > 0 {
 		return until
@@ -80,7 +85,8 @@ func (k *shrinker) until() time.Duration {
 	return k.best.w.used.span
 }
 
-// shorten halves the time of Chaos and Load, as long as the failure stays.
+// shorten repeatedly halves the duration of Chaos and Load, as long as the run still fails in the
+// same way.
 func (k *shrinker) shorten() {
 	for {
 		from := k.best.plan.from
@@ -108,7 +114,8 @@ func (k *shrinker) trim() {
 	}
 }
 
-// resize lowers the results of World.Size.
+// resize tries smaller values for each quantity that the script obtains from [World.Size], such as
+// the number of nodes.
 func (k *shrinker) resize() {
 	for _, name := range slices.Sorted(maps.Keys(k.best.w.used.sizes)) {
 		now := k.best.w.used.sizes[name]
@@ -124,7 +131,8 @@ func (k *shrinker) resize() {
 	}
 }
 
-// calm turns off the faults that are too frequent to be listed one by one: all of them, or else as many as possible.
+// calm tries to turn off the [Swarm] settings whose effects can't be removed one by one, such as
+// stalls and clock skew. It first tries all of them together, and then each separately.
 func (k *shrinker) calm() {
 	swarm := reflect.ValueOf(k.best.w.drawn)
 	on := slices.DeleteFunc([]string{"Stall", "Split", "SkewMax", "DiskSlow", "DiskBreak", "Stale", "Linger",

@@ -14,19 +14,20 @@ import (
 // minStale is the shortest delay of a repeated message.
 const minStale = time.Millisecond
 
-// errLate is why the first copy of a message doesn't arrive at once.
+// errLate is returned by the send observer to suppress the normal delivery of a message that the
+// simulator will deliver late.
 var errLate = errors.New("the message comes later")
 
-// repeater delivers messages of the protocols again, or with a delay, long after they
-// were sent: in another term, after a hand-over, after later messages, after their sender
-// has gone. A single connection never does that, but several connections, restarts of
-// actors and future transports may, and every protocol claims to tolerate it.
+// repeater duplicates or delays Troupe's protocol messages, so that they arrive long after they
+// were sent: after later messages, after a hand-over, or after their sender has died. A single TCP
+// connection never does that, but multiple connections, actor restarts and other transports may, so
+// every protocol must tolerate it.
 type repeater struct {
 	p       *process
 	rng     *rand.Rand
 	known   map[reflect.Type]bool
 	enabled bool // Swarm.Stale was set when the process started
-	telling bool // a copy is being delivered, which isn't copied again
+	telling bool // set while delivering a duplicate, to avoid duplicating it
 }
 
 // observer returns the observer for the messages of a process; nil if none is needed.
@@ -53,7 +54,8 @@ func (n *Node) observer(p *process) *actor.Observer {
 	return o
 }
 
-// repeat decides by chance whether a message is delivered again, or later.
+// repeat randomly schedules a late copy of a protocol message. It returns errLate if the copy
+// replaces the original delivery, and nil if the original is to be delivered.
 func (r *repeater) repeat(s actor.Sending) error {
 	w := r.p.w
 	chance := w.swarm.Stale
@@ -70,8 +72,9 @@ func (r *repeater) repeat(s actor.Sending) error {
 	return nil
 }
 
-// later delivers a message to the same incarnation of the same actor. The next process at
-// the same address doesn't get it: remoting makes sure of that.
+// later schedules the delivery of s after a random delay. If the receiving process dies first, the
+// message is dropped, because real remoting never delivers it to a new process at the same address
+// either.
 func (r *repeater) later(s actor.Sending) {
 	w := r.p.w
 	after := logUniform(r.rng, minStale, max(w.swarm.StaleMax, 2*minStale))
@@ -84,22 +87,23 @@ func (r *repeater) later(s actor.Sending) {
 	}}, after)
 }
 
-// protocol reports whether a message belongs to a protocol between nodes, and not to user
-// code, which is promised that messages arrive at most once.
+// protocol reports whether msg is one of Troupe's internal messages between nodes, which may be
+// duplicated. Application messages must not be, because their delivery is at most once.
 func (r *repeater) protocol(msg any) bool {
 	typ := reflect.TypeOf(msg)
 	is, known := r.known[typ]
 	if !known && r.p.sys != nil {
 		t, err := r.p.sys.Registry().Of(msg)
-		is = err == nil && strings.HasPrefix(t.Name(), "troupe.") && !users[t.Name()]
+		is = err == nil && strings.HasPrefix(t.Name(), "troupe.") && !neverRepeated[t.Name()]
 		r.known[typ] = is
 	}
 	return is
 }
 
-// users are the runtime's messages that carry or answer user messages, or are commands of
-// an operator. They don't have to tolerate repetition.
-var users = map[string]bool{
+// neverRepeated is the set of wire names of Troupe's messages that the simulator never duplicates. They
+// carry or answer application messages, or are operator commands, so their receivers needn't
+// tolerate duplicates.
+var neverRepeated = map[string]bool{
 	"troupe.sharding.Envelope.v1": true, "troupe.singleton.Carried.v1": true,
 	"troupe.receptionist.Relay.v1": true, "troupe.receptionist.Entering.v1": true,
 	"troupe.cluster.DownMember.v1": true, "troupe.cluster.LeaveMember.v1": true, "troupe.cluster.PrepareShutdown.v1": true,

@@ -9,24 +9,32 @@ import (
 	"unicode/utf8"
 )
 
-// maxSubjects is the number of entities whose story a report tells.
+// maxSubjects is the maximum number of entities on which a failure report focuses.
 const maxSubjects = 3
 
-// faultReach is how long before the beginning of a story a fault may have influenced it.
+// faultReach is how far a report looks back for faults before the first step that involves the
+// affected entities.
 const faultReach = 20 * time.Second
 
-// story selects the entries of a chronicle that explain a failure.
+// story selects the timeline entries that a failure report shows. It focuses on its subjects: the
+// entities or nodes that the failure concerns.
 type story struct {
-	entries  []*entry // up to the failure
-	subjects []string // empty: everything is the subject
-	guessed  bool     // the failure doesn't name the subjects
-	shrunk   bool     // the failure needs nearly all operations and faults of the run
-	// about has the entries that name a subject, related those of the entities that they name in turn.
+	entries  []*entry // the run's timeline up to the moment of the failure
+	subjects []string // ids on which the report focuses; empty means no filter
+	// guessed is set if the failure message named no entity, so the report focuses on those of the
+	// last step that went wrong.
+	guessed bool
+	// shrunk is set if shrinking left so few operations and faults that all of them are probably
+	// relevant to the failure.
+	shrunk bool
+	// about marks the entries that mention an entity on which the report focuses. related marks the
+	// entries of other entities that those entries mention.
 	about, related map[*entry]bool
-	from, to       time.Duration // of the entries in about
+	from, to       time.Duration // time span of the steps on which the report focuses
 }
 
-// maxShrunk is the number of operations and faults up to which a story of a shrunk run shows them all.
+// maxShrunk is the largest number of operations and faults for which the report of a shrunk run
+// treats all of them as relevant.
 const maxShrunk = 30
 
 func newStory(o *outcome) *story {
@@ -71,17 +79,18 @@ func newStory(o *outcome) *story {
 	return s
 }
 
-// foldRequests replaces identical requests with the first one, as long as they get the same answer and nothing else happens
-// to the subjects.
+// foldRequests shortens the report by merging repeated identical requests into the first one's
+// entry. It merges them only if they received the same reply, and no fault or other relevant step
+// occurred in between.
 func (s *story) foldRequests() {
-	var changes []time.Duration // in order
+	var changes []time.Duration // ascending times of the steps that prevent merging
 	for _, e := range s.entries {
 		concerns := len(s.subjects) == 0 || e.mentions(s.subjects)
 		if e.topic <= topicRepair || concerns && e.main() && (e.topic != topicRequest || e.alarm != "") {
 			changes = append(changes, e.at)
 		}
 	}
-	firsts := map[string]*entry{} // by text
+	firsts := map[string]*entry{} // entry to merge into, for each request text
 	for i, e := range s.entries {
 		if e.topic != topicRequest || e.alarm != "" || e.done == 0 {
 			continue
@@ -97,9 +106,10 @@ func (s *story) foldRequests() {
 	s.entries = slices.DeleteFunc(s.entries, func(e *entry) bool { return e == nil })
 }
 
-// markEarlyAnswers points out the writes of an entity that a request has caused, as far as one can tell, and hasn't
-// waited for: the request names the entity and has just succeeded without a write, and no other request waits. That is no alarm,
-// because sagas, reminders and durable messages rightly write after the answer.
+// markEarlyAnswers adds a remark to each write that seems to have happened after its request was
+// already answered. The heuristic is that a request that mentions the entity has just succeeded
+// without a write, and no other request is waiting. The write isn't marked as an error, because
+// sagas, reminders and durable messages legitimately write after the reply.
 func (s *story) markEarlyAnswers() {
 	steps := slices.DeleteFunc(slices.Clone(s.entries), func(e *entry) bool { return e.topic != topicRequest && e.topic != topicStored })
 	for _, write := range steps {
@@ -136,8 +146,9 @@ func (s *story) ids() []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
-// named returns the subjects that a text names: ids of entities; or else words that look like ids, and occur in
-// the chronicle; or else ids that are plain numbers, which may be quantities as well.
+// named extracts from text the ids on which the report should focus. It prefers the entity ids in
+// ids that contain a letter. Failing that, it uses words that look like ids and occur in the
+// timeline. Purely numeric ids are the last resort, because a number in text may be a quantity.
 func (s *story) named(text string, ids []string) []string {
 	var names, numbers []string
 	for _, id := range ids {
@@ -165,10 +176,12 @@ func (s *story) named(text string, ids []string) []string {
 	return names[:min(len(names), maxSubjects)]
 }
 
-// maxEssentials is the number of writes and moves up to which a story keeps them all.
+// maxEssentials is the maximum number of writes and moves of the affected entities that a report
+// shows regardless of its normal size limit.
 const maxEssentials = 200
 
-// essentials returns the latest writes and moves of the subjects.
+// essentials returns the entries that a report always shows: the most recent writes and moves of
+// the affected entities, up to maxEssentials.
 func (s *story) essentials() map[*entry]bool {
 	all := map[*entry]bool{}
 	for _, e := range slices.Backward(s.entries) {
@@ -179,13 +192,15 @@ func (s *story) essentials() map[*entry]bool {
 	return all
 }
 
-// tell returns room entries in the order of time, and how many about the subjects are left out. It returns more entries if
-// the essentials leave less than a quarter of the room.
+// tell selects the most relevant entries for a report, and returns them in time order, with the
+// number of relevant steps that it omitted. It normally selects at most room entries. The limit
+// grows if the writes and moves that are always shown would take more than three quarters of it.
 func (s *story) tell(room int) (told []*entry, omitted int) {
 	chosen, detailed := s.essentials(), room > storyLines
 	maxAlarms, maxFaults := room/3, room/4
 	room = max(room, len(chosen)+room/4)
-	// add chooses up to most of the entries that match, the latest first.
+	// add selects matching entries, newest first, and no more than most. The calls below are in
+	// order of priority.
 	add := func(most int, match func(e *entry) bool) {
 		for _, e := range slices.Backward(s.entries) {
 			if most > 0 && len(chosen) < room && !chosen[e] && match(e) {
@@ -211,7 +226,8 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	}
 	add(room, func(e *entry) bool { return s.related[e] })
 	add(room, func(e *entry) bool { return s.shrunk && (e.main() && e.topic != topicMove || e.alarm != "") })
-	// Messages mostly repeat the above. They fill a story that would otherwise be thin.
+	// Messages mostly repeat the requests and writes. Add them only to the HTML page, or if the
+	// report would otherwise show very little.
 	if thin := len(chosen) < 5 || len(s.subjects) > 0 && !slices.ContainsFunc(s.entries, func(e *entry) bool {
 		return chosen[e] && e.topic == topicStored
 	}); thin || detailed {
@@ -230,7 +246,8 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	return told, omitted
 }
 
-// main reports whether the entry is a step of a story, as opposed to a fault or a detail.
+// main reports whether the entry is one of the main steps of a report: a note, a request, a service
+// call, a write or a move.
 func (e *entry) main() bool { return e.topic >= topicNote && e.topic <= topicMove }
 
 func (e *entry) mentions(words []string) bool {

@@ -8,8 +8,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// strand is a coroutine that runs the turns and functions of nodes. When its job is done,
-// the world reuses it. While the job waits for a latch, the strand is parked.
+// strand is a reusable coroutine on which simulated code runs, one actor turn or function at a
+// time. When that code waits for a latch, the strand parks: it returns control to the event loop
+// until the latch opens.
 type strand struct {
 	w      *World
 	id     uint64
@@ -20,11 +21,11 @@ type strand struct {
 	task   actor.Task
 	proc   *process
 	parked bool
-	// ended: the node died while the strand was parked. Only deferred functions still
-	// run on it, and the dependencies of a dead node do nothing.
+	// ended is set if the process died while this coroutine was blocked. Only its deferred
+	// functions still run, and any tasks or timers that they start are ignored.
 	ended bool
-	// left: the job called runtime.Goexit. Its deferred functions have run; the
-	// goroutine itself ends with the world.
+	// left is set if the coroutine's job called runtime.Goexit. The job's deferred functions have
+	// run, but the coroutine stays suspended until the world closes.
 	left bool
 }
 
@@ -51,7 +52,9 @@ func (s *strand) work() {
 		switch {
 		case v != nil:
 			s.w.fail(fmt.Sprintf("panic on node %s: %v\n%s", s.proc.node.name, v, listFrames(callers(), maxFrames)))
-		case !done && !s.ended && !s.w.failed && !s.w.t.Failed(): // by runtime.Goexit, which the job may call
+		case !done && !s.ended && !s.w.failed && !s.w.t.Failed(): // the job itself called runtime.Goexit
+			// Suspend the coroutine here. If the Goexit completed, iter.Pull would propagate it to
+			// the event loop.
 			s.left = true
 			s.yield(struct{}{})
 		}
@@ -78,7 +81,8 @@ func (s *strand) park() {
 	}
 }
 
-// run starts a job on a strand.
+// run executes task, or job if task is nil, on an idle or new coroutine on behalf of p. It returns
+// when the code finishes or blocks.
 func (w *World) run(p *process, task actor.Task, job func()) {
 	var s *strand
 	if n := len(w.idle); n > 0 {
@@ -113,8 +117,9 @@ func (w *World) resume(s *strand) {
 	w.idle = append(w.idle, s)
 }
 
-// unwind ends a parked strand. Only its deferred functions run. Its stop function passes
-// the Goexit on to the caller, so it needs another goroutine.
+// unwind terminates the blocked coroutine s, which runs only its deferred functions. It calls
+// s.stop on a separate goroutine, because iter.Pull propagates the coroutine's runtime.Goexit to
+// the caller of stop.
 func (w *World) unwind(s *strand) {
 	outer := w.current
 	w.current = s
@@ -123,7 +128,8 @@ func (w *World) unwind(s *strand) {
 	w.current = outer
 }
 
-// apart runs f on a new goroutine, which f may end, and waits for it.
+// apart runs f on a new goroutine and waits for it, so that a runtime.Goexit in f doesn't terminate
+// the caller.
 func apart(f func()) {
 	done := make(chan struct{})
 	go func() {
@@ -133,6 +139,9 @@ func apart(f func()) {
 	<-done
 }
 
+// wait blocks until g opens. Code on a coroutine is suspended, whereas the script runs the event
+// loop while it waits. Timer callbacks and service functions run directly in the event loop and
+// can't be suspended, so waiting there fails the seed.
 func (w *World) wait(p *process, g *actor.Latch) {
 	if g.IsOpen() {
 		return

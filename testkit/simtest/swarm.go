@@ -7,89 +7,110 @@ import (
 	"time"
 )
 
-// Swarm has the faults of one seed. Each family of faults is on with probability one
-// half, and its strength is drawn on a logarithmic scale: worlds that leave out whole
-// families find more bugs than worlds with a little of everything. The page of a failing
-// seed shows it. Durations are in virtual time.
+// Swarm configures the latencies, limits and random faults of a world. [DrawSwarm] enables each
+// kind of fault with probability one half, and chooses its intensity on a logarithmic scale,
+// because runs that omit some kinds entirely find more bugs than runs with a little of everything.
+// The HTML report of a failing seed shows its Swarm. Durations are in virtual time.
 type Swarm struct {
-	// LatencyBase and LatencyTail: a message between nodes takes the base
-	// and an exponential tail with that mean. Stall is the chance that it
-	// takes 0.2 to 1.6 s more, Split the chance that bytes arrive in two pieces.
+	// LatencyBase is the minimum latency between two nodes, and LatencyTail is the mean of an
+	// exponentially distributed delay that is added to it.
 	LatencyBase, LatencyTail time.Duration
-	Stall, Split             float64
-	// Rate is how many bytes a second a link from one node to another takes; its
-	// connections share it evenly. 0: no limit. Only [Swarm.WithOverload] draws it, and the next four fields.
+	// Stall is the probability that a transmission takes an extra 0.2 to 1.6 s. Split is the
+	// probability that the bytes of a write arrive in two pieces.
+	Stall, Split float64
+	// Rate is the bandwidth from one node to another, in bytes per second, which their connections
+	// share equally. Zero means no limit. [DrawSwarm] leaves Rate and the next four fields at zero;
+	// [Swarm.WithOverload] sets them.
 	Rate int
-	// Connections is remote.Config.Connections of the [Clustered] processes that start while it is set, unless their
-	// programs choose a number.
+	// Connections is the value of remote.Config.Connections for [Clustered] processes that don't
+	// set their own. Each process reads it when it starts.
 	Connections int
-	// MemoryLimit is what GOMEMLIMIT is to a real process, in bytes, for the processes that start while it is set.
-	// 0: no limit.
+	// MemoryLimit is the simulated GOMEMLIMIT of each process, in bytes. Each process reads it when
+	// it starts. Zero means no limit.
 	MemoryLimit int64
-	// MailboxMax and MessageMax are for the program: pass MailboxMax as actor.Bounded to its actors, and give its
-	// messages payloads of [Swarm.MessageSize]. 0: no bound, and no payload.
+	// MailboxMax and MessageMax are limits that your program has to apply itself. Pass MailboxMax
+	// to actor.Bounded for its actors, and size its payloads with [Swarm.MessageSize], which
+	// returns up to MessageMax bytes. Zero means unbounded mailboxes and empty payloads,
+	// respectively.
 	MailboxMax, MessageMax int
-	// ProofOfDeath is the chance that a [Clustered] process starts with cluster.Config.ProofOfDeath, and Proxied the chance
-	// that a new node is [BehindProxy]. Only [Swarm.WithFailover] draws them, and Reject and ProxyEnd.
+	// ProofOfDeath is the probability that a [Clustered] process starts with
+	// cluster.Config.ProofOfDeath enabled. Proxied is the probability that a new node is
+	// [BehindProxy]. [DrawSwarm] leaves both at zero, like Reject and ProxyEnd;
+	// [Swarm.WithFailover] sets all four.
 	ProofOfDeath, Proxied float64
-	// Patience: the longest time until a kernel gives up on a peer that doesn't
-	// acknowledge. Retransmit: the longest time until a connection notices that a cut is
-	// over.
+	// Patience is the longest time for which TCP waits for an acknowledgement before the connection
+	// fails. Retransmit is the longest time that a connection takes to resume after a cut link is
+	// restored.
 	Patience, Retransmit time.Duration
-	// TurnMax: a task that is ready to run waits up to this long for a processor.
+	// TurnMax is the longest random delay before a runnable task, such as an actor's turn, starts
+	// to run.
 	TurnMax time.Duration
-	// SkewMax: the clock of a process is off by up to this much, for its whole life.
+	// SkewMax is the largest offset of a process's wall clock from the true time. The offset is
+	// constant for the life of the process.
 	SkewMax time.Duration
-	// DiskLatency is the mean of half a round trip to the database, DiskSlow the chance
-	// that a round trip takes up to 2 s more, DiskDoubt the chance that a write's outcome
-	// stays unknown, DiskBreak the chance that a read breaks off.
-	DiskLatency                    time.Duration
+	// DiskLatency scales the random round-trip time to the database, which is at least half of this
+	// value, and 1.5 times this value on average.
+	DiskLatency time.Duration
+	// DiskSlow is the probability that a database call takes up to 2 s longer. DiskDoubt is the
+	// probability that a write is left in doubt. DiskBreak is the probability, for each event, that
+	// a read of the journal is aborted.
 	DiskSlow, DiskDoubt, DiskBreak float64
-	// DiskLate: a write in doubt may take effect up to this much later. 0: 3 s.
+	// DiskLate is the longest delay after which a write that is in doubt may still take effect.
+	// Zero means 3 s.
 	DiskLate time.Duration
-	// Stale is the chance that a message of the protocols (membership, heartbeats,
-	// singletons, sharding) is delivered again up to StaleMax later, in another term or
-	// after its sender has gone. With a quarter of that chance it is delivered only then.
-	// TCP never does that. It affects only processes that start while it is set.
+	// Stale is the probability that one of Troupe's protocol messages (membership, heartbeats,
+	// singletons, sharding) is delivered a second time, up to StaleMax later, possibly after a
+	// hand-over or the death of its sender. With a quarter of that probability, only the late copy
+	// is delivered. TCP itself never does this. Stale affects only processes that start while it is
+	// set.
 	Stale    float64
 	StaleMax time.Duration
-	// RequestLost, AnswerLost and RequestLate are chances for each call to a [Service] and each
-	// attempt of a [Client]: that the request never arrives, that it is handled and its answer
-	// never arrives, and that it is handled only after the caller's timeout.
+	// RequestLost, AnswerLost and RequestLate are the probabilities of three faults in each call to
+	// a [Service] and each attempt of a [Client]: the request never arrives; it is handled but the
+	// reply is lost; or it is handled only after the caller's timeout.
 	RequestLost, AnswerLost, RequestLate float64
 
-	// The rest are mean times between two faults of a family; zero means never.
+	// The remaining fields configure the faults that World.Chaos injects. An interval of zero
+	// disables that kind of fault.
 
-	// Crash: a process dies, alone or with its machine, and a new one starts up to
-	// RestartMax later at the same address.
+	// Crash is the mean interval between crashes of a process or of its whole machine. A new
+	// process starts at the same address up to RestartMax later.
 	Crash, RestartMax time.Duration
-	// Leave: a cluster node stops gracefully, and is launched again.
+	// Leave is the mean interval between graceful stops of a random cluster node, which is then
+	// restarted.
 	Leave time.Duration
-	// Pause: a process is frozen for up to PauseMax.
+	// Pause is the mean interval between faults that freeze a process for up to PauseMax.
 	Pause, PauseMax time.Duration
-	// Sever: a connection breaks in the middle. Linger: the bytes in flight on it may
-	// still arrive up to this much later, when newer connections have long been in use.
+	// Sever is the mean interval between faults that break the connections between two nodes.
+	// Linger is the longest extra delay with which bytes in flight on a broken connection may still
+	// arrive, even after a new connection is in use.
 	Sever, Linger time.Duration
-	// Partition: the nodes split into two groups; OneWay: the other group can't hear one
-	// group; Partial: single links are cut; Swizzle: the links of some nodes are cut one
-	// by one and restored in another order. Each lasts for up to CutMax.
+	// Partition, OneWay, Partial and Swizzle are the mean intervals between four kinds of network
+	// cut, each of which lasts up to CutMax. Partition splits the nodes into two groups. OneWay
+	// blocks only one direction between two groups. Partial cuts random individual links. Swizzle
+	// cuts the links between two groups one by one, and restores them in another order.
 	Partition, OneWay, Partial, Swizzle, CutMax time.Duration
-	// Clog: a link holds back all bytes for some time, and then delivers them at once.
+	// Clog is the mean interval between faults in which a link holds back all bytes for a while,
+	// and then delivers them together.
 	Clog time.Duration
-	// Refuse: for some time, a node refuses new connections from another one.
+	// Refuse is the mean interval between faults in which one node temporarily refuses new
+	// connections from another.
 	Refuse time.Duration
-	// Reject: a firewall rejects the traffic of a node; ProxyEnd: the proxy of a node is dead. Each lasts for up to
-	// CutMax; see [World.Reject] and [World.KillProxy].
+	// Reject is the mean interval between faults in which a firewall rejects a node's traffic, and
+	// ProxyEnd the mean interval between crashes of a node's proxy. Each fault lasts up to CutMax;
+	// see [World.Reject] and [World.KillProxy].
 	Reject, ProxyEnd time.Duration
-	// Outage: the database is unavailable for up to OutageMax.
+	// Outage is the mean interval between database outages, each of which lasts up to OutageMax.
 	Outage, OutageMax time.Duration
-	// ServiceOutage: a [Service] refuses all requests for up to OutageMax.
+	// ServiceOutage is the mean interval between faults in which a [Service] refuses all requests
+	// for up to OutageMax.
 	ServiceOutage time.Duration
-	// Burst: a flood fills the memory of a node for up to BurstMax; see [World.Burst]. It needs MemoryLimit.
+	// Burst is the mean interval between message floods that fill a node's memory for up to
+	// BurstMax; see [World.Burst]. It has no effect without MemoryLimit.
 	Burst, BurstMax time.Duration
 }
 
-// calm is a world without faults.
+// calm returns the default settings of a world: low latencies and no faults.
 func calm() Swarm {
 	return Swarm{
 		LatencyBase: 200 * time.Microsecond, LatencyTail: 100 * time.Microsecond,
@@ -98,8 +119,8 @@ func calm() Swarm {
 	}
 }
 
-// DrawSwarm draws a configuration from r, with times between faults that suit a run of
-// minutes.
+// DrawSwarm returns random latency and fault settings, drawn from r. The intervals between faults
+// suit a run that lasts a few minutes of virtual time.
 func DrawSwarm(r *rand.Rand) Swarm {
 	s := calm()
 	s.LatencyBase = logUniform(r, 50*time.Microsecond, 5*time.Millisecond)
@@ -130,8 +151,9 @@ func DrawSwarm(r *rand.Rand) Swarm {
 	return s
 }
 
-// drawLate draws the faults that delay things. It derives its random numbers from those
-// already drawn, so the rest of a seed stays as it was before these faults existed.
+// drawLate chooses the settings for late messages and writes, lost requests and service outages. It
+// seeds its own generator from fields of s, so that it consumes no numbers of the caller's
+// generator, which would change the behaviour of saved seeds.
 func (s *Swarm) drawLate() {
 	r := rand.New(rand.NewPCG(uint64(s.LatencyTail), uint64(s.RestartMax)))
 	if on, p := r.IntN(2) == 0, logUniformF(r, 1e-3, 1e-1); on {

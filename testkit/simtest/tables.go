@@ -11,13 +11,13 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// Offsets returns the progress of projections in the world's database, for [projection.AtLeastOnce]. It
-// is subject to the same faults as the journal.
+// Offsets returns a store for projection offsets in the simulated database, for use with
+// [projection.AtLeastOnce]. It is subject to the same faults as the journal.
 func (s *Store) Offsets() projection.Offsets { return offsets{s: s} }
 
-// Projection returns a target like that of [projection.InTransaction]: apply runs at the database, in one
-// transaction with the progress. It changes variables of the script that stand for tables. It must not block,
-// and must change nothing if it returns an error.
+// Projection returns a projection target that simulates [projection.InTransaction]: apply runs
+// atomically with the saving of the offset. apply should update variables of the test that
+// represent database tables. It must not block, and must change nothing if it returns an error.
 func (s *Store) Projection(apply func(events []projection.Event) error) projection.Target {
 	return &table{offsets{s}, apply}
 }
@@ -47,14 +47,15 @@ type table struct {
 	apply func([]projection.Event) error
 }
 
-// Claim implements [projection.Offsets]. It runs on the caller's strand, because it may read the journal.
+// Claim implements [projection.Offsets]. Unlike other writes, it runs on the caller's coroutine
+// rather than in a database event, because it may block to read the journal.
 func (o offsets) Claim(ctx context.Context, name string, epoch actor.Epoch) (projection.Progress, error) {
 	if err := o.s.read(ctx, "claim projection "+name); err != nil {
 		return projection.Progress{}, err
 	}
 	p, err := o.s.d.offsets.Claim(ctx, name, epoch)
 	if err == nil {
-		o.s.d.scribe.projects(o.s.p, name)
+		o.s.d.diskRecorder.projects(o.s.p, name)
 	}
 	return p, err
 }
@@ -63,10 +64,13 @@ func (o offsets) Save(ctx context.Context, name string, epoch actor.Epoch, from,
 	return o.save(ctx, name, epoch, from, to, nil)
 }
 
-// save stores the progress, in one transaction with the effects of f. Without f, the events have had their effects.
+// save stores a projection's offset, atomically with the changes that f makes. f is nil for an
+// at-least-once projection, which has already processed the events.
 func (o offsets) save(ctx context.Context, name string, epoch actor.Epoch, from, to projection.Progress, f func() error) error {
 	d, values := o.s.d, context.WithoutCancel(ctx)
-	return o.s.do(ctx, "progress of "+name, name, d.scribe.saving(o.s.p, name, from, to, f == nil), func() error {
+	return o.s.do(ctx, "progress of "+name, name, d.diskRecorder.saving(o.s.p, name, from, to, f == nil), func() error {
+		// Saving the unchanged offset checks the epoch and the expected offset first, because the
+		// changes of f can't be rolled back.
 		if err := d.offsets.Save(context.Background(), name, epoch, from, from); err != nil {
 			return err
 		}
@@ -89,16 +93,18 @@ func (s *Store) Reminders() reminder.Store { return reminders{s} }
 
 type reminders struct{ s *Store }
 
-// reminderKey identifies a record among those of all kinds.
+// reminderKey identifies a stored reminder by its kind, entity and name.
 type reminderKey struct {
 	kind string
 	key  reminder.Key
 }
 
-// sagaPrefix begins the kinds of the reminders of sagas, whose names mean nothing to a user.
+// sagaPrefix is the prefix of the reminder kinds that sagas use. Reports omit the names of these
+// reminders, which are internal.
 const sagaPrefix = "saga-"
 
-// isIndex reports whether the records of a kind are the index of sagas, and no reminders.
+// isIndex reports whether the records of kind in the reminder store are entries of a saga index,
+// rather than reminders to deliver.
 func isIndex(kind string) bool { return strings.Contains(kind, ".") }
 
 // writing records a change of a reminder.
@@ -106,7 +112,7 @@ func (r reminders) writing(kind, entity string, text func() string) *entry {
 	if isIndex(kind) {
 		return nil
 	}
-	return r.s.d.scribe.writing(r.s.p, kind+"/"+entity, text)
+	return r.s.d.diskRecorder.writing(r.s.p, kind+"/"+entity, text)
 }
 
 func (r reminders) Set(ctx context.Context, kind string, record reminder.Record) error {
@@ -120,7 +126,7 @@ func (r reminders) Set(ctx context.Context, kind string, record reminder.Record)
 			return fmt.Sprintf("sets a reminder that wakes %s/%s at %s", kind, record.Entity, due)
 		}
 		if name != record.Name {
-			d.scribe.reminders[reminderKey{kind, reminder.Key{Entity: record.Entity, Name: record.Name}}] = name
+			d.diskRecorder.reminders[reminderKey{kind, reminder.Key{Entity: record.Entity, Name: record.Name}}] = name
 		}
 		return fmt.Sprintf("sets the reminder %s of %s for %s", name, record.Entity, due)
 	})
@@ -133,7 +139,7 @@ func (r reminders) Cancel(ctx context.Context, kind string, key reminder.Key) (b
 		if strings.HasPrefix(kind, sagaPrefix) {
 			return fmt.Sprintf("cancels a reminder of %s/%s", kind, key.Entity)
 		}
-		if name, renamed := d.scribe.reminders[reminderKey{kind, key}]; renamed { // a successor may have the same name
+		if name, renamed := d.diskRecorder.reminders[reminderKey{kind, key}]; renamed { // a successor may have the same name
 			return fmt.Sprintf("removes the outdated reminder %s of %s", name, key.Entity)
 		}
 		return fmt.Sprintf("cancels the reminder %s of %s", key.Name, key.Entity)

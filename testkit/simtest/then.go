@@ -11,16 +11,18 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// then is a function of persistence.Effect.Then that waits for an append. Package persistence reports such functions to
-// the executor of its system.
+// then tracks a persistence.Effect.Then callback that waits for an append, so that a report can
+// point out events that were stored without their callback running. Package persistence reports
+// these callbacks to the system's executor, which is the simulated process.
 type then struct {
-	place   string // in the user's code; "": unknown
+	place   string // source location of the callback; empty if unknown
 	stored  bool   // the append has taken effect
-	skipped bool   // the function will never run
-	write   *entry // nil until the append is sent
+	skipped bool   // the entity stopped, so the callback will never run
+	write   *entry // timeline entry of the append; nil until it is sent
 }
 
-// ThenWaits notes that f is to run after the next append of an entity.
+// ThenWaits records that the Effect.Then callback f is waiting for the next append of the entity
+// id.
 func (p *process) ThenWaits(id string, f any) {
 	if !p.w.chronicle.detailed || p.dead {
 		return
@@ -31,10 +33,11 @@ func (p *process) ThenWaits(id string, f any) {
 	p.thens[id] = &then{place: placeOf(f)}
 }
 
-// ThenRuns notes that the function of an entity's last append runs.
+// ThenRuns records that the pending Effect.Then callback of the entity id is being run.
 func (p *process) ThenRuns(id string) { delete(p.thens, id) }
 
-// EntityEnds notes that a function that still waits is skipped.
+// EntityEnds records that the entity id has stopped, and marks its pending Effect.Then callback, if
+// any, as skipped.
 func (p *process) EntityEnds(id string) {
 	if t := p.thens[id]; t != nil {
 		delete(p.thens, id)
@@ -43,15 +46,16 @@ func (p *process) EntityEnds(id string) {
 	}
 }
 
-// skipThens ends all entities of a process that dies.
+// skipThens marks all pending Effect.Then callbacks of p as skipped. It is called when p dies.
 func (p *process) skipThens() {
 	for id := range p.thens { //det:ok each changes only its own entry
 		p.EntityEnds(id)
 	}
 }
 
-// attachThen ties the function that waits in p, if there is one, to the entry of its append. It leaves out the functions of
-// Troupe's components, whose recoveries make up for them.
+// attachThen links the pending Effect.Then callback of the entity id, if any, to write, the
+// timeline entry of its append. It ignores the appends of Troupe's own components, which make up
+// for skipped callbacks when they recover.
 func (p *process) attachThen(id string, events []persistence.Event, write *entry) {
 	t := p.thens[id]
 	if t == nil || write == nil || slices.ContainsFunc(events, func(e persistence.Event) bool { return systemevent.Is(e.Name, e.Tags) }) {
@@ -60,14 +64,17 @@ func (p *process) attachThen(id string, events []persistence.Event, write *entry
 	t.write, write.then = write, t
 }
 
-// tell marks the append once it is both stored and without its function. A delayed write is stored after its entity has ended.
+// tell adds a warning to the append's timeline entry if the events were stored but the callback was
+// skipped. It is called after each of the two, because a delayed write can be stored after its
+// entity has stopped.
 func (t *then) tell() {
 	if t.stored && t.skipped {
 		t.write.warn("stored, but its Then" + t.place + " was skipped")
 	}
 }
 
-// placeOf returns " (file:line)" for a function of the user, and "" for a wrapper of the library.
+// placeOf returns the source location of the function f as " (file:line)", or "" if f is a wrapper
+// from package persistence.
 func placeOf(f any) string {
 	code := runtime.FuncForPC(reflect.ValueOf(f).Pointer())
 	if code == nil {

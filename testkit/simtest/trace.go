@@ -20,7 +20,7 @@ const traceMax = 400
 type record struct {
 	at      int64
 	node    string
-	process uint64 // its uid, which stands for node in the hash
+	process uint64 // UID of the process; hashed instead of the node's name
 	label   string
 	arg     uint64
 	seq     uint64
@@ -34,14 +34,14 @@ func (r record) String() string {
 		time.Duration(r.at).Seconds(), node, r.kind, r.label, r.arg, r.seq)
 }
 
-// trace is a hash of all events, and the last of them in full.
+// trace holds a running hash of all events of a run, and the most recent events in full.
 type trace struct {
 	hash  uint64
 	count uint64
 	ring  [traceMax]record
-	tasks [traceMax]actor.Task // of the turns in ring, for their names
-	// If a seed runs twice, the first run keeps all events, and the second compares its
-	// own with follow.
+	tasks [traceMax]actor.Task // task of each recent event, kept to look up its name later
+	// keep makes the trace store every event. It is set for the first of two runs that check
+	// determinism; the second run receives those events as follow, and compares its own with them.
 	keep   bool
 	all    []record
 	follow []record

@@ -46,7 +46,7 @@ func (v *trial) Fatalf(format string, args ...any) { v.Errorf(format, args...); 
 // onTrial returns a scenario whose failure doesn't fail t.
 func onTrial(t *testing.T, script func(w *World)) (*scenario, *trial) {
 	v := &trial{TB: t}
-	return &scenario{t: v, where: "example.org/pkg", script: script, budget: time.Hour, limits: defaultPatience(time.Hour)}, v
+	return &scenario{t: v, where: "example.org/pkg", script: script, budget: time.Hour, limits: defaultHangLimits(time.Hour)}, v
 }
 
 // reportOf runs seeds of which one must fail, and returns the report.

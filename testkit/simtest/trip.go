@@ -21,13 +21,16 @@ var (
 	ErrRefused = errors.New("connection refused")
 )
 
-// contextPoll is how often a call checks a context that can only report its end on another goroutine.
+// contextPoll is the interval at which a simulated call polls a standard-library context. A
+// notification by the context would arrive on another goroutine, which would make the run
+// nondeterministic.
 const contextPoll = 100 * time.Millisecond
 
-// trip is a request and its answer, between a node and a service or between a client and a node.
+// trip simulates one round trip of a request and its reply, from a client to a node, or from any
+// caller to a [Service].
 type trip[R any] struct {
 	w                *World
-	name             string // of the side that answers
+	name             string // name of the node or service that receives the request
 	latency, timeout time.Duration
 	rng              *rand.Rand
 	fate             fate
@@ -38,7 +41,9 @@ type trip[R any] struct {
 	err    error
 }
 
-// newTrip draws the fate of a request. The key determines all its random numbers.
+// newTrip prepares a round trip, and randomly decides whether its request or reply is lost, or the
+// request is late. All its random numbers are derived from the world's seed and key, so other calls
+// don't affect them.
 func newTrip[R any](w *World, name string, key uint64, latency, timeout time.Duration) *trip[R] {
 	t := &trip[R]{w: w, name: name, latency: latency, timeout: timeout, rng: rand.New(rand.NewPCG(w.seed, key))}
 	s, drawn := &w.swarm, fateNone
@@ -56,7 +61,7 @@ func newTrip[R any](w *World, name string, key uint64, latency, timeout time.Dur
 	return t
 }
 
-// leg draws the time for one direction.
+// leg returns a random latency for one direction of the round trip.
 func (t *trip[R]) leg() time.Duration {
 	return time.Duration(float64(t.latency) / 4 * (1 + t.rng.ExpFloat64()))
 }

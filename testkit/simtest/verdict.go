@@ -11,30 +11,33 @@ import (
 	"unicode"
 )
 
-// verdict stands between a world and its test: it collects the reasons why the seed fails
-// until the whole report can be written.
+// verdict is the testing.TB that [World.T] returns. It collects the failures of one run instead of
+// passing them to the real test, so that the seed can be shrunk before it is reported.
 type verdict struct {
 	testing.TB
 	w            *World
-	quiet        atomic.Bool // nothing is logged
+	quiet        atomic.Bool // suppresses logging, in reruns and after a hang
 	failedBefore bool        // the test had failed before the run began
 
 	failed, skipped bool
-	outer           bool // the failure bypassed the verdict
-	exited          bool // and cut the script short
+	outer           bool // the enclosing test was failed directly, not via World.T
+	exited          bool // the script was aborted by a Goexit that bypassed World.T
 	text            []string
 	cleanups        []func()
-	// The rest describes the first failure.
-	at       time.Duration
-	site     string // in the user's code
-	identity string // the same for runs that fail in the same way
+	// at is the virtual time of the run's first failure.
+	at   time.Duration
+	site string // file and line of the first failure in the user's code
+	// identity is a fingerprint of the first failure. Shrinking compares it to decide whether two
+	// runs fail in the same way.
+	identity string
 }
 
 func (v *verdict) Helper()       {}
 func (v *verdict) Failed() bool  { return v.failed || !v.failedBefore && v.TB.Failed() }
 func (v *verdict) Skipped() bool { return v.skipped }
 
-// Cleanup runs f when the world has closed. A test may run thousands of worlds, so f can't wait for its end.
+// Cleanup registers f to run when this world has closed. It doesn't defer f to the end of the test,
+// because one test may run thousands of worlds.
 func (v *verdict) Cleanup(f func()) { v.cleanups = append(v.cleanups, f) }
 
 // clean runs the functions of Cleanup, the last first, even if one of them ends the goroutine.
@@ -57,7 +60,8 @@ func (v *verdict) add(text string) {
 	if v.identity != "" {
 		return
 	}
-	// The callers of an assertion count too, because a helper may hold the assertion for all of them.
+	// Include two frames in the fingerprint, because different checks may share one assertion in a
+	// helper function.
 	frames := callers()
 	if len(frames) > 0 {
 		v.site = frames[0].place()
@@ -105,12 +109,13 @@ func (v *verdict) Skip(args ...any) { v.Skipf("%s", fmt.Sprint(args...)) }
 func (v *verdict) SkipNow()         { v.Skipf("") }
 
 func (v *verdict) Skipf(format string, args ...any) {
-	v.skipped, v.w.failed = true, true // a strand must pass the Goexit on
+	v.skipped, v.w.failed = true, true // makes a coroutine propagate the Goexit to the script
 	v.text = append(v.text, fmt.Sprintf(format, args...))
 	runtime.Goexit()
 }
 
-// withoutLabels reduces a message of testify to its statement: first the user's own message, then the error.
+// withoutLabels strips the labels and the stack trace from a testify failure message. It returns
+// the user's own message, followed by the error.
 func withoutLabels(text string) string {
 	if !strings.Contains(text, "\tError Trace:") {
 		return strings.TrimSpace(text)
@@ -130,11 +135,13 @@ func withoutLabels(text string) string {
 	return strings.Join(append(parts["Messages:"], parts["Error:"]...), "\n")
 }
 
-// templateWords is how many words of a message identify a failure.
+// templateWords is the number of leading words of a failure message that are compared to decide
+// whether two runs fail in the same way.
 const templateWords = 8
 
-// template returns the beginning of a message without what shrinking may change: ids, names of nodes and
-// numbers. Only the sign of a number stays, so "2 charges" differs from "0 charges".
+// template returns a fingerprint of a failure message: its first words, without the ids, node names
+// and numbers that shrinking may change. It preserves whether a number is zero, negative or
+// positive, so "2 charges" differs from "0 charges".
 func (w *World) template(text string) string {
 	var words []string
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,;:()[]{}"`, r) }) {

@@ -5,17 +5,17 @@ import (
 	"unsafe"
 )
 
-// reading is the layout of a time.Time with two readings: one of the wall clock, which
-// can be set, and one of the monotonic clock, which comparisons use. Package time makes
-// such values only from the machine's clocks. TestInstants fails if the layout changes.
+// reading mirrors the memory layout of a time.Time that has both a wall clock and a monotonic clock
+// reading. The simulator has to construct these values itself, because package time creates them
+// only from the real clocks. TestInstants fails if the layout changes.
 type reading struct {
-	wall uint64 // a mark, seconds since 1885 in 33 bits, nanoseconds in 30
+	wall uint64 // 1 flag bit, 33 bits of seconds since 1885, 30 of nanoseconds
 	ran  int64  // nanoseconds of the monotonic clock
 	_    *time.Location
 }
 
-// readsTwice marks a time with both readings.
-const readsTwice = 1 << 63
+// hasMonotonic is the flag bit that indicates that a time.Time has a monotonic clock reading.
+const hasMonotonic = 1 << 63
 
 var since1885 = time.Date(1885, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 
@@ -24,7 +24,7 @@ var since1885 = time.Date(1885, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 func instant(wall time.Time, ran time.Duration) time.Time {
 	t := time.Time{}
 	r := (*reading)(unsafe.Pointer(&t))
-	r.wall = readsTwice | uint64(wall.Unix()-since1885)<<30 | uint64(wall.Nanosecond())
+	r.wall = hasMonotonic | uint64(wall.Unix()-since1885)<<30 | uint64(wall.Nanosecond())
 	r.ran = int64(ran)
 	return t
 }

@@ -14,34 +14,44 @@ import (
 // maxHeap is the memory that all worlds of a test may use together.
 const maxHeap = 8 << 30
 
-type patience struct {
-	tick    time.Duration // between two inspections
-	blocked int           // inspections in a row that find all goroutines of the world blocked
-	// Processor time without an event: within one event, and in the script, which may compute for long.
+// hangLimits holds the thresholds at which the watchdog reports that a run hangs.
+type hangLimits struct {
+	tick time.Duration // real time between two inspections by the watchdog
+	// blocked is the number of consecutive inspections that must find all of a world's goroutines
+	// blocked before a deadlock is reported.
+	blocked int
+	// event and script limit the processor time without progress before an endless loop is
+	// reported. event applies inside one simulated event, and script to the test script, which may
+	// legitimately compute for longer.
 	event, script time.Duration
-	total         time.Duration // real time without an event, whatever the cause
+	total         time.Duration // real time without an event after which a run counts as hung
 }
 
-func defaultPatience(total time.Duration) patience {
-	return patience{tick: 500 * time.Millisecond, blocked: 6, event: 6 * time.Second, script: 30 * time.Second, total: total}
+func defaultHangLimits(total time.Duration) hangLimits {
+	return hangLimits{tick: 500 * time.Millisecond, blocked: 6, event: 6 * time.Second, script: 30 * time.Second, total: total}
 }
 
-// watchdog finds a world that makes no progress in real time, which the world itself can't notice. Elapsed
-// time proves nothing on an overloaded machine. So the watchdog looks at the goroutines of the world: either all
-// of them are blocked, or they have used much processor time.
+// watchdog detects a simulation that hangs in real time. Elapsed time alone is unreliable on an
+// overloaded machine, so the watchdog inspects the world's goroutines. It reports a deadlock if all
+// are blocked, and an endless loop if they use much processor time without completing an event.
 type watchdog struct {
 	w        *World
-	limits   patience
+	limits   hangLimits
 	progress *progress
 	replay   func() string
 	root     atomic.Pointer[string] // the id of the script's goroutine
 
-	beat           uint64
-	stalls, blocks int           // inspections in a row without an event; and with all goroutines blocked
-	cpu, spent     time.Duration // of the process at the last inspection; of the world since its last event
+	beat uint64
+	// stalls counts the consecutive inspections that found no new event, and blocks those that also
+	// found all goroutines blocked.
+	stalls, blocks int
+	// cpu is the processor time that the test binary had used at the last inspection. spent
+	// estimates the processor time that this world has used since its last event.
+	cpu, spent time.Duration
 }
 
-// run calls f on a new goroutine. It returns "" when f has ended, or the reason why f never will.
+// run calls f on a new goroutine and monitors it. It returns "" when f finishes, or a description
+// of the hang if f is stuck.
 func (d *watchdog) run(f func()) (hang string) {
 	done := make(chan struct{})
 	go func() {
@@ -98,7 +108,8 @@ func (d *watchdog) inspect() (hang string) {
 	return d.overdue(world[0], world[busy])
 }
 
-// overdue describes a goroutine that isn't blocked, once it has had enough time.
+// overdue returns a description of the hang if the goroutine busy has exceeded the limit on
+// processor time or real time without an event. Otherwise it returns "".
 func (d *watchdog) overdue(script, busy goroutine) string {
 	limit, stack := d.limits.script, listFrames(busy.own(), maxFrames)
 	if script.calls(module + "/testkit/simtest.(*World).enter") {
@@ -137,7 +148,8 @@ func (g goroutine) blocked() bool {
 		func(prefix string) bool { return strings.HasPrefix(g.state, prefix) })
 }
 
-// deadlock names the goroutine that blocks a world, and for a lock, the suspended functions that may hold it.
+// deadlock returns the report for a world whose goroutines are all blocked. It names the blocking
+// call and, if that waits for a mutex, the suspended functions that may hold the mutex.
 func deadlock(world []goroutine) string {
 	at := slices.IndexFunc(world, func(g goroutine) bool {
 		return g.state != "coroutine" && len(g.frames) > 0 && !strings.HasSuffix(g.frames[0].function, "simtest.apart")
@@ -176,8 +188,8 @@ func deadlock(world []goroutine) string {
 // receiver returns the name of a frame's function without its last part: for a method, its type.
 func receiver(f frame) string { return f.function[:max(0, strings.LastIndexByte(f.function, '.'))] }
 
-// source returns ": " and the line of a frame, if its file can be read. With -trimpath, only the files of the
-// test's own package can, which is the working directory.
+// source returns ": " followed by the source line of f, or "" if the file can't be read. With
+// -trimpath, it finds only the files of the test's own package, which are in the working directory.
 func source(f frame) string {
 	text, err := os.ReadFile(f.file)
 	if dir, _ := os.Getwd(); err != nil && path.Base(path.Dir(f.file)) == path.Base(dir) {

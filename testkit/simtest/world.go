@@ -14,10 +14,10 @@ import (
 // start is the time at which every world begins.
 var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// Limits that end a world that makes no progress.
+// Limits at which a simulation that makes no progress fails.
 const (
 	maxDrive   = 3 * time.Hour // virtual time that a blocking call of the script may take
-	maxInstant = 1_000_000     // events at the same virtual time
+	maxInstant = 1_000_000     // most events that may run without virtual time advancing
 )
 
 // World is one simulation: nodes, the network between them, a database, a clock and a
@@ -27,28 +27,29 @@ type World struct {
 	t     testing.TB
 	seed  uint64
 	now   int64
-	leapt time.Duration // how far FastForward has put the wall clocks ahead of now
+	leapt time.Duration // total wall clock time that FastForward has skipped
 	queue queue
 	seq   uint64
 	ties  *rand.Rand
 
 	trace   trace
-	beat    atomic.Uint64 // counts steps of work, for the watchdog
-	reached atomic.Int64  // now, for the watchdog
+	beat    atomic.Uint64 // progress counter, which the watchdog reads to detect hangs
+	reached atomic.Int64  // copy of the virtual time for the watchdog's goroutine
 	logs    logs
 	echo    bool // also write logs and notes to the test's output
 
-	nodes   []*Node // in the order of creation
+	nodes   []*Node // all nodes, in the order of creation
 	current *strand // the running coroutine; nil for the script and for timer functions
 	idle    []*strand
-	left    []*strand // their jobs have called runtime.Goexit
+	left    []*strand // coroutines suspended in runtime.Goexit until close
 	strands uint64
-	// contexts are looked at between events.
+	// contexts lists the contexts that are polled between events, in order to run a callback when
+	// they are done.
 	contexts []*watchedContext
 	// dispatching is true while an event runs, and false while the script does.
 	dispatching bool
-	searching   bool   // porcupine is calling a Model
-	serving     string // the Service whose function is running
+	searching   bool   // set while a linearizability search is running
+	serving     string // name of the Service whose handler is running, if any
 	instant     int64
 	instantRun  int
 
@@ -59,25 +60,27 @@ type World struct {
 	used      usage
 	chronicle chronicle
 	services  []*availability
-	bursts    []*actor.Latch // each opens at the end of its burst
-	clients   *process       // see outsider
-	scripted  int            // calls of Client
-	histories []func()       // their checks
-	identity  string         // what tells the failure from others, if its text doesn't
-	drawn     Swarm          // the swarm before the faults ended
+	bursts    []*actor.Latch // one latch per call of Burst, opened when the burst ends
+	clients   *process       // fault-free process in which clients run; created lazily
+	scripted  int            // number of clients created by World.Client
+	histories []func()       // Check method of each History, called after the script
+	// identity, if set, is the fingerprint by which shrinking recognises this run's failure.
+	// Otherwise one is derived from the failure's message and stack.
+	identity  string
+	drawn     Swarm // settings from SetSwarm, kept after Chaos turns faults off
 	checkers  []Checker
-	members   *Membership // made by Members
-	about     []string    // the subject of the broken invariant
+	members   *Membership // membership checker; nil until Members is called
+	about     []string    // ids or addresses on which the failure report focuses
 	campaign  *campaign
-	repeats   int  // messages that were repeated or late
+	repeats   int  // number of duplicate or late protocol messages delivered
 	mayRepeat bool // some process has started with Swarm.Stale
-	busy      bool // see StaysBusy
+	busy      bool // the leak check ignores timers and waits (StaysBusy)
 	failed    bool
 	closed    bool
 
 	availability Availability
-	majority     *majority // made by RequireMajority
-	proofs       *proofs   // nil until a process uses proof of death
+	majority     *majority // checker added by RequireMajority, or nil
+	proofs       *proofs   // proof-of-death checker; nil until a process needs it
 }
 
 func newWorld(t testing.TB, seed uint64) *World {
@@ -89,8 +92,8 @@ func newWorld(t testing.TB, seed uint64) *World {
 	return w
 }
 
-// T returns the test of the world. Its FailNow works in the script, in actors and in
-// checkers.
+// T returns the testing.TB to use for assertions in this world. Its FailNow may be called from the
+// script, from actors and from checkers.
 func (w *World) T() testing.TB { return w.t }
 
 // Seed returns the seed of the world.
@@ -112,7 +115,8 @@ func (w *World) Pending() int { return len(w.queue.events) }
 // Events returns the number of events that have happened.
 func (w *World) Events() uint64 { return w.trace.count }
 
-// Rand returns a random generator for a stream. Streams don't influence each other.
+// Rand returns a new random generator whose sequence is determined by the world's seed and the name
+// stream. Generators with different names are independent.
 func (w *World) Rand(stream string) *rand.Rand {
 	h := fnv.New64a()
 	h.Write([]byte(stream))
@@ -126,6 +130,7 @@ func (w *World) push(what event, d time.Duration) *event {
 func (w *World) enqueue(e *event, d time.Duration) *event {
 	w.seq++
 	e.seq = w.seq
+	// Order simultaneous events randomly, so that different seeds explore different interleavings.
 	e.tie = w.ties.Uint64()
 	e.at = w.now + int64(max(d, 0))
 	w.queue.push(e)
@@ -136,8 +141,10 @@ func (w *World) after(d time.Duration, k kind, label string, arg uint64, f func(
 	w.push(event{kind: k, label: label, arg: arg, call: f}, d)
 }
 
-// step runs the event that nextAt has announced, unless its process is dead or paused. It never goes on to the following
-// event, which may lie beyond the caller's limit.
+// step removes the earliest event from the queue and runs it. The event is discarded if its process
+// is dead, and held back if the process is paused. Even then step doesn't continue with the next
+// event, which may be due after the caller's time limit. Call nextAt first to check that there is
+// an event.
 func (w *World) step() {
 	switch e := w.queue.pop(); {
 	case e.proc != nil && e.proc.dead:
@@ -149,6 +156,8 @@ func (w *World) step() {
 	}
 }
 
+// enter advances virtual time to e, adds e to the trace, runs it, and then runs the checkers. The
+// watchdog looks for this method's name in stack dumps.
 func (w *World) enter(e *event) {
 	e.done = true
 	w.now = max(w.now, e.at)
@@ -197,7 +206,7 @@ func (w *World) drive(what string, done func() bool) {
 	}
 }
 
-// Run lets virtual time d pass.
+// Run runs the simulation for the duration d of virtual time.
 func (w *World) Run(d time.Duration) {
 	w.t.Helper()
 	w.onlyScript("Run")
@@ -212,8 +221,9 @@ func (w *World) Run(d time.Duration) {
 	w.now = max(w.now, limit)
 }
 
-// Cond is a condition to wait for. It returns "" if it holds, and otherwise what is
-// missing, which the message of a timeout quotes.
+// Cond is a condition for [World.Until] to wait for. It returns "" if the condition holds.
+// Otherwise it returns a description of what is still missing, which is printed if the wait times
+// out.
 type Cond func() (pending string)
 
 // That turns a predicate into a Cond.
@@ -226,8 +236,8 @@ func That(holds func() bool) Cond {
 	}
 }
 
-// Until runs the world until cond holds. If that takes longer than bound in virtual time,
-// the seed fails and says what was missing.
+// Until runs the simulation until cond holds. If that takes longer than bound in virtual time, the
+// seed fails with a message that contains why and the last result of cond.
 func (w *World) Until(why string, bound time.Duration, cond Cond) {
 	w.t.Helper()
 	w.onlyScript("Until")
@@ -272,12 +282,14 @@ func (w *World) Note(format string, args ...any) {
 	w.note(topicNote, lane, fmt.Sprintf(format, args...))
 }
 
-// fault notes a fault of a node, a service or the database; without a lane, of the network.
+// fault records an injected fault in the trace, the log and the report's timeline. lane names the
+// affected node, service or database, and is empty for a network fault.
 func (w *World) fault(lane, format string, args ...any) {
 	w.note(topicFault, lane, fmt.Sprintf(format, args...))
 }
 
-// repair notes the end of a fault.
+// repair records the end of a fault, or the start of a process, in the trace, the log and the
+// report's timeline.
 func (w *World) repair(lane, format string, args ...any) {
 	w.note(topicRepair, lane, fmt.Sprintf(format, args...))
 }

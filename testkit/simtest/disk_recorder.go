@@ -12,15 +12,18 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// scribe writes the work of the database into a detailed chronicle. Without one it does nothing.
-type scribe struct {
-	w         *World
-	owners    map[string]*process                 // of entities and projections
-	reads     map[*process][]persistence.Envelope // the latest of each process
-	formers   map[string]*process                 // the owners before those
-	handled   map[string]bool                     // by projection and event
-	starting  map[instanceKey]*entry              // entities that haven't claimed their events yet
-	reminders map[reminderKey]string              // the program's names for the records that are stored under other names
+// diskRecorder adds database reads and writes, and the starts of entities and projections, to the
+// timeline of a failure report. It records only during the detailed rerun of a failed seed.
+type diskRecorder struct {
+	w        *World
+	owners   map[string]*process                 // process that last started each entity or projection
+	reads    map[*process][]persistence.Envelope // journal events that each process has read most recently
+	formers  map[string]*process                 // previous process of each entity or projection
+	handled  map[string]bool                     // handled events, keyed by projection name and event
+	starting map[instanceKey]*entry              // start entries of entities that haven't made their claim
+	// reminders maps the storage key of a reminder to the name that the application gave it, if the
+	// two names differ.
+	reminders map[reminderKey]string
 }
 
 type instanceKey struct {
@@ -28,19 +31,20 @@ type instanceKey struct {
 	id string
 }
 
-// rememberedPrefix begins the persistence ids of the lists of remembered entities, which no story needs.
+// rememberedPrefix is the prefix of the persistence ids under which sharding stores its lists of
+// remembered entities. Reports omit these writes.
 const rememberedPrefix = "troupe-entities/"
 
 // maxReads is how many of the events that a process has read are kept.
 const maxReads = 2000
 
-func newScribe(w *World) *scribe {
-	return &scribe{w: w, owners: map[string]*process{}, reads: map[*process][]persistence.Envelope{}, formers: map[string]*process{},
+func newDiskRecorder(w *World) *diskRecorder {
+	return &diskRecorder{w: w, owners: map[string]*process{}, reads: map[*process][]persistence.Envelope{}, formers: map[string]*process{},
 		starting: map[instanceKey]*entry{}, handled: map[string]bool{}, reminders: map[reminderKey]string{}}
 }
 
 // writing records a write that p sends to the database.
-func (s *scribe) writing(p *process, id string, text func() string) *entry {
+func (s *diskRecorder) writing(p *process, id string, text func() string) *entry {
 	if !s.w.chronicle.detailed {
 		return nil
 	}
@@ -48,7 +52,7 @@ func (s *scribe) writing(p *process, id string, text func() string) *entry {
 }
 
 // appending records an append, with its events decoded.
-func (s *scribe) appending(p *process, id string, events []persistence.Event) *entry {
+func (s *diskRecorder) appending(p *process, id string, events []persistence.Event) *entry {
 	if strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) || len(events) == 0 { // an empty append verifies the owner
 		return nil
 	}
@@ -65,8 +69,8 @@ func (s *scribe) appending(p *process, id string, events []persistence.Event) *e
 	return write
 }
 
-// bookkeeping reports whether an event is a record of command ids, positions or the tokens of reminders. Such records would push
-// the program's events out of their line.
+// bookkeeping reports whether e is one of Troupe's internal records of command ids, positions or
+// reminder tokens. Reports omit these, to leave space for the application's events.
 func bookkeeping(e persistence.Event) bool {
 	return e.Name == persistence.HandledName && !slices.Contains(e.Tags, outbox.Tag)
 }
@@ -103,7 +107,7 @@ func describeMessage(p *process, m outbox.Message) string {
 }
 
 // claimed records that an entity recovers in p.
-func (s *scribe) claimed(p *process, id string, highest uint64) {
+func (s *diskRecorder) claimed(p *process, id string, highest uint64) {
 	if !s.w.chronicle.detailed || strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) {
 		return
 	}
@@ -118,21 +122,22 @@ func (s *scribe) claimed(p *process, id string, highest uint64) {
 }
 
 // spawned records that an entity starts in p.
-func (s *scribe) spawned(p *process, id string) *entry {
+func (s *diskRecorder) spawned(p *process, id string) *entry {
 	e := s.w.record(entry{topic: topicMove, lane: p.node.name, id: id, text: s.arrives(p, id)})
 	s.starting[instanceKey{p, id}] = e
 	return e
 }
 
 // projects records that a projection starts in p.
-func (s *scribe) projects(p *process, name string) {
+func (s *diskRecorder) projects(p *process, name string) {
 	if s.w.chronicle.detailed {
 		s.w.record(entry{topic: topicMove, lane: p.node.name, text: s.arrives(p, "projection "+name) + " at its stored offset"})
 	}
 }
 
-// arrives describes the start of something in p, given where it ran before.
-func (s *scribe) arrives(p *process, what string) string {
+// arrives records that the entity or projection named what is starting in p. It returns a text for
+// the report that distinguishes a first start, a restart and a move from another node.
+func (s *diskRecorder) arrives(p *process, what string) string {
 	before := s.owners[what]
 	s.owners[what], s.formers[what] = p, before
 	switch {
@@ -144,8 +149,10 @@ func (s *scribe) arrives(p *process, what string) string {
 	return fmt.Sprintf("%s moves here from %s", what, before.node.name)
 }
 
-// reading records the events that p reads for a projection. A read is never an alarm: any number of readers may want the event.
-func (s *scribe) reading(p *process, all iter.Seq2[persistence.Envelope, error]) iter.Seq2[persistence.Envelope, error] {
+// reading wraps the iterator all, so that each event that p reads is added to the timeline.
+// Repeated reads aren't marked as problems, because any number of projections may read the same
+// event.
+func (s *diskRecorder) reading(p *process, all iter.Seq2[persistence.Envelope, error]) iter.Seq2[persistence.Envelope, error] {
 	if !s.w.chronicle.detailed {
 		return all
 	}
@@ -161,15 +168,16 @@ func (s *scribe) reading(p *process, all iter.Seq2[persistence.Envelope, error])
 	}
 }
 
-func (s *scribe) read(p *process, e persistence.Envelope) {
+func (s *diskRecorder) read(p *process, e persistence.Envelope) {
 	s.reads[p] = append(s.reads[p][max(0, len(s.reads[p])-maxReads):], e)
 	s.w.record(entry{topic: topicRead, lane: p.node.name, peer: laneDatabase, id: e.PersistenceID,
 		text: fmt.Sprintf("a projection reads %s #%d", e.PersistenceID, e.Seq)})
 }
 
-// saving records that a projection stores its progress, with the events that the progress covers. handled
-// says that the events have had their effect already, whatever becomes of this write.
-func (s *scribe) saving(p *process, name string, from, to projection.Progress, handled bool) *entry {
+// saving adds a timeline entry for a projection that saves its offset, and lists the events between
+// from and to. It returns nil if there are none. handled is true if the events were processed
+// outside this write's transaction, in which case saving flags those that were processed before.
+func (s *diskRecorder) saving(p *process, name string, from, to projection.Progress, handled bool) *entry {
 	covered := s.readBetween(p, from, to)
 	if len(covered) == 0 {
 		return nil
@@ -196,8 +204,9 @@ func (s *scribe) saving(p *process, name string, from, to projection.Progress, h
 	return e
 }
 
-// readBetween names the events that p has read after one progress, and up to another.
-func (s *scribe) readBetween(p *process, from, to projection.Progress) (events []string) {
+// readBetween returns labels such as "id #3" for the events that p has read whose offsets are in
+// the range (from, to].
+func (s *diskRecorder) readBetween(p *process, from, to projection.Progress) (events []string) {
 	listed := map[string]bool{}
 	for _, e := range s.reads[p] {
 		text := fmt.Sprintf("%s #%d", e.PersistenceID, e.Seq)
