@@ -13,25 +13,29 @@ import (
 // Config configures [Start] and [Simulate]. The zero value suits a service without roles and without
 // SQL tables.
 type Config struct {
-	// Settings are the settings of each node. Addresses, seeds and the sections Store, HTTP and
-	// Management have no effect, nor has System in the simulator.
+	// Settings holds the settings of each node. Addresses, seed nodes and the sections Store, HTTP
+	// and Management are ignored. [Simulate] also ignores the section System.
 	Settings troupe.Settings
-	// Roles are roles of every node, besides those in Settings. Give the node of [Start] all roles of
-	// the service.
+	// Roles lists roles that every node has, in addition to those in Settings. With [Start], list
+	// all roles of the service, because there is only one node.
 	Roles []string
-	// StoreRoles are the roles whose nodes have a store in production. A simulated node without any of
-	// them gets no store. Start first runs setup for each other role alone, on a node without a store.
-	// Default nil: every node has a store.
+	// StoreRoles lists the roles whose nodes have a store in production. A simulated node that has
+	// none of these roles has no store. To check that the other roles need none, [Start] first runs
+	// setup for each of them alone, on a temporary node without a store. Default nil: every node
+	// has a store.
 	StoreRoles []string
-	// Driver opens the database of troupe.Node.DB in a temporary file, such as sqlite.Driver{}.
-	// Default nil: the nodes have no SQL database.
+	// Driver is the SQL driver, such as sqlite.Driver{}, that opens the database of troupe.Node.DB
+	// in a temporary file. Default nil: the nodes have no SQL database.
 	Driver persistence.Driver
-	// SkipIdlePolls makes idle days cheap for the node of [Start] inside synctest.Test. Once the node has handled no message
-	// of the program for two minutes, Troupe's own polls come ever more rarely, until the next such message. The program's
-	// timers, reminders and the timeouts of sagas stay exact. What only a poll notices happens up to a tenth of the idle
-	// time late. Default false: a virtual day takes about a minute.
+	// SkipIdlePolls speeds up tests that use [Start] inside synctest.Test and let days of virtual
+	// time pass. Once the node has handled no application message for two minutes, Troupe's
+	// internal polls run at growing intervals, until the next application message. The
+	// application's timers, reminders and saga timeouts still fire on time. Work that only a poll
+	// discovers is delayed by up to a tenth of the idle time. Default false: a virtual day takes
+	// about a minute.
 	SkipIdlePolls bool
-	// Local has a value of each message type that never leaves its node, and so needs no registration.
+	// Local lists one sample value of each message type that never leaves its node, and so needs no
+	// registration.
 	Local []any
 }
 

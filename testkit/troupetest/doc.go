@@ -21,4 +21,13 @@
 // httptest.NewServer.
 package troupetest
 
-// Reading order: config.go, node.go, doze.go, request.go, simulation.go.
+// # Design
+//
+// Start and Simulate both open a cluster without joining it, run the setup function through
+// troupe.Attach, and only then join, which is the order used in production. They differ in the
+// dependencies that they supply: Start uses memnet and in-memory stores, and Simulate uses the
+// network and database of a simtest.World. The stores outlive the nodes. Both therefore remember
+// the previous cluster's stamp and give a new cluster a later one, so that its writes aren't fenced
+// by stored epochs.
+//
+// Start reading with node.go, then simulation.go.

@@ -28,10 +28,10 @@ type Node struct {
 	cfg     Config
 	setup   func(*troupe.Node) error
 	backend troupe.Backend
-	created int64 // the stamp of the last cluster
+	created int64 // creation stamp of the latest cluster; a restart exceeds it
 }
 
-// memoryStore has leases beside its journal, as a database does.
+// memoryStore combines an in-memory journal with a lease store, as a real database store does.
 type memoryStore struct {
 	*persistence.Memory
 	leases *lease.Memory
@@ -42,7 +42,8 @@ func (s memoryStore) Leases() lease.Store { return s.leases }
 
 const (
 	address = "test:2551"
-	// upWithin only ends a test that hangs: a single node is Up at once.
+	// upWithin is how long Start waits for the node to become Up. It only guards against hangs,
+	// because a single node is Up immediately.
 	upWithin = time.Minute
 )
 
@@ -79,7 +80,8 @@ func (n *Node) tryWithoutStore(role string) {
 	}
 }
 
-// Restart stops the node in order, and starts a new node on the same stores. It calls setup again.
+// Restart stops the node gracefully, and starts a new node on the same stores. It calls setup
+// again.
 func (n *Node) Restart() {
 	n.t.Helper()
 	if err := n.System().Stop(context.Background()); err != nil {
@@ -100,7 +102,7 @@ func (n *Node) start() {
 		s.System.Logger = testkit.Logger(t).Level(zerolog.InfoLevel)
 	}
 	if n.cfg.SkipIdlePolls && s.System.Clock == nil {
-		s.System.Observer = testkit.CombineObservers(s.System.Observer, newDozer().observer())
+		s.System.Observer = testkit.CombineObservers(s.System.Observer, newPollDelayer().observer())
 	}
 	sys := testkit.Start(t, testkit.Config{System: s.System, CheckRegistrations: true, Local: n.cfg.Local})
 	c := &s.Cluster

@@ -12,23 +12,25 @@ import (
 
 // Response is the answer to a [Request].
 type Response struct {
-	// Status is the status code, or 0 if a simulated node has no process or lost it during the request.
+	// Status is the HTTP status code. It is 0 if the simulated node wasn't running, or died during
+	// the request.
 	Status int
-	// Header has the header fields.
+	// Header holds the response headers.
 	Header http.Header
-	// Body is the body, without white space at its ends.
+	// Body is the response body, without leading and trailing white space.
 	Body string
 }
 
 // String returns the status and the body.
 func (r Response) String() string { return strings.TrimSpace(fmt.Sprint(r.Status, " ", r.Body)) }
 
-// Request passes an HTTP request to the handler of a node, and returns when the handler has returned.
-// target is a path such as "/accounts/ada". A body that begins with { or [ is sent as JSON, any other
-// as a form. In the simulator, call Request on the node, as in the function of
-// simtest.Call; a script uses [Simulation.Request].
+// Request passes an HTTP request directly to the node's handler, and returns the response when the
+// handler has returned. target is a path such as "/accounts/ada". A body that begins with { or [ is
+// sent as JSON, and any other as a form. In the simulator, call Request only from code that runs on
+// the node, such as the handler passed to simtest.Call; a script uses [Simulation.Request].
 func Request(ctx context.Context, n *troupe.Node, method, target, body string) Response {
-	// As in net/http. The contexts that handlers derive from this one also need no goroutine to end with it.
+	// Cancel the context when the handler returns, as net/http does. Because this is a standard
+	// context, those that handlers derive from it need no goroutine to propagate the cancellation.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !strings.HasPrefix(target, "/") && !strings.Contains(target, "://") && target != "*" && method != http.MethodConnect {

@@ -20,15 +20,16 @@ type Simulation struct {
 	setup func(*troupe.Node) error
 
 	db    *sql.DB
-	stamp uint64 // of the newest cluster that has written
+	stamp uint64 // highest cluster stamp among the epochs in the journal
 
 	seeds   []string
 	running map[*simtest.Node]*troupe.Node
 }
 
-// Simulate prepares a service whose nodes run setup, again after each restart. Its events, reminders
-// and the progress of its projections are in the world's database, and subject to its faults. The seed
-// fails if setup fails or a node stops with an error of its own.
+// Simulate prepares a service to run in the simulated world w. Each node that is added to it runs
+// setup at every start. Events, reminders and projection offsets are stored in the world's
+// database, and are subject to its faults. The seed fails if setup fails, or if a node stops with
+// an error of its own.
 func Simulate(w *simtest.World, setup func(n *troupe.Node) error, cfg ...Config) *Simulation {
 	w.T().Helper()
 	s := &Simulation{world: w, cfg: configOf(w.T(), cfg), setup: setup, running: map[*simtest.Node]*troupe.Node{}}
@@ -87,8 +88,8 @@ func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {
 	return cl.JoinSeeds(s.seeds...)
 }
 
-// Node returns what setup got in the current process of a node, or nil if the node has no process or
-// setup hasn't returned.
+// Node returns the troupe.Node that was passed to setup in the current process of node. It returns
+// nil if node isn't running, or if setup hasn't returned yet.
 func (s *Simulation) Node(node *simtest.Node) *troupe.Node {
 	if n := s.running[node]; n != nil && n.Cluster() == node.Cluster() {
 		return n
