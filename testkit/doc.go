@@ -22,7 +22,7 @@
 //   - Don't share a probe or a clock between the inside and the outside of a
 //     testing/synctest bubble.
 //
-// [Schema] compares the registered messages with the messages of the last release, and says which
+// [Schema] compares the registered messages with the messages of the last release, and reports which
 // differences break running nodes or stored data.
 //
 // The package works with any testing.TB and brings no assertion library.

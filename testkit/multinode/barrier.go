@@ -13,7 +13,7 @@ type barriers struct {
 	roles   []string
 	absent  map[string]bool // roles that are dead or frozen, for which no barrier waits
 	passed  []string
-	next    map[string]int // for each role, the index in passed of the first barrier that it hasn't passed
+	next    map[string]int // index in the list passed of the next barrier of each role
 	open    string         // name of the barrier at which nodes currently wait
 	waiting []string
 }

@@ -44,7 +44,7 @@ func startGroup(cmd *exec.Cmd) (*group, error) {
 
 func (g *group) id() int { return g.watchdog.Process.Pid }
 
-// freeze stops all processes except the watchdog.
+// freeze suspends all processes of the group with SIGSTOP, except the watchdog.
 func (g *group) freeze() {
 	_ = syscall.Kill(-g.id(), syscall.SIGSTOP)
 	_ = syscall.Kill(g.id(), syscall.SIGCONT)

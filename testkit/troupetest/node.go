@@ -28,7 +28,7 @@ type Node struct {
 	cfg     Config
 	setup   func(*troupe.Node) error
 	backend troupe.Backend
-	created int64 // creation stamp of the latest cluster; a restart exceeds it
+	created int64 // stamp of the latest cluster; the next one needs a later stamp
 }
 
 // memoryStore combines an in-memory journal with a lease store, as a real database store does.
