@@ -19,11 +19,12 @@ type State uint8
 
 // The states of a breaker.
 const (
-	// Closed: calls go through.
+	// Closed is the normal state, in which the breaker allows all calls.
 	Closed State = iota
-	// Open: calls are refused at once.
+	// Open is the state in which the breaker refuses calls immediately.
 	Open
-	// HalfOpen: one call goes through as a trial.
+	// HalfOpen is the state in which one trial call is running. The breaker refuses all other
+	// calls.
 	HalfOpen
 )
 
@@ -40,7 +41,7 @@ func (s State) String() string {
 	return "unknown"
 }
 
-// Config says when a [Breaker] opens and for how long. The zero value is ready to use.
+// Config specifies when a [Breaker] opens and for how long. The zero value is ready to use.
 type Config struct {
 	// Name identifies the breaker in errors and events.
 	Name string
@@ -56,18 +57,19 @@ type Config struct {
 	// MaxResetTimeout is the upper limit when Growth increases ResetTimeout. Default: one
 	// day.
 	MaxResetTimeout time.Duration
-	// Growth multiplies the reset timeout each time that a trial fails. A successful
-	// trial resets it. Default 1: the timeout stays the same.
+	// Growth multiplies the reset timeout each time that a trial call fails. A successful trial
+	// restores ResetTimeout. Default 1: the timeout stays the same.
 	Growth float64
-	// Jitter adds a random part to the grown timeout: 0.2 adds up to a fifth. Default 0.
+	// Jitter is the largest fraction by which the reset timeout is randomly lengthened after a
+	// failed trial call: 0.2 adds up to 20 %. Default 0.
 	Jitter float64
-	// IsFailure reports whether the outcome of a call counts as a failure. nil: every
-	// error does. It must be pure. A call that timed out always counts as a failure, and so
-	// does one for which IsFailure panics.
+	// IsFailure reports whether the outcome of a call counts as a failure. It must be pure. If
+	// IsFailure is nil, every error counts as a failure. A call that timed out always counts as a
+	// failure, and so does a call for which IsFailure panics.
 	IsFailure func(result any, err error) bool
-	// OnEvent is called for everything that happens to the breaker, in order for each
-	// caller. It runs on the goroutine of the call, so it must be fast and safe for
-	// concurrent use. A panic is logged. nil: no events.
+	// OnEvent, if not nil, is called for each [Event] of the breaker. The events of one caller are
+	// reported in order. OnEvent runs on the caller's goroutine, so it must be fast and safe for
+	// concurrent use. A panic in OnEvent is logged.
 	OnEvent func(Event)
 }
 
@@ -108,23 +110,23 @@ type EventKind uint8
 
 // The kinds of events.
 const (
-	// Opened: the breaker has opened and refuses calls.
+	// Opened reports that the breaker has opened and refuses calls.
 	Opened EventKind = iota
-	// Trying: the breaker is half-open, and a call goes through as a trial.
+	// Trying reports that the breaker is half-open and has allowed a trial call.
 	Trying
-	// ClosedAgain: the breaker has closed and lets calls through.
+	// ClosedAgain reports that the breaker has closed and allows calls again.
 	ClosedAgain
-	// Succeeded: a call has succeeded; it took Elapsed.
+	// Succeeded reports a successful call. Event.Elapsed is the duration of the call.
 	Succeeded
-	// Failed: a call has failed; it took Elapsed.
+	// Failed reports a failed call. Event.Elapsed is the duration of the call.
 	Failed
-	// TimedOut: a call took longer than CallTimeout.
+	// TimedOut reports that a call took longer than Config.CallTimeout.
 	TimedOut
-	// Refused: a call was refused.
+	// Refused reports that the breaker refused a call without running it.
 	Refused
 )
 
-// Event is something that happened to a breaker.
+// Event reports a state change of a breaker, or the outcome of a call, to Config.OnEvent.
 type Event struct {
 	Breaker string
 	Kind    EventKind
@@ -139,25 +141,30 @@ type OpenError struct {
 	Remaining time.Duration
 }
 
-// Error says how long to wait.
+// Error returns a message with the breaker's name and the time for which it stays open.
 func (e *OpenError) Error() string {
 	return fmt.Sprintf("circuit breaker %q is open for another %v", e.Breaker, e.Remaining)
 }
 
 var errOpen = codec.NewError("troupe.breaker.Open", "the circuit breaker is open")
 
-// Unwrap returns a named error, by which other nodes know that the failure is temporary.
+// Unwrap returns an error that has a wire name, so that other nodes can recognise the failure as
+// temporary.
 func (e *OpenError) Unwrap() error { return errOpen }
 
-// core is the breaker as a plain value: its state and transitions. Time and random
-// numbers are passed in, and it has no lock.
+// core is the state machine of a [Breaker]. It has no lock, and the caller passes in the time and
+// the source of random numbers.
 type core struct {
 	state    State
-	failures int           // in a row, while closed
-	openedAt time.Time     // if open
+	failures int           // consecutive failed calls while the breaker is closed
+	openedAt time.Time     // when the breaker last opened
 	reset    time.Duration // how long the breaker stays open this time
-	next     time.Duration // how long it stays open next time; 0: ResetTimeout
-	round    uint64        // counts the transitions; results of earlier rounds are ignored
+	// next is how long the breaker will stay open the next time it opens. Zero means
+	// Config.ResetTimeout.
+	next time.Duration
+	// round counts the state transitions. The result of a call that started in an earlier round is
+	// ignored.
+	round uint64
 }
 
 // outcome is how a call ended.
@@ -170,8 +177,9 @@ const (
 	callAbandoned // the caller gave up: neither success nor failure
 )
 
-// admit reports whether a call may go through at now, and if not, how much longer the
-// breaker stays open.
+// admit reports in ok whether a call may start at the time now. If not, remaining is how much
+// longer the breaker stays open. trial is true if the breaker has become half-open and this call is
+// its trial call.
 func (b *core) admit(cfg Config, now time.Time) (ok bool, remaining time.Duration, trial bool) {
 	switch b.state {
 	case Closed:
@@ -187,8 +195,8 @@ func (b *core) admit(cfg Config, now time.Time) (ok bool, remaining time.Duratio
 	return true, 0, true
 }
 
-// result processes the outcome of a call of the given round, and reports whether the
-// breaker has opened or closed.
+// result records the outcome o of a call that started in the given round. It reports whether that
+// outcome has opened or closed the breaker.
 func (b *core) result(cfg Config, now time.Time, round uint64, o outcome, random *rand.Rand) (changed bool) {
 	if round != b.round || b.state == Open {
 		return false
@@ -231,13 +239,13 @@ func (b *core) open(cfg Config, now time.Time, random *rand.Rand) {
 	b.next = time.Duration(min(grown, float64(cfg.MaxResetTimeout)))
 }
 
-// Breaker is a circuit breaker: it keeps callers from waiting for something that doesn't
-// work. After MaxFailures failures in a row it refuses calls at once, and after
-// ResetTimeout it lets one call through as a trial. It is safe for concurrent use.
+// Breaker is a circuit breaker: it keeps callers from waiting for a service that is failing. After
+// Config.MaxFailures consecutive failures it refuses calls immediately, and after
+// Config.ResetTimeout it allows one trial call. It is safe for concurrent use.
 type Breaker struct {
-	sys *actor.System
-	cfg Config
-	bad error // what is wrong with cfg
+	sys       *actor.System
+	cfg       Config
+	configErr error // error from validating the Config; returned by every Call
 
 	mu     sync.Mutex // guards core and random
 	core   core
@@ -245,12 +253,12 @@ type Breaker struct {
 }
 
 // New returns a closed breaker that uses the system's clock. If the config is invalid,
-// for example because of a negative number, every call fails with an error that says what
-// is wrong.
+// for example because of a negative number, every call fails with an error that describes the
+// problem.
 func New(s *actor.System, cfg Config) *Breaker {
 	b := &Breaker{sys: s, cfg: cfg.withDefaults(), random: s.Rand("breaker/" + cfg.Name)}
 	if err := cfg.validate(); err != nil {
-		b.bad = fmt.Errorf("breaker %q: %w", cfg.Name, err)
+		b.configErr = fmt.Errorf("breaker %q: %w", cfg.Name, err)
 	}
 	return b
 }
@@ -273,33 +281,35 @@ func (b *Breaker) manual(o outcome) {
 	b.mu.Lock()
 	round := b.core.round
 	b.mu.Unlock()
-	b.ended(round, o, 0)
+	b.recordOutcome(round, o, 0)
 }
 
-// Call runs work behind the breaker. It blocks until work returns, CallTimeout has
-// passed, or ctx is done. Work runs on its own goroutine. Its context has the values of
-// ctx and ends when Call returns, and a later result is ignored.
+// Call runs work if the breaker b allows it, and records the outcome. Call blocks until work
+// returns, Config.CallTimeout has passed, or ctx is done. work runs on its own goroutine, with a
+// context that carries the values of ctx and is cancelled when Call returns. A result that arrives
+// later is ignored.
 //
-// Call returns an [*OpenError] if the breaker refuses the call, [actor.ErrTimeout], the
-// cause of ctx, a [*actor.PanicError], or the error of work. Inside Receive it would
-// block the actor, so call it in the work of [actor.Go].
+// The error is an [*OpenError] if the breaker refuses the call, [actor.ErrTimeout] after a timeout,
+// the cause of ctx if ctx is done, a [*actor.PanicError] if work panics, and otherwise the error of
+// work. Inside Receive, Call would block the actor, so run it through [actor.Go].
 func Call[R any](ctx context.Context, b *Breaker, work func(context.Context) (R, error)) (R, error) {
 	var none R
 	if ctx.Err() != nil {
 		return none, b.sys.Wait(ctx, &actor.Latch{}) // returns the cause of ctx
 	}
-	if b.bad != nil {
-		return none, b.bad
+	if b.configErr != nil {
+		return none, b.configErr
 	}
 	round, trial, err := b.begin()
 	if err != nil {
 		return none, err
 	}
 	begun, o := b.sys.Clock().Now(), callAbandoned
-	// Also if a callback ends the goroutine: a trial without an outcome would block all calls forever.
-	defer func() { b.ended(round, o, b.sys.Clock().Now().Sub(begun)) }()
+	// Defer this, so that the outcome is recorded even if a callback calls runtime.Goexit. A trial
+	// without an outcome would leave the breaker refusing all calls forever.
+	defer func() { b.recordOutcome(round, o, b.sys.Clock().Now().Sub(begun)) }()
 	if trial {
-		b.tell(Trying, 0)
+		b.emit(Trying, 0)
 	}
 	r, how, err := runWithin(ctx, b.sys, b.cfg.CallTimeout, work)
 	if how != callSucceeded {
@@ -317,7 +327,9 @@ func Call[R any](ctx context.Context, b *Breaker, work func(context.Context) (R,
 	return r, err
 }
 
-// begin admits a call. It returns its round, and whether the call is a trial.
+// begin asks the breaker to allow a call, and returns an [*OpenError] if it refuses. The caller
+// must pass round to recordOutcome when the call has finished. trial is true for the trial call of
+// a half-open breaker.
 func (b *Breaker) begin() (round uint64, trial bool, err error) {
 	now := b.sys.Clock().Now()
 	b.mu.Lock()
@@ -325,14 +337,14 @@ func (b *Breaker) begin() (round uint64, trial bool, err error) {
 	round = b.core.round
 	b.mu.Unlock()
 	if !ok {
-		b.tell(Refused, 0)
+		b.emit(Refused, 0)
 		return 0, false, &OpenError{Breaker: b.cfg.Name, Remaining: remaining}
 	}
 	return round, trial, nil
 }
 
-// ended records the outcome of a call and publishes the events.
-func (b *Breaker) ended(round uint64, o outcome, elapsed time.Duration) {
+// recordOutcome records the outcome of a call and publishes the events.
+func (b *Breaker) recordOutcome(round uint64, o outcome, elapsed time.Duration) {
 	now := b.sys.Clock().Now()
 	b.mu.Lock()
 	changed := b.core.result(b.cfg, now, round, o, b.random)
@@ -340,21 +352,21 @@ func (b *Breaker) ended(round uint64, o outcome, elapsed time.Duration) {
 	b.mu.Unlock()
 	switch o {
 	case callSucceeded:
-		b.tell(Succeeded, elapsed)
+		b.emit(Succeeded, elapsed)
 	case callFailed:
-		b.tell(Failed, elapsed)
+		b.emit(Failed, elapsed)
 	case callTimedOut:
-		b.tell(TimedOut, elapsed)
+		b.emit(TimedOut, elapsed)
 	}
 	switch {
 	case changed && state == Open:
-		b.tell(Opened, 0)
+		b.emit(Opened, 0)
 	case changed && state == Closed:
-		b.tell(ClosedAgain, 0)
+		b.emit(ClosedAgain, 0)
 	}
 }
 
-func (b *Breaker) tell(k EventKind, elapsed time.Duration) {
+func (b *Breaker) emit(k EventKind, elapsed time.Duration) {
 	if b.cfg.OnEvent == nil {
 		return
 	}

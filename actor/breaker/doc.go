@@ -9,4 +9,10 @@
 // Call and Retry block their caller. In an actor, run them through [actor.Go].
 package breaker
 
-// Reading order: breaker, work, retry.
+// The state transitions are implemented by the type core, which has no lock and no clock. Breaker
+// wraps a core with a mutex, and runs the user's work and callbacks without holding that mutex.
+// Each transition increments core.round, and each call remembers the round in which it started.
+// Results from earlier rounds are ignored, so a slow call from before the breaker opened can't be
+// mistaken for the trial call.
+//
+// Start reading with breaker.go, then work.go.

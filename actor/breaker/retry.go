@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/await"
 )
 
-// RetryPolicy says how often [Retry] tries and how long it waits between attempts. The
+// RetryPolicy specifies how many attempts [Retry] makes and how long it waits between them. The
 // zero value means a single attempt.
 type RetryPolicy struct {
 	// Max is the maximum number of attempts. Default 1.
@@ -23,7 +23,8 @@ type RetryPolicy struct {
 	// Delay replaces Backoff: it returns the wait after failed attempt number n, counted
 	// from 1.
 	Delay func(n int, err error) time.Duration
-	// Again reports whether to try again after this outcome. nil: after every error.
+	// Again reports whether to retry after an attempt that returned result and err. If Again is
+	// nil, every error is retried.
 	Again func(result any, err error) bool
 }
 
@@ -34,8 +35,8 @@ func (p RetryPolicy) validate() error {
 	return p.Backoff.Validate("RetryPolicy.Backoff")
 }
 
-// another reports whether another attempt follows attempt number n, counted from 1.
-func (p RetryPolicy) another(n int, result any, err error) bool {
+// shouldRetry reports whether another attempt follows attempt number n, counted from 1.
+func (p RetryPolicy) shouldRetry(n int, result any, err error) bool {
 	if n >= max(p.Max, 1) {
 		return false
 	}
@@ -45,11 +46,14 @@ func (p RetryPolicy) another(n int, result any, err error) bool {
 	return err != nil
 }
 
-// Retry calls work until it succeeds, the attempts are used up, ctx is done or s has stopped. It
-// returns the last outcome, or the cause of ctx if that ends during a wait. If s has stopped, the
-// error is [actor.ErrStopped] and contains that of the last attempt. If work panics, the
-// attempt fails with a [*actor.PanicError]. Work runs on the calling goroutine. Inside
-// Receive that would block the actor, so call Retry in the work of [actor.Go].
+// Retry calls work until it succeeds, the attempts that p allows are used up, ctx is done or the
+// system s has stopped. It returns the result of the last attempt, or the cause of ctx if ctx is
+// done while Retry waits between attempts. If s has stopped, the error wraps both
+// [actor.ErrStopped] and the error of the last attempt. If work panics, the attempt fails with a
+// [*actor.PanicError].
+//
+// work runs on the calling goroutine. Inside Receive that would block the actor, so run Retry
+// through [actor.Go].
 func Retry[R any](ctx context.Context, s *actor.System, p RetryPolicy, work func(context.Context) (R, error)) (R, error) {
 	if err := p.validate(); err != nil {
 		var none R
@@ -64,7 +68,7 @@ func Retry[R any](ctx context.Context, s *actor.System, p RetryPolicy, work func
 		var r R
 		var err error
 		contained(ctx, work, func(result R, e error) { r, err = result, e })
-		if !p.another(n, r, err) {
+		if !p.shouldRetry(n, r, err) {
 			return r, err
 		}
 		delay := p.Backoff.Delay(n-1, random)
@@ -93,7 +97,8 @@ func (l *lockedSource) Uint64() uint64 {
 	return l.random.Uint64()
 }
 
-// jitter returns the random numbers that spread the retries of a system.
+// jitter returns the generator that randomises the retry delays in the system s. It is safe for
+// concurrent use.
 func jitter(s *actor.System) (*rand.Rand, error) {
 	source, err := actor.Extension(s, func(s *actor.System) (*lockedSource, error) {
 		return &lockedSource{random: s.Rand("retry")}, nil
@@ -101,7 +106,9 @@ func jitter(s *actor.System) (*rand.Rand, error) {
 	return rand.New(source), err
 }
 
-// lifetime ends when its system has stopped. Unlike those of a latch, its callbacks can be removed.
+// lifetime is a context that is cancelled when its actor system has stopped. Retries use it instead
+// of the system's Stopped latch, because a callback can be removed from a context but not from a
+// latch.
 type lifetime struct{ *ending.Context }
 
 func newLifetime(s *actor.System) (lifetime, error) {

@@ -15,8 +15,8 @@ import (
 // errGoexit is the error of work that called runtime.Goexit.
 var errGoexit = errors.New("the work ended its goroutine with runtime.Goexit")
 
-// contained runs work and turns a panic or runtime.Goexit into an error. It always calls
-// done.
+// contained runs work and passes its results to done. If work panics or calls runtime.Goexit, done
+// is still called, with an error.
 func contained[R any](ctx context.Context, work func(context.Context) (R, error), done func(R, error)) {
 	var r R
 	err := errGoexit
@@ -25,8 +25,8 @@ func contained[R any](ctx context.Context, work func(context.Context) (R, error)
 	r, err = work(ctx)
 }
 
-// call is a running call. Its work, its timeout or its caller settles it, whichever comes
-// first.
+// call holds the result of one call through the breaker. The result is set once, by whichever
+// happens first: the work returns, the timeout expires, or the caller gives up.
 type call[R any] struct {
 	once sync.Once
 	over actor.Latch
@@ -42,7 +42,9 @@ func (c *call[R]) settle(r R, err error, o outcome) {
 	})
 }
 
-// runWithin runs work on its own goroutine and waits for it, but no longer than limit.
+// runWithin runs work on its own goroutine and waits for it, but no longer than limit. The outcome
+// is callSucceeded whenever work finished in time, even with an error; the caller decides whether
+// that error counts as a failure.
 func runWithin[R any](ctx context.Context, s *actor.System, limit time.Duration, work func(context.Context) (R, error)) (R, outcome, error) {
 	var none R
 	c := &call[R]{}

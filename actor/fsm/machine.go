@@ -24,8 +24,8 @@ type Definition[S comparable, D any] struct {
 	Data  D
 	// States defines every state. The machine can't enter a state that isn't listed.
 	States map[S]State[S, D]
-	// Unhandled is called for a message for which the state has called
-	// [Machine.Unhandled]. nil: the message is logged and published as [actor.Unhandled].
+	// Unhandled is called with each message for which the state's handler has called
+	// [Machine.Unhandled]. If it is nil, the message is logged and published as [actor.Unhandled].
 	Unhandled func(m *Machine[S, D], msg any)
 	// Changed is called at every transition before it takes effect, including a
 	// [Machine.Goto] to the same state. before is the data before the message was
@@ -48,9 +48,10 @@ type State[S comparable, D any] struct {
 	// Timeout is how long the machine can be in the state without a message before it
 	// receives a [StateTimeout]. Zero means no timeout.
 	Timeout time.Duration
-	// Propagate makes the [StateTimeout] of this state, including one set with [Machine.For], carry
-	// the trace and the metadata of the last message even beyond the limit of eight timers in a row;
-	// see [actor.Schedule]. Set it for a state that retries or polls for one request. Default false.
+	// Propagate makes the [StateTimeout] of this state always carry the trace and the metadata of
+	// the last message. Without it, they are dropped after a chain of eight consecutive timers; see
+	// [actor.Schedule]. It also applies to a timeout that was set with [Machine.For]. Set it for a
+	// state that retries or polls on behalf of one request. Default false.
 	Propagate bool
 }
 
@@ -61,11 +62,12 @@ type StateTimeout struct{}
 // every [Transition].
 type SubscribeTransitions struct{ Subscriber actor.PID }
 
-// UnsubscribeTransitions ends a subscription. A subscription also ends when the
-// subscriber stops.
+// UnsubscribeTransitions is a message that cancels a [SubscribeTransitions]. A subscription is also
+// cancelled when the subscriber stops.
 type UnsubscribeTransitions struct{ Subscriber actor.PID }
 
-// CurrentState is the first message to a new subscriber.
+// CurrentState reports the state of a machine. It is the first message that a subscriber receives
+// after [SubscribeTransitions].
 type CurrentState[S comparable] struct {
 	Machine actor.PID
 	State   S
@@ -86,14 +88,14 @@ type HistoryEntry[S comparable] struct {
 	Type string
 }
 
-// New returns a fresh machine. It is the factory to spawn.
+// New returns a machine in its initial state. Pass this method to Spawn as the actor's factory.
 func (f Definition[S, D]) New() actor.Actor {
 	return &Machine[S, D]{Data: f.Data, def: &f, state: f.Start}
 }
 
-// Machine is a running [Definition]. Like the embedded [actor.Context], it may only be
-// used on the actor's own turn. Derive contexts from its field Context, which is that of the
-// message being handled.
+// Machine is the actor that runs a [Definition]. Like the embedded [actor.Context], it may only be
+// used during the actor's own turn. To derive a context.Context, use the field Context as the
+// parent: it is the context of the message being handled.
 type Machine[S comparable, D any] struct {
 	*actor.Context
 	// Data is the machine's data. If you use the before argument of Changed, D must not
@@ -106,9 +108,10 @@ type Machine[S comparable, D any] struct {
 	listeners []actor.PID
 	history   []HistoryEntry[S]
 
-	// What the handler has asked for.
+	// to is the state that the handler has passed to Goto, or nil. Like the requests made with For,
+	// End and Unhandled, it takes effect when the handler returns.
 	to        *S
-	override  bool // stayFor replaces the state's timeout
+	override  bool // the handler has called For to replace the state's timeout
 	stayFor   time.Duration
 	ending    bool
 	reason    error
@@ -116,26 +119,27 @@ type Machine[S comparable, D any] struct {
 	ended     bool
 
 	warned   time.Time // when the machine last logged an unhandled message
-	unlogged int       // unhandled messages since then
+	unlogged int       // unhandled messages since the last logged warning
 }
 
-// State returns the current state. During a transition, that is the old one.
+// State returns the current state. During a transition, it returns the state that the machine is
+// leaving.
 func (m *Machine[S, D]) State() S { return m.state }
 
 // Goto makes the machine enter a state when the handler returns. Going to the current
 // state leaves it and enters it again. Only the last call counts.
 func (m *Machine[S, D]) Goto(to S) { m.to = &to }
 
-// For replaces the timeout of the state that the machine is in after the handler returns,
-// just this once. Zero or less means no timeout.
+// For sets the next state timeout to d. It overrides, for one wait only, the Timeout of the state
+// that the machine is in after the handler returns. Zero or less means no timeout.
 func (m *Machine[S, D]) For(d time.Duration) { m.override, m.stayFor = true, d }
 
 // End ends the machine and stops the actor when the handler returns. A nil reason means a
 // normal end; any other reason is logged.
 func (m *Machine[S, D]) End(reason error) { m.ending, m.reason = true, reason }
 
-// Unhandled says that the state doesn't handle the message. It is passed to the Unhandled
-// function of the [Definition].
+// Unhandled marks the current message as not handled by this state. When the handler returns, the
+// message is passed to the Unhandled function of the [Definition].
 func (m *Machine[S, D]) Unhandled() { m.unhandled = true }
 
 // History returns the last messages that were handled, oldest first.
@@ -165,7 +169,7 @@ func (m *Machine[S, D]) PreStart(ctx *actor.Context) error {
 // PreRestart prevents PostStop from calling Ended at a restart.
 func (m *Machine[S, D]) PreRestart(*actor.Context, error) { m.ended = true }
 
-// PostStop ends the machine, unless it has already ended.
+// PostStop calls Definition.Ended with [actor.ErrStopped], unless the machine has already ended.
 func (m *Machine[S, D]) PostStop(*actor.Context) { m.end(actor.ErrStopped) }
 
 func (m *Machine[S, D]) end(reason error) {
@@ -195,17 +199,19 @@ func (m *Machine[S, D]) Receive(ctx *actor.Context) {
 	}
 	m.timeout.Cancel()
 	defer func(own *actor.Context) { m.Context = own }(m.Context)
-	m.Context = ctx // has the asker's deadline
+	m.Context = ctx // this message's context carries the asker's deadline
 	m.handle(ctx.Message())
 }
 
-// notify tells a listener even if its mailbox is full. See overload.Notice for the key.
+// notify sends msg to the subscriber who, even if that subscriber's mailbox is full. While the
+// mailbox is full, a notification with a non-nil key replaces a waiting one with the same key.
 func (m *Machine[S, D]) notify(who actor.PID, msg, key any) {
 	if who.IsZero() {
-		m.Tell(who, msg) // a dead letter
+		m.Tell(who, msg) // reports msg as a dead letter
 		return
 	}
-	_ = who.Offer(overload.Notice{Msg: access.Turn(m.Context).Carry(msg), Key: key}, m.Self()) // a drop has been counted
+	// Offer itself counts a dropped message.
+	_ = who.Offer(overload.Notice{Msg: access.Turn(m.Context).Carry(msg), Key: key}, m.Self())
 }
 
 func (m *Machine[S, D]) subscribe(who actor.PID) {
@@ -223,7 +229,8 @@ func (m *Machine[S, D]) unsubscribe(who actor.PID) {
 	}
 }
 
-// handle passes the message to the current state and does what its handler has asked for.
+// handle passes msg to the handler of the current state, and then applies the handler's calls of
+// Goto, For, End and Unhandled.
 func (m *Machine[S, D]) handle(msg any) {
 	m.to, m.override, m.ending, m.reason, m.unhandled = nil, false, false, nil, false
 	m.remember(msg)

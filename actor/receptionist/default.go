@@ -9,8 +9,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// receptionist is the default receptionist. It watches and notifies for the system's directory, and
-// translates the messages of the protocol into calls of the directory.
+// receptionist is the default receptionist actor. The registrations are kept in the system's
+// directory, on whose behalf this actor watches registered actors and notifies subscribers. It also
+// translates messages such as [RegisterService] into calls of the directory.
 type receptionist struct{ directory *directory.Directory }
 
 // PreStart connects the actor with the directory.
@@ -21,7 +22,8 @@ func (r receptionist) PreStart(ctx *actor.Context) error {
 
 func (r receptionist) PostStop(*actor.Context) { r.directory.Stop() }
 
-// Receive handles the protocol, and the directory's own messages.
+// Receive handles requests such as [RegisterService], and passes all other messages to the
+// directory.
 func (r receptionist) Receive(ctx *actor.Context) {
 	d := r.directory
 	var err error

@@ -10,35 +10,36 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// ServiceKey is a name under which actors that take messages of type M can be found. Keys
-// with the same name but different types are different keys.
+// ServiceKey is a name under which actors that accept messages of type M can be found. Keys with
+// the same name but different types are different keys.
 //
 //	const printers = receptionist.ServiceKey[PrintJob]("printers")
 //
-// A key knows the actors of this process, or of the whole cluster after Start of the top-level
-// package receptionist. Between nodes, M is identified by its registered name.
+// By default, a key finds only the actors of this process. It finds actors in the whole cluster
+// once the program has called Start in the top-level package receptionist. Between nodes, M is
+// identified by its wire name.
 type ServiceKey[M any] string
 
 // Listing lists the actors that are currently registered under a key.
 type Listing[M any] struct {
 	Key ServiceKey[M]
-	// Refs are the registered actors that can be reached, those of this node first, in the order in which they
-	// registered. In a cluster with zones they are those of this node's zone, or if it has none, those of all
-	// others.
+	// Refs lists the reachable registered actors. This node's actors come first, in the order in
+	// which they registered. In a cluster with zones, Refs lists only the actors in this node's
+	// zone; if there are none, it lists the actors in all other zones.
 	Refs []actor.Ref[M]
-	// Unreachable are registered actors on nodes that can't be reached, or that are leaving. Those
-	// that can't be reached may come back.
+	// Unreachable lists the registered actors whose nodes are unreachable or leaving. An actor on
+	// an unreachable node may become available again.
 	Unreachable []actor.Ref[M]
-	// Zones has the registered actors of all zones that can be reached, beginning with this
-	// node's. Zones without any are left out. Without zones it is nil.
+	// Zones lists the reachable registered actors by zone, beginning with this node's zone. Zones
+	// without registered actors are omitted. It is nil if the cluster has no zones.
 	Zones []Zone[actor.Ref[M]]
 }
 
-// Zone has the actors that are registered in one zone of a cluster.
+// Zone lists the actors that are registered under a key in one zone of a cluster.
 type Zone[Ref any] struct {
 	// Name is the name of the zone.
 	Name string
-	// Refs are the actors.
+	// Refs are the registered actors in the zone.
 	Refs []Ref
 }
 
@@ -46,12 +47,12 @@ func (k ServiceKey[M]) key(s *actor.System) directory.Key {
 	return directory.NewKey(s.Registry(), directory.Service, string(k), reflect.TypeFor[M]())
 }
 
-// Register registers ref under the key until it is deregistered or stops. Every later
-// [ServiceKey.Find] returns it. Registering it again has no effect. The zero Ref is an
-// [actor.ErrNoRecipient].
+// Register registers ref under the key until the actor is deregistered or stops. Every later
+// [ServiceKey.Find] returns ref. Registering it again has no effect. If ref is the zero Ref, the
+// error wraps [actor.ErrNoRecipient].
 //
-// The ref of an entity or a singleton stays registered until it is deregistered, wherever it
-// runs, and even while it doesn't.
+// The ref of an entity or a singleton stays registered until it is explicitly deregistered, even if
+// the actor moves to another node or isn't running.
 func (k ServiceKey[M]) Register(s *actor.System, ref actor.Ref[M]) error {
 	if ref.IsZero() {
 		return fmt.Errorf("register under %q: %w", string(k), actor.ErrNoRecipient)
@@ -76,9 +77,9 @@ func (k ServiceKey[M]) Deregister(s *actor.System, ref actor.Ref[M]) error {
 	return d.Deregister(k.key(s), ref.PID())
 }
 
-// Find returns the registered actors. It blocks like [actor.Ask]. A node that hasn't received the
-// cluster's registrations yet doesn't return an empty listing: it waits for them until the deadline
-// of ctx, or for 10 s without one.
+// Find returns the actors that are registered under the key. It blocks like [actor.Ask]. If this
+// node hasn't received the cluster's registrations yet, Find waits for them instead of returning an
+// empty listing. It waits until the deadline of ctx, or for 10 s if ctx has no deadline.
 func (k ServiceKey[M]) Find(ctx context.Context, s *actor.System) (Listing[M], error) {
 	var found Found
 	d, custom, err := directory.Open(s, Ref)
@@ -95,9 +96,10 @@ func (k ServiceKey[M]) Find(ctx context.Context, s *actor.System) (Listing[M], e
 	return k.listing(found), nil
 }
 
-// Subscribe makes who receive a [Listing] of the key now and after every change, until it
-// unsubscribes or stops. If the key has more than 64 actors, one listing may cover several changes.
-// If who is nil or a zero Ref, the error is an [actor.ErrNoRecipient].
+// Subscribe sends a [Listing] of the key to the actor who, immediately and after every change,
+// until that actor unsubscribes or stops. If more than 64 actors are registered under the key, one
+// listing may cover several changes. If who is nil or a zero Ref, the error wraps
+// [actor.ErrNoRecipient].
 func (k ServiceKey[M]) Subscribe(s *actor.System, who actor.Addressable) error {
 	subscriber := pidOf(who)
 	if subscriber.IsZero() {
@@ -112,7 +114,7 @@ func (k ServiceKey[M]) Subscribe(s *actor.System, who actor.Addressable) error {
 	return nil
 }
 
-// Unsubscribe ends a subscription.
+// Unsubscribe stops sending listings of the key to the actor who.
 func (k ServiceKey[M]) Unsubscribe(s *actor.System, who actor.Addressable) error {
 	d, custom, err := directory.Open(s, Ref)
 	if d == nil {
@@ -122,9 +124,9 @@ func (k ServiceKey[M]) Unsubscribe(s *actor.System, who actor.Addressable) error
 	return nil
 }
 
-// Send sends msg to a random one of the registered actors: to one on this node, if there is any, and
-// otherwise to one on another node, preferably a node that answers at the moment. If there is none
-// at all, msg becomes a dead letter. For other ways to choose, use a router.Service.
+// Send sends msg to one randomly chosen actor that is registered under the key. It prefers actors
+// on this node, and then actors on nodes that are currently responding. If there is no actor, msg
+// becomes a dead letter. For other routing strategies, use a router.Service.
 func (k ServiceKey[M]) Send(s *actor.System, msg M) error {
 	d, custom, err := directory.Open(s, Ref)
 	if d == nil {
@@ -134,9 +136,9 @@ func (k ServiceKey[M]) Send(s *actor.System, msg M) error {
 	return nil
 }
 
-// SendToAll sends msg to all registered actors that can be reached, on all nodes. If there is none,
-// msg becomes a dead letter. It doesn't wait for a full mailbox, but like [actor.Ref.Tell] for a
-// full connection.
+// SendToAll sends msg to all reachable actors that are registered under the key, on all nodes. If
+// there is none, msg becomes a dead letter. SendToAll doesn't block when a mailbox is full, but
+// like [actor.Ref.Tell] it blocks while a connection is full.
 func (k ServiceKey[M]) SendToAll(s *actor.System, msg M) error {
 	d, custom, err := directory.Open(s, Ref)
 	if d == nil {
@@ -146,8 +148,9 @@ func (k ServiceKey[M]) SendToAll(s *actor.System, msg M) error {
 	return nil
 }
 
-// tellCustom sends a request to the receptionist that the program has chosen, unless err says that
-// there is none.
+// tellCustom sends request to custom, the receptionist that was installed with [Replace]. err is
+// the error from looking up that receptionist; if it isn't nil, tellCustom returns it and sends
+// nothing.
 func tellCustom(custom actor.PID, err error, request any) error {
 	if err != nil {
 		return err

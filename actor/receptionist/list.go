@@ -11,10 +11,10 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// servicePrefix begins the keys of services in messages to the receptionist.
+// servicePrefix is the prefix of service keys in the messages to the receptionist.
 const servicePrefix = string(directory.Service) + " "
 
-// Registration is what is registered under a key.
+// Registration lists the actors that are registered under one key.
 type Registration struct {
 	// Key is the name of the service and the Go type of its messages, with a space between them.
 	Key string
@@ -22,9 +22,10 @@ type Registration struct {
 	Refs []actor.PID
 }
 
-// Services returns services with registered actors, sorted by key: those that come after the
-// key after, limit at most. It is for operators: programs use [ServiceKey.Find]. It doesn't
-// start a receptionist, and blocks like [actor.Ask].
+// Services returns one page of the services that have registered actors, sorted by key. The page
+// has at most limit entries, whose keys are all greater than after. Services is meant for
+// operators; programs use [ServiceKey.Find]. It doesn't start a receptionist, and blocks like
+// [actor.Ask].
 func Services(ctx context.Context, s *actor.System, after string, limit int) ([]Registration, error) {
 	pid, err := Started(s)
 	if err != nil || pid.IsZero() {
@@ -37,7 +38,8 @@ func Services(ctx context.Context, s *actor.System, after string, limit int) ([]
 	return page, nil
 }
 
-// Page returns those of keys that the message asks for.
+// Page selects from keys the page that l requests: at most l.Limit distinct keys that begin with
+// l.Prefix and sort after l.Prefix+l.After, in order. It modifies keys in place.
 func (l ListKeys) Page(keys []string) []string {
 	after := l.Prefix + l.After
 	keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.HasPrefix(key, l.Prefix) || key <= after })
@@ -61,7 +63,8 @@ func Started(s *actor.System) (actor.PID, error) {
 	return actor.PID{}, nil
 }
 
-// started has the system's receptionist, if there is one.
+// started is the system extension that records the receptionist's PID. pid is nil until the system
+// has a receptionist.
 type started struct{ pid atomic.Pointer[actor.PID] }
 
 func startedOn(s *actor.System) (*started, error) {

@@ -8,8 +8,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// The protocol of a receptionist: the messages that [ServiceKey] sends to one that was chosen with
-// [Replace]. The default receptionist answers them, too. A receptionist of your own can't serve topics.
+// These types are the protocol of a receptionist. The methods of [ServiceKey] use them to call a
+// custom receptionist that was installed with [Replace]. The default receptionist also answers
+// these messages. A custom receptionist can't serve pubsub topics.
 type (
 	// RegisterService registers Ref under Key.
 	RegisterService struct {
@@ -21,24 +22,26 @@ type (
 		Key string
 		Ref actor.PID
 	}
-	// ListKeys asks for keys under which something is registered: those that begin with
-	// Prefix and come after the key After, sorted, and Limit at most. The answer is a
-	// []Registration. [ListKeys.Page] chooses the keys. After and the answer leave out the Prefix.
+	// ListKeys requests a sorted page of the keys that have registrations: at most Limit keys that
+	// begin with Prefix and sort after the key After. The reply is a []Registration. After and the
+	// keys in the reply are written without Prefix. A receptionist can select the keys with
+	// [ListKeys.Page].
 	ListKeys struct {
 		Prefix, After string
 		Limit         int
 	}
 	// FindService asks for the refs under Key. The answer is a [Found].
 	FindService struct{ Key string }
-	// Found has what is registered under a key, as in a [Listing].
+	// Found lists the actors that are registered under a key. Its fields are the untyped
+	// equivalents of the fields of [Listing].
 	Found struct {
 		Refs        []actor.PID
 		Unreachable []actor.PID
 		Zones       []Zone[actor.PID]
 	}
-	// SubscribeService subscribes to a Key. Now and after every change, Listing is called
-	// with what was found, and its result is sent to the Subscriber. The message can't leave
-	// the process.
+	// SubscribeService subscribes Subscriber to Key. Immediately and after every change, the
+	// receptionist calls Listing with the registered actors and sends the result to Subscriber.
+	// This message can't be sent to another process.
 	SubscribeService struct {
 		Key        string
 		Subscriber actor.PID
@@ -49,7 +52,8 @@ type (
 		Key        string
 		Subscriber actor.PID
 	}
-	// SendService sends Message to one actor under Key, on this node if there is one, or to All.
+	// SendService asks the receptionist to send Message to one actor that is registered under Key,
+	// preferably on this node. If All is set, Message is sent to every actor under Key.
 	SendService struct {
 		Key     string
 		Message any
@@ -90,8 +94,9 @@ func Replace(s *actor.System, pid actor.PID) error {
 	return err
 }
 
-// ToOne sends msg to a random one of refs: one that has room for it, if there is any. It
-// reports whether it has found one. It is for receptionists.
+// ToOne offers msg to the actors in refs, starting at a random position, until one of them accepts
+// it without blocking. It reports whether any actor accepted msg. It is a helper for implementing a
+// receptionist.
 //
 // ToOne is for Troupe's own packages. It keeps working, but programs don't need it.
 func ToOne(refs []actor.PID, msg any, sender actor.PID, random *rand.Rand) bool {
