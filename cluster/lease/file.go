@@ -31,7 +31,8 @@ func NewFiles(dir string) (*Files, error) {
 	return &Files{dir: dir}, nil
 }
 
-// readTries limits the retries when versions are replaced before they can be read.
+// readTries limits the attempts of Get. It has to retry when another process removes a version's
+// file between the listing of the folder and the read.
 const readTries = 100
 
 // Get implements [Store].
@@ -67,14 +68,15 @@ func (f *Files) Swap(ctx context.Context, name string, old, next Record) error {
 	if err := f.link(name, next); err != nil {
 		return err
 	}
-	// A very late caller creates a version that was already removed. It notices here:
-	// there are newer versions, and they stay.
+	// Creating the file doesn't prove success: a very late caller can re-create an old version
+	// whose file was already removed. The newest version is always kept, so a listing reveals that
+	// case.
 	newest, versions, err := f.versions(name)
 	if err != nil {
 		return err
 	}
-	// Without the previous version, this isn't the folder of the last swap: its disk may no
-	// longer be mounted, while others use it.
+	// If the previous version is missing, this isn't the folder in which the last swap happened.
+	// The shared disk may have been unmounted here while other processes still use it.
 	if newest != next.Version || old.Version > 0 && !slices.Contains(versions, old.Version) {
 		_ = os.Remove(f.path(name, next.Version))
 		return ErrChanged
@@ -87,8 +89,9 @@ func (f *Files) Swap(ctx context.Context, name string, old, next Record) error {
 	return nil
 }
 
-// link creates the file of a version, complete and synced to disk. It returns ErrChanged
-// if the file exists.
+// link atomically creates the file for version r.Version of the named lease, by hard-linking a
+// temporary file that is complete and synced to disk. It returns ErrChanged if the file already
+// exists.
 func (f *Files) link(name string, r Record) (err error) {
 	tmp, err := os.CreateTemp(f.dir, ".new-*")
 	if err != nil {
@@ -115,7 +118,7 @@ func (f *Files) link(name string, r Record) (err error) {
 	return f.sync()
 }
 
-// sync flushes the names in the folder to disk.
+// sync flushes the folder's directory entries to disk.
 func (f *Files) sync() error {
 	d, err := os.Open(f.dir)
 	if err != nil {

@@ -5,19 +5,22 @@ import (
 	"time"
 )
 
-// Inspector is a [Store] that can notice that it needs maintenance before it fails. The holder of a
-// lease inspects its store every few minutes; [State] has the result, and the doctor reports it.
+// Inspector is an optional interface of a [Store] that can detect a need for maintenance before the
+// store fails. The holder of a lease calls Inspect every few minutes. The result appears in
+// [State].StoreWarning, and the doctor reports it.
 type Inspector interface {
-	// Inspect returns what is wrong and how to fix it, or "" if nothing is.
+	// Inspect returns a warning that describes the store's problem and how to fix it, or "" if the
+	// store is healthy.
 	Inspect(ctx context.Context) (warning string, err error)
 }
 
 const (
 	inspectEvery   = 5 * time.Minute
-	reinspectEvery = 30 * time.Second // while there is a warning, or after an error
+	reinspectEvery = 30 * time.Second // interval after an inspection that warned or failed
 )
 
-// inspectorOf returns the inspector behind the wrappers of this package, or nil.
+// inspectorOf removes this package's wrappers from store, and returns the underlying store if it
+// implements [Inspector]. Otherwise it returns nil.
 func inspectorOf(store Store) Inspector {
 	switch s := store.(type) {
 	case limited:
@@ -30,7 +33,8 @@ func inspectorOf(store Store) Inspector {
 	return nil
 }
 
-// inspect inspects the store if that is due. It blocks, but delays no renewal.
+// inspect calls the store's [Inspector] and records its warning, if this owner holds the lease and
+// an inspection is due. It blocks, but renewals don't wait for it.
 func (l *Lease) inspect() {
 	inspector := inspectorOf(l.store)
 	if inspector == nil {
@@ -46,7 +50,7 @@ func (l *Lease) inspect() {
 	if !due {
 		return
 	}
-	var warning string // a late answer may write it, but then it is no longer read
+	var warning string // not read after an error, because Inspect may still write it
 	if err := (limited{sys: l.sys, most: l.Timeout}).do(context.Background(), func(ctx context.Context) (err error) {
 		warning, err = inspector.Inspect(ctx)
 		return err

@@ -31,7 +31,7 @@ type Settings struct {
 	Timeout time.Duration
 }
 
-// OrDefaults returns s with the default for each time that is 0.
+// OrDefaults returns a copy of s in which each zero duration is replaced by its default.
 func (s Settings) OrDefaults() Settings {
 	s.TTL = cmp.Or(s.TTL, 30*time.Second)
 	s.RenewEvery = cmp.Or(s.RenewEvery, s.TTL/10)
@@ -54,32 +54,36 @@ func (s Settings) withDefaults() (Settings, error) {
 	return s, err
 }
 
-// validFor is how long a holder relies on a renewal. That is less than other owners wait,
-// because clocks may run at slightly different speeds.
+// validFor returns how long a holder relies on the lease after a renewal. That is 10 % less than
+// the TTL for which other owners wait, because clocks may run at slightly different speeds.
 func (s Settings) validFor() time.Duration { return s.TTL - s.TTL/10 }
 
-// Lease is a right that one owner at a time holds. Create it with [New]. All methods are
-// safe for concurrent use.
+// Lease is one owner's handle on a distributed lock that expires unless it is renewed. Create it
+// with [New]. All methods are safe for concurrent use.
 type Lease struct {
 	sys   *actor.System
 	store Store
 	Settings
 
-	mu    sync.Mutex
-	busy  *actor.Latch // opens when the current operation ends; nil: there is none
-	mine  Record       // the last record written by this owner; zero: none
+	mu sync.Mutex
+	// busy opens when the running acquisition, renewal or release finishes. It is nil if none is
+	// running.
+	busy  *actor.Latch
+	mine  Record // last record that this owner wrote or may have written
 	held  bool
-	until time.Time // how long the holder relies on the lease
+	until time.Time // when this owner loses the lease unless it renews it
 	lost  func(error)
 	renew actor.Timer
 	end   actor.Timer
 
-	seen   Record      // the latest record of another owner
-	seenAt time.Time   // when this record was first seen
-	watch  actor.Timer // until the next look at it; nil: it isn't watched
+	seen   Record    // last record read in which another owner held the lease
+	seenAt time.Time // when the other holder's latest record was first read
+	// watch is the timer for the next periodic read of the lease's record. It is nil unless the
+	// store is [Watched].
+	watch actor.Timer
 
 	inspectAt    time.Time // when the store is next inspected
-	storeWarning string    // of the last inspection
+	storeWarning string    // warning from the last inspection of the store, or ""
 }
 
 // New returns the lease for an owner. It does nothing until [Lease.Acquire] is called. The
@@ -112,14 +116,15 @@ func New(sys *actor.System, store Store, s Settings) (*Lease, error) {
 	return l, nil
 }
 
-// Acquire gets the lease if it is free, and keeps it until [Lease.Release]. If this owner
-// already holds it, Acquire returns the same token. [ErrHeld] means that another owner has
-// it, and is a [*HeldError] if that owner is known. In case the other owner has died, keep
-// trying: the lease becomes free one TTL after the first attempt, or sooner if it is
-// [Watched]. Any other error is [ErrUnknown].
+// Acquire takes the lease if it is free, and keeps renewing it until [Lease.Release]. If this owner
+// already holds the lease, Acquire returns the current token.
 //
-// If lost isn't nil, it is called once when the lease is lost without a release. It must
-// not block.
+// If another owner holds the lease, the error wraps [ErrHeld], and also a [*HeldError] if that
+// owner is known. Keep trying, because the holder may have died: its lease then becomes free one
+// TTL after your first attempt, or sooner if the store is [Watched]. Any other error wraps
+// [ErrUnknown].
+//
+// If lost isn't nil, it is called once when the lease is lost without a release. It must not block.
 func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 	if err := l.begin(ctx); err != nil {
 		return 0, fmt.Errorf("acquire lease %s: %w: %w", l.Name, ErrUnknown, err)
@@ -132,6 +137,8 @@ func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 		return token, nil
 	}
 	l.expire() // an earlier hold may have expired unnoticed
+	// Measure the validity from before the write. Other owners may see the new record, and start to
+	// wait out its TTL, long before the store's answer arrives here.
 	start := l.sys.Clock().Now()
 	found, err := l.get(ctx)
 	if err != nil {
@@ -150,7 +157,7 @@ func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 		return 0, fmt.Errorf("acquire lease %s: %w", l.Name, &HeldError{l.otherHolder(found)})
 	case err != nil:
 		l.mu.Lock()
-		l.mine = next // perhaps: a release would then give it back
+		l.mine = next // the write may have succeeded, so Release must try to undo it
 		l.mu.Unlock()
 		return 0, fmt.Errorf("acquire lease %s: %w: %w", l.Name, ErrUnknown, err)
 	}
@@ -161,8 +168,9 @@ func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 	return next.Token, nil
 }
 
-// otherHolder returns the other owner that has, or may have, the lease. It returns "" if
-// there is none.
+// otherHolder returns the name of the other owner that may still hold the lease according to the
+// record found, or "" if this owner may take the lease. It remembers when it first saw the record,
+// and treats a record that stays unchanged for its TTL as expired.
 func (l *Lease) otherHolder(found Record) string {
 	if found.Owner == "" || found.Owner == l.Owner || ended.Of(l.sys).HasOwner(found.Owner) {
 		return ""
@@ -191,9 +199,10 @@ func (l *Lease) Check() (Token, bool) {
 	return l.mine.Token, true
 }
 
-// Release gives the lease back, so that the next owner needn't wait. This owner no longer
-// holds it from the moment of the call. After an error, other owners may have to wait for
-// the TTL, unless another Release succeeds. Without a lease, Release does nothing.
+// Release frees the lease, so that the next owner needn't wait for it to expire. This owner stops
+// holding the lease as soon as Release is called. After an error, other owners may have to wait for
+// the TTL, unless another Release succeeds. If this owner hasn't acquired the lease, Release does
+// nothing.
 func (l *Lease) Release(ctx context.Context) error {
 	l.mu.Lock()
 	l.stop()
@@ -203,7 +212,7 @@ func (l *Lease) Release(ctx context.Context) error {
 	}
 	defer l.done()
 	l.mu.Lock()
-	l.stop() // it may have been acquired in the meantime
+	l.stop() // a concurrent Acquire may have succeeded while begin waited
 	mine := l.mine
 	l.mu.Unlock()
 	if mine.Owner == "" {
@@ -219,7 +228,8 @@ func (l *Lease) Release(ctx context.Context) error {
 	return nil
 }
 
-// stop ends this owner's hold on the lease. The caller holds mu.
+// stop marks the lease as not held and stops the renewal and expiry timers, without contacting the
+// store. The caller holds mu.
 func (l *Lease) stop() {
 	l.held, l.lost = false, nil
 	for _, t := range []actor.Timer{l.renew, l.end} {
@@ -229,8 +239,9 @@ func (l *Lease) stop() {
 	}
 }
 
-// begin waits until no other operation on this lease is in progress. With a context that has
-// ended it fails, so what is cancelled before a Release can't take effect after it.
+// begin waits until no other acquisition, renewal or release is in progress, and blocks further
+// ones until the caller calls done. It fails if ctx is done, even if it needn't wait, so an Acquire
+// that was cancelled before a Release can't start after that Release.
 func (l *Lease) begin(ctx context.Context) error {
 	for {
 		l.mu.Lock()

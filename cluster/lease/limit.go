@@ -20,19 +20,20 @@ type limited struct {
 	board *condition.Board
 }
 
-// faultLasts is how long a failed operation counts as a fault of the store if it isn't repeated.
-const faultLasts = 30 * time.Second
+// faultDuration is how long the store is reported as down after a failed operation, unless a later
+// operation updates the report.
+const faultDuration = 30 * time.Second
 
-// WithTimeout returns a store whose operations fail after some time, even if store ignores its
-// context: then an operation continues in the background, and its result is dropped. A panic of the
-// store becomes an error. WithTimeout uses the clock and the executor of sys, and reports
-// failures to its doctor.
+// WithTimeout wraps store so that each operation fails if it takes longer than the duration most.
+// If store ignores its context, the operation continues in the background and its result is
+// dropped. A panic in store becomes an error. The wrapper uses the clock and the executor of sys,
+// and reports failures to the doctor.
 func WithTimeout(sys *actor.System, store Store, most time.Duration) Store {
 	return limited{sys, store, most, condition.Of(sys)}
 }
 
 func (l limited) Get(ctx context.Context, name string) (Record, error) {
-	var found Record // a late answer may write it, but then it is no longer read
+	var found Record // not read after an error, because Get may still write it
 	err := l.do(ctx, func(ctx context.Context) (err error) {
 		found, err = l.store.Get(ctx, name)
 		return err
@@ -50,23 +51,25 @@ func (l limited) Swap(ctx context.Context, name string, old, next Record) error 
 	return err
 }
 
-// report records whether the store has served an operation on a lease.
+// report sets or clears the condition LeaseStoreDown for the named lease, according to the result
+// err of a store operation. The doctor reads this condition.
 func (l limited) report(ctx context.Context, name string, err error) {
 	switch {
 	case err == nil || errors.Is(err, ErrChanged):
 		l.board.Set(condition.LeaseStoreDown, name, nil)
-	case ctx.Err() == nil: // otherwise the caller has given up
-		l.board.SetUntil(condition.LeaseStoreDown, name, err, l.sys.Clock().Now().Add(faultLasts))
+	case ctx.Err() == nil: // a caller that gave up is no evidence of a store failure
+		l.board.SetUntil(condition.LeaseStoreDown, name, err, l.sys.Clock().Now().Add(faultDuration))
 	}
 }
 
-// do waits with ctx itself and not with the context of the operation, so that a simulation is
-// repeatable: contexts of package context start a goroutine when they end.
+// do runs op on another goroutine, and waits until op returns, the time limit expires or ctx is
+// done. It waits on ctx, not on the derived context that op receives, to keep simulations
+// repeatable: the standard library's contexts run cancellation callbacks on a new goroutine.
 func (l limited) do(ctx context.Context, op func(context.Context) error) error {
 	during, cancel := context.WithCancelCause(timelimit.With(ctx, l.sys.Clock().Now, l.most))
 	defer cancel(nil)
 	var done actor.Latch
-	result := make(chan error, 1) // the first of the answer and the timeout
+	result := make(chan error, 1) // op's result or the timeout error, whichever is first
 	end := func(err error) {
 		select {
 		case result <- err:

@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// preset is a store with settings for the leases that other packages create on it.
+// preset wraps a store to carry the options of [WithTTL] and [Watched]. [New] applies them to each
+// lease that is created on the store.
 type preset struct {
 	Store
 	ttl   time.Duration
 	watch bool
 }
 
-// WithTTL returns a store whose leases have this TTL unless their [Settings] name another. It
-// is for leases that other packages create, such as those of singletons and shards.
+// WithTTL wraps store so that ttl is the default for [Settings].TTL of the leases on it. Use it to
+// configure leases that other packages create, such as the leases of singletons and shards.
 func WithTTL(store Store, ttl time.Duration) Store { return preset{Store: store, ttl: ttl} }
 
 // TTLOf returns the TTL that [WithTTL] has given to a store, or 0 if the store has none.
@@ -23,14 +24,16 @@ func TTLOf(store Store) time.Duration {
 	return s.TTL
 }
 
-// Watched returns a store whose leases are watched: while another owner has such a lease, this
-// one reads it every [Settings].RenewEvery. So when that owner dies, the time since its last
-// renewal counts, and not only the time since this owner wanted the lease.
+// Watched wraps store so that its leases can be taken over sooner after their holder dies. An owner
+// that doesn't hold a lease then reads its record every [Settings].RenewEvery. The wait of one TTL
+// therefore starts at about the holder's last renewal, instead of at the first call of
+// [Lease.Acquire].
 //
-// It suits leases that every node creates at its start, such as those of singletons.
+// Watched suits leases that every node creates at startup, such as the leases of singletons.
 func Watched(store Store) Store { return preset{Store: store, watch: true} }
 
-// unwrap returns the store itself, and s with what is preset for it.
+// unwrap removes the wrappers that [WithTTL] and [Watched] have added to store. It returns the
+// underlying store, s with the wrapper's TTL if s had none, and whether Watched was applied.
 func unwrap(store Store, s Settings) (_ Store, _ Settings, watch bool) {
 	for {
 		p, ok := store.(preset)
@@ -41,7 +44,7 @@ func unwrap(store Store, s Settings) (_ Store, _ Settings, watch bool) {
 	}
 }
 
-// watchLater reads the lease after a while.
+// watchLater schedules the next read of a [Watched] lease's record, unless the system has stopped.
 func (l *Lease) watchLater() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,6 +60,7 @@ func (l *Lease) watchLater() {
 func (l *Lease) watchNow() {
 	if _, held := l.Check(); !held {
 		if found, err := l.get(context.Background()); err == nil {
+			// Called only to record when this version was first seen.
 			l.otherHolder(found)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/callback"
 )
 
-// extend makes this owner rely on the lease for validFor, counted from start. The caller
-// holds mu.
+// extend sets the lease's local expiry time to start plus validFor, and restarts the renewal and
+// expiry timers. The caller holds mu.
 func (l *Lease) extend(start time.Time) {
 	clock := l.sys.Clock()
 	l.until = start.Add(l.validFor())
@@ -50,7 +50,8 @@ func (l *Lease) renewNow() {
 	next.Version++
 	err := l.swap(ctx, mine, next)
 	if errors.Is(err, ErrChanged) {
-		// This may be the owner's own change, if the answer was lost.
+		// The conflict may be with this owner's own earlier renewal, which succeeded although its
+		// answer was lost. Read the record to find out.
 		if found, getErr := l.get(ctx); getErr == nil && (found.Owner != l.Owner || found.Token != token) {
 			l.lose(fmt.Errorf("lease %s: %w: %s has it now", l.Name, ErrLost, nameOf(found.Owner)))
 			return
@@ -67,8 +68,8 @@ func (l *Lease) renewNow() {
 		l.mine = next
 	}
 	switch {
-	case !l.held: // it expired before the answer came
-	case err != nil: // retry soon; the end timer still runs
+	case !l.held: // the lease expired or was released during the renewal
+	case err != nil: // retry soon; the expiry timer keeps running
 		l.renew = l.sys.Clock().AfterFunc(l.RenewEvery/2, l.renewSoon)
 	default:
 		l.extend(start)
@@ -89,7 +90,8 @@ func (l *Lease) expire() {
 	}
 }
 
-// lose gives the lease up and tells the owner, once.
+// lose marks the lease as not held. If it was held until then, lose passes why to the callback that
+// was given to Acquire.
 func (l *Lease) lose(why error) {
 	l.mu.Lock()
 	lost, held := l.lost, l.held
@@ -99,7 +101,7 @@ func (l *Lease) lose(why error) {
 		return
 	}
 	if panicked, returned := callback.Isolate(func() { lost(why) }); !returned {
-		l.sys.Log().Error().Str("lease", l.Name).Str("panic", fmt.Sprint(panicked)).Msg("the function that hears of a lost lease has panicked or called runtime.Goexit")
+		l.sys.Log().Error().Str("lease", l.Name).Str("panic", fmt.Sprint(panicked)).Msg("the callback for a lost lease has panicked or called runtime.Goexit")
 	}
 }
 

@@ -7,20 +7,21 @@ import (
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
-// State is what an owner knows about a lease, without asking the store.
+// State is one owner's local view of a lease. It is obtained without contacting the store.
 type State struct {
-	// Name is the name of the lease, and Owner the name under which this node wants it.
+	// Name is the name of the lease. Owner is the name under which this node competes for the
+	// lease.
 	Name, Owner string
-	// Held reports whether this owner holds the lease, under Token and until Until unless it
-	// renews it.
+	// Held reports whether this owner holds the lease. If so, Token is its fencing token, and Until
+	// is the time at which it loses the lease unless it renews it.
 	Held  bool
 	Token Token
 	Until time.Time
-	// HeldBy is the owner that had the lease when this one last tried to get it. It is empty
-	// if this owner holds it, or never found another one.
+	// HeldBy is the other owner that was most recently seen holding the lease. It is empty if the
+	// local owner holds the lease, or has never seen another holder.
 	HeldBy string
-	// StoreWarning says what maintenance the store needs; see [Inspector]. It is empty unless
-	// this owner holds the lease.
+	// StoreWarning describes the maintenance that the store needs; see [Inspector]. It is empty
+	// unless this owner holds the lease.
 	StoreWarning string
 }
 
@@ -38,8 +39,8 @@ func (l *Lease) State() State {
 	return s
 }
 
-// Running returns the states of all leases that were made on a system, sorted by name. It
-// doesn't block. Of several leases with the same name it reports the latest.
+// Running returns the states of all leases that were created on sys, sorted by name. It doesn't
+// block. If several leases have the same name, only the most recently created one is included.
 func Running(sys *actor.System) (all []State) {
 	for _, l := range started.All[*Lease](sys) {
 		all = append(all, l.State())

@@ -9,15 +9,15 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// Store keeps one [Record] for each name. Implementations must be safe for concurrent use,
-// and by many processes if they are made for that.
+// Store keeps one [Record] for each lease name. Implementations must be safe for concurrent use. A
+// store that is meant to be shared must also be safe for use by several processes.
 type Store interface {
 	// Get returns the record of a name, or the zero Record if there is none yet. The
 	// record may have been replaced a moment ago.
 	Get(ctx context.Context, name string) (Record, error)
-	// Swap replaces old with next if the record still has the version of old. The version
-	// of next must be the following one. If several callers swap the same version, one
-	// succeeds and all others get [ErrChanged]. After any other error, the swap may or may
+	// Swap replaces the record of the named lease with next, if the stored version still equals
+	// old.Version. next.Version must be old.Version+1. If several callers swap the same version,
+	// one succeeds and all others receive [ErrChanged]. After any other error, the swap may or may
 	// not have happened.
 	Swap(ctx context.Context, name string, old, next Record) error
 }
@@ -25,13 +25,15 @@ type Store interface {
 // StoreProvider is an optional interface of a journal whose database also stores leases. Package troupe uses that store for
 // persistent entities with LeaseFailover.
 type StoreProvider interface {
-	// Leases returns the leases in the journal's database. They can be used until the journal is closed.
+	// Leases returns the lease store in the journal's database. The store can be used until the
+	// journal is closed.
 	Leases() Store
 }
 
-// Record is what a store keeps for one lease.
+// Record is the stored state of one lease.
 type Record struct {
-	// Version counts the changes, including renewals. 0 means that there was none.
+	// Version counts the writes of the record, including renewals. It is 0 if the record has never
+	// been written.
 	Version uint64
 	// Owner holds the lease. It is empty if the lease is free.
 	Owner string
@@ -41,33 +43,34 @@ type Record struct {
 	TTL time.Duration
 }
 
-// Token numbers the holders of a lease: each new holder gets a larger one. Whatever the
+// Token is a fencing token: each new holder of a lease receives a larger one. The resource that the
 // lease protects should remember the largest token it has seen, and refuse smaller ones.
 type Token uint64
 
-// The kinds of errors, for errors.Is.
+// Errors of leases and their stores. Test for them with errors.Is.
 var (
-	// ErrChanged: the record to swap has been changed in the meantime.
+	// ErrChanged is returned by Store.Swap if the stored record doesn't have the expected version.
 	ErrChanged = codec.NewError("troupe.lease.Changed", "the record has changed")
-	// ErrHeld: another owner holds the lease, or may hold it.
+	// ErrHeld means that another owner holds the lease, or may hold it.
 	ErrHeld = codec.NewError("troupe.lease.Held", "lease is held by another")
-	// ErrUnknown: the store didn't answer, so the holder isn't known. Assume that this
-	// owner doesn't hold the lease.
+	// ErrUnknown means that the store didn't answer, so the holder isn't known. The caller must
+	// assume that it doesn't hold the lease.
 	ErrUnknown = errors.New("it isn't known who holds the lease")
-	// ErrLost: this owner held the lease and no longer does.
+	// ErrLost means that this owner held the lease and has lost it without releasing it.
 	ErrLost = errors.New("lease was lost")
 )
 
 // HeldError is an [ErrHeld] with the owner that holds the lease.
 type HeldError struct{ Owner string }
 
-// Error names the owner.
+// Error returns the text of ErrHeld followed by the holder's name.
 func (e *HeldError) Error() string { return ErrHeld.Error() + ": " + e.Owner }
 
 // Unwrap returns ErrHeld.
 func (e *HeldError) Unwrap() error { return ErrHeld }
 
-// Limits for names and owners, so that every store can keep them.
+// Maximum lengths of lease names and owner names, in bytes. Every store can hold names of these
+// lengths.
 const (
 	nameMax  = 100
 	maxOwner = 300

@@ -2,6 +2,9 @@
 // has no third-party dependencies. Prefer module cluster/lease/etcdv3, which has etcd's official
 // client and the same stored format.
 //
+// [New] returns a [Store]. The store uses the JSON gateway of etcd's members, so etcd must not run
+// with --enable-grpc-gateway=false. etcdctl get --prefix troupe/lease/ shows the holders.
+//
 // # Guarantees
 //
 //   - The store fulfils the contract of [lease.Store]. Each write is one transaction that compares
@@ -21,9 +24,4 @@
 //   - Don't delete the keys while a cluster uses them. Their fencing tokens would restart at 1, and
 //     the protected resources would refuse the new holders. For the same reason, this package
 //     doesn't use etcd's native leases, whose keys vanish with the holder.
-//
-// # Tour
-//
-// [New] returns a [Store]. The store uses the JSON gateway of etcd's members, so etcd must not run
-// with --enable-grpc-gateway=false. etcdctl get --prefix troupe/lease/ shows the holders.
 package etcd

@@ -16,8 +16,8 @@ import (
 
 // Config configures a [Store]. The zero value uses an etcd on this machine.
 type Config struct {
-	// Endpoints are the addresses of etcd's members. Name all of them: a member that fails is
-	// then replaced by the next. Default "http://127.0.0.1:2379".
+	// Endpoints are the addresses of etcd's members. List all members, so that the store can switch
+	// to another one after a failure. Default "http://127.0.0.1:2379".
 	Endpoints []string
 	// Prefix is the prefix of the keys. Default "troupe/lease/".
 	Prefix string
@@ -30,11 +30,11 @@ type Config struct {
 	// the authorities that the system trusts.
 	TLS *tls.Config
 
-	transport http.RoundTripper // for tests; nil: the network
+	transport http.RoundTripper // replaces the network in tests; otherwise nil
 }
 
-// maxRevisions is how many revisions etcd may retain without a warning: about a tenth of those
-// that fill its default quota.
+// maxRevisions is the number of revisions that etcd may retain before Inspect warns. About ten
+// times as many revisions would fill etcd's default storage quota.
 const maxRevisions = 1_000_000
 
 // Store is a [lease.Store] in etcd. Create one with [New].
@@ -45,7 +45,7 @@ type Store struct {
 	tls          *tls.Config
 }
 
-// New returns the store that a configuration describes. It doesn't contact etcd yet.
+// New returns a store that is configured by cfg. It doesn't contact etcd yet.
 func New(cfg Config) (*Store, error) {
 	transport := cfg.transport
 	if transport == nil {
@@ -64,7 +64,8 @@ func (s *Store) ClientTLS() *tls.Config { return s.tls }
 // Close closes idle connections. The store can still be used.
 func (s *Store) Close() { s.etcd.Close() }
 
-// value is what a key holds. The record has the version of the key.
+// value is the JSON form of a lease record in etcd. It has no version field, because etcd's own
+// version of the key serves as Record.Version.
 type value struct {
 	Owner string      `json:"owner"`
 	Token lease.Token `json:"token"`

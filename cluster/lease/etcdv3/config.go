@@ -17,23 +17,25 @@ type Config struct {
 	// Endpoints are the addresses of etcd's members, such as "https://10.0.0.1:2379". Name all of
 	// them. An address without a scheme uses https if TLS is set. Default "127.0.0.1:2379".
 	Endpoints []string
-	// Prefix is what the keys begin with. Default "troupe/lease/".
+	// Prefix is the prefix of the etcd keys that store the leases. Default "troupe/lease/".
 	Prefix string
-	// User signs in, and needs the right to read and write the keys. Default: the common name of
-	// the client certificate in TLS, or no user.
+	// User is the etcd user name, which needs permission to read and write the keys. Default: the
+	// common name of the client certificate in TLS, or no user.
 	User string
 	// PasswordFile is a file with the password of User. It is read whenever User signs in.
 	PasswordFile string
 	// TLS configures connections over https, such as a certificate for this client. Default:
 	// the authorities that the system trusts.
 	TLS *tls.Config
-	// Timeout limits an operation with its retries. Default 4.5 s. Keep it just below the Timeout
-	// of the leases, so that their errors have the cause. A member that doesn't answer within a
-	// quarter of it is passed over.
+	// Timeout limits the duration of an operation, including its retries. Default 4.5 s. Keep it
+	// just below the Timeout of the leases, so that their errors report the underlying cause
+	// instead of a plain timeout. If a member of etcd doesn't answer within a quarter of Timeout,
+	// the store tries another member.
 	Timeout time.Duration
 }
 
-// Open is [New] in the form that config.As takes.
+// Open calls [New] and returns the result as a [lease.Store]. It has the signature that config.As
+// requires.
 func (c Config) Open() (lease.Store, error) {
 	s, err := New(c)
 	if err != nil {

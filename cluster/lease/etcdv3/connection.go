@@ -14,22 +14,25 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// connection is a client of all members, with the number of its references.
+// connection is a reference-counted etcd client that is connected to all members of etcd.
 type connection struct {
-	client     *clientv3.Client
-	references int // attempts, and the connector while the connection is current; guarded by connector.mu
+	client *clientv3.Client
+	// references counts the requests that use this connection, plus one while it is the connector's
+	// current connection. It is guarded by connector.mu.
+	references int
 }
 
-// connector shares one connection among attempts. It replaces the connection without disturbing the
-// attempts that still use it.
+// connector shares one etcd connection among concurrent requests. It can replace the connection
+// without disturbing the requests that still use the old one.
 type connector struct {
 	cfg Config
 
 	mu      sync.Mutex
-	current *connection // nil: the next attempt connects
+	current *connection // connection for new requests; nil if one must be dialled
 }
 
-// acquire returns the current connection, and whether it is new. The caller must release it.
+// acquire returns the current connection, and dials one if there is none. fresh reports whether it
+// had to dial. The caller must release the connection.
 func (k *connector) acquire() (c *connection, fresh bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -54,7 +57,8 @@ func (k *connector) share() *connection {
 	return k.current
 }
 
-// release drops a reference. With retire, later attempts get a new connection.
+// release drops a reference to c, and closes c if that was the last reference. If retire is true,
+// later requests don't use c.
 func (k *connector) release(c *connection, retire bool) {
 	k.mu.Lock()
 	c.references--
@@ -75,14 +79,16 @@ func (k *connector) close() {
 	}
 }
 
-// dial returns a new client, without waiting for etcd. The client gets no user, because it would sign in for each connection,
-// and for each of the concurrent requests that meet an expired token.
+// dial returns a new client, without waiting for etcd. The client is given no credentials, because
+// the store authenticates by itself. The client would authenticate once for each connection, and
+// once for each concurrent request that finds the token expired.
 func (k *connector) dial() (*clientv3.Client, error) {
 	reconnect := backoff.DefaultConfig
-	reconnect.BaseDelay, reconnect.MaxDelay = 100*time.Millisecond, time.Second // the default of 2 min outlasts a lease
+	// The default of 2 min is longer than a lease's TTL.
+	reconnect.BaseDelay, reconnect.MaxDelay = 100*time.Millisecond, time.Second
 	cfg := clientv3.Config{
 		Endpoints: k.cfg.Endpoints, TLS: k.cfg.TLS, Logger: zap.NewNop(),
-		MaxUnaryRetries: 1, // counts the first attempt; the client would repeat a refused token
+		MaxUnaryRetries: 1, // one attempt only; a retry would resend a refused token
 		DialOptions: []grpc.DialOption{
 			grpc.WithChainUnaryInterceptor(recordFailure), grpc.WithNoProxy(),
 			grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: k.cfg.Timeout}),
@@ -91,8 +97,9 @@ func (k *connector) dial() (*clientv3.Client, error) {
 	return clientv3.New(cfg)
 }
 
-// lastFailure keeps what gRPC has said about the last failed request of an attempt. When the time is
-// up, the client returns only the error of the context, which hides causes such as a refused certificate.
+// lastFailure holds gRPC's error message for the last failed request of an attempt. After a
+// timeout, etcd's client returns only the context's error, which hides causes such as a refused
+// certificate.
 type lastFailure struct{ message atomic.Pointer[string] }
 
 type lastFailureKey struct{}

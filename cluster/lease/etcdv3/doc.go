@@ -3,6 +3,9 @@
 // depend on gRPC. Prefer this package to cluster/lease/etcd, which needs etcd's JSON gateway and
 // can't authenticate with a client certificate.
 //
+// [New] returns a [Store]. To let a configuration file select this store, pass config.As("etcdv3",
+// etcdv3.Config.Open) to config.Load.
+//
 // # Guarantees
 //
 //   - The store fulfils the contract of [lease.Store]. Each write is one transaction that compares
@@ -27,11 +30,13 @@
 //   - gRPC's logger is process-wide, so the store doesn't replace it. By default that logger writes only gRPC's
 //     own errors to standard error; grpclog.SetLoggerV2 redirects them. The store logs nothing, and returns
 //     the causes of failed connections in its errors.
-//
-// # Tour
-//
-// [New] returns a [Store]. To let a configuration file select this store, pass config.As("etcdv3",
-// etcdv3.Config.Open) to config.Load.
 package etcdv3
 
-// Read config.go, store.go, retry.go, connection.go.
+// Each lease is one etcd key, whose version serves as the version of the lease record. Store.retry
+// splits an operation into attempts with their own timeouts, so that one frozen member of etcd
+// doesn't use up the whole time. Attempts share a reference-counted connection, guarded by
+// connector.mu. After a timeout, the connector replaces that connection, and closes the old one
+// when its last attempt has finished. The store authenticates through etcdtoken.Keeper instead of
+// etcd's client, so that all connections share one authentication token.
+//
+// Start reading with store.go, then retry.go and connection.go.

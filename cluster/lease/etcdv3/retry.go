@@ -20,16 +20,20 @@ import (
 
 var retryBackoff = actor.Backoff{Min: 40 * time.Millisecond, Max: 400 * time.Millisecond}
 
-// maxRenewals is how many new tokens one operation gets. Each change of a user or role ends all JSON web tokens.
+// maxRenewals limits how often one operation authenticates again after etcd has refused its token.
+// This can happen repeatedly, because each change of an etcd user or role invalidates all JSON web
+// tokens.
 const maxRenewals = 3
 
-// errNoAnswer is the failure of an attempt whose time is up.
+// errNoAnswer is the error of an attempt that has timed out.
 var errNoAnswer = errors.New("no answer in time")
 
 // operation is a request that is idempotent or conditional, so that it can be retried.
 type operation func(context.Context, clientv3.KV) error
 
-// retry repeats op while it fails temporarily. The client would wait for a frozen member until its context ends.
+// retry runs op until it succeeds, fails permanently, or Config.Timeout has passed. Attempts are
+// initially limited to a quarter of the available time, because etcd's client would otherwise spend
+// all of it waiting for one frozen member.
 func (s *Store) retry(ctx context.Context, op operation) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
@@ -68,16 +72,18 @@ func (s *Store) attempt(ctx context.Context, attemptTimeout time.Duration, op op
 	if err != nil {
 		return err
 	}
-	err = s.signedIn(ctx, c.client, op)
-	s.connector.release(c, isSilence(ctx, err) && !fresh) // a new connection leaves out a frozen member
+	err = s.withAuth(ctx, c.client, op)
+	// Reconnect after a timeout, to avoid a frozen member.
+	s.connector.release(c, isUnanswered(ctx, err) && !fresh)
 	if timedOut(err) || err != nil && ctx.Err() != nil && !errors.Is(err, rpctypes.ErrAuthFailed) {
 		return last.explain(errNoAnswer)
 	}
 	return err
 }
 
-// signedIn runs op with the user's token.
-func (s *Store) signedIn(ctx context.Context, client *clientv3.Client, op operation) error {
+// withAuth runs op with the authentication token of Config.User, and authenticates first if
+// necessary.
+func (s *Store) withAuth(ctx context.Context, client *clientv3.Client, op operation) error {
 	token, err := s.tokens.Token(ctx, func(ctx context.Context, password string) (string, error) {
 		answer, err := client.Authenticate(ctx, s.cfg.User, password)
 		if err != nil {
@@ -92,14 +98,15 @@ func (s *Store) signedIn(ctx context.Context, client *clientv3.Client, op operat
 		ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token.Text)
 	}
 	err = op(ctx, client)
-	if !s.tokens.Refused(token, err) && isSilence(ctx, err) {
+	if !s.tokens.Refused(token, err) && isUnanswered(ctx, err) {
 		s.tokens.Unanswered(token)
 	}
 	return err
 }
 
-// isSilence reports whether a request has timed out. A caller that gives up says nothing about etcd.
-func isSilence(ctx context.Context, err error) bool {
+// isUnanswered reports whether err means that etcd didn't answer in time. It returns false if the
+// caller cancelled ctx, because that is no evidence of a problem in etcd.
+func isUnanswered(ctx context.Context, err error) bool {
 	return timedOut(err) && !errors.Is(context.Cause(ctx), context.Canceled)
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
 )
 
-// maxRevisions is how many revisions etcd may retain without a warning: about a tenth of those
-// that fill its default quota.
+// maxRevisions is the number of revisions that etcd may retain before Inspect warns. About ten
+// times as many revisions would fill etcd's default storage quota.
 const maxRevisions = 1_000_000
 
 // Store is a [lease.Store] in etcd. Create one with [New].
@@ -27,7 +27,7 @@ type Store struct {
 	maxRevisions int64
 }
 
-// New returns the store that a configuration describes. It doesn't contact etcd yet.
+// New returns a store that is configured by cfg. It doesn't contact etcd yet.
 func New(cfg Config) (*Store, error) {
 	cfg, err := cfg.resolved()
 	if err != nil {
@@ -43,7 +43,8 @@ func (s *Store) ClientTLS() *tls.Config { return s.cfg.TLS }
 // used, and then connects again.
 func (s *Store) Close() { s.connector.close() }
 
-// value is what a key holds. The record has the version of the key.
+// value is the JSON form of a lease record in etcd. It has no version field, because etcd's own
+// version of the key serves as Record.Version.
 type value struct {
 	Owner string      `json:"owner"`
 	Token lease.Token `json:"token"`
@@ -97,6 +98,7 @@ func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) e
 	err = s.retry(ctx, func(ctx context.Context, kv clientv3.KV) (err error) {
 		answer, err = kv.Txn(ctx).If(clientv3.Compare(clientv3.Version(key), "=", int64(old.Version))).
 			Then(clientv3.OpPut(key, string(text))).Else(clientv3.OpGet(key)).Commit()
+		// Count only the attempts that may have written the key.
 		if !etcdtoken.IsRefusal(err) {
 			attempts++
 		}
@@ -125,6 +127,7 @@ func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) e
 func (s *Store) Inspect(ctx context.Context) (warning string, err error) {
 	latest, err := s.get(ctx, s.cfg.Prefix)
 	if err == nil && latest.Header.GetRevision() > s.maxRevisions {
+		// A read at an old revision succeeds only if etcd hasn't compacted that revision.
 		if _, err = s.get(ctx, s.cfg.Prefix, clientv3.WithRev(latest.Header.GetRevision()-s.maxRevisions)); err == nil {
 			return fmt.Sprintf("etcd retains more than %d revisions, and refuses all renewals once it is full: "+
 				"start etcd with --auto-compaction-retention=1h, or with a shorter retention", s.maxRevisions), nil

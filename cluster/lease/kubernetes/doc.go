@@ -1,6 +1,9 @@
 // Package kubernetes is a lease store for package cluster/lease, backed by the Kubernetes API. Each
 // lease is a Lease object of coordination.k8s.io/v1.
 //
+// [New] returns a [Store]. In a pod, the store needs no settings. kubectl get leases shows the
+// holders. The objects have no renewTime, because holders don't rely on other nodes' clocks.
+//
 // # Guarantees
 //
 //   - The store fulfils the contract of [lease.Store]. A write names the resourceVersion that it
@@ -21,9 +24,4 @@
 //     shard.
 //   - Don't delete the objects while a cluster uses them. Their fencing tokens would restart at 1,
 //     and the protected resources would refuse the new holders.
-//
-// # Tour
-//
-// [New] returns a [Store]. In a pod, the store needs no settings. kubectl get leases shows the
-// holders. The objects have no renewTime, because holders don't rely on other nodes' clocks.
 package kubernetes

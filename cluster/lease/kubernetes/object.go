@@ -14,14 +14,15 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 )
 
-// Annotations for what the fields of a Lease can't hold: the version, and a TTL that isn't a
-// number of seconds.
+// These annotations store the parts of a lease record that don't fit the fields of a Kubernetes
+// Lease: the version, and the exact TTL, which needn't be a whole number of seconds.
 const (
 	versionKey = "troupe/version"
 	ttlKey     = "troupe/ttl"
 )
 
-// object is a coordination.k8s.io/v1.Lease. Metadata that others have added is kept.
+// object is the JSON form of a coordination.k8s.io/v1.Lease. It includes metadata that other
+// programs may have added, such as labels, so that a write preserves that metadata.
 type object struct {
 	APIVersion string   `json:"apiVersion"`
 	Kind       string   `json:"kind"`
@@ -67,7 +68,8 @@ func (o object) with(r lease.Record) (object, error) {
 	return o, nil
 }
 
-// parse sets the record. It returns an error if the object isn't one of this package.
+// parse fills o.record from the object's annotations and spec. It returns an error if the object
+// wasn't written by this package or is damaged.
 func (o *object) parse() error {
 	version, err := strconv.ParseUint(o.Metadata.Annotations[versionKey], 10, 64)
 	if err != nil || version == 0 {
@@ -91,8 +93,9 @@ var (
 
 func validPrefix(text string) bool { return len(text) <= maxPrefix && prefix.MatchString(text) }
 
-// objectName returns the name of the object for a lease. Kubernetes allows fewer characters
-// than package lease. If a name has others, they are replaced, and a hash keeps it unique.
+// objectName returns the name of the Kubernetes object for the named lease. Kubernetes allows fewer
+// characters than package lease, so invalid characters are replaced, and a hash is then appended to
+// keep the name unique.
 func (s *Store) objectName(name string) string {
 	if full := s.prefix + name; subdomain.MatchString(full) {
 		return full

@@ -27,7 +27,7 @@ type Config struct {
 	// Kubernetes mounts them.
 	Account string
 
-	transport http.RoundTripper // for tests; nil: the network
+	transport http.RoundTripper // replaces the network in tests; otherwise nil
 }
 
 // Store is a [lease.Store] in the Kubernetes API. Create one with [New].
@@ -36,11 +36,11 @@ type Store struct {
 	prefix string
 
 	mu    sync.Mutex
-	known map[string]object // as they were last read or written, by name of the lease
+	known map[string]object // Lease objects as last read or written, by lease name
 }
 
-// New returns the store that a configuration describes. It returns an error if the files of
-// the service account are missing. It doesn't contact the API yet.
+// New returns a store that is configured by cfg. It returns an error if the files of the service
+// account are missing. It doesn't contact the API yet.
 func New(cfg Config) (*Store, error) {
 	s := &Store{
 		api:    &platform.Kubernetes{API: cfg.API, Account: cfg.Account, Namespace: cfg.Namespace, Transport: cfg.transport},
@@ -87,8 +87,8 @@ func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) e
 	return err
 }
 
-// writeTries limits the retries when something else about an object changes, such as its
-// labels, while the lease stays the same.
+// writeTries limits the attempts of one Swap. A write is retried if it conflicts with a change that
+// doesn't affect the lease record, such as a new label on the object.
 const writeTries = 10
 
 func (s *Store) swap(ctx context.Context, name string, version uint64, next lease.Record) error {
@@ -108,7 +108,7 @@ func (s *Store) swap(ctx context.Context, name string, version uint64, next leas
 		if !platform.Refused(err, http.StatusConflict, http.StatusNotFound) {
 			return err
 		}
-		s.forget(name) // at is older than what the API has
+		s.forget(name) // the cached object is out of date
 	}
 	return errors.New("the object changes faster than it can be written")
 }
@@ -125,8 +125,8 @@ func (s *Store) create(ctx context.Context, name string, first lease.Record) err
 	return err
 }
 
-// at returns the object of a lease that has a certain version. It returns
-// [lease.ErrChanged] if there is another version, or none.
+// at returns the Kubernetes object of the named lease, from the cache if possible. It returns
+// [lease.ErrChanged] if the object doesn't exist or its record doesn't have the given version.
 func (s *Store) at(ctx context.Context, name string, version uint64) (object, error) {
 	s.mu.Lock()
 	found := s.known[name]

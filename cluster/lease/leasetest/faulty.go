@@ -21,13 +21,15 @@ type Faulty struct {
 // NewFaulty wraps a store. Operations succeed until a fault is set.
 func NewFaulty(s lease.Store) *Faulty { return &Faulty{store: s} }
 
-// Refuse makes every operation return err without doing anything. nil ends the fault.
+// Refuse makes every operation return err without doing anything. Pass nil to clear the fault.
 func (f *Faulty) Refuse(err error) { f.set(func() { f.refuse = err }) }
 
-// Doubt makes every Swap do its work but return err. nil ends the fault.
+// Doubt makes every successful Swap return err, as if the store's answer had been lost. Pass nil to
+// clear the fault.
 func (f *Faulty) Doubt(err error) { f.set(func() { f.doubt = err }) }
 
-// Hang makes every operation block until its context ends. false ends the fault.
+// Hang(true) makes every operation block until its context is done. Hang(false) clears the fault
+// for later operations.
 func (f *Faulty) Hang(on bool) { f.set(func() { f.hang = on }) }
 
 func (f *Faulty) set(change func()) {

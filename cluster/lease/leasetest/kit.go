@@ -47,7 +47,8 @@ func run(t *testing.T, open Open, within func(t *testing.T, check func(t *testin
 	test("contenders", func(t *testing.T) { checkContenders(t, open(t)) })
 }
 
-// Shared checks that a and b, which were opened at the same place, are the same store.
+// Shared checks that a and b, two handles on the same underlying storage, see each other's writes,
+// and that only one of their concurrent swaps succeeds.
 func Shared(t *testing.T, a, b lease.Store) {
 	t.Helper()
 	ctx := context.Background()
@@ -173,7 +174,7 @@ func checkLease(t *testing.T, s lease.Store) {
 	third, err := a.Acquire(ctx, nil)
 	require.NoError(t, err)
 	require.Greater(t, third, second)
-	twin := newLease(t, sys, s, "a", time.Minute) // the same owner in another place
+	twin := newLease(t, sys, s, "a", time.Minute) // a second Lease with the same owner name
 	fourth, err := twin.Acquire(ctx, nil)
 	require.NoError(t, err, "an owner is known by its name")
 	require.Greater(t, fourth, third)
@@ -190,7 +191,7 @@ func checkSilence(t *testing.T, s lease.Store) {
 	a, b := newLease(t, sys, faulty, "a", ttl), newLease(t, sys, s, "b", ttl)
 	var lost chan error
 	var first lease.Token
-	for kept := false; !kept; { // a machine that stalls for a whole TTL rightly loses it
+	for kept := false; !kept; { // retry if the machine stalled long enough to lose the lease
 		lost = make(chan error, 10)
 		var err error
 		first, err = acquire(ctx, a, func(err error) { lost <- err })
@@ -200,7 +201,7 @@ func checkSilence(t *testing.T, s lease.Store) {
 		pause(sys, 2*ttl)
 		_, kept = a.Check()
 		for begin := sys.Clock().Now(); !kept && len(lost) == 0 && sys.Clock().Now().Sub(begin) < 30*ttl; {
-			pause(sys, ttl/10) // the timer that tells the holder may be late
+			pause(sys, ttl/10) // the timer that reports the loss may fire late
 			_, kept = a.Check()
 		}
 		require.True(t, kept || len(lost) == 1, "a holder keeps it, or is told")
@@ -230,7 +231,8 @@ func checkSilence(t *testing.T, s lease.Store) {
 	require.NoError(t, release(ctx, b))
 }
 
-// release retries for the same reason as acquire.
+// release calls l.Release and retries after errors, because on a busy machine even a healthy store
+// may exceed the test's short timeout.
 func release(ctx context.Context, l *lease.Lease) (err error) {
 	for range 50 {
 		err = l.Release(ctx)
@@ -241,8 +243,8 @@ func release(ctx context.Context, l *lease.Lease) (err error) {
 	return err
 }
 
-// acquire retries while the holder isn't known: on a busy machine, a healthy store may
-// take longer to answer than a lease of one second allows.
+// acquire calls l.Acquire and retries after [lease.ErrUnknown], because on a busy machine even a
+// healthy store may exceed the test's short timeout.
 func acquire(ctx context.Context, l *lease.Lease, lost func(error)) (token lease.Token, err error) {
 	for range 50 {
 		if token, err = l.Acquire(ctx, lost); !errors.Is(err, lease.ErrUnknown) {
@@ -254,11 +256,11 @@ func acquire(ctx context.Context, l *lease.Lease, lost func(error)) (token lease
 
 // pause waits for d on the clock of the system.
 func pause(sys *actor.System, d time.Duration) {
-	_ = await.Sleep(context.Background(), sys, d) // fails only with its context
+	_ = await.Sleep(context.Background(), sys, d) // can't fail, because the context is never cancelled
 }
 
-// checkContenders has many owners that repeatedly acquire the lease, hold it for a moment
-// and release it. No two of them may hold it at the same time.
+// checkContenders runs several owners that repeatedly acquire the lease, hold it briefly and
+// release it. It checks that no two owners hold the lease at the same time.
 func checkContenders(t *testing.T, s lease.Store) {
 	const owners, turns = 5, 4
 	ctx := context.Background()
