@@ -5,6 +5,11 @@
 // was frozen and doesn't know of the replacement. Package persistence fences journals in the same
 // way.
 //
+// [Table] guards single rows, each with a column for the epoch. [SQL] makes a whole
+// transaction conditional on a guard row. Both work on PostgreSQL and SQLite. [Memory]
+// guards resources of a process, and with [Memory.Handler] an HTTP service; its clients send
+// their epoch with a [Transport].
+//
 // # Guarantees
 //
 //   - After a call under one epoch has succeeded, every call for the same name under an
@@ -29,13 +34,13 @@
 //     locks out the real owner.
 //
 // Epochs order owners, not the writes of one owner.
-//
-// # Tour
-//
-// [Table] guards single rows, each with a column for the epoch. [SQL] makes a whole
-// transaction conditional on a guard row. Both work on PostgreSQL and SQLite. [Memory]
-// guards resources of a process, and with [Memory.Handler] an HTTP service; its clients send
-// their epoch with a [Transport].
 package fencing
 
-// Read refused.go, memory.go, fence.go, http.go, sql.go, table.go, token.go.
+// Comparing epochs isn't enough for fencing: a former owner could pass the check, freeze, and write
+// after its successor has read the data. Each guard therefore keeps newer owners out between the
+// check and the write. Memory counts the running calls of each resource under Memory.mu, and makes
+// a newer epoch wait for them. SQL locks a guard row for the whole transaction. Table puts the
+// check into the statement that writes the row. Both store epochs as fixed-width text (see Token),
+// so that the database can compare them.
+//
+// Start reading with memory.go and fence.go, then sql.go.

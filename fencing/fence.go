@@ -2,17 +2,20 @@ package fencing
 
 import "github.com/troupe-go/troupe/actor"
 
-// fence is what [Memory] knows about one name: the newest epoch, and the calls that are
-// running.
+// fence is the state of one named resource in a [Memory]: the newest epoch seen, and the number of
+// running calls.
 type fence struct {
 	newest  actor.Epoch
-	current int           // running calls under the newest epoch
-	older   int           // running calls under older ones
-	ended   chan struct{} // closed when older drops to 0; nil if nobody waits for that
+	current int // running calls under the newest epoch
+	older   int // running calls whose epoch has since been superseded
+	// ended is closed when the last running call with a superseded epoch returns. It is nil if no
+	// call has had to wait for that.
+	ended chan struct{}
 }
 
-// admit admits a call unless it returns a channel. In that case older calls are running:
-// try again once the channel is closed. ok is false if the epoch is too old.
+// admit tries to start a call with the given epoch. ok is false if the epoch is too old. Otherwise,
+// if wait is nil, the call may run and must finish with leave. If wait isn't nil, calls with older
+// epochs are still running, and the caller must try again after wait is closed.
 func (f *fence) admit(epoch actor.Epoch) (wait <-chan struct{}, ok bool) {
 	if epoch.Older(f.newest) {
 		return nil, false
@@ -31,7 +34,8 @@ func (f *fence) admit(epoch actor.Epoch) (wait <-chan struct{}, ok bool) {
 	return f.ended, true
 }
 
-// leave ends a call that was admitted.
+// leave records that a call that admit allowed has finished. If it was the last call with a
+// superseded epoch, leave wakes the waiting calls.
 func (f *fence) leave(epoch actor.Epoch) {
 	if epoch == f.newest {
 		f.current--

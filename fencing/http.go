@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Header is the name of the header with the epoch. A request has its client's epoch, a
-// refusal the newest one that the server has seen. The value is the text of an [actor.Epoch],
-// such as 1797629216448151954.3.1.
+// Header is the name of the HTTP header that carries an epoch. In a request, it holds the client's
+// epoch. In a response that refuses the request, it holds the newest epoch that the server has
+// seen. The value is the text form of an [actor.Epoch], such as 1797629216448151954.3.1.
 const Header = "Troupe-Epoch"
 
 // Transport is an http.RoundTripper that adds an epoch to every request. It is cheap: give
@@ -55,9 +55,9 @@ func CheckResponse(resp *http.Response) error {
 	return refused
 }
 
-// EpochOf returns the epoch that a client has sent with its request. Use it with
-// [WriteError] where the guard is a [SQL] or a [Table], so that all processes of a service
-// share it.
+// EpochOf returns the epoch that the client has sent in the [Header] of r. Use it with [WriteError]
+// to write an HTTP handler that checks epochs with a [SQL] or a [Table]. Unlike a [Memory], those
+// guards can be shared by all processes of a service.
 func EpochOf(r *http.Request) (actor.Epoch, error) {
 	text := r.Header.Get(Header)
 	if text == "" {
@@ -68,9 +68,10 @@ func EpochOf(r *http.Request) (actor.Epoch, error) {
 
 var errMissing = errors.New("the request has no header " + Header)
 
-// WriteError answers a request that a guard hasn't admitted:
+// WriteError writes the HTTP response for an error from a guard or from [EpochOf], and returns
+// true:
 //
-//	412 Precondition Failed    the epoch is older than the newest, which is in the response's Header
+//	412 Precondition Failed    the epoch is too old; the response's Header holds the newest epoch
 //	428 Precondition Required  the request has no epoch
 //	400 Bad Request            the header isn't an epoch
 //
@@ -93,20 +94,23 @@ func WriteError(w http.ResponseWriter, err error) (written bool) {
 	return true
 }
 
-// handlerWait is how long a request waits for older ones. A server that has no ReadTimeout
-// may be reading the body of a frozen client for much longer.
+// handlerWait limits how long a request waits for running requests with older epochs. The limit is
+// needed because a server without a ReadTimeout can wait indefinitely for the request body of a
+// frozen client.
 const handlerWait = 10 * time.Second
 
 var errHandlerWait = errors.New("gave up after " + handlerWait.String())
 
-// Handler returns a handler that passes on only requests with the newest epoch of their
-// name. It answers the others as [WriteError] does. While requests under an older epoch are
-// still being handled, a newer one waits for up to ten seconds, and is then answered with 503
-// Service Unavailable. So is every request that fails with [ErrFull].
+// Handler returns a handler that passes a request to next only if the request carries the newest
+// epoch seen for its resource. It answers other requests as [WriteError] does. While requests with
+// an older epoch are still being handled, a request with a newer epoch waits for up to ten seconds,
+// and is then answered with 503 Service Unavailable. A request that fails with [ErrFull] also
+// receives status 503.
 //
-// name returns what a request changes, for instance r.PathValue("id"). Mount the handler
-// behind the authentication, for requests that write and for those that read what their
-// client is going to change: the first request of an owner shuts out all older ones.
+// The function name returns the name of the resource that a request accesses, for instance
+// r.PathValue("id"). Mount the handler behind your authentication. Use it for writes, and also for
+// reads of data that the client is going to change, so that a new owner's first request fences all
+// earlier owners.
 func (m *Memory) Handler(name func(r *http.Request) string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		leave, err := m.admitRequest(name(r), r)

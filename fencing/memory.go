@@ -11,22 +11,21 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// ErrFull: a [Memory] holds as many names as it may. Forget those that aren't needed, or
-// raise NamesMax.
+// ErrFull is returned for a new resource name when a [Memory] already tracks NamesMax names. Remove
+// unused names with [Memory.Forget], or raise NamesMax.
 var ErrFull = codec.NewError("troupe.fencing.Full", "too many names")
 
-// Memory guards resources of one process, such as a file, a device, or the state behind an
-// HTTP service. It forgets everything when the process ends. What outlives the process, or
-// is shared by several, needs a [SQL] or a [Table].
+// Memory guards resources of one process, such as a file, a device, or the state behind an HTTP
+// service. Its epochs are lost when the process exits. For a resource that outlives the process or
+// is shared by several processes, use a [SQL] or a [Table].
 //
-// The zero value is ready for use. A Memory is safe for concurrent use and must not be
-// copied.
+// The zero value is ready for use. A Memory is safe for concurrent use and must not be copied.
 type Memory struct {
 	// System publishes each refusal as an event of type [Refused]. If it is nil, refusals
 	// are only counted.
 	System *actor.System
-	// NamesMax is for how many names epochs are remembered. Calls for further names fail
-	// with [ErrFull]. Default 1,000,000, which take about 120 MB.
+	// NamesMax is the maximum number of resource names whose epochs are remembered. Calls for
+	// further names fail with [ErrFull]. Default 1,000,000, which take about 120 MB.
 	NamesMax int
 
 	refused atomic.Uint64
@@ -36,11 +35,13 @@ type Memory struct {
 
 const namesMax = 1_000_000
 
-// Do calls f unless a newer epoch has been seen for the name, and returns f's error. If
-// calls under older epochs are still running, Do waits for them, until ctx is done; new ones
-// are refused even if it gives up. Calls under the same epoch run concurrently.
+// Do calls f and returns its error. If an epoch newer than epoch has been seen for the named
+// resource, Do returns a [Refused] instead. If calls with older epochs are still running, Do first
+// waits until they finish or ctx is done. Further calls with older epochs are refused even if Do
+// gives up waiting. Calls with the same epoch run concurrently.
 //
-// f must not call Do with the same name and a newer epoch: that would wait for itself.
+// f must not call Do with the same name and a newer epoch, because the inner call would wait for f
+// to return.
 func (m *Memory) Do(ctx context.Context, name string, epoch actor.Epoch, f func() error) error {
 	leave, err := m.admit(ctx, name, epoch)
 	if err != nil {
@@ -50,14 +51,14 @@ func (m *Memory) Do(ctx context.Context, name string, epoch actor.Epoch, f func(
 	return f()
 }
 
-// Claim shuts out all older epochs. When it has returned without an error, no call under an
-// older epoch is running.
+// Claim records epoch for the named resource, so that calls with older epochs are refused. When
+// Claim has returned without an error, no call with an older epoch is running.
 func (m *Memory) Claim(ctx context.Context, name string, epoch actor.Epoch) error {
 	return m.Do(ctx, name, epoch, func() error { return nil })
 }
 
-// Forget removes a name, whose resource must be gone. If the name is used again, every epoch
-// is accepted at first.
+// Forget discards the epoch that is recorded for name. Call it only when the resource no longer
+// exists, because the next call for that name is accepted with any epoch.
 func (m *Memory) Forget(name string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -67,7 +68,8 @@ func (m *Memory) Forget(name string) {
 // Refusals returns how many calls were refused because their epoch was too old.
 func (m *Memory) Refusals() uint64 { return m.refused.Load() }
 
-// admit waits until the call may run. The caller calls leave at its end.
+// admit waits until no call with an older epoch is running on the named resource. It fails if epoch
+// is too old. After a success, the caller must call leave when its work is done.
 func (m *Memory) admit(ctx context.Context, name string, epoch actor.Epoch) (leave func(), err error) {
 	for {
 		f, wait, err := m.try(name, epoch)
@@ -102,7 +104,7 @@ func (m *Memory) try(name string, epoch actor.Epoch) (*fence, <-chan struct{}, e
 	wait, ok := f.admit(epoch)
 	newest := f.newest
 	m.mu.Unlock()
-	if !ok { // published without the lock, because a subscriber's full mailbox may make it wait
+	if !ok { // publish without the lock, because a subscriber's full mailbox may block
 		return nil, nil, refuse(&m.refused, m.System, Refused{Name: name, Epoch: epoch, Newest: newest})
 	}
 	return f, wait, nil

@@ -11,8 +11,8 @@ import (
 // Refused is the error of a call whose epoch is too old, and the event that the guard
 // publishes. It wraps [persistence.ErrFenced].
 type Refused struct {
-	// Name is the name under which the guard compares epochs. In errors from
-	// [CheckResponse] it is the URL.
+	// Name is the name of the guarded resource. In errors from [CheckResponse] it is the request's
+	// URL.
 	Name string
 	// Epoch is the epoch that was refused.
 	Epoch actor.Epoch
@@ -20,7 +20,7 @@ type Refused struct {
 	Newest actor.Epoch
 }
 
-// Error names both epochs.
+// Error returns a message with the refused epoch and the newest epoch.
 func (r Refused) Error() string {
 	return fmt.Sprintf("%s: %v: the caller has epoch %v, the owner %v", r.Name, persistence.ErrFenced, r.Epoch, r.Newest)
 }

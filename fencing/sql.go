@@ -23,10 +23,10 @@ type SQL struct {
 	// System publishes each refusal as an event of type [Refused]. If it is nil, refusals
 	// are only counted.
 	System *actor.System
-	// IdleTimeout is how long a transaction may wait for its next statement before
-	// PostgreSQL ends it. Without that, an owner that is frozen in the middle of a
-	// transaction would keep out its successor. Default 10 s. SQLite has no such limit: a
-	// frozen process that holds the lock of the file keeps out everybody.
+	// IdleTimeout is how long a transaction may wait for its next statement before PostgreSQL
+	// aborts it. Without this limit, an owner that is frozen in the middle of a transaction would
+	// block its successor. Default 10 s. SQLite has no such limit: a frozen process that holds the
+	// file's lock blocks all other processes.
 	IdleTimeout time.Duration
 	// Schema is the schema of the table in PostgreSQL, such as that of the journal. Applications that share a
 	// database need different schemas. Default: the search path, or "troupe" for a user who may not create tables there.
@@ -42,7 +42,8 @@ const (
 	name  TEXT PRIMARY KEY,
 	fence TEXT NOT NULL
 )`
-	// claimRow changes no row if the epoch is too old. The row stays locked until the transaction ends.
+	// claimRow stores an epoch in a resource's guard row. It affects no row if the stored epoch is
+	// newer. The row stays locked until the transaction ends.
 	claimRow = `INSERT INTO %s (name, fence) VALUES ($1, $2)
 		ON CONFLICT (name) DO UPDATE SET fence = excluded.fence WHERE troupe_fence.fence <= excluded.fence`
 	// claimAttempts limits how often a transaction begins again because a concurrent one has written
@@ -50,19 +51,20 @@ const (
 	claimAttempts = 100
 )
 
-// InTransaction calls write in a transaction and commits it, unless a newer epoch has been
-// seen for the name. If write returns an error, the transaction is rolled back, and with it
-// the claim of the name. If the commit returns an error, the writes may or may not be
-// stored.
+// InTransaction records epoch for the named resource and calls write, in one transaction that it
+// then commits. If a newer epoch is already recorded, it returns a [Refused] instead. If write
+// returns an error, the transaction is rolled back, so epoch isn't recorded either. If the commit
+// returns an error, the writes may or may not be stored.
 //
-// write must use only tx, and must neither commit nor roll back. The transaction has the
-// database's default isolation level.
+// write must use only tx, and must neither commit nor roll back. The transaction has the database's
+// default isolation level.
 func (s *SQL) InTransaction(ctx context.Context, name string, epoch actor.Epoch, write func(tx *sql.Tx) error) error {
 	return s.transact(ctx, name, epoch, sqltable.Options{IdleTimeout: s.IdleTimeout, KeepIsolation: true}, write)
 }
 
-// Claim shuts out all older epochs. It waits for their open transactions, so what is read
-// after it is final.
+// Claim records epoch for the named resource, so that transactions with older epochs are refused.
+// It waits for their open transactions to finish, so a former owner can't change data that the
+// caller reads after Claim.
 func (s *SQL) Claim(ctx context.Context, name string, epoch actor.Epoch) error {
 	return s.transact(ctx, name, epoch, sqltable.Options{IdleTimeout: s.IdleTimeout}, func(*sql.Tx) error { return nil })
 }
@@ -88,9 +90,10 @@ func (s *SQL) transact(ctx context.Context, name string, epoch actor.Epoch, opt 
 			claimed = true
 			return write(tx)
 		})
-		if epoch.Older(newest) { // after the rollback, because subscribers may take their time
+		if epoch.Older(newest) { // publish only after the rollback, because subscribers may block
 			return refuse(&s.refused, s.System, Refused{Name: name, Epoch: epoch, Newest: newest})
 		}
+		// Retry only if write hasn't run, so that it is never called twice.
 		if claimed || !sqltable.SerializationFailure(err) || attempt == claimAttempts {
 			return err
 		}
@@ -100,7 +103,8 @@ func (s *SQL) transact(ctx context.Context, name string, epoch actor.Epoch, opt 
 // Refusals returns how many calls were refused because their epoch was too old.
 func (s *SQL) Refusals() uint64 { return s.refused.Load() }
 
-// claim returns the newest epoch of the name, which is the given one if it isn't too old.
+// claim stores epoch in the guard row of name, unless the row holds a newer epoch. It returns the
+// epoch that the row holds afterwards.
 func claim(ctx context.Context, tx *sql.Tx, table, name string, epoch actor.Epoch) (actor.Epoch, error) {
 	done, err := tx.ExecContext(ctx, fmt.Sprintf(claimRow, table), name, Token(epoch))
 	if err != nil {

@@ -13,19 +13,19 @@ import (
 	"github.com/troupe-go/troupe/internal/sqltable"
 )
 
-// Table guards the rows of a table in a PostgreSQL or SQLite database. Each row has the
-// epoch of its last writer in a column that the table must have:
+// Table guards the rows of a table in a PostgreSQL or SQLite database against writes with outdated
+// epochs. Each row stores the epoch of its last writer, so the table must have this column:
 //
 //	fence VARCHAR(48) NOT NULL DEFAULT ''
 //
-// A deleted row leaves no epoch behind. If rows come and go, mark them as deleted instead,
-// or use a [SQL]. So do if one write changes several rows.
+// Deleting a row also deletes its epoch, so a former owner could create the row again. Mark rows as
+// deleted instead, or use a [SQL]. Also use a SQL if one write changes several rows.
 //
 // A Table is safe for concurrent use and must not be copied.
 type Table struct {
 	// DB is the database. It must stay open as long as the Table is in use.
 	DB *sql.DB
-	// Name is the name of the table. Like Key, it goes into statements as it is.
+	// Name is the name of the table. Like Key, it is inserted into SQL statements without quoting.
 	Name string
 	// Key is the column of the primary key.
 	Key string
@@ -37,11 +37,13 @@ type Table struct {
 	writer  sqltable.Writer
 }
 
-// Values are columns of a row, by name. The names go into statements as they are.
+// Values maps column names to the values to write. The names are inserted into SQL statements
+// without quoting.
 type Values map[string]any
 
-// Claim shuts out all older epochs from the row with this key. If there is no such row, it is
-// created with the defaults of its columns. Rows that are read after a Claim are final.
+// Claim records epoch in the row with this key, so that writes with older epochs are refused. A
+// missing row is created with the defaults of its columns. A former owner can't change the row
+// after Claim has succeeded, so claim a row before you read it.
 func (t *Table) Claim(ctx context.Context, key any, epoch actor.Epoch) error {
 	return t.Upsert(ctx, key, epoch, nil)
 }
@@ -60,8 +62,8 @@ func (t *Table) Upsert(ctx context.Context, key any, epoch actor.Epoch, values V
 		t.Name, strings.Join(columns, sep), strings.Join(places, sep), t.Key, strings.Join(set, sep)), args)
 }
 
-// Update changes the row with this key, unless a newer epoch has written it. set is what
-// follows SET in the statement, with $1, $2 and so on for args:
+// Update changes the row with this key, unless a newer epoch has written it. set is the text of the
+// statement's SET clause, in which $1, $2 and so on refer to args:
 //
 //	accounts.Update(ctx, id, epoch, "balance = balance + $1", 50)
 //
@@ -86,6 +88,7 @@ func (t *Table) write(ctx context.Context, key any, epoch actor.Epoch, query str
 	if rows > 0 {
 		return nil
 	}
+	// No row was changed. Read the stored epoch to distinguish a refusal from a missing row.
 	var fence string
 	if err := t.DB.QueryRowContext(ctx, fmt.Sprintf("SELECT fence FROM %s WHERE %s = $1", t.Name, t.Key), key).Scan(&fence); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -97,5 +100,6 @@ func (t *Table) write(ctx context.Context, key any, epoch actor.Epoch, query str
 	case epoch.Older(newest):
 		return refuse(&t.refused, t.System, Refused{Name: name, Epoch: epoch, Newest: newest})
 	}
-	return fmt.Errorf("%s: %w when it was to be changed", name, sql.ErrNoRows) // it was created since
+	// The row was created after the statement ran.
+	return fmt.Errorf("%s: %w when it was to be changed", name, sql.ErrNoRows)
 }

@@ -9,16 +9,16 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Token returns an epoch as text of 48 characters that sorts in the order of epochs. It is
-// what [Table] and [SQL] store. Use it in statements of your own:
+// Token encodes e as a string of 48 characters that sorts in the order of epochs. [Table] and [SQL]
+// store epochs in this form. Use it to fence your own statements:
 //
 //	UPDATE account SET balance = $1, fence = $2 WHERE id = $3 AND fence <= $4
 func Token(e actor.Epoch) string { return fmt.Sprintf("%016x%016x%016x", e.Cluster, e.Node, e.Count) }
 
 var errMalformed = errors.New("not an epoch")
 
-// parseToken reads what [Token] returns. The empty text is the zero epoch: it is the default
-// of a column that was added to an existing table.
+// parseToken decodes the result of [Token]. The empty string yields the zero epoch, because
+// existing rows have that value after the fence column is added to their table.
 func parseToken(text string) (actor.Epoch, error) {
 	if text == "" {
 		return actor.Epoch{}, nil

@@ -73,7 +73,7 @@ func wantRefused(t testing.TB, what string, err error, old, newest actor.Epoch) 
 	}
 }
 
-// insert returns a function that adds a number to the table written.
+// insert returns a function that inserts n into the table named "written".
 func insert(n int) func(tx *sql.Tx) error {
 	return func(tx *sql.Tx) error {
 		_, err := tx.Exec("INSERT INTO written (n) VALUES ($1)", n)
@@ -124,7 +124,7 @@ func race(t testing.TB, db *sql.DB) {
 	errs := make([]error, owners)
 	for owner := range owners {
 		group.Go(func() {
-			guard := fencing.SQL{DB: db} // as if each were in its own process
+			guard := fencing.SQL{DB: db} // one guard per owner, as in separate processes
 			for range writes {
 				errs[owner] = guard.InTransaction(context.Background(), "a", epoch(uint64(owner)), func(tx *sql.Tx) error {
 					var last int
