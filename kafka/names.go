@@ -8,7 +8,8 @@ import (
 	"unicode"
 )
 
-// splitBrokers returns the addresses in entries that may each list several, also in the form of a plain listener.
+// splitBrokers returns the individual broker addresses in entries. An entry may list several
+// addresses, separated by commas or white space. The prefix PLAINTEXT:// is removed.
 func splitBrokers(entries []string) []string {
 	addrs := strings.FieldsFunc(strings.Join(entries, ","), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	for i, addr := range addrs {
@@ -19,13 +20,15 @@ func splitBrokers(entries []string) []string {
 	return addrs
 }
 
-// checkBrokers refuses a scheme such as SASL_SSL, because to ignore it could send data without encryption.
+// checkBrokers validates the broker addresses in entries. It rejects a scheme such as SASL_SSL://,
+// because ignoring the scheme could send data without encryption.
 func checkBrokers(entries []string) error {
 	addrs := splitBrokers(entries)
 	if len(addrs) == 0 {
 		return errors.New("no brokers: set Brokers to addresses such as kafka-1:9092")
 	}
-	if slices.ContainsFunc(addrs, func(addr string) bool { return strings.Contains(addr, "@") }) { // errors would quote the password
+	// Later errors would print the password.
+	if slices.ContainsFunc(addrs, func(addr string) bool { return strings.Contains(addr, "@") }) {
 		return errors.New("an address in Brokers contains a user: write host:port, and put kgo.SASL into Client")
 	}
 	for _, addr := range addrs {
@@ -36,7 +39,8 @@ func checkBrokers(entries []string) error {
 	return nil
 }
 
-// checkTopic returns an error unless a field has a name that Kafka allows for a topic.
+// checkTopic returns an error if name isn't a valid Kafka topic name. field identifies the setting
+// in the error message.
 func checkTopic(field, name string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 	if name == "" || name == "." || name == ".." || len(name) > 249 || strings.Trim(name, allowed) != "" {

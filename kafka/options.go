@@ -6,13 +6,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// optionValue returns the value that options give to one option, or nil if they are invalid. franz-go reveals it only through a client.
+// optionValue returns the value that one franz-go option, such as kgo.DialTLSConfig, has after
+// applying options. It returns nil if options are invalid. It creates a temporary client, because
+// franz-go has no other way to read an option.
 func optionValue(brokers []string, options []kgo.Opt, option any) any {
 	if slices.Contains(options, nil) {
 		return nil
 	}
 	own := []kgo.Opt{kgo.ConsumerGroup("troupe-unset"), kgo.SeedBrokers(splitBrokers(brokers)...), kgo.DisableClientMetrics()}
-	client, err := kgo.NewClient(slices.Concat(own, options, []kgo.Opt{kgo.ProducerBatchMaxBytes(512)})...) // without topics it doesn't join
+	// A client without topics doesn't join the group.
+	client, err := kgo.NewClient(slices.Concat(own, options, []kgo.Opt{kgo.ProducerBatchMaxBytes(512)})...)
 	if err != nil {
 		return nil
 	}
@@ -20,20 +23,21 @@ func optionValue(brokers []string, options []kgo.Opt, option any) any {
 	return client.OptValue(option)
 }
 
-// batchLimit returns the default for the size of a batch: that of a request. franz-go's own default refuses records of over
-// 1 MB without asking the broker.
-func batchLimit(brokers []string, users []kgo.Opt) kgo.Opt {
-	limit, ok := optionValue(brokers, users, kgo.BrokerMaxWriteBytes).(int32)
+// batchLimit returns an option that raises the maximum size of a batch to the maximum size of a
+// request under userOpts. With its own default, franz-go would refuse records over 1 MB even if the
+// broker accepts them.
+func batchLimit(brokers []string, userOpts []kgo.Opt) kgo.Opt {
+	limit, ok := optionValue(brokers, userOpts, kgo.BrokerMaxWriteBytes).(int32)
 	if !ok {
 		limit = brokerBatchDefault
 	}
 	return kgo.ProducerBatchMaxBytes(limit)
 }
 
-// brokerBatchDefault is a size of batches that topics accept by default.
+// brokerBatchDefault is a batch size, in bytes, that a topic with default settings accepts.
 const brokerBatchDefault = 1_000_012
 
-// recordSize is at least what a record takes in a batch.
+// recordSize returns an upper bound for the number of bytes that r occupies in a batch.
 func recordSize(r *kgo.Record) int {
 	size := 32 + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {

@@ -17,18 +17,20 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Publish starts a [troupe.Projection] that publishes the events of a type of entities; see [Publisher]. The
-// progress is stored under the name, which must never change. Events that the entities delete are kept until they are published.
+// Publish starts a [troupe.Projection] that writes the events of one entity type to Kafka; see
+// [Publisher]. The projection's progress is stored under name, which must therefore never change.
+// By default, events that the entities delete are kept until they are published.
 //
-// An event that can't be encoded, or that the brokers refuse, is retried forever by default. With a
-// DeadLetterTopic it goes there after 3 tries, or after projection.Config.SkipAfter. With
-// projection.Config.StopAfter the projection stops at the event, and only an operator's skip makes it a dead letter.
+// An event that can't be encoded, or that the brokers refuse, is retried forever by default. If
+// cfg.DeadLetterTopic is set, the event is written to that topic after 3 attempts, or after
+// projection.Config.SkipAfter attempts. If projection.Config.StopAfter is set, the projection stops
+// at the event instead, and the event becomes a dead letter only if an operator skips it.
 func Publish(n *troupe.Node, name string, of sharding.Region, cfg PublisherConfig, optional ...troupe.ProjectionConfig) (actor.Ref[projection.Command], error) {
 	p, err := NewPublisher(n.System(), cfg)
 	if err != nil {
 		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", name, err)
 	}
-	if len(optional) > 1 { // Projection refuses that
+	if len(optional) > 1 { // let Projection report the error
 		return troupe.Projection(n, name, of, p.Handle, optional...)
 	}
 	var config troupe.ProjectionConfig
@@ -52,20 +54,20 @@ func Publish(n *troupe.Node, name string, of sharding.Region, cfg PublisherConfi
 	return troupe.Projection(n, name, of, p.Handle, config)
 }
 
-// Publisher writes the events of projections to Kafka. [Publish] starts a publisher in a service; other programs
-// pass [Publisher.Handle] to projection.AtLeastOnce. A Publisher is safe for concurrent use, so the parts of a
-// projection can share it.
+// Publisher writes the events of projections to Kafka. Programs that use package troupe start one
+// with [Publish]; other programs pass [Publisher.Handle] to projection.AtLeastOnce. A Publisher is
+// safe for concurrent use, so the parts of a projection can share it.
 //
-// Every event is published at least once. The first copies of an entity's events are in sequence order. After a
-// failure, or from a former owner of the projection, further copies may follow later events; they have the same
-// [HeaderEventID].
+// Every event is published at least once. Apart from duplicates, an entity's events appear in
+// sequence order. A retry after a failure, or a former owner of the projection, can write a
+// duplicate after later events. A duplicate has the same [HeaderEventID] as the original.
 type Publisher struct {
 	sys     *actor.System
 	cfg     PublisherConfig
 	options []kgo.Opt
 
 	mu   sync.Mutex
-	idle []*producer // at most one for each concurrent call
+	idle []*producer // pool of unused producers; each concurrent call borrows one
 }
 
 // NewPublisher checks the config and returns a publisher. The publisher connects when it has events, and
@@ -79,14 +81,18 @@ func NewPublisher(sys *actor.System, cfg PublisherConfig) (*Publisher, error) {
 	}
 	p := &Publisher{sys: sys, cfg: cfg, options: cfg.options()}
 	sys.Stopped().Notify(p.disconnect)
-	watchCertificate(sys, "publisher of "+cfg.Topic, cfg.Brokers, cfg.Client) // a publisher ends with the system
+	// Never unregistered: a publisher lives as long as the system.
+	watchCertificate(sys, "publisher of "+cfg.Topic, cfg.Brokers, cfg.Client)
 	return p, nil
 }
 
-// Handle publishes events, and returns nil when all in-sync replicas have acknowledged them. If no event is at
-// fault, the error is a projection.Outage.
+// Handle publishes events, and returns nil when all in-sync replicas have acknowledged them. A
+// failure that isn't caused by a particular event, such as an unreachable broker, is returned as a
+// projection.Outage.
 func (p *Publisher) Handle(ctx context.Context, events []projection.Event) error {
 	records := make([]*kgo.Record, 0, len(events))
+	// An adapter can split one stored event into several. part numbers them, so that their event
+	// ids differ.
 	part := 0
 	for i, e := range events {
 		part++
@@ -119,7 +125,8 @@ func (p *Publisher) Handle(ctx context.Context, events []projection.Event) error
 	return p.send(ctx, records)
 }
 
-// typeName returns the name of an event's type after adapters, or else its stored name.
+// typeName returns the wire name of the event's type after adapters have been applied. If that type
+// isn't registered, it returns the name that is stored in the journal.
 func (p *Publisher) typeName(e projection.Event) string {
 	if t, err := p.sys.Registry().Of(e.Value); err == nil {
 		return t.Name()
@@ -127,12 +134,14 @@ func (p *Publisher) typeName(e projection.Event) string {
 	return e.Name
 }
 
-// maxDeadLetterError bounds the header with the cause, in bytes.
+// maxDeadLetterError is the maximum length, in bytes, of the error text in a dead letter's
+// troupe-error header.
 const maxDeadLetterError = 1000
 
-// DeadLetter writes a skipped event to the dead-letter topic; it is a projection.Config.OnSkip. The record has the
-// event as the journal stores it, before adapters, and the cause in the header troupe-error. If that is too large,
-// the value is left out, and the header troupe-omitted has its size.
+// DeadLetter writes a skipped event to the dead-letter topic. Use it as projection.Config.OnSkip.
+// The record's value is the event as the journal stores it, before adapters, and the header
+// troupe-error holds the cause. If the record is too large for the topic, it is written with an
+// empty value, and the header troupe-omitted holds the size of the omitted value.
 func (p *Publisher) DeadLetter(ctx context.Context, s projection.Skipped) error {
 	if p.cfg.DeadLetterTopic == "" {
 		return errors.New("the publisher has no dead-letter topic: set DeadLetterTopic")
@@ -168,6 +177,7 @@ func (p *Publisher) send(ctx context.Context, records []*kgo.Record) error {
 	p.mu.Lock()
 	p.idle = append(p.idle, own)
 	p.mu.Unlock()
+	// If the system stopped during the write, its call of disconnect missed the borrowed producer.
 	if p.sys.Stopped().IsOpen() {
 		p.disconnect()
 	}

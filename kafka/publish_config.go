@@ -15,23 +15,28 @@ import (
 
 // PublisherConfig configures a [Publisher]. Brokers and Topic are required.
 type PublisherConfig struct {
-	// Brokers has the addresses of one or more brokers, as host:port. An entry may list several, with commas.
+	// Brokers lists the addresses of one or more brokers, as host:port. An entry may contain
+	// several addresses, separated by commas.
 	Brokers []string
-	// Topic gets the events. It must exist, unless Client has kgo.AllowAutoTopicCreation.
+	// Topic is the topic to which the events are written. It must exist, unless Client includes
+	// kgo.AllowAutoTopicCreation.
 	Topic string
-	// Client has further options of franz-go, such as kgo.DialTLSConfig and kgo.SASL. Options that would break
-	// the guarantees are refused. The publisher decides when to flush, so options for lingering and
-	// buffering have no effect; projection.Config.BatchMax and BatchBytes bound the memory.
+	// Client lists additional franz-go options, such as kgo.DialTLSConfig and kgo.SASL. Options
+	// that would break the publisher's guarantees are rejected. The publisher decides when to
+	// flush, so franz-go's linger and buffer options have no effect. Use projection.Config.BatchMax
+	// and BatchBytes to limit memory use.
 	Client []kgo.Opt
-	// Encode returns a new record for an event, or nil to leave the event out. The publisher adds its headers. An
-	// empty Topic means the field above, and a nil Key the persistence id. Events keep their order only if
-	// they have the same topic and key. Default: the value is the event as JSON.
+	// Encode returns a new Kafka record for an event, or nil to leave the event out. The publisher
+	// adds its own headers. If the record's Topic is empty, PublisherConfig.Topic is used; if its
+	// Key is nil, the persistence id is used. Events keep their order only if they have the same
+	// topic and key. Default: the value is the event as JSON.
 	Encode func(e projection.Event) (*kgo.Record, error)
-	// DeadLetterTopic gets the events that the projection skips; see [Publisher.DeadLetter]. Default: none.
+	// DeadLetterTopic is the topic for the events that the projection skips; see
+	// [Publisher.DeadLetter]. Default: none.
 	DeadLetterTopic string
-	// AckTimeout is how long the brokers may take to acknowledge records. Then the projection reports an
-	// outage, and publishes the batch again. Default 10 s. A higher value reports outages later; a lower
-	// value causes more duplicates.
+	// AckTimeout is how long the brokers may take to acknowledge records. After a timeout, the
+	// projection reports an outage and publishes the batch again. Default 10 s. A higher value
+	// reports outages later; a lower value causes more duplicates.
 	AckTimeout time.Duration
 	// MayMissDeleted lets entities delete events that [Publish] hasn't published yet. Default false: deletions wait for the
 	// publisher; see projection.HoldDeletions.
@@ -40,14 +45,16 @@ type PublisherConfig struct {
 
 func (c PublisherConfig) ackTimeout() time.Duration { return cmp.Or(c.AckTimeout, 10*time.Second) }
 
-// options returns the options of the publisher's clients: defaults, the user's, and those that order depends on.
+// options returns the franz-go options for the publisher's clients. Later options override earlier
+// ones, so the defaults come first, then c.Client, and last the options that the ordering guarantee
+// requires.
 func (c PublisherConfig) options() []kgo.Opt {
 	defaults := []kgo.Opt{kgo.ClientID("troupe"), kgo.MetadataMinAge(250 * time.Millisecond), batchLimit(c.Brokers, c.Client)}
 	return slices.Concat(defaults, c.Client, []kgo.Opt{
-		kgo.DisableClientMetrics(), // their last push delays each Close by a second in an outage
+		kgo.DisableClientMetrics(), // during an outage, the final push of metrics delays Close by a second
 		kgo.SeedBrokers(splitBrokers(c.Brokers)...),
 		kgo.ManualFlushing(), kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0),
-		kgo.StopProducerOnDataLossDetected(), // otherwise the client continues after a gap
+		kgo.StopProducerOnDataLossDetected(), // otherwise the client keeps writing after records were lost
 	})
 }
 
@@ -83,11 +90,13 @@ func (c PublisherConfig) validate() error {
 	return nil
 }
 
-// unsafeOption returns an option of a client that would break a guarantee, and the reason.
+// unsafeOption returns the name of an option of client that would break the publisher's guarantees,
+// and the reason. It returns empty strings if there is no such option.
 func unsafeOption(client *kgo.Client, topic string) (option, why string) {
 	partitioner, _ := client.OptValue(kgo.RecordPartitioner).(kgo.Partitioner)
 	switch {
-	case client.OptValue(kgo.DisableIdempotentWrite) == true: // franz-go requires it for fewer acknowledgements
+	// Also catches weaker RequiredAcks, which need this option.
+	case client.OptValue(kgo.DisableIdempotentWrite) == true:
 		return "DisableIdempotentWrite", "retries could reorder events, and with fewer than all acknowledgements a failover could lose them"
 	case slices.Contains(client.OptValues(kgo.TransactionalID), any(true)):
 		return "TransactionalID", "the publisher uses no transactions"

@@ -16,24 +16,28 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// producer writes lists of records so that each partition gets a prefix of its records, whatever fails.
+// producer writes a list of records without leaving gaps: if a record fails, no later record of the
+// list is written to the same partition. Only one goroutine may use a producer at a time.
 //
-// When a batch fails, franz-go fails the records that are buffered behind it, but would write records that
-// arrive later. So the producer buffers a whole run before it flushes, ends a run at each record that can fail
-// without a batch, and replaces its client after a failure. A producer has one caller at a time.
+// When a batch fails, franz-go also fails the records that are buffered behind it, but it would
+// still write records that are submitted later. The producer therefore splits the list into runs,
+// and buffers each run completely before flushing it. A record that can fail individually, outside
+// a batch, forms its own run. After a failure, the producer replaces its client.
 type producer struct {
 	options []kgo.Opt
 	timeout time.Duration
 
-	client *kgo.Client     // nil before the first run, and after a failure
-	dial   *lastConnect    // of client
-	loaded map[string]bool // the topics that client has written to
+	client *kgo.Client     // Kafka client; nil before the first write and after a failure
+	dial   *lastConnect    // records the client's last connection error
+	loaded map[string]bool // topics whose metadata the client has from an earlier write
 }
 
-// maxLoaded bounds the topics that a client keeps metadata of.
+// maxLoaded limits the number of topics whose metadata a producer's client caches. Beyond it, the
+// client is replaced.
 const maxLoaded = 1000
 
-// send writes records. A refusal names the topic; any other error is a projection.Outage.
+// send writes records in order. If Kafka refuses a particular record, the error names the record's
+// topic. Any other failure is returned as a projection.Outage.
 func (p *producer) send(ctx context.Context, records []*kgo.Record) error {
 	for len(records) > 0 {
 		if err := p.open(); err != nil {
@@ -47,7 +51,9 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) error {
 			return projection.Outage(fmt.Errorf("topic %s is unavailable: %w", rest[0].Topic, err))
 		case n == 1:
 			return fmt.Errorf("topic %s refuses the record: %w", rest[0].Topic, err)
-		default: // a broker refuses whole batches, such as a batch of small records that is too large
+		default:
+			// A broker refuses a batch as a whole, possibly just because of its total size. Bisect
+			// until the records are accepted or the faulty record is found.
 			half := len(rest) / 2
 			if err := p.send(ctx, rest[:half]); err != nil {
 				return err
@@ -61,7 +67,8 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) error {
 	return nil
 }
 
-// isRefusal reports whether the record or its topic is at fault, and not the brokers or the connection.
+// isRefusal reports whether err is caused by the record or its topic, as opposed to an outage of
+// the brokers or the connection.
 func isRefusal(err error) bool {
 	code, _ := errors.AsType[*kerr.Error](err)
 	switch code {
@@ -90,15 +97,16 @@ func (p *producer) close() {
 	}
 }
 
-// runLength returns how many records to flush together. The client refuses a large record by itself, and holds
-// the records of a topic without metadata outside of batches, so such a record is a run of its own. A run
-// becomes at most one batch for each partition, and ends before a topic with default settings would refuse that batch.
+// runLength returns how many of the leading records can be flushed together, which is at least one.
+// A large record, or a record for a topic whose metadata isn't loaded, is flushed alone: the client
+// can fail such a record without failing the records after it. The total size is limited so that
+// each partition receives at most one batch, which a topic with default settings accepts.
 func (p *producer) runLength(records []*kgo.Record) int {
 	batchMax, _ := p.client.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
 	maxWrite, _ := p.client.OptValue(kgo.BrokerMaxWriteBytes).(int32)
 	total := 0
 	for i, r := range records {
-		size := recordSize(r) + 480 // more than the framing of a batch and a request
+		size := recordSize(r) + 480 // 480 bytes cover the headers of a batch and a request
 		total += recordSize(r)
 		if total > brokerBatchDefault || !p.loaded[r.Topic] || batchMax == nil || size > int(min(batchMax(r.Topic), maxWrite))/2 {
 			return max(i, 1)
@@ -107,7 +115,8 @@ func (p *producer) runLength(records []*kgo.Record) int {
 	return len(records)
 }
 
-// flush writes a run. After an error it returns the records that weren't acknowledged, which are at least one.
+// flush writes the records in run and waits for their acknowledgements. After an error, rest holds
+// the unacknowledged records and is never empty.
 func (p *producer) flush(ctx context.Context, run []*kgo.Record) (rest []*kgo.Record, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, p.timeout, fmt.Errorf("no acknowledgement within %v", p.timeout))
 	defer cancel()
@@ -120,7 +129,7 @@ func (p *producer) flush(ctx context.Context, run []*kgo.Record) (rest []*kgo.Re
 		done  = make(chan struct{})
 	)
 	for i, r := range run {
-		own := *r // the client changes the record, which may be sent again
+		own := *r // copy, because the client modifies the record and it may be resent
 		own.Context = nil
 		p.client.Produce(ctx, &own, func(_ *kgo.Record, err error) {
 			mu.Lock()
@@ -136,7 +145,7 @@ func (p *producer) flush(ctx context.Context, run []*kgo.Record) (rest []*kgo.Re
 		})
 	}
 	if ctx.Err() == nil {
-		_ = p.client.Flush(ctx) // fails only with ctx
+		_ = p.client.Flush(ctx) // fails only if ctx is done
 	}
 	select {
 	case <-done:
@@ -157,7 +166,7 @@ func (p *producer) flush(ctx context.Context, run []*kgo.Record) (rest []*kgo.Re
 	if cause := p.dial.err.Load(); cause != nil && ctx.Err() == context.DeadlineExceeded {
 		err = fmt.Errorf("%w: %v", err, *cause)
 	}
-	p.close() // the only way to end requests in flight
+	p.close() // the only way to abort requests in flight
 	return rest, err
 }
 

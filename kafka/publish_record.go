@@ -25,9 +25,10 @@ const (
 	HeaderPersistenceID = "troupe-persistence-id"
 	// HeaderSequence is the sequence number of the stored event.
 	HeaderSequence = "troupe-sequence"
-	// HeaderPart numbers the events that an adapter makes of one stored event, from 0.
+	// HeaderPart is the event's index, from 0, among the events into which an adapter has split one
+	// stored event.
 	HeaderPart = "troupe-part"
-	// HeaderEventType is the registered name of the event's type.
+	// HeaderEventType is the wire name of the event's type.
 	HeaderEventType = "troupe-event-type"
 	// HeaderEventTime is when the event happened, in RFC 3339. The record's timestamp is when it was published.
 	HeaderEventTime = "troupe-event-time"
@@ -38,8 +39,9 @@ func encodeJSON(e projection.Event) (*kgo.Record, error) {
 	return &kgo.Record{Value: value}, err
 }
 
-// eventID returns the value of HeaderEventID. The time tells apart events with one sequence number, and
-// unlike the offset it survives a copy of the journal.
+// eventID returns the value of HeaderEventID for an event. The id includes the event's time, to
+// distinguish events that reuse a sequence number after a restore. The journal offset is used only
+// if there is no time, because offsets can change when a journal is copied.
 func eventID(e persistence.Envelope, part int) string {
 	instant := e.Offset.String()
 	if !e.Time.IsZero() {
@@ -52,7 +54,8 @@ func textHeader(key, value string) kgo.RecordHeader {
 	return kgo.RecordHeader{Key: key, Value: []byte(value)}
 }
 
-// eventHeaders returns the headers of an event, followed by those of extra that have other keys.
+// eventHeaders returns the publisher's standard headers for e, followed by the headers in extra
+// whose keys don't collide with a standard header.
 func eventHeaders(e persistence.Envelope, part int, typeName string, extra []kgo.RecordHeader) []kgo.RecordHeader {
 	headers := append(make([]kgo.RecordHeader, 0, 8+len(extra)),
 		textHeader(HeaderEventID, eventID(e, part)),

@@ -2,11 +2,13 @@ package kafka
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// ShardOf returns a sharding.Config.ShardOf for a number of shards that follows Kafka's default partitioner, murmur2.
-// If the number of shards is a multiple of a topic's partitions, shard s has the keys of partition s modulo the
-// partitions, as feed.Colocation requires.
+// ShardOf returns a function for sharding.Config.ShardOf that maps entity ids to shards with the
+// hash of Kafka's default partitioner, murmur2. shards is the number of shards. If it is a multiple
+// of a topic's partition count p, all keys of shard s are in partition s % p, as feed.Colocation
+// requires.
 func ShardOf(shards int) func(id string) int {
-	// Making a partitioner seeds a random generator. For records with a key it has no state, so calls can share it.
+	// Create the partitioner once, because that seeds a random generator. Concurrent calls can
+	// share it, because it uses no state for records that have a key.
 	partitioner := kgo.StickyKeyPartitioner(nil).ForTopic("")
 	return func(id string) int {
 		if shards <= 0 {

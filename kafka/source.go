@@ -16,12 +16,14 @@ import (
 	"github.com/troupe-go/troupe/feed"
 )
 
-// Consume passes the records of topics to entities; see [troupe.Feed] and package feed. Call it on every node
-// that is to read. The consumer group defaults to the service's name, a dot and the name, so that services with
-// feeds of one name don't divide the records among them.
+// Consume starts a feed that passes the records of Kafka topics to entities; see [troupe.Feed] and
+// package feed. Call it on every node that should read records. The consumer group defaults to
+// "<service name>.<name>", so that two services whose feeds have the same name each receive all
+// records.
 //
-// A new group starts at the oldest record, unless the Client options have kgo.ConsumeStartOffset. The group's first
-// commit fixes the starting positions of all partitions, and partitions that are added later are read from their first record.
+// A new group starts at the oldest record, unless cfg.Client includes kgo.ConsumeStartOffset. The
+// group's first commit records the starting offsets of all partitions. Partitions that are added
+// later are read from their first record.
 func Consume[M any](n *troupe.Node, name string, to *troupe.Entities[M], decode func(r *feed.Record) (M, error),
 	cfg SourceConfig, optional ...feed.Config[M]) (*feed.Feed, error) {
 	cfg.Group = cmp.Or(cfg.Group, n.System().Name()+"."+name)
@@ -42,12 +44,13 @@ func Consume[M any](n *troupe.Node, name string, to *troupe.Entities[M], decode 
 	return troupe.Feed(n, name, source, to, decode, optional...)
 }
 
-// Source is a member of a Kafka consumer group, as a [feed.Source]. It has connections only while a feed runs it.
+// Source is a [feed.Source] that reads records as a member of a Kafka consumer group. It is
+// connected to the brokers only while a feed runs it.
 type Source struct {
-	cfg     SourceConfig
-	running atomic.Bool
-	session atomic.Pointer[session] // nil outside Run
-	memory  *memory
+	cfg         SourceConfig
+	running     atomic.Bool
+	session     atomic.Pointer[session] // state of the current call of Run; nil if not running
+	originCache *originCache
 }
 
 // NewSource returns a source for one feed. It checks the config, and doesn't wait for the brokers.
@@ -57,13 +60,13 @@ func NewSource(cfg SourceConfig) (*Source, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
 	}
-	return &Source{cfg: cfg, memory: new(memory)}, nil
+	return &Source{cfg: cfg, originCache: new(originCache)}, nil
 }
 
 var errNotRunning = errors.New("the Kafka source isn't running")
 
-// Run implements [feed.Source]. It returns an error when a topic has been deleted, so that a new client reads the
-// topic's successor.
+// Run implements [feed.Source]. It returns an error when a topic has been deleted, so that the feed
+// runs the source again with a new client, which can read the topic if it is re-created.
 func (s *Source) Run(ctx context.Context, sink feed.Sink) error {
 	if s.running.Swap(true) {
 		return errors.New("the Kafka source is running already: make a source for each feed")
@@ -81,18 +84,20 @@ func (s *Source) Commit(ctx context.Context, progress []feed.Progress) (failure 
 	if running == nil {
 		return errNotRunning
 	}
-	// Older brokers store offsets by a topic's name. An offset of a deleted topic would then skip records of the successor.
+	// Check that no topic was deleted and re-created. Older brokers store offsets by topic name, so
+	// committing an offset of the deleted topic would skip records of the new one.
 	current, err := readTopics(ctx, running.client, s.cfg.Topics)
 	if err != nil {
 		return fmt.Errorf("group %s: %w", s.cfg.Group, err)
 	}
 	offsets := positions{}
 	for _, p := range progress {
-		assigned, _ := running.ids.Load(p.Partition.Topic) // before Kafka 3.1, only the metadata has ids
+		// Before Kafka 3.1, fetch responses carry no topic ids.
+		assigned, _ := running.ids.Load(p.Partition.Topic)
 		read, _ := assigned.(string)
 		if id, read := current[p.Partition.Topic].id, cmp.Or(p.TopicID, read); id != "" && read != "" && id != read {
 			failure = fmt.Errorf("topic %s was deleted and created again", p.Partition.Topic)
-			if p.TopicID == "" { // the client can't notice it
+			if p.TopicID == "" { // without topic ids in fetches, the client can't detect this itself
 				running.abandon(failure)
 			}
 			continue

@@ -20,32 +20,36 @@ import (
 const (
 	// metadataMax is the default of the brokers' offset.metadata.max.bytes.
 	metadataMax = 4096
-	// maxOriginBytes limits the copies of the origin in one request. A broker writes the request as one batch, which
-	// message.max.bytes limits to 1 MB by default.
+	// maxOriginBytes limits the total size of the copies of the encoded [origin] in one commit
+	// request, where each partition can carry a copy. A broker stores the request as one batch,
+	// which message.max.bytes limits to 1 MB by default.
 	maxOriginBytes = 256 << 10
 )
 
-// memory has the origin that a member knows. It outlasts sessions, so that a failed commit doesn't move a start.
-type memory struct {
+// originCache holds this source's copy of the consumer group's [origin], which records the starting
+// offsets of partitions. It outlives each call of Run, so that a retry after a failed commit
+// doesn't choose later starting offsets.
+type originCache struct {
 	mu     sync.Mutex
 	origin origin
 }
 
-func (m *memory) load() origin { return m.update(func(o origin) origin { return o }) }
+func (m *originCache) load() origin { return m.update(func(o origin) origin { return o }) }
 
-func (m *memory) update(change func(origin) origin) origin {
+func (m *originCache) update(change func(origin) origin) origin {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.origin = change(m.origin)
 	return m.origin
 }
 
-// noteMissing records that a topic doesn't exist yet, so that none of its records will count as history.
-func (m *memory) noteMissing(topic string) {
+// noteMissing records that topic doesn't exist yet. Once the topic is created, all its partitions
+// are read from their first record, instead of from the configured start.
+func (m *originCache) noteMissing(topic string) {
 	m.update(func(o origin) origin { return o.with(topic, o[topic]) })
 }
 
-// readCommits returns the group's commits in the source's topics.
+// readCommits fetches the consumer group's committed offsets for the source's topics.
 func (s *session) readCommits(ctx context.Context) (kadm.OffsetResponses, error) {
 	commits, err := kadm.NewClient(s.client).FetchOffsets(ctx, s.source.cfg.Group)
 	maps.DeleteFunc(commits, func(topic string, _ map[int32]kadm.OffsetResponse) bool {
@@ -57,23 +61,29 @@ func (s *session) readCommits(ctx context.Context) (kadm.OffsetResponses, error)
 	return commits, nil
 }
 
-// commitProgress commits positions after records.
+// commitProgress commits the offsets in progress, which the feed has reached by processing records.
+// It first drops the cached starting offsets of partitions that have a commit by now.
 func (s *session) commitProgress(ctx context.Context, progress positions) error {
-	if len(s.source.memory.load().pending()) > 0 {
+	if len(s.source.originCache.load().pending()) > 0 {
 		commits, err := s.readCommits(ctx)
 		if err != nil {
 			return err
 		}
-		s.source.memory.update(func(o origin) origin { return o.without(positionsOf(commits)) })
+		s.source.originCache.update(func(o origin) origin { return o.without(positionsOf(commits)) })
 	}
 	return s.commit(ctx, progress, func(feed.Partition) string { return progressMark })
 }
 
-// commit commits positions, each with its mark, and with the origin while the request has room. If the origin is too large,
-// commit also commits the pending positions for their owners. Those were listed before the group's first commit, so they skip
-// no later record.
+// commit commits the offsets in own, which belong to this member's partitions. The metadata of each
+// offset is the prefix that markOf returns, followed by the encoded [origin] for as many partitions
+// as maxOriginBytes allows.
+//
+// If the origin is too large for the metadata, commit shrinks it by committing the starting offsets
+// that it lists directly, even for partitions of other members. That skips no new records, because
+// those offsets were determined before the group's first commit. If the origin is still too large,
+// it is omitted.
 func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Partition) string) error {
-	known, all := s.source.memory.load().without(own), own
+	known, all := s.source.originCache.load().without(own), own
 	send := func(text string) error {
 		if len(startMark)+len(text) > metadataMax {
 			return kerr.OffsetMetadataTooLarge
@@ -104,7 +114,7 @@ func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Pa
 		err = send("")
 	}
 	if err == nil {
-		s.source.memory.update(func(o origin) origin { return o.without(all) })
+		s.source.originCache.update(func(o origin) origin { return o.without(all) })
 	}
 	return err
 }
@@ -114,7 +124,8 @@ func exceedsMetadataLimit(err error) bool {
 	return errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)
 }
 
-// sendCommit returns the first error of the request or of a partition.
+// sendCommit sends one request that commits offsets, with the metadata that metadataOf returns for
+// each partition. It returns the error of the request, or else the first error of a partition.
 func sendCommit(ctx context.Context, client *kgo.Client, offsets positions, metadataOf func(feed.Partition) string) (failure error) {
 	ctx = kgo.PreCommitFnContext(ctx, func(request *kmsg.OffsetCommitRequest) error {
 		for _, topic := range request.Topics {

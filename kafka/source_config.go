@@ -15,32 +15,37 @@ import (
 
 // SourceConfig configures a [Source]. Brokers and Topics are required.
 type SourceConfig struct {
-	// Brokers has the addresses of one or more brokers, as host:port. An entry may list several, with commas.
+	// Brokers lists the addresses of one or more brokers, as host:port. An entry may contain
+	// several addresses, separated by commas.
 	Brokers []string
-	// Group is the consumer group, the same on all nodes. No other program may use it. [Consume] defaults to the
-	// names of the service and the feed, as in bank.payments; [NewSource] requires it.
+	// Group is the name of the consumer group, which must be the same on all nodes. No other
+	// program may use the group. If Group is empty, [Consume] joins the names of the service and
+	// the feed, as in bank.payments, and [NewSource] returns an error.
 	Group string
 	// Topics are the topics to read.
 	Topics []string
-	// DeadLetterTopic gets the rejected records; see [Source.DeadLetter]. It must exist. Default: none, and
-	// a rejected record stops its partition.
+	// DeadLetterTopic is the topic for rejected records; see [Source.DeadLetter]. It must exist.
+	// Default: none, and a rejected record stops its partition.
 	DeadLetterTopic string
-	// Client has further options of franz-go, such as kgo.DialTLSConfig and kgo.SASL. Options that would break
-	// the guarantees are refused, and the source replaces kgo.WithContext and the callbacks kgo.OnPartitionsAssigned,
-	// OnPartitionsRevoked and OnPartitionsLost. These defaults differ from those of franz-go, and can be overridden:
+	// Client lists additional franz-go options, such as kgo.DialTLSConfig and kgo.SASL. Options
+	// that would break the feed's guarantees are rejected. The source overrides kgo.WithContext and
+	// the callbacks kgo.OnPartitionsAssigned, OnPartitionsRevoked and OnPartitionsLost. The
+	// following defaults differ from franz-go's, and you can override them:
 	//
-	//   - kgo.ProducerBatchMaxBytes: the limit of a request, so that the topic decides which dead letter is too large.
+	//   - kgo.ProducerBatchMaxBytes: the maximum size of a request, so that the topic's own limit
+	//     decides whether a dead letter is too large.
 	//   - kgo.FetchIsolationLevel: only committed records of transactions are read.
-	//   - kgo.ConsumeResetOffset: a new group starts at the oldest record, and a partition stops if its offset
-	//     is no longer in the log.
+	//   - kgo.ConsumeResetOffset: a new group starts at the oldest record, and a partition stops if
+	//     its offset is no longer in the log.
 	//   - kgo.SessionTimeout: 15 s, after which the partitions of a crashed node are reassigned.
-	//   - kgo.FetchMaxWait: 500 ms, the longest delay of a partition that is resumed.
+	//   - kgo.FetchMaxWait: 500 ms, the longest wait before a resumed partition is fetched again.
 	//   - kgo.MetadataMaxAge: 30 s, within which added partitions are found.
 	Client []kgo.Opt
-	// StartOffsets has the first offsets to read in partitions that have stopped because the feed can't tell where they start,
-	// as in {"payments/3": 1200}. That happens only with a start other than the oldest record, in a group that an earlier release
-	// has begun or that has lost some offsets. An entry has no effect on any other partition, or if its offset isn't in the log.
-	// Default: none.
+	// StartOffsets sets the first offset to read in partitions that have stopped because the feed
+	// can't determine where to start, as in {"payments/3": 1200}. A partition stops for this reason
+	// only if the configured start isn't the oldest record, and the consumer group was first used
+	// by an earlier release of Troupe or has lost some of its offsets. An entry is ignored for any
+	// other partition, or if its offset isn't in the log. Default: none.
 	StartOffsets map[string]int64
 }
 
@@ -94,7 +99,9 @@ func (c SourceConfig) checkStartOffsets() error {
 	return nil
 }
 
-// checkOptions makes a client that has no topics, and so doesn't join the group.
+// checkOptions returns an error if an option in c.Client is invalid or would break the source's
+// guarantees. It inspects a temporary client, which isn't given c.Topics and therefore doesn't join
+// the group.
 func (c SourceConfig) checkOptions() error {
 	const unset = "troupe-unset"
 	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{kgo.ConsumerGroup(unset)}, c.userOptions(), []kgo.Opt{kgo.DisableAutoCommit()})...)
@@ -111,7 +118,8 @@ func (c SourceConfig) checkOptions() error {
 	case slices.Contains(client.OptValues(kgo.TransactionalID), any(true)):
 		option, why = "TransactionalID", "the source uses no transactions"
 	case c.DeadLetterTopic == "":
-	case client.OptValue(kgo.DisableIdempotentWrite) == true: // franz-go requires it for fewer acknowledgements
+	// Also catches weaker RequiredAcks, which need this option.
+	case client.OptValue(kgo.DisableIdempotentWrite) == true:
 		option, why = "DisableIdempotentWrite", "with fewer than all acknowledgements, a failover could lose dead letters"
 	case client.OptValue(kgo.DefaultProduceTopicAlways) == true:
 		option, why = "DefaultProduceTopicAlways", "it would override DeadLetterTopic"

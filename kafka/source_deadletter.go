@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/feed"
 )
 
-// The headers that a rejected record gets in the dead-letter topic, after its own.
+// These headers are appended to a rejected record's own headers when the record is written to the
+// dead-letter topic.
 const (
 	// HeaderOriginTopic is the topic that the record is from.
 	HeaderOriginTopic = "troupe-origin-topic"
@@ -24,9 +25,11 @@ const (
 	HeaderOriginGroup = "troupe-origin-group"
 )
 
-// DeadLetter writes rejected records to the dead-letter topic; it is a feed.Config.DeadLetter. Each keeps its key,
-// value and headers, and gets headers that name its origin, and its cause in troupe-error. A record that is too
-// large for the topic has only these headers, and its value's size in troupe-omitted.
+// DeadLetter writes rejected records to the dead-letter topic. Use it as feed.Config.DeadLetter.
+// Each record keeps its key, value and headers. Added headers, such as [HeaderOriginTopic],
+// identify where the record was read, and the header troupe-error holds the cause. A record that is
+// too large for the topic is written with only the added headers, and with the size of its value in
+// the header troupe-omitted.
 func (s *Source) DeadLetter(ctx context.Context, rejected []feed.Rejection) error {
 	client := s.client()
 	switch {
@@ -40,14 +43,15 @@ func (s *Source) DeadLetter(ctx context.Context, rejected []feed.Rejection) erro
 		records[i] = s.deadLetter(r)
 	}
 	for i, err := range produceInRuns(ctx, client, records) {
-		if isTooLarge(err) { // perhaps only together with others
+		if isTooLarge(err) { // perhaps only the batch was too large, so retry the record alone
 			err = produce(ctx, client, s.deadLetter(rejected[i]))[0]
 		}
 		if isTooLarge(err) {
 			omitted := append(s.originHeaders(rejected[i]), textHeader("troupe-omitted", fmt.Sprint(len(rejected[i].Record.Value))))
 			err = produce(ctx, client, &kgo.Record{Topic: s.cfg.DeadLetterTopic, Value: []byte{}, Headers: omitted})[0]
 		}
-		if errors.Is(err, kerr.UnknownTopicID) { // the topic was deleted; the next attempt finds its successor
+		// The topic was deleted; let the next attempt look it up again.
+		if errors.Is(err, kerr.UnknownTopicID) {
 			client.PurgeTopicsFromProducing(s.cfg.DeadLetterTopic)
 		}
 		if err != nil {
@@ -81,8 +85,9 @@ func (s *Source) originHeaders(r feed.Rejection) []kgo.RecordHeader {
 	}
 }
 
-// produceInRuns keeps batches to a size that brokers accept by default. A broker closes the connection when a request is too
-// large, and the client would repeat that request forever.
+// produceInRuns writes records in groups of a size that brokers accept by default, and returns one
+// error or nil for each record. The limit matters because a broker closes the connection when a
+// request is too large, and the client would repeat that request forever.
 func produceInRuns(ctx context.Context, client *kgo.Client, records []*kgo.Record) (errs []error) {
 	from, total := 0, 0
 	for i, r := range records {
@@ -95,8 +100,8 @@ func produceInRuns(ctx context.Context, client *kgo.Client, records []*kgo.Recor
 	return append(errs, produce(ctx, client, records[from:]...)...)
 }
 
-// produce returns the outcome of each record. Unlike kgo's ProduceSync, it returns when ctx ends even if a request is
-// in flight.
+// produce writes records, and returns one error or nil for each of them. Unlike kgo's ProduceSync,
+// it returns when ctx is done even if a request is in flight.
 func produce(ctx context.Context, client *kgo.Client, records ...*kgo.Record) []error {
 	outcomes := make([]chan error, len(records))
 	for i, r := range records {

@@ -16,16 +16,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// topicState is what a broker's metadata says about a topic.
+// topicState is a broker's metadata for one topic.
 type topicState struct {
-	id         string // empty before Kafka 2.8
+	id         string // Kafka's unique id of the topic; empty before Kafka 2.8
 	partitions int32
 	err        error
 }
 
 func (t topicState) missing() bool { return errors.Is(t.err, kerr.UnknownTopicOrPartition) }
 
-// shortID tells a topic from an earlier topic with its name, in little space.
+// shortID returns a checksum of the topic's id, or "" if the id is unknown. The checksum
+// distinguishes the topic from a deleted topic of the same name, and takes little space in commit
+// metadata.
 func (t topicState) shortID() string {
 	if t.id == "" {
 		return ""
@@ -33,7 +35,8 @@ func (t topicState) shortID() string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(t.id)))
 }
 
-// readTopics asks a broker, because the client may not notice a deletion while its partitions are paused.
+// readTopics fetches the metadata of the named topics from a broker. It bypasses the client's
+// cache, because the client may not notice the deletion of a topic whose partitions are paused.
 func readTopics(ctx context.Context, client *kgo.Client, names []string) (map[string]topicState, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.AllowAutoTopicCreation = false
@@ -60,11 +63,13 @@ func readTopics(ctx context.Context, client *kgo.Client, names []string) (map[st
 // The timestamps with a special meaning in a ListOffsets request.
 const (
 	listEnd, listFirst, listNewest = -1, -2, -3
-	// listNewestSince is the first version of the request that knows listNewest.
+	// listNewestSince is the first version of the ListOffsets request that supports the special
+	// timestamp listNewest.
 	listNewestSince = 7
 )
 
-// startRule is a value of kgo.ConsumeStartOffset.
+// startRule specifies where a new consumer group starts to read, such as at the oldest record, at
+// the end, or at a time. It is the value of the option kgo.ConsumeStartOffset.
 type startRule struct{ kgo.Offset }
 
 func (r startRule) atFirstRecord() bool { return r.Offset == r.AtStart().Relative(0) }
@@ -75,24 +80,30 @@ func (r startRule) atTime() bool {
 	return at >= 0 && r.Offset == r.AfterMilli(at)
 }
 
-// bounds describes a partition at one moment.
+// bounds holds a partition's range of readable offsets at one moment, and the offset in that range
+// at which a new consumer group would start.
 type bounds struct {
-	first, end int64 // end follows the last record that the isolation level lets the client read
-	start      int64 // what a startRule means
-	// epoch is the leader's epoch, or -1. No record before end has a higher epoch and every later leader has, so with this epoch
-	// the client detects a truncation below any offset up to end.
+	// first is the offset of the partition's oldest record. end is the offset after the last record
+	// that the client's isolation level allows it to read.
+	first, end int64
+	start      int64 // offset that the configured startRule selects
+	// epoch is the partition's current Kafka leader epoch, or -1 if the brokers can't validate
+	// epochs. No existing record has a higher epoch, and every future leader will have a higher
+	// one. By pairing this epoch with any existing offset, the client can therefore detect that the
+	// log was later truncated below that offset.
 	epoch int32
 }
 
-// skipsNothing reports whether the start is the first record. It is then right whenever the group began, because no rule
-// meant a later offset at an earlier time.
+// skipsNothing reports whether the configured start selects the partition's first record. That
+// start is correct no matter when the consumer group was created, because evaluating the start rule
+// earlier can't have selected a later offset.
 func (b bounds) skipsNothing() bool { return b.start == b.first }
 
 func (b bounds) at(offset int64) kgo.EpochOffset {
 	return kgo.EpochOffset{Epoch: b.epoch, Offset: offset}
 }
 
-// readUncommitted is kgo.ReadUncommitted in the protocol.
+// readUncommitted is the value of the isolation level kgo.ReadUncommitted in Kafka's wire protocol.
 const readUncommitted = 0
 
 func isolationLevel(client *kgo.Client) int8 {
@@ -108,7 +119,8 @@ func readableEnd(p *kgo.FetchPartition, isolation int8) int64 {
 	return max(0, p.LastStableOffset)
 }
 
-// listReadableEnds asks the brokers for the readableEnd of each partition of some topics.
+// listReadableEnds asks the brokers, for each partition of topics, for the offset after the last
+// record that the client's isolation level allows it to read.
 func listReadableEnds(ctx context.Context, client *kgo.Client, topics []string) (kadm.ListedOffsets, error) {
 	if isolationLevel(client) == readUncommitted {
 		return kadm.NewClient(client).ListEndOffsets(ctx, topics...)
@@ -116,7 +128,7 @@ func listReadableEnds(ctx context.Context, client *kgo.Client, topics []string) 
 	return kadm.NewClient(client).ListCommittedOffsets(ctx, topics...)
 }
 
-// topicLog lists the offsets of some partitions of a topic.
+// topicLog queries the brokers for offsets in selected partitions of one topic.
 type topicLog struct {
 	client     *kgo.Client
 	topic      string
@@ -125,7 +137,8 @@ type topicLog struct {
 
 type listing = map[int32]kmsg.ListOffsetsResponseTopicPartition
 
-// bounds applies a start by the rules of kgo.ConsumeStartOffset.
+// bounds returns, by partition number, the range of readable offsets and the starting offset that
+// rule selects at this moment. It interprets rule as kgo.ConsumeStartOffset does.
 func (l topicLog) bounds(ctx context.Context, rule startRule) (map[int32]bounds, error) {
 	var spec struct { // JSON is the only way to read these fields
 		At, Relative int64
@@ -158,7 +171,7 @@ func (l topicLog) bounds(ctx context.Context, rule startRule) (map[int32]bounds,
 		if found != nil {
 			b.start = found[n].Offset
 		}
-		if b.start < 0 { // no record is that late
+		if b.start < 0 { // no record has the requested timestamp or a later one
 			b.start = b.end
 		}
 		b.start = max(b.first, min(b.start+spec.Relative, b.end))
@@ -170,7 +183,9 @@ func (l topicLog) bounds(ctx context.Context, rule startRule) (map[int32]bounds,
 	return all, err
 }
 
-// lookBack lists the first offsets within a duration before the newest records, or on older brokers before the present.
+// lookBack returns, for each partition, the offset of the first record that is at most duration
+// older than the partition's newest record. If the brokers are too old to report the newest record,
+// duration is measured back from the current time.
 func (l topicLog) lookBack(ctx context.Context, duration string) (listing, error) {
 	d, err := time.ParseDuration(duration)
 	if err != nil {
@@ -223,8 +238,9 @@ func (l topicLog) list(ctx context.Context, timestamp func(n int32) int64) (list
 	return found, response.Version, nil
 }
 
-// validatesEpochs reports whether the brokers tell consumers where an epoch has ended. The client would wait forever for
-// the validation of an offset by other brokers.
+// validatesEpochs reports whether the brokers let consumers validate an offset against a leader
+// epoch (OffsetForLeaderEpoch, version 2). If they don't, the client must not be given an epoch,
+// because it would wait forever for the validation.
 func validatesEpochs(ctx context.Context, client *kgo.Client) (bool, error) {
 	response, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
 	if err != nil {

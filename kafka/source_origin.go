@@ -12,31 +12,41 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The metadata of a commit is a mark, followed by the group's origin.
+// The metadata of each committed offset consists of a prefix, startMark or progressMark, followed
+// by the consumer group's encoded [origin].
 const (
-	// startMark is for a starting position. Release 0.4 writes it too, followed by the topic's number of partitions at the
-	// group's beginning, or by 0 if the group had progress already.
+	// startMark begins the metadata of a commit that records a partition's starting offset, before
+	// any record was processed. Troupe 0.4 writes this prefix too, followed by the number of
+	// partitions that the topic had when the group first read it, or by 0 if the group had already
+	// made progress.
 	startMark = "troupe-start "
-	// progressMark is for a position after a record. It is no longer than startMark.
+	// progressMark begins the metadata of a commit that follows a processed record. It must not be
+	// longer than startMark, whose length is used in the size check of session.commit.
 	progressMark = "troupe-read "
-	// originFormat is the first word of an encoded origin.
+	// originFormat is the format version with which an encoded [origin] begins.
 	originFormat = "v2"
 )
 
-// origin says, by topic, what existed when a group began to read the topic. Kafka has no conditional commit, so a member
-// commits only for its own partitions, and passes the origin to the other members in the metadata of its commits. An origin is
-// never modified.
+// origin records, by topic name, which partitions existed when the consumer group first read the
+// topic, and at which offsets they start. Kafka has no conditional commit, so a member that
+// committed the starting offset of another member's partition could overwrite that member's
+// progress. Instead, members pass the origin to each other in the metadata of their own commits. An
+// origin is immutable.
 type origin map[string]topicOrigin
 
 type topicOrigin struct {
-	id string // see [topicState.shortID]
-	// partitions is how many partitions may have history. Partitions with this or a higher number were added later.
+	id string // checksum of the topic's id, to detect a re-created topic
+	// partitions is the number of partitions that the topic had when the consumer group first read
+	// it. Only those partitions can contain older records that the group should skip. Partitions
+	// with this or a higher number were added later.
 	partitions int32
-	// pending has the starting positions of the partitions that have no commit yet.
+	// pending maps each partition that has no committed offset yet to its starting offset.
 	pending map[int32]kgo.EpochOffset
 }
 
-// encode returns a text such as "v2 payments:0a1b2c3d:4:2=20@0:3=7@1", in which partition 2 starts at offset 20 in epoch 0.
+// encode formats o for the metadata of a commit. For example, "v2 payments:0a1b2c3d:4:2=20@0:3=7@1"
+// describes the topic payments with short id 0a1b2c3d and 4 partitions, where partition 2 starts at
+// offset 20 in leader epoch 0, and partition 3 at offset 7 in epoch 1.
 func (o origin) encode() string {
 	text := []byte(originFormat)
 	for _, name := range slices.Sorted(maps.Keys(o)) {
@@ -49,7 +59,9 @@ func (o origin) encode() string {
 	return string(text)
 }
 
-// decodeOrigin returns the origin in the metadata of a commit. It returns nil if another release or a tool has made the commit.
+// decodeOrigin parses the [origin] in the metadata of a committed offset. It returns nil if the
+// metadata holds none in this format, for example because another release of Troupe or an external
+// tool made the commit.
 func decodeOrigin(metadata string) origin {
 	words := strings.Split(metadata, " ")
 	if len(words) < 3 || words[0]+" " != startMark && words[0]+" " != progressMark || words[1] != originFormat {
@@ -79,7 +91,7 @@ func decodeOrigin(metadata string) origin {
 	return o
 }
 
-// with returns the origin with an entry for a topic.
+// with returns a copy of o in which t is the entry for the named topic.
 func (o origin) with(name string, t topicOrigin) origin {
 	next := origin{}
 	maps.Copy(next, o)
@@ -87,7 +99,7 @@ func (o origin) with(name string, t topicOrigin) origin {
 	return next
 }
 
-// pending returns the starting positions of all topics.
+// pending returns the starting offsets of the partitions that have no commit yet, in all topics.
 func (o origin) pending() positions {
 	all := positions{}
 	for name, t := range o {
@@ -98,7 +110,7 @@ func (o origin) pending() positions {
 	return all
 }
 
-// without returns the origin without the starting positions of partitions that have a commit.
+// without returns a copy of o that omits the starting offsets of the partitions in committed.
 func (o origin) without(committed positions) origin {
 	next := origin{}
 	for name, t := range o {
@@ -109,19 +121,24 @@ func (o origin) without(committed positions) origin {
 	return next
 }
 
-// unrecorded is a topic that the origin lacks.
+// unrecorded describes an existing topic whose starting offsets aren't recorded in the consumer
+// group's [origin].
 type unrecorded struct {
 	name  string
-	begun bool // the group may have begun the topic at an unknown time
+	begun bool // the group may already have started to read the topic
 }
 
-// learn combines what a member remembers with the group's commits. It also returns the existing topics without an entry.
+// learn merges o, this member's cached record of starting offsets, with the origins in the metadata
+// of the group's commits, and returns the result as next. lacking lists the existing topics for
+// which neither has an entry.
 func (o origin) learn(topics map[string]topicState, commits kadm.OffsetResponses) (next origin, lacking []unrecorded) {
 	stored, committed := storedOrigins(commits), positionsOf(commits)
 	next = origin{}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		state, entries, hasCommits := topics[name], stored[name], len(committed[name]) > 0
-		// Commits outweigh the memory of a missing topic, which a broker with stale metadata may have reported.
+		// An entry with no partitions means that the topic was reported missing. Ignore it if the
+		// group's commits mention the topic, because a broker with stale metadata may have made
+		// that report.
 		if t, ok := o[name]; ok && (t.partitions > 0 || len(entries) == 0 && !hasCommits) {
 			entries = append(entries, t)
 		}
@@ -137,7 +154,8 @@ func (o origin) learn(topics map[string]topicState, commits kadm.OffsetResponses
 	return next.without(committed), lacking
 }
 
-// storedOrigins returns, by topic, the entries of the distinct origins in a group's commits.
+// storedOrigins decodes each distinct [origin] in the metadata of commits, and returns their
+// entries grouped by topic.
 func storedOrigins(commits kadm.OffsetResponses) map[string][]topicOrigin {
 	entries, seen := map[string][]topicOrigin{}, map[string]bool{}
 	commits.Each(func(c kadm.OffsetResponse) {
@@ -152,11 +170,14 @@ func storedOrigins(commits kadm.OffsetResponses) map[string][]topicOrigin {
 	return entries
 }
 
-// earliest merges the entries of members that have begun a topic independently.
+// earliest merges the entries that several group members have recorded independently for one topic.
+// It keeps the lowest partition count and the lowest starting offsets, so that as few records as
+// possible are skipped. now is the topic's current metadata.
 func earliest(entries []topicOrigin, now topicState) topicOrigin {
 	merged := topicOrigin{id: now.shortID(), partitions: entries[0].partitions, pending: map[int32]kgo.EpochOffset{}}
 	for _, t := range entries {
-		if t.id != "" && now.id != "" && t.id != now.shortID() { // the topic was created again, so it has no history
+		// The topic was re-created, so all its records must be read.
+		if t.id != "" && now.id != "" && t.id != now.shortID() {
 			return topicOrigin{id: now.shortID()}
 		}
 		merged.id, merged.partitions = cmp.Or(merged.id, t.id), min(merged.partitions, t.partitions)
@@ -170,7 +191,9 @@ func earliest(entries []topicOrigin, now topicState) topicOrigin {
 	return merged
 }
 
-// partitionsAtMost returns how many partitions a topic had at most when an older group began.
+// partitionsAtMost returns an upper bound for the number of partitions that a topic had when the
+// consumer group first read it. That is the current count, partitions, unless Troupe 0.4 has
+// recorded a lower count in the metadata of commits.
 func partitionsAtMost(commits map[int32]kadm.OffsetResponse, partitions int32) int32 {
 	for _, c := range commits {
 		text, marked := strings.CutPrefix(c.Metadata, startMark)
@@ -182,7 +205,7 @@ func partitionsAtMost(commits map[int32]kadm.OffsetResponse, partitions int32) i
 	return partitions
 }
 
-// positions has the next offsets to read, by topic and partition.
+// positions holds the next offsets to read, by topic and partition.
 type positions map[string]map[int32]kgo.EpochOffset
 
 func positionsOf(commits kadm.OffsetResponses) positions {

@@ -17,30 +17,36 @@ import (
 )
 
 const (
-	// probeEvery is the time between requests for the ends of the partitions. They also find outages, which
-	// franz-go retries silently.
+	// probeEvery is the interval between requests for the partitions' end offsets. These requests
+	// also detect outages, which franz-go hides by retrying silently.
 	probeEvery   = 2 * time.Second
 	probeTimeout = 5 * time.Second
-	// fetchFaultFor is how long an error of a fetch counts as present. franz-go reports no recovery.
+	// fetchFaultFor is how long a fetch error keeps being reported to the feed. The error has to
+	// expire, because franz-go doesn't report when fetching works again.
 	fetchFaultFor = 10 * time.Second
 	leaveTimeout  = 2 * time.Second
 )
 
-// session is one run of a source, with a client of its own.
+// session is the state of one call of [Source.Run]. Each session has its own Kafka client.
 type session struct {
 	source *Source
 	sink   feed.Sink
 	dial   lastConnect
 	client *kgo.Client
-	opened sync.WaitGroup // done when client is set, which its callbacks may precede
+	// opened is done once the field client is set. The client's callbacks can start before that, so
+	// a callback that uses the field must wait.
+	opened sync.WaitGroup
 	end    context.CancelCauseFunc
-	ids    sync.Map // by topic: its id at its first assignment, from the metadata
-	unread sync.Map // by feed.Partition: feed.Fetch.Unread
+	ids    sync.Map // topic name to the id that the topic had when first assigned
+	// unread maps each assigned feed.Partition to a bool, which is true if the group had committed
+	// no progress in that partition when it was assigned. The value is reported as
+	// feed.Fetch.Unread.
+	unread sync.Map
 
 	undecided *undecided
 
 	mu         sync.Mutex
-	abandoned  bool // a topic is gone: nothing may be committed
+	abandoned  bool // a topic was deleted, so no more offsets may be committed
 	groupFault error
 	fetchFault error
 	fetchSince time.Time
@@ -56,10 +62,10 @@ func (s *session) run(ctx context.Context) error {
 	s.opened.Add(1)
 	client, err := kgo.NewClient(append(cfg.userOptions(),
 		kgo.WithContext(life), kgo.WithHooks(&s.dial), kgo.ConsumerGroup(cfg.Group), kgo.ConsumeTopics(cfg.Topics...), kgo.DisableAutoCommit(),
-		kgo.KeepControlRecords(),   // or the lag would stay at the last transaction's marker
+		kgo.KeepControlRecords(),   // otherwise a final transaction marker would count as lag forever
 		kgo.BlockRebalanceOnPoll(), // so that no fetch of an earlier assignment is delivered to a later one
 		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost),
-		kgo.AdjustFetchOffsetsFn(s.beforeUsers()),
+		kgo.AdjustFetchOffsetsFn(s.offsetAdjuster()),
 	)...)
 	s.client = client
 	s.opened.Done()
@@ -77,7 +83,7 @@ func (s *session) run(ctx context.Context) error {
 		client.AllowRebalance()
 		leaving, cancel := context.WithTimeout(life, leaveTimeout)
 		defer cancel()
-		_ = client.LeaveGroupContext(leaving) // otherwise the broker notices after the session timeout
+		_ = client.LeaveGroupContext(leaving) // if this fails, the broker notices after the session timeout
 		end()
 		client.Close()
 	}()
@@ -121,6 +127,7 @@ func (s *session) revoked(_ context.Context, _ *kgo.Client, partitions map[strin
 	s.mu.Lock()
 	abandoned := s.abandoned
 	s.mu.Unlock()
+	// Revoke would commit the progress, which may refer to a deleted topic. Lose doesn't commit.
 	if abandoned {
 		s.sink.Lose(partitionsOf(partitions)...)
 	} else {
@@ -133,7 +140,8 @@ func (s *session) lost(_ context.Context, _ *kgo.Client, partitions map[string][
 	s.sink.Lose(partitionsOf(partitions)...)
 }
 
-// deliver passes on the result of a poll. It returns an error if the client is of no further use.
+// deliver passes the records in fetches to the feed. It returns an error if the client must be
+// replaced, as after the deletion of a topic.
 func (s *session) deliver(ctx context.Context, fetches kgo.Fetches, isolation int8) error {
 	for _, fetch := range fetches {
 		for _, topic := range fetch.Topics {
@@ -225,7 +233,8 @@ func (s *session) keepProbing(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// probe reports the ends of the partitions, and returns why that isn't possible.
+// probe fetches the end offsets of all partitions and passes them to the feed. It returns an error
+// if the brokers or a topic are unavailable.
 func (s *session) probe(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -241,7 +250,7 @@ func (s *session) probe(ctx context.Context, client *kgo.Client) error {
 			err = fmt.Errorf("topic %s: %w", topic, kerr.UnknownTopicOrPartition)
 		}
 		if whole := ends[topic][-1]; errors.Is(whole.Err, kerr.UnknownTopicOrPartition) {
-			s.source.memory.noteMissing(topic)
+			s.source.originCache.noteMissing(topic)
 		}
 		for _, end := range ends[topic] {
 			if end.Err == nil {

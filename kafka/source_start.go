@@ -14,24 +14,29 @@ import (
 	"github.com/troupe-go/troupe/feed"
 )
 
-// startTimeout limits the requests with which an assignment begins.
+// startTimeout limits the time for finding and committing the starting offsets of newly assigned
+// partitions.
 const startTimeout = 20 * time.Second
 
-// assignment has the offsets at which the client is to read its new partitions.
+// assignment holds the offsets at which the client starts to read its newly assigned partitions, by
+// topic and partition.
 type assignment = map[string]map[int32]kgo.Offset
 
-// adjuster is the function of kgo.AdjustFetchOffsetsFn.
+// adjuster is the callback type of kgo.AdjustFetchOffsetsFn. It can change the offsets of newly
+// assigned partitions before they are fetched.
 type adjuster = func(context.Context, assignment) (assignment, error)
 
-// beforeUsers returns [session.begin], followed by the adjuster in the user's options. A partition whose start neither of
-// them has decided is stopped, and the client doesn't read it. After an error, the client joins the group again.
-func (s *session) beforeUsers() adjuster {
-	users, _ := optionValue(s.source.cfg.Brokers, s.source.cfg.Client, kgo.AdjustFetchOffsetsFn).(adjuster)
+// offsetAdjuster returns the callback that sets the offsets of newly assigned partitions. The
+// callback runs [session.begin], and then the user's own kgo.AdjustFetchOffsetsFn, if any. If
+// neither has chosen an offset for a partition, that partition is stopped and isn't fetched. If the
+// callback fails, the client rejoins the group.
+func (s *session) offsetAdjuster() adjuster {
+	userAdjuster, _ := optionValue(s.source.cfg.Brokers, s.source.cfg.Client, kgo.AdjustFetchOffsetsFn).(adjuster)
 	return func(ctx context.Context, assigned assignment) (assignment, error) {
 		s.opened.Wait()
 		unknown, err := s.begin(ctx, assigned)
-		if err == nil && users != nil {
-			assigned, err = users(ctx, assigned)
+		if err == nil && userAdjuster != nil {
+			assigned, err = userAdjuster(ctx, assigned)
 		}
 		if err != nil {
 			return nil, err
@@ -51,19 +56,22 @@ func (s *session) startRule() startRule {
 	return startRule{start}
 }
 
-// beginning is the work with which an assignment begins.
-type beginning struct {
+// startResolver holds the state of one call of [session.begin], which determines the starting
+// offsets of newly assigned partitions.
+type startResolver struct {
 	*session
 	rule    startRule
 	known   origin
 	commits kadm.OffsetResponses
 
-	starts  positions                // of assigned partitions without a commit
-	unknown map[feed.Partition]error // the other assigned partitions without a commit
+	starts  positions                // offsets chosen for assigned partitions that have no commit
+	unknown map[feed.Partition]error // error for each partition whose start can't be determined
 }
 
-// begin sets and commits the starting positions of the assigned partitions that have no commit, before any record is fetched.
-// Otherwise each owner would apply a start such as "the end" anew. begin returns the partitions whose start it can't tell.
+// begin chooses starting offsets for the partitions in assigned that have no commit, stores them in
+// assigned, and commits them before any record is fetched. Otherwise each new owner of a partition
+// would evaluate a rule such as "start at the end" again, and skip records. The returned map holds
+// an error for each partition whose start can't be determined.
 func (s *session) begin(ctx context.Context, assigned assignment) (map[feed.Partition]error, error) {
 	if len(assigned) == 0 {
 		return nil, nil
@@ -74,7 +82,7 @@ func (s *session) begin(ctx context.Context, assigned assignment) (map[feed.Part
 	if err != nil {
 		return nil, fmt.Errorf("read the metadata of the topics: %w", err)
 	}
-	b := &beginning{session: s, rule: s.startRule(), starts: positions{}, unknown: map[feed.Partition]error{}}
+	b := &startResolver{session: s, rule: s.startRule(), starts: positions{}, unknown: map[feed.Partition]error{}}
 	if err := b.findOrigin(ctx, topics); err != nil {
 		return nil, err
 	}
@@ -90,9 +98,10 @@ func (s *session) begin(ctx context.Context, assigned assignment) (map[feed.Part
 	return b.unknown, nil
 }
 
-// findOrigin learns the group's origin, and adds the topics that it lacks. It reads the commits again afterwards, so that
-// a slow member adopts the earlier positions of a member that has begun meanwhile.
-func (b *beginning) findOrigin(ctx context.Context, topics map[string]topicState) error {
+// findOrigin loads the consumer group's recorded starting offsets (its [origin]) into b.known, and
+// computes them for topics that have none. After computing any, it reads the commits again, so that
+// a slow member adopts earlier offsets that another member has committed in the meantime.
+func (b *startResolver) findOrigin(ctx context.Context, topics map[string]topicState) error {
 	lacking, err := b.learn(ctx, topics)
 	if err != nil || len(lacking) == 0 {
 		return err
@@ -103,26 +112,27 @@ func (b *beginning) findOrigin(ctx context.Context, topics map[string]topicState
 		if t.pending, err = b.listStarts(ctx, topic, t.partitions); err != nil {
 			return fmt.Errorf("list the offsets of topic %s: %w", topic.name, err)
 		}
-		b.source.memory.update(func(o origin) origin { return o.with(topic.name, t) })
+		b.source.originCache.update(func(o origin) origin { return o.with(topic.name, t) })
 	}
 	_, err = b.learn(ctx, topics)
 	return err
 }
 
-func (b *beginning) learn(ctx context.Context, topics map[string]topicState) (lacking []unrecorded, err error) {
+func (b *startResolver) learn(ctx context.Context, topics map[string]topicState) (lacking []unrecorded, err error) {
 	if b.commits, err = b.readCommits(ctx); err != nil {
 		return nil, err
 	}
-	b.known = b.source.memory.update(func(o origin) (next origin) {
+	b.known = b.source.originCache.update(func(o origin) (next origin) {
 		next, lacking = o.learn(topics, b.commits)
 		return next
 	})
 	return lacking, nil
 }
 
-// listStarts returns the starts of a topic's partitions without a commit. It leaves out those that it can't tell, and all
-// if every member can tell them at any time.
-func (b *beginning) listStarts(ctx context.Context, topic unrecorded, partitions int32) (map[int32]kgo.EpochOffset, error) {
+// listStarts returns the starting offsets to record for the partitions of topic that have no
+// commit. It omits partitions whose start can't be determined. It returns nil if the start rule
+// gives the same result whenever it is evaluated, as "oldest record" does.
+func (b *startResolver) listStarts(ctx context.Context, topic unrecorded, partitions int32) (map[int32]kgo.EpochOffset, error) {
 	log, committed := topicLog{client: b.client, topic: topic.name}, positionsOf(b.commits)
 	for n := range partitions {
 		if !committed.has(topic.name, n) {
@@ -146,8 +156,9 @@ func (b *beginning) listStarts(ctx context.Context, topic unrecorded, partitions
 	return starts, err
 }
 
-// findStarts sorts a topic's assigned partitions without a commit into starts and unknown.
-func (b *beginning) findStarts(ctx context.Context, topic string, assigned map[int32]kgo.Offset) error {
+// findStarts determines where to start in each assigned partition of topic that has no commit. It
+// adds the offset to b.starts, or an error to b.unknown if the start can't be determined.
+func (b *startResolver) findStarts(ctx context.Context, topic string, assigned map[int32]kgo.Offset) error {
 	t, known := b.known[topic]
 	log := topicLog{client: b.client, topic: topic}
 	for n, offset := range assigned {
@@ -156,7 +167,7 @@ func (b *beginning) findStarts(ctx context.Context, topic string, assigned map[i
 		b.unread.Store(feed.Partition{Topic: topic, Number: n}, !committed || strings.HasPrefix(c.Metadata, startMark))
 		switch at, pending := t.pending[n]; {
 		case offset != b.rule.Offset || b.rule.needsCommit():
-		case committed: // since the client has asked
+		case committed: // committed after the client fetched the group's offsets
 			assigned[n] = kgo.NewOffset().At(c.At).WithEpoch(c.LeaderEpoch)
 		case pending:
 			b.starts.set(topic, n, at)
@@ -173,8 +184,12 @@ func (b *beginning) findStarts(ctx context.Context, topic string, assigned map[i
 	return b.inferStarts(ctx, log, t.partitions)
 }
 
-// inferStarts decides about partitions without a recorded start. Those below a number may have history.
-func (b *beginning) inferStarts(ctx context.Context, log topicLog, withHistory int32) error {
+// inferStarts chooses starting offsets for the partitions in log, which have neither a commit nor a
+// recorded start. Partitions numbered withHistory or higher were added after the group first read
+// the topic, so they start at their first record. So does a partition in which the start rule skips
+// nothing. Any other partition needs an entry in SourceConfig.StartOffsets, or is added to
+// b.unknown.
+func (b *startResolver) inferStarts(ctx context.Context, log topicLog, withHistory int32) error {
 	all, err := log.bounds(ctx, b.rule)
 	if err != nil {
 		return err
@@ -195,10 +210,14 @@ func (b *beginning) inferStarts(ctx context.Context, log topicLog, withHistory i
 	return nil
 }
 
-// hasReadPastStartTime reports whether the start is a time, and the group has read a record of that time or later. Otherwise
-// the time may be the start of this process, and records that were written while the group was down would precede it.
-// Only progress from before the origin was recorded counts, because this process soon reads past its own start.
-func (b *beginning) hasReadPastStartTime(ctx context.Context) (bool, error) {
+// hasReadPastStartTime reports whether the configured start is a timestamp, and the consumer group
+// has already read a record with that timestamp or a later one. Only then is it safe to apply the
+// timestamp to an existing group. Otherwise it might be this process's start time, and would skip
+// the records that were written while the group was down.
+//
+// The result is meaningful only before the group's [origin] is recorded, because this process soon
+// reads past its own start time.
+func (b *startResolver) hasReadPastStartTime(ctx context.Context) (bool, error) {
 	if !b.rule.atTime() {
 		return false, nil
 	}
@@ -216,9 +235,10 @@ func (b *beginning) hasReadPastStartTime(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// store commits the starts, and enters them in the assignment. It repeats the commits that lack the present origin, so
-// that a group without traffic also knows which partitions and topics are added later.
-func (b *beginning) store(ctx context.Context, assigned assignment) error {
+// store commits the offsets in b.starts and copies them into assigned. It also recommits existing
+// offsets whose metadata lacks the current [origin], so that even a group without traffic can later
+// recognise added partitions and topics.
+func (b *startResolver) store(ctx context.Context, assigned assignment) error {
 	due, text := positions{}, b.known.without(b.starts).encode()
 	markOf := func(p feed.Partition) string {
 		if unread, _ := b.unread.Load(p); unread == true {
@@ -242,5 +262,5 @@ func (b *beginning) store(ctx context.Context, assigned assignment) error {
 	if len(b.starts) > 0 {
 		return err
 	}
-	return nil // reading doesn't depend on repeated commits, and the next progress stores the origin too
+	return nil // a failed recommit is harmless: the next commit also stores the origin
 }

@@ -7,12 +7,16 @@ import (
 	"github.com/troupe-go/troupe/feed"
 )
 
-// undecided keeps the assigned partitions stopped whose start is unknown. Resuming such a partition decides nothing.
+// undecided tracks the assigned partitions whose starting offset is unknown, and keeps them
+// stopped. If the feed resumes such a partition, undecided stops it again, because there is still
+// no offset to read from.
 type undecided struct {
 	sink    feed.Sink
 	resumed chan struct{}
 
-	mu     sync.Mutex // held during Sink.Fail, which must not overlap the end of an assignment
+	// mu guards causes. It is also held during Sink.Fail, so that a partition can't be revoked
+	// while its failure is being reported.
+	mu     sync.Mutex
 	causes map[feed.Partition]error
 }
 
@@ -35,7 +39,7 @@ func (u *undecided) remove(partitions []feed.Partition) {
 	}
 }
 
-// noteResumed says that the feed has resumed some partition. It doesn't block.
+// noteResumed wakes keepStopped after the feed has resumed a partition. It doesn't block.
 func (u *undecided) noteResumed() {
 	select {
 	case u.resumed <- struct{}{}:
@@ -43,7 +47,8 @@ func (u *undecided) noteResumed() {
 	}
 }
 
-// keepStopped stops resumed partitions again, until ctx ends.
+// keepStopped runs until ctx is done. Each time the feed resumes a partition, it stops all
+// partitions with an unknown starting offset again.
 func (u *undecided) keepStopped(ctx context.Context) {
 	for {
 		select {

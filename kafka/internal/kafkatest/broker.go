@@ -21,14 +21,15 @@ import (
 
 var useReal = flag.Bool("kafka.real", false, "test against a real Kafka broker, which needs Java and Maven")
 
-// shared is the real broker, which the first test that needs it starts.
+// shared holds the real broker that all tests of a package share. It is started on first use.
 var shared struct {
 	once   sync.Once
 	server *kafkaserver.Server
 	err    error
 }
 
-// Tests are the tests of a package, for its TestMain: goleak.VerifyTestMain(kafkatest.Tests{M: m}).
+// Tests wraps a testing.M to stop the real broker after the last test. Use it in TestMain:
+// goleak.VerifyTestMain(kafkatest.Tests{M: m}).
 type Tests struct{ M *testing.M }
 
 // Run runs the tests, and then stops the real broker.
@@ -42,17 +43,19 @@ func (all Tests) Run() int {
 
 // Broker is a single broker on the loopback interface.
 type Broker struct {
-	// Cluster is kfake, or nil for the real broker. Restart replaces it.
+	// Cluster is the in-process fake broker, or nil if the test uses the real broker. Restart
+	// replaces it.
 	Cluster *kfake.Cluster
 
 	t      testing.TB
 	addr   string
 	opts   []kfake.Opt
-	shared bool // the test also runs against the real broker
+	shared bool // created by Start, so shared among tests under -kafka.real
 	killed bool
 }
 
-// Start returns kfake, or with -kafka.real the real broker.
+// Start returns a new in-process fake broker, or the shared real broker if the flag -kafka.real is
+// set.
 func Start(t testing.TB) *Broker {
 	t.Helper()
 	if !*useReal {
@@ -71,7 +74,7 @@ func Start(t testing.TB) *Broker {
 	return b
 }
 
-// Fake starts kfake, which ends with the test.
+// Fake starts an in-process fake broker (kfake), which is closed when the test ends.
 func Fake(t testing.TB, opts ...kfake.Opt) *Broker {
 	t.Helper()
 	l, err := servertest.Listen()
@@ -89,11 +92,13 @@ func Fake(t testing.TB, opts ...kfake.Opt) *Broker {
 // Addr returns the broker's address.
 func (b *Broker) Addr() string { return b.addr }
 
-// Kill ends the broker. A test that kills a broker from [Start] can't be parallel.
+// Kill stops the broker. A test that kills a broker from [Start] can't be parallel, because other
+// tests may share that broker.
 func (b *Broker) Kill() {
 	b.t.Helper()
 	if b.shared {
-		b.t.Setenv("TROUPE_KAFKA_KILLED", "true") // panics in a parallel test
+		// Setenv panics in a parallel test, which enforces the rule.
+		b.t.Setenv("TROUPE_KAFKA_KILLED", "true")
 	}
 	b.killed = true
 	if b.Cluster != nil {
@@ -103,7 +108,7 @@ func (b *Broker) Kill() {
 	}
 }
 
-// Restart starts a killed broker with its address and data.
+// Restart starts a killed broker again, with the same address and data.
 func (b *Broker) Restart() {
 	b.t.Helper()
 	b.killed = false
