@@ -1,5 +1,19 @@
 // Package oteltroupe integrates actor systems with OpenTelemetry: it creates spans for the messages
-// of a trace, and exports the node's metrics.
+// of a trace, and exports the node's metrics. The package isn't called otel, because most programs
+// also import the package of that name from go.opentelemetry.io.
+//
+// Set actor.Config.Tracer to the result of [NewTracer]. The tracer creates a span for:
+//
+//   - each ask whose context contains a span, from the request to the reply.
+//   - each message with a trace, while its actor handles it. The span includes the time for which
+//     actor.Await suspends the actor, such as the write of an event-sourced actor.
+//   - the moments at which a message leaves one node and arrives on another.
+//
+// The context of a handler contains the span, as does the context that actor.Go provides. Calls of
+// instrumented libraries therefore become child spans, and HTTP requests propagate the trace.
+//
+// [Projection] continues the trace of a command in the projections that process the command's
+// events. [Metrics] exports the metrics that package management serves at /metrics.
 //
 // # Guarantees
 //
@@ -9,7 +23,7 @@
 //     decision, and so do the services that actors call.
 //   - A message without a trace costs nothing extra. A message whose trace isn't sampled costs one
 //     allocation, in addition to the allocations that propagate the trace.
-//   - Spans are named after types, never after single actors. Content of messages is not
+//   - Spans are named after types, never after individual actors. The content of messages is not
 //     recorded.
 //
 // # Duties
@@ -20,31 +34,18 @@
 // An actor that keeps sending itself messages or timers stays in the trace in which it began. Leave
 // the trace with SetTrace("") on its context.
 //
-// The texts of errors are recorded, and the paths of actors, which contain the ids of
-// entities. Keep secrets out of both.
+// Spans record error messages and actor paths, and the paths contain the ids of entities. Keep
+// secrets out of both.
 //
 // Shut the provider down after the actor system, or the last spans are lost.
 //
-// OpenTelemetry writes its errors to package log. To get them in the node's log, install [ErrorHandler].
-//
-// # Tour
-//
-// Put the result of [NewTracer] into actor.Config. The tracer creates spans for
-//
-//   - each ask with a span in its context, from the request to the answer
-//   - each message with a trace, while its actor handles it. The span includes the time for which
-//     actor.Await suspends the actor, such as the write of an event-sourced actor
-//   - the moments at which a message leaves one node and arrives on another.
-//
-// The context of a handler contains the span, as does the context that actor.Go provides. Calls of
-// instrumented libraries therefore become child spans, and HTTP requests propagate the trace.
-//
-// [Projection] continues the traces of commands in projections of their events.
-//
-// [Metrics] exports what package management serves at /metrics.
-//
-// The package isn't called otel, because most programs also import the package of that name
-// from go.opentelemetry.io.
+// OpenTelemetry writes its errors to package log. To write them to the node's log, install
+// [ErrorHandler].
 package oteltroupe
 
-// Read trace.go, tracer.go, projection.go, metrics.go, errors.go.
+// Package actor doesn't depend on OpenTelemetry. It carries a trace as an opaque string,
+// actor.Trace, and calls the hooks of an actor.Tracer. This package stores the W3C headers
+// traceparent and tracestate in that string (see carrier). The hooks test the sampled flag directly
+// in the string before they parse it, which keeps unsampled traces cheap.
+//
+// Start reading with trace.go, then tracer.go.

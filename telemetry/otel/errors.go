@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// errorLogEvery is the least time between two lines of an [ErrorHandler].
+// errorLogEvery is the minimum interval between two warnings that an [ErrorHandler] logs.
 const errorLogEvery = time.Minute
 
 // ErrorHandler returns a handler that writes OpenTelemetry's errors, such as those of an unavailable collector, to the system's log.
@@ -25,7 +25,7 @@ type errorHandler struct {
 	sys *actor.System
 
 	mu       sync.Mutex
-	next     time.Time // when the next line may be written
+	next     time.Time // earliest time at which the next warning may be logged
 	unlogged int
 }
 
@@ -35,7 +35,8 @@ func (h *errorHandler) Handle(err error) {
 	}
 }
 
-// take reports whether a line is due, and how many errors were left out before the line.
+// take applies the rate limit to an error that occurs at the time now. due reports whether to log
+// the error. If so, unlogged is the number of errors that were suppressed since the last warning.
 func (h *errorHandler) take(now time.Time) (unlogged int, due bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

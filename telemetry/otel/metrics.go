@@ -16,11 +16,13 @@ import (
 	"github.com/troupe-go/troupe/management"
 )
 
-// Metrics returns a producer of what a node's management serves at /metrics. Give it to the reader
-// of a meter provider, with metric.WithProducer. It costs nothing until the reader collects, and
-// ends with the provider. If a process has several nodes, each needs a provider of its own.
+// Metrics returns an OpenTelemetry producer for the metrics that package management serves at
+// /metrics. Pass it to the reader of a meter provider, with metric.WithProducer. The producer does
+// no work until the reader collects, and needs no shutdown of its own. If a process has several
+// nodes, each needs its own provider.
 //
-// Counters and histograms are cumulative, even if the exporter prefers deltas. Views don't apply.
+// Counters and histograms are cumulative, even if the exporter prefers deltas. OpenTelemetry's
+// views don't apply to these metrics.
 func Metrics(cl *cluster.Cluster) metric.Producer {
 	return &producer{cl: cl, began: cl.System().Clock().Now()}
 }
@@ -43,9 +45,9 @@ func (p *producer) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
 		case m.Histogram && isBuckets:
 			data = p.histogram(m.Samples, all[i+1].Samples, now)
 		case m.Histogram:
-			continue // it went with the buckets
+			continue // the sum and the count were exported with the buckets
 		case m.Counter:
-			name = strings.TrimSuffix(m.Name, "_total") // exporters for Prometheus add it
+			name = strings.TrimSuffix(m.Name, "_total") // Prometheus exporters add the suffix again
 			data = metricdata.Sum[float64]{DataPoints: p.points(m.Samples, now), Temporality: metricdata.CumulativeTemporality, IsMonotonic: true}
 		default:
 			data = metricdata.Gauge[float64]{DataPoints: p.points(m.Samples, now)}
@@ -62,17 +64,19 @@ func (p *producer) points(samples []management.Sample, now time.Time) (all []met
 	return all
 }
 
-// histogram puts the parts of a histogram together. There is a sum for each series of buckets, in
-// the same order.
+// histogram converts the samples of a Prometheus-style histogram to OpenTelemetry's form. buckets
+// holds consecutive series that each end with the +Inf bucket. sums holds one sample for each
+// series, in the same order.
 func (p *producer) histogram(buckets, sums []management.Sample, now time.Time) metricdata.Histogram[float64] {
 	all := metricdata.Histogram[float64]{Temporality: metricdata.CumulativeTemporality}
 	var point metricdata.HistogramDataPoint[float64]
 	for _, b := range buckets {
-		// Each bucket of management includes those before it.
+		// The buckets of package management are cumulative, and OpenTelemetry's are not.
 		within := uint64(b.Value)
 		point.BucketCounts = append(point.BucketCounts, within-point.Count)
 		point.Count = within
-		bound, _ := strconv.ParseFloat(b.Labels[len(b.Labels)-1], 64) // management has formatted it
+		// package management always writes a valid number.
+		bound, _ := strconv.ParseFloat(b.Labels[len(b.Labels)-1], 64)
 		if !math.IsInf(bound, 1) {
 			point.Bounds = append(point.Bounds, bound)
 			continue

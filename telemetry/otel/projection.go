@@ -11,9 +11,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// Projection returns a target that continues the traces of the events that it is given: each has a
-// span for as long as target handles the batch with its event. The context of the handler has the
-// first of these spans. provider makes them; nil means the global one.
+// Projection wraps target so that a projection continues the traces that are stored with its
+// events. For each sampled trace in a batch, it creates a span that lasts while target handles the
+// batch. The handler's context contains the first of these spans. If provider is nil, the global
+// tracer provider is used.
 //
 // Events have a trace if their actors were configured with StoreTraces.
 func Projection(target projection.Target, provider trace.TracerProvider) projection.Target {

@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Trace returns the span context in ctx as the trace of a message, for [actor.WithTrace].
-// Asks don't need it: they take the span from their context. It is empty if ctx has no
-// span.
+// Trace converts the span context in ctx to a trace that [actor.WithTrace] can attach to a message.
+// The result is empty if ctx has no span. Asks don't need Trace, because they read the span from
+// their context.
 func Trace(ctx context.Context) actor.Trace {
 	var c carrier
 	propagation.TraceContext{}.Inject(ctx, &c)
@@ -21,8 +21,8 @@ func Trace(ctx context.Context) actor.Trace {
 // traceMax is how long an [actor.Trace] may be, in bytes.
 const traceMax = 255
 
-// carrier is a trace in the headers of W3C Trace Context. As text, traceparent comes first;
-// a space and tracestate follow if there is one.
+// carrier holds the W3C Trace Context headers traceparent and tracestate. In an [actor.Trace], they
+// are encoded as the traceparent, optionally followed by a space and the tracestate.
 type carrier struct{ parent, state string }
 
 func carrierOf(t actor.Trace) *carrier {
@@ -30,8 +30,8 @@ func carrierOf(t actor.Trace) *carrier {
 	return &carrier{parent, state}
 }
 
-// trace returns the carrier as text. Entries of tracestate that don't fit are left out,
-// from the end.
+// trace encodes c as an [actor.Trace]. It drops entries from the end of the tracestate until the
+// result fits into traceMax bytes.
 func (c *carrier) trace() actor.Trace {
 	state := c.state
 	for state != "" && len(c.parent)+1+len(state) > traceMax {
@@ -68,8 +68,9 @@ func contextOf(t actor.Trace) context.Context {
 	return propagation.TraceContext{}.Extract(context.Background(), carrierOf(t))
 }
 
-// sampled reports whether the sampled flag of a traceparent is set. It is quick, and may be
-// wrong for other texts.
+// sampled reports whether the sampled flag is set in t, which should begin with a W3C traceparent.
+// For speed it inspects only one character, so the result is meaningless for a trace in another
+// format.
 func sampled(t actor.Trace) bool {
 	const flags = len("00-0123456789abcdef0123456789abcdef-0123456789abcdef-0")
 	return len(t) > flags && strings.IndexByte("13579bdf", t[flags]) >= 0

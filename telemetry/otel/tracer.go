@@ -19,25 +19,26 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// scope names this library in every span and metric.
+// scope is the OpenTelemetry instrumentation scope of every span and metric from this package.
 const scope = "github.com/troupe-go/troupe/telemetry/otel"
 
-// Attributes that the semantic conventions don't have.
+// Troupe's own span attributes, for which OpenTelemetry's semantic conventions have no key.
 const (
-	messageType   = attribute.Key("troupe.message.type")   // the Go type of the message
-	actorPath     = attribute.Key("troupe.actor.path")     // which actor of the class it was
-	persistenceID = attribute.Key("troupe.persistence.id") // of the first event in a trace that a projection handles
+	messageType = attribute.Key("troupe.message.type") // the Go type of the message
+	actorPath   = attribute.Key("troupe.actor.path")   // path of the actor that receives the message
+	// Persistence id of a trace's first event in a projected batch.
+	persistenceID = attribute.Key("troupe.persistence.id")
 )
 
 var system = semconv.MessagingSystemKey.String("troupe")
 
 type tracer struct {
 	trace.Tracer
-	classes sync.Map // names of actor classes, by the reflect.Type of the actor
+	classes sync.Map // cache from an actor's reflect.Type to its name in spans
 }
 
-// NewTracer returns the tracer for the Tracer field of [actor.Config]. It makes spans with
-// the provider; nil means the global one.
+// NewTracer returns a tracer for the Tracer field of [actor.Config]. The tracer creates spans with
+// provider, or with the global provider if provider is nil.
 func NewTracer(provider trace.TracerProvider) actor.Tracer {
 	if provider == nil {
 		provider = otel.GetTracerProvider()
@@ -52,7 +53,7 @@ func (t *tracer) Handle(ctx *actor.Context, of any) *actor.Span {
 		return unsampledSpan(received)
 	}
 	parent := contextOf(received)
-	if !trace.SpanContextFromContext(parent).IsValid() { // a trace of another kind
+	if !trace.SpanContextFromContext(parent).IsValid() { // the trace isn't in W3C format
 		return nil
 	}
 	class := t.class(of)
@@ -67,11 +68,11 @@ func (t *tracer) Handle(ctx *actor.Context, of any) *actor.Span {
 func (t *tracer) Ask(ctx context.Context, own actor.Trace, to actor.PID, msg any) (actor.Trace, func(error)) {
 	a, inside := ctx.(*actor.Context)
 	if inside && own == "" {
-		own = a.Trace() // the actor may have changed it
+		own = a.Trace() // the actor may have changed its trace with SetTrace
 	}
 	if inside || own != "" {
 		if !sampled(own) {
-			return "", nil // the request carries it anyway
+			return "", nil // the request carries the trace even without a span
 		}
 		ctx = contextOf(own)
 	}
@@ -83,7 +84,8 @@ func (t *tracer) Ask(ctx context.Context, own actor.Trace, to actor.PID, msg any
 		return Trace(ctx), nil
 	}
 	operation := "ask"
-	if whole, ok := msg.(interface{ StreamSubject() any }); ok { // from package stream
+	// Implemented by the requests of package stream.
+	if whole, ok := msg.(interface{ StreamSubject() any }); ok {
 		operation, msg = "stream", whole.StreamSubject()
 	}
 	typ := typeName(msg)
@@ -95,7 +97,7 @@ func (t *tracer) Ask(ctx context.Context, own actor.Trace, to actor.PID, msg any
 	return Trace(values), func(err error) { end(span, err) }
 }
 
-// TraceOf returns the trace for a message that is told with a context.
+// TraceOf returns the trace to attach to a tell that is sent with ctx, or "" if ctx has no span.
 func (*tracer) TraceOf(ctx context.Context) actor.Trace {
 	if !trace.SpanContextFromContext(ctx).IsValid() {
 		return ""
@@ -103,17 +105,18 @@ func (*tracer) TraceOf(ctx context.Context) actor.Trace {
 	return Trace(ctx)
 }
 
-// Send makes a span for the moment at which a message leaves for another node.
+// Send records a span for the moment at which a message leaves for another node.
 func (t *tracer) Send(about actor.Trace, to actor.PID) actor.Trace {
 	return t.moment(about, "send", trace.SpanKindProducer, append(server(to.Location().Addr), semconv.MessagingOperationTypeSend))
 }
 
-// Deliver makes a span for the moment at which a message from another node enters a mailbox.
+// Deliver records a span for the moment at which a message from another node enters a mailbox.
 func (t *tracer) Deliver(about actor.Trace, to actor.PID) actor.Trace {
 	return t.moment(about, "deliver", trace.SpanKindConsumer, []attribute.KeyValue{semconv.MessagingOperationTypeReceive, actorPath.String(to.Path())})
 }
 
-// moment makes a span that ends at once, if the trace is sampled.
+// moment records a span that ends immediately, and returns a trace that continues from that span.
+// If the given trace isn't sampled, it records nothing and returns "".
 func (t *tracer) moment(of actor.Trace, name string, kind trace.SpanKind, about []attribute.KeyValue) actor.Trace {
 	if !sampled(of) {
 		return ""
@@ -152,9 +155,10 @@ func end(span trace.Span, err error) {
 	span.End()
 }
 
-// class returns the name of an actor's class: its type, or the name of its function.
+// class returns the name under which an actor appears in spans: the name of its Go type, or of its
+// function if it is an [actor.Func].
 func (t *tracer) class(of any) string {
-	if b, ok := of.(interface{ Behaviour() any }); ok { // of package persistence
+	if b, ok := of.(interface{ Behaviour() any }); ok { // name a persistent actor after its behaviour
 		of = b.Behaviour()
 	}
 	if f, ok := of.(actor.Func); ok {

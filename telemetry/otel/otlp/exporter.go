@@ -13,7 +13,8 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace"
 )
 
-// exporter returns the exporter that the settings or the variables choose, or nil.
+// exporter returns the span exporter that c or the OTEL_* environment variables select, or nil if
+// tracing is off.
 func (c Config) exporter(ctx context.Context) (trace.SpanExporter, error) {
 	const variable = "OTEL_TRACES_EXPORTER"
 	name := choice(variable)
@@ -38,8 +39,9 @@ func (c Config) exporter(ctx context.Context) (trace.SpanExporter, error) {
 		variable, os.Getenv(variable), err)
 }
 
-// otlpExporter returns an exporter for the values that the specification allows and package
-// autoexport refuses: http/json, and upper case.
+// otlpExporter returns an OTLP exporter for the protocol that the environment variables select. It
+// is the fallback for values that the specification allows but package autoexport rejects:
+// http/json, and values in upper case.
 func otlpExporter(ctx context.Context) (trace.SpanExporter, error) {
 	variable := "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"
 	if choice(variable) == "" {
@@ -54,5 +56,5 @@ func otlpExporter(ctx context.Context) (trace.SpanExporter, error) {
 	return nil, fmt.Errorf("%s=%q: want grpc, http/protobuf or http/json", variable, os.Getenv(variable))
 }
 
-// choice returns the value of a variable that names one of some choices.
+// choice returns the value of an environment variable, trimmed and in lower case.
 func choice(variable string) string { return strings.ToLower(strings.TrimSpace(os.Getenv(variable))) }

@@ -15,18 +15,19 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/redact"
 )
 
-// Config says where spans go. Headers, certificates and the rest of OpenTelemetry's settings are in
-// its own variables.
+// Config specifies where spans are exported. Use OpenTelemetry's environment variables for headers,
+// certificates and all other settings.
 type Config struct {
-	// Endpoint is the URL of a collector that takes OTLP over HTTP, such as
-	// "http://collector:4318", without the path /v1/traces. Default: what OTEL_TRACES_EXPORTER and
-	// OTEL_EXPORTER_OTLP_ENDPOINT say. If neither is set, there are no spans.
+	// Endpoint is the URL of a collector that accepts OTLP over HTTP, such as
+	// "http://collector:4318", without the path /v1/traces. Default: taken from
+	// OTEL_TRACES_EXPORTER and OTEL_EXPORTER_OTLP_ENDPOINT. If neither is set, there are no spans.
 	Endpoint string
-	// Service is the name of the service in all spans. Default: what OTEL_SERVICE_NAME or
-	// OTEL_RESOURCE_ATTRIBUTES says, or else "unknown_service:" and the name of the program.
+	// Service is the name of the service in all spans. Default: taken from OTEL_SERVICE_NAME or
+	// OTEL_RESOURCE_ATTRIBUTES, or else "unknown_service:" and the name of the program.
 	Service string
-	// Sample is the share of traces that are recorded, above 0 and up to 1. It counts where a
-	// trace begins. Default: what OTEL_TRACES_SAMPLER says, or else all. Lower values cost less.
+	// Sample is the fraction of traces that are recorded, above 0 and up to 1. It applies only to
+	// traces that begin on this node. Default: taken from OTEL_TRACES_SAMPLER, or else all. Lower
+	// values cost less.
 	Sample float64
 }
 
@@ -42,10 +43,10 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Open returns a provider of spans that sends them to the collector, or nil if none is named or
-// the variables switch tracing off.
-// instance says which node of the service they are from, such as its address. Open doesn't wait for
-// the collector. Call Shutdown after the actor system has stopped, or the last spans are lost.
+// Open returns a tracer provider that sends spans to the collector. It returns nil if no collector
+// is configured, or if the environment variables switch tracing off. instance identifies this node
+// within the service, for example by its address. Open doesn't wait for the collector. Call the
+// provider's Shutdown after the actor system has stopped, or the last spans are lost.
 func Open(ctx context.Context, c Config, instance string) (*trace.TracerProvider, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("send spans: %w", err)
@@ -68,7 +69,8 @@ func Open(ctx context.Context, c Config, instance string) (*trace.TracerProvider
 	return trace.NewTracerProvider(options...), nil
 }
 
-// resource describes the node. The settings win over the variables, and the variables over the defaults.
+// resource returns the OpenTelemetry resource that describes this node. c and instance override the
+// environment variables, which override the defaults.
 func (c Config) resource(ctx context.Context, instance string) (*resource.Resource, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -86,5 +88,5 @@ func (c Config) resource(ctx context.Context, instance string) (*resource.Resour
 	if c.Service != "" {
 		all = append(all, attribute.String("service.name", c.Service))
 	}
-	return resource.NewSchemaless(all...), nil // of equal keys, the last counts
+	return resource.NewSchemaless(all...), nil // for duplicate keys, the last value wins
 }
