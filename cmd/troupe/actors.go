@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// seconds shows a time, or nothing if it is 0.
+// seconds formats s seconds as a duration, rounded to milliseconds. It returns "" for 0.
 func seconds(s float64) string {
 	if s == 0 {
 		return ""
@@ -57,8 +57,9 @@ func actorTree(c *call, _ []string) error {
 	})
 }
 
-// actorPath returns the path in the name of an actor. Other commands print names such as
-// troupe://shop@10.0.0.2:2551/user/mail#7; the call is then about that member.
+// actorPath extracts an actor's path from a name given on the command line. It also accepts the
+// full names that other commands print, such as troupe://shop@10.0.0.2:2551/user/mail#7. For such a
+// name it sets c.member, so that the request is directed to the actor's node.
 func (c *call) actorPath(name string) string {
 	name = adminapi.Unquote(name)
 	if _, rest, ok := strings.Cut(name, "://"); ok {
@@ -79,7 +80,8 @@ func (c *call) actorPath(name string) string {
 // entityRef returns the path of the ref to an entity.
 func entityRef(typ, id string) string { return "/sharding/" + typ + "/" + url.PathEscape(id) }
 
-// oneActor is actorPath for a command about one actor, which may be named like an entity in an error: trip/42.
+// oneActor is like actorPath, but also accepts an entity's name in the form type/id that error
+// messages use, such as trip/42.
 func (c *call) oneActor(name string) string {
 	name = adminapi.Unquote(name)
 	root := name[:max(0, strings.IndexAny(name, "/ "))]
@@ -90,7 +92,7 @@ func (c *call) oneActor(name string) string {
 	return c.actorPath(name)
 }
 
-// escaped returns the path of an actor as it stands in a URL.
+// escaped escapes each segment of an actor's path for use in a URL, and drops the leading slash.
 func escaped(path string) string {
 	names := strings.Split(strings.TrimPrefix(path, "/"), "/")
 	for i := range names {

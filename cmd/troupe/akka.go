@@ -8,10 +8,10 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// The verbs of akka-cluster, the script that comes with Akka. Those that ask a question print
-// a bare value, unless -json or -o chooses a format.
+// This file implements the commands of Akka's akka-cluster script. The queries among them print a
+// bare value, unless -json or -o selects a format.
 
-// aliases are those that this program calls something else.
+// aliases maps commands of Akka's akka-cluster script to their names in this program.
 var aliases = map[string]string{
 	"join": "cluster join", "leave": "cluster leave", "down": "cluster down",
 	"members": "cluster members", "cluster-status": "cluster status",
@@ -25,7 +25,8 @@ func expandAlias(words []string) []string {
 	return words
 }
 
-// printMembership prints one thing about the membership.
+// printMembership returns a command that fetches the cluster's membership and prints the value that
+// the given function extracts from it.
 func printMembership(of func(m adminapi.Members) any) func(*call, []string) error {
 	return func(c *call, _ []string) error {
 		m, _, err := read[adminapi.Members](c, "/cluster/members")
@@ -41,7 +42,8 @@ func printMembership(of func(m adminapi.Members) any) func(*call, []string) erro
 	}
 }
 
-// selfStatus returns the status of the node that was asked, or Removed if it is no member.
+// selfStatus returns the status of the node that was queried, or "Removed" if that node isn't a
+// member.
 func selfStatus(m adminapi.Members) string {
 	if i := slices.IndexFunc(m.Members, func(x adminapi.Member) bool { return x.Node == m.SelfNode }); i >= 0 {
 		return m.Members[i].Status
@@ -70,7 +72,7 @@ func memberNodes(m adminapi.Members) any {
 	return strings.Join(all, ",")
 }
 
-// akkaStatus is what cluster-status prints.
+// akkaStatus is the JSON output of the command cluster-status, in Akka's format.
 type (
 	akkaStatus struct {
 		Self        string            `json:"self-address"`

@@ -18,12 +18,13 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// call is a command in execution.
+// call is the state of one invocation of a command: its environment, its flags, and the HTTP client
+// for the node's management API.
 type call struct {
 	shell
 	options
-	url    string // of the node, for requests
-	base   string // url without credentials, for messages
+	url    string // base URL of the management API, with any credentials
+	base   string // base URL with credentials redacted, for error messages
 	client http.Client
 }
 
@@ -54,7 +55,7 @@ func newCall(sh shell, o options) (*call, error) {
 	if o.timeout <= 0 {
 		return nil, usage("-timeout is %v: want a positive time", o.timeout)
 	}
-	// A redirect isn't followed: it would take the token elsewhere.
+	// Don't follow redirects, which could send the token to another server.
 	c.client = http.Client{Transport: c.http, Timeout: o.timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return c, c.findToken()
 }
@@ -65,8 +66,8 @@ func throughSocket(path string) http.RoundTripper {
 	}}
 }
 
-// findToken takes the token from the first place that has one: flags, then the
-// environment.
+// findToken sets c.token to the management API's bearer token. It uses the first of -token,
+// -token-file, TROUPE_TOKEN and TROUPE_TOKEN_FILE that is set.
 func (c *call) findToken() error {
 	file := c.tokenFile
 	if c.token == "" && file == "" {
@@ -86,7 +87,8 @@ func (c *call) findToken() error {
 
 const maxAnswer = 64 << 20
 
-// about adds the member that a request is about to its path, unless that is the node itself.
+// about adds the value of -member, if any, to path as the query parameter "node". It returns a
+// usage error if this request can't be directed to another member.
 func (c *call) about(method, path string) (string, error) {
 	if c.member == "" {
 		return path, nil
@@ -138,7 +140,8 @@ func (c *call) send(method, path string, form url.Values) (status int, body []by
 	return answer.StatusCode, body, nil
 }
 
-// ask is send, with an error if the node refuses.
+// ask sends a request and returns the response body. Unlike send, it returns an error for any
+// status other than 200.
 func (c *call) ask(method, path string, form url.Values) ([]byte, error) {
 	status, body, err := c.send(method, path, form)
 	if err != nil || status == http.StatusOK {
@@ -151,7 +154,7 @@ func (c *call) ask(method, path string, form url.Values) ([]byte, error) {
 	return nil, err
 }
 
-// notFound is a refusal with the status 404.
+// notFound wraps the error for a response with status 404.
 type notFound struct{ error }
 
 func isNotFound(err error) bool {
@@ -161,13 +164,13 @@ func isNotFound(err error) bool {
 
 var errOtherToken = errors.New("has another token")
 
-// refusal returns the error for an answer that isn't what was asked for.
+// refusal converts a response with an unexpected status into an error for the user.
 func (c *call) refusal(path string, status int, body []byte) error {
 	var why struct {
 		adminapi.Message
 		adminapi.Problem
 	}
-	_ = json.Unmarshal(body, &why) // something else than a node may have answered
+	_ = json.Unmarshal(body, &why) // the server may not be a Troupe node
 	switch text := why.Message.Message + why.Detail; {
 	case status == http.StatusUnauthorized && c.token == "":
 		return fmt.Errorf("%s wants a token: set TROUPE_TOKEN_FILE, TROUPE_TOKEN or -token-file", c.base)
@@ -178,7 +181,7 @@ func (c *call) refusal(path string, status int, body []byte) error {
 	}
 	hint := "is this the management of a node?"
 	if text := strings.TrimSpace(string(body)); text != "" && len(text) < 200 && text[0] != '<' {
-		hint = text // a server that wants TLS says so
+		hint = text // for example, a message that the server requires TLS
 	}
 	return fmt.Errorf("%s%s answers %d %s: %s", c.base, path, status, http.StatusText(status), hint)
 }
@@ -193,7 +196,8 @@ func read[T any](c *call, path string) (v T, body []byte, err error) {
 	return v, body, nil
 }
 
-// show prints what is at a path: the answer itself, or the table that is made of it.
+// show fetches path from the management API and prints the response. It prints JSON or YAML if the
+// flags request that, and otherwise the table that tabulate fills.
 func show[T any](c *call, path string, tabulate func(v T, t *table)) error {
 	v, body, err := read[T](c, path)
 	if err != nil {
@@ -207,7 +211,7 @@ func show[T any](c *call, path string, tabulate func(v T, t *table)) error {
 	return c.print(&t)
 }
 
-// showChanged requests a change, and prints the answer as [show] does.
+// showChanged sends form to path in a PUT request, and prints the response as [show] does.
 func showChanged[T any](c *call, path string, form url.Values, tabulate func(v T, t *table)) error {
 	body, err := c.ask(http.MethodPut, path, form)
 	if err != nil {

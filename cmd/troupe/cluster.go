@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// address returns the host:port in the name of a node, which may have a scheme and a system or not.
+// address returns the host:port in a node's name, dropping any prefix such as "troupe://shop@".
 func address(node string) string {
 	return node[strings.IndexByte(node, '@')+1:]
 }
@@ -28,7 +28,7 @@ func addresses(nodes []string) string {
 	return strings.Join(all, ", ")
 }
 
-// statusBody is the answer to cluster status with -json.
+// statusBody is the output of "troupe cluster status -json".
 type statusBody struct {
 	Node        string                 `json:"node"`
 	Members     int                    `json:"members"`
@@ -148,7 +148,9 @@ func clusterDownUnreachable(c *call, _ []string) error {
 	return nil
 }
 
-// clusterWait asks until enough members are up. While the node itself starts, it doesn't answer.
+// clusterWait polls the node until at least args[0] members are Up and none is unreachable, or
+// until the time set by -within has passed. It keeps polling after connection errors, because the
+// node may still be starting.
 func clusterWait(c *call, args []string) error {
 	want, err := strconv.Atoi(args[0])
 	if err != nil || want < 1 {
@@ -188,7 +190,8 @@ func clusterForgetZone(c *call, args []string) error {
 	return change(c, http.MethodPut, "/cluster", url.Values{"operation": {"Forget-zone"}, "zone": args})
 }
 
-// change requests a change, and prints what the node says to it.
+// change sends a modifying request to the management API, and prints the message in the node's
+// response.
 func change(c *call, method, path string, form url.Values) error {
 	body, err := c.ask(method, path, form)
 	if err != nil {

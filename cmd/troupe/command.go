@@ -13,12 +13,14 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// command is something that the program can do.
+// command describes one subcommand of the program.
 type command struct {
-	name  string // one or two words
-	args  string // names of its arguments; a last "[NAME...]" may be repeated
+	name string // one or two words, such as "cluster status"
+	// args names the positional arguments, separated by spaces. "[NAME]" is optional, and a final
+	// "[NAME...]" may be repeated.
+	args  string
 	about string
-	flags string // names of its own flags
+	flags string // space-separated names of the flags specific to this command
 	run   func(*call, []string) error
 }
 
@@ -126,7 +128,7 @@ type options struct {
 	timeout                             time.Duration
 	json                                bool
 	output                              string
-	asAkka                              bool // print what akka-cluster prints
+	asAkka                              bool // use the output format of Akka's akka-cluster script
 
 	yes, follow, all          bool
 	senders, through          string
@@ -139,9 +141,11 @@ type options struct {
 	nodeOptions
 }
 
+// common names the flags that every command accepts.
 const common = "node member token token-file certificate timeout json o"
 
-// flagSet returns the flags with these names. Their defaults are the current values.
+// flagSet returns a flag set that defines the flags in the space-separated list names. Each flag is
+// bound to a field of o, whose current value is the flag's default.
 func (o *options) flagSet(names string) *flag.FlagSet {
 	fs := flag.NewFlagSet("", flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
@@ -164,7 +168,7 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 		case "o":
 			fs.StringVar(&o.output, name, o.output, "`format`: table, wide for a table with more columns, json, yaml, or name for only the names, which other commands take")
 		case "follow":
-			fs.Var((*setting.BoolFlag)(&o.follow), name, "go on with what comes from now on")
+			fs.Var((*setting.BoolFlag)(&o.follow), name, "keep printing new entries as they arrive")
 		case "level":
 			fs.StringVar(&o.level, name, o.level, "lowest `level`: trace, debug, info, warn or error; info by default")
 		case "yes":
@@ -190,7 +194,7 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 		case "before":
 			fs.IntVar(&o.before, name, o.before, "`number` of an event: show the events before it")
 		case "every":
-			fs.Var((*setting.DurationFlag)(&o.every), name, "`time` between two looks; 2s by default")
+			fs.Var((*setting.DurationFlag)(&o.every), name, "`time` between two refreshes; 2s by default")
 		case "within":
 			fs.Var((*setting.DurationFlag)(&o.within), name, "`time` to wait; 1m by default")
 		case "depth":
@@ -206,8 +210,8 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 	return fs
 }
 
-// execute runs the command that args begin with. Flags may stand anywhere except within
-// the command's name.
+// execute parses the command line args and runs the command. Flags may be mixed with the command's
+// arguments, and the common flags may also precede the command's name.
 func execute(sh shell, args []string) error {
 	o := options{
 		node: cmp.Or(sh.getenv("TROUPE_NODE"), "127.0.0.1:8558"), timeout: 10 * time.Second,
@@ -257,7 +261,8 @@ func execute(sh shell, args []string) error {
 	return cmd.run(c, rest)
 }
 
-// interspersed parses flags between arguments, and returns the arguments.
+// interspersed parses args, in which flags and positional arguments may be mixed, and returns the
+// positional arguments.
 func interspersed(fs *flag.FlagSet, args []string) (rest []string, err error) {
 	for {
 		if err := fs.Parse(args); err != nil {
@@ -272,7 +277,8 @@ func interspersed(fs *flag.FlagSet, args []string) (rest []string, err error) {
 
 func (c command) String() string { return strings.TrimSpace("troupe " + c.name + " " + c.args) }
 
-// arguments returns how many arguments the command needs, and how many it takes.
+// arguments returns the minimum and maximum number of positional arguments of c. A repeatable
+// argument counts as one.
 func (c command) arguments() (least, most int) {
 	for name := range strings.FieldsSeq(c.args) {
 		most++
@@ -283,7 +289,7 @@ func (c command) arguments() (least, most int) {
 	return least, most
 }
 
-// find returns the command that words begin with, and the words behind it.
+// find returns the command whose name is at the start of words, and the remaining words.
 func find(words []string) (cmd command, rest []string, err error) {
 	if len(words) == 0 {
 		return command{}, nil, usage("no command; see troupe help")
@@ -332,7 +338,8 @@ func help(w io.Writer, words []string) error {
 	return describe(w, common)
 }
 
-// groupOf lists the commands that begin with a word.
+// groupOf returns a help table of the commands in the group words[0], such as "cluster". The table
+// is empty unless words has exactly one element.
 func groupOf(words []string) (t table) {
 	for _, c := range commands() {
 		if len(words) == 1 && strings.HasPrefix(c.name, words[0]+" ") {

@@ -13,24 +13,25 @@ import (
 )
 
 type (
-	// examination has what the doctor found on one node.
+	// examination holds the doctor's findings for one node.
 	examination struct {
 		Node     string             `json:"node"`
 		Findings []adminapi.Finding `json:"findings"`
 		Error    string             `json:"error,omitempty"` // why the node wasn't examined
 	}
-	// diagnosis is a finding with all nodes that have it.
+	// diagnosis is one finding of the doctor, together with all nodes that report it.
 	diagnosis struct {
 		adminapi.Finding
 		nodes []string
 	}
 )
 
-// examinedAtOnce limits the nodes that are asked at the same time.
+// examinedAtOnce limits how many nodes "troupe doctor" queries concurrently.
 const examinedAtOnce = 16
 
-// examine asks the members of all zones through the node that it is connected to, and that node even
-// if it is no member.
+// examine implements "troupe doctor". It collects and prints the findings of the members of all
+// zones, sending each request through the node given by -node. That node is also examined if it
+// isn't a member.
 func examine(c *call, _ []string) error {
 	only := c.member
 	c.member = ""
@@ -82,7 +83,7 @@ func allExamined(all []examination) bool {
 
 func (c *call) examine(node, self string) examination {
 	path := "/api/v1/doctor"
-	if node != self { // older versions don't know their own address while they are no member
+	if node != self { // older releases don't recognise their own address until they have joined
 		path += "?" + url.Values{"node": {node}}.Encode()
 	}
 	got, _, err := read[adminapi.Findings](c, path)
@@ -92,8 +93,8 @@ func (c *call) examine(node, self string) examination {
 	return examination{node, got.Findings, ""}
 }
 
-// diagnoses merges what several nodes have in common: critical findings first, and present trouble before
-// settings. A merged finding has the earliest start.
+// diagnoses merges equal findings of different nodes, keeping the earliest start time. It sorts
+// critical findings first. Within a severity, current problems precede findings about settings.
 func diagnoses(all []examination) (found []diagnosis) {
 	for _, e := range all {
 		for _, f := range e.Findings {

@@ -13,7 +13,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// entityOf returns the entity that arguments name: a type and an id, or one name as errors and logs print it.
+// entityOf parses an entity's type and id from command-line arguments. args holds either the type
+// and the id, or a single name in the form that errors and logs use, such as trip/42.
 func entityOf(args []string) (typ, id string, err error) {
 	if len(args) == 2 {
 		if args[1] == "" || args[0] == "" || strings.Contains(args[0], "/") {
@@ -92,14 +93,15 @@ func (t *table) addStored(s adminapi.EntityState, showsItself bool) {
 	}
 }
 
-// maxStateLine is the length up to which a state stays on one line.
+// maxStateLine is the maximum length, in bytes, at which an entity's JSON state is printed on one
+// line. A longer state is indented.
 const maxStateLine = 100
 
 func (t *table) addState(name string, state json.RawMessage, notes []string) {
 	text := bytes.NewBuffer(state)
 	if len(state) > maxStateLine {
 		text = new(bytes.Buffer)
-		_ = json.Indent(text, state, "", "  ") // the state was read as JSON
+		_ = json.Indent(text, state, "", "  ") // can't fail, because state is valid JSON
 	}
 	for line := range strings.Lines(text.String()) {
 		t.add(name, strings.TrimSuffix(line, "\n"))
@@ -148,7 +150,8 @@ func (t *table) addStuck(all adminapi.EntityMessages) {
 }
 
 func (t *table) addHistory(all adminapi.EntityHistory, shown bool) {
-	if !shown || all.Highest == 0 && all.Error == "" { // the line about the state has said why
+	// The row for the state already explains why there are no events.
+	if !shown || all.Highest == 0 && all.Error == "" {
 		return
 	}
 	t.add()

@@ -32,7 +32,8 @@ func clusterHistory(c *call, _ []string) error {
 	})
 }
 
-// stream calls print with each event at a path, until the node ends the stream.
+// stream reads server-sent events from path, and calls print with the data of each event, until the
+// node closes the stream.
 func (c *call) stream(path string, print func(data string) error) error {
 	r, err := c.request(http.MethodGet, path, nil)
 	if err != nil {
@@ -40,7 +41,8 @@ func (c *call) stream(path string, print func(data string) error) error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	headerTimeout := time.AfterFunc(c.timeout, cancel) // for the beginning of the answer; the rest may take forever
+	// Only the headers have a timeout, because the body is endless.
+	headerTimeout := time.AfterFunc(c.timeout, cancel)
 	defer headerTimeout.Stop()
 	c.client.Timeout = 0
 	answer, err := c.client.Do(r.WithContext(ctx))
@@ -50,7 +52,8 @@ func (c *call) stream(path string, print func(data string) error) error {
 	defer answer.Body.Close()
 	headerTimeout.Stop()
 	if answer.StatusCode != http.StatusOK {
-		body, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer)) // without a body, the status has to do
+		// If the body can't be read, the status is enough.
+		body, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
 		return c.refusal(path, answer.StatusCode, body)
 	}
 	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {

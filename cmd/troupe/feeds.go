@@ -52,7 +52,8 @@ func feedSkip(c *call, args []string) error {
 	return c.changeFeed(args[0], url.Values{"operation": {"Skip"}, "partition": {args[1]}, "offset": {args[2]}})
 }
 
-// changeFeed requests a change, and prints the feed's partitions on that node afterwards.
+// changeFeed applies the operation in form to the named feed, and prints the resulting state of the
+// feed's partitions on the node that performed it.
 func (c *call) changeFeed(name string, form url.Values) error {
 	return showChanged(c, "/api/v1/feeds/"+url.PathEscape(name), form, func(f adminapi.Feed, t *table) { t.addFeeds(f) })
 }

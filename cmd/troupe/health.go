@@ -14,7 +14,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// health prints the probes of a node and its present trouble. Without a token, there are only the probes.
+// health prints the results of the node's liveness and readiness probes, and the current problems
+// that the doctor has found. Without a valid API token, it prints only the probes.
 func health(c *call, _ []string) error {
 	h, err := c.health()
 	if err != nil {
@@ -56,7 +57,8 @@ func (c *call) health() (adminapi.Health, error) {
 	if e, ok := errors.AsType[exit](err); err == nil || c.member != "" || ok && e.code == exitUnreachable {
 		return h, err
 	}
-	// There is no valid token, or the node runs an older version.
+	// There is no valid token, or the node runs an older release. Fall back to the probes, which
+	// need no token.
 	refusal := err
 	if h.Alive, err = c.probe("/alive"); err == nil {
 		h.Ready, err = c.probe("/ready")
@@ -78,10 +80,12 @@ func (c *call) probe(path string) (adminapi.Probe, error) {
 	return adminapi.Probe{}, fmt.Errorf("%s%s answers %d %s: is this the management of a node?", c.base, path, status, http.StatusText(status))
 }
 
-// archiveTimeout is added to -timeout, because the node asks the members one after the other.
+// archiveTimeout is added to -timeout when downloading the diagnostics archive, because the node
+// collects it from the members one at a time.
 const archiveTimeout = 2 * time.Minute
 
-// diagnostics writes the archive, and says what is missing in it.
+// diagnostics downloads the cluster's diagnostics archive into the new file args[0], and warns
+// about each node whose data is incomplete.
 func diagnostics(c *call, args []string) error {
 	c.client.Timeout += archiveTimeout
 	body, err := c.ask(http.MethodGet, "/api/v1/diagnostics", nil)

@@ -14,16 +14,17 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// nodeOptions are the flags of a node. They win over its file and its environment.
+// nodeOptions holds the flags that configure the node of "troupe lighthouse". They override the
+// configuration file and the environment variables.
 type nodeOptions struct {
 	config, cluster, listen, advertise, seeds, secret, management string
 	plaintext, plaintextIsSet                                     bool
 }
 
-// nodeFlags are the names of these flags.
+// nodeFlags names the flags of "troupe lighthouse", which are stored in [nodeOptions].
 const nodeFlags = "config cluster listen advertise seeds secret plaintext management"
 
-// define adds one of these flags.
+// define adds the named flag of "troupe lighthouse" to fs, and binds it to a field of o.
 func (o *nodeOptions) define(fs *flag.FlagSet, name string) {
 	switch name {
 	case "config":
@@ -57,7 +58,8 @@ func lighthouse(c *call, _ []string) error {
 	return nil
 }
 
-// lighthouse returns the node that the file, the environment and the flags describe.
+// lighthouse returns the runner of a lighthouse node, configured from the configuration file, the
+// environment variables and the flags.
 func (c *call) lighthouse() (cluster.Runner, error) {
 	var s config.Config
 	s.Cluster.Listen, s.Cluster.Roles = "127.0.0.1:2551", []string{"lighthouse"}

@@ -26,13 +26,14 @@ func version(c *call, _ []string) error {
 	return err
 }
 
-// defaults prints the reference of configuration files.
+// defaults prints all settings of a configuration file, with their defaults and descriptions.
 func defaults(c *call, _ []string) error {
 	_, err := io.WriteString(c.out, config.Reference())
 	return err
 }
 
-// problems is an error of package config, which has a line for each problem.
+// problems wraps an error whose message has several lines, such as one for each invalid setting.
+// [run] prints those lines separately.
 type problems struct{ error }
 
 // checkFile reports why a node could not start with a configuration file.
@@ -52,10 +53,11 @@ func checkFile(c *call, args []string) error {
 // warn prints a warning, which doesn't change the exit code.
 func (c *call) warn(warning string) { fmt.Fprintln(c.err, "troupe: warning:", printable(warning)) }
 
-// completeWord is the command by which the script asks for candidates.
+// completeWord is the hidden command that the shell completion scripts run to list possible
+// completions.
 const completeWord = "__complete"
 
-// scripts complete commands in a shell.
+// scripts holds the completion script for each supported shell.
 var scripts = map[string]string{
 	"bash": `_troupe() {
 	local IFS=$'\n'
@@ -81,7 +83,8 @@ func completion(c *call, args []string) error {
 	return err
 }
 
-// candidates returns how the last word may go on. It may be empty.
+// candidates returns the possible shell completions of the last element of words, which is the
+// partly typed, possibly empty, word at the cursor.
 func candidates(words []string) (all []string) {
 	if len(words) == 0 {
 		return nil

@@ -13,14 +13,14 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// logShow prints the latest lines of the node's log, and goes on if it should follow.
+// logShow prints the latest lines of the node's log. With -follow, it streams the log continuously.
 func logShow(c *call, args []string) error {
 	query := url.Values{"level": {strings.ToUpper(c.level)}}
 	if len(args) > 0 {
 		query.Set("logger", c.logger(args[0]))
 	}
 	if c.follow {
-		if c.member == "" { // otherwise, the log of all members would come
+		if c.member == "" { // without a member, the stream would include the logs of all members
 			self, _, err := read[adminapi.Members](c, "/cluster/members")
 			if err != nil {
 				return err
@@ -83,7 +83,8 @@ func logLevel(c *call, args []string) error {
 	return err
 }
 
-// logger returns the logger that an argument names: the path of an actor, or Akka's ROOT.
+// logger converts a command-line argument to a logger name for the management API. A logger name is
+// an actor's path, or ROOT (as in Akka) for the whole node.
 func (c *call) logger(name string) string {
 	name = adminapi.Unquote(name)
 	if strings.Contains(name, "://") {

@@ -1,11 +1,15 @@
-// Command troupe shows and changes a running cluster from the shell. It sends requests to
-// the management of any node; see package management and docs/operate/cli.md.
+// Command troupe inspects and manages a running cluster from the shell. It sends requests to the
+// management API of any node; see package management and docs/operate/cli.md.
 package main
 
-// Read main.go, command.go, call.go, table.go, output.go, then the commands: cluster.go, events.go,
-// actors.go, messages.go, shards.go, entities.go, singletons.go, ddata.go, registrations.go, persistence.go,
-// projections.go, feeds.go, outboxes.go, sagas.go, log.go, node.go, health.go, doctor.go, profile.go, top.go, screen.go, resize_unix.go,
-// resize_other.go, new.go, vet.go, local.go, lighthouse.go, akka.go.
+// The function commands returns a table of all subcommands, which drives parsing, help and shell
+// completion. A subcommand is a function that receives a call, which holds the flags and the HTTP
+// client. Most subcommands fetch one value of package adminapi through show, and supply only the
+// code that fills a table, so all output formats are handled in one place. Text from the cluster
+// passes through printable before it reaches a terminal. An error of type exit selects the exit
+// code.
+//
+// Start reading with command.go, then call.go and cluster.go.
 
 import (
 	"errors"
@@ -23,12 +27,13 @@ import (
 // Exit codes. Scripts depend on them.
 const (
 	exitOK          = 0
-	exitFailed      = 1 // the node refuses, or something else went wrong
+	exitFailed      = 1 // the node refused the request, or another error occurred
 	exitUsage       = 2 // unknown command, wrong flag, or -yes is missing
-	exitUnhealthy   = 3 // the answer is there, and isn't good
-	exitUnreachable = 4 // there is no answer
+	exitUnhealthy   = 3 // the command ran, and found a problem
+	exitUnreachable = 4 // the node didn't answer
 )
 
+// exit is an error that sets the program's exit code.
 type exit struct {
 	code int
 	error
@@ -42,7 +47,8 @@ func unhealthy(format string, args ...any) error {
 	return exit{exitUnhealthy, fmt.Errorf(format, args...)}
 }
 
-// shell is what surrounds the program.
+// shell holds the program's output streams, environment variables and HTTP transport, so that tests
+// can replace them.
 type shell struct {
 	out, err io.Writer
 	getenv   func(string) string

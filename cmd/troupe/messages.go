@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// messageForm returns the form that sends a message: the name of its type, and perhaps its JSON.
+// messageForm returns the HTTP form that describes a message. args[0] is the wire name of the
+// message's type, and the optional args[1] is its value as JSON.
 func messageForm(args []string) url.Values {
 	form := url.Values{"type": {args[0]}}
 	if len(args) > 1 {
@@ -19,7 +20,8 @@ func messageForm(args []string) url.Values {
 	return form
 }
 
-// askActor sends a message to what is at a path, and prints the answer.
+// askActor sends the message that args describe to an actor or entity, and prints the reply. path
+// is the receiver's endpoint in the management API.
 func (c *call) askActor(path string, args []string) error {
 	body, err := c.ask(http.MethodPut, path, messageForm(args))
 	if err != nil {
@@ -33,7 +35,7 @@ func (c *call) askActor(path string, args []string) error {
 		return fmt.Errorf("%s gives an answer that this version doesn't understand: %w", c.base, err)
 	}
 	if got.AnswerError != "" {
-		return errors.New("there is an answer, a " + got.Type + ", but no JSON of it: " + got.AnswerError)
+		return errors.New("the reply of type " + got.Type + " can't be shown as JSON: " + got.AnswerError)
 	}
 	return c.printText(string(got.Answer))
 }

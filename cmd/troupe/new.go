@@ -15,19 +15,19 @@ import (
 	"text/template"
 )
 
-// skeleton has the files of a new service. Their names end in .tmpl, so that they aren't part of
-// this module.
+// skeleton holds the templates from which "troupe new" creates a service. Their names end in .tmpl,
+// so that the go command doesn't treat them as source files of this module.
 //
 //go:embed skeleton
 var skeleton embed.FS
 
 var serviceName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`)
 
-// service is what the files of the skeleton depend on.
+// service holds the values that "troupe new" inserts into the templates of a new service.
 type service struct {
-	Module  string // path of the module
-	Name    string // its last part
-	Version string // of Troupe; empty: the latest
+	Module  string // Go module path of the new service
+	Name    string // name of the service: the last element of its module path
+	Version string // version of Troupe to require; empty means the latest
 }
 
 func create(c *call, args []string) error {
@@ -45,7 +45,7 @@ func create(c *call, args []string) error {
 	return err
 }
 
-// released returns the version of this program, or nothing if it was built from a working copy.
+// released returns the version of this program, or "" if it was built from a working copy.
 func released() string {
 	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Main.Version, "v") && !strings.Contains(info.Main.Version, "+") {
 		return info.Main.Version
@@ -53,7 +53,7 @@ func released() string {
 	return ""
 }
 
-// write fills in the files of the skeleton.
+// write executes the skeleton's templates with s, and writes the resulting files into folder.
 func (s service) write(folder string) error {
 	return fs.WalkDir(skeleton, "skeleton", func(at string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -68,7 +68,7 @@ func (s service) write(folder string) error {
 			return err
 		}
 		name := strings.TrimSuffix(path.Base(at), ".tmpl")
-		if name == "gitignore" { // embed leaves out what begins with a dot
+		if name == "gitignore" { // embedding a folder omits files whose names begin with a dot
 			name = ".gitignore"
 		}
 		return os.WriteFile(filepath.Join(folder, name), text.Bytes(), 0o644)

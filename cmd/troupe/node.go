@@ -47,8 +47,8 @@ func deadLetters(c *call, _ []string) error {
 	return latest.print(c.out)
 }
 
-// followDeadLetters prints the latest dead letters, oldest first, and then those that come, until the
-// node doesn't answer.
+// followDeadLetters prints the latest dead letters, oldest first. It then polls for new ones until
+// a request fails.
 func (c *call) followDeadLetters(path string) error {
 	for last := (time.Time{}); ; time.Sleep(c.every) {
 		all, _, err := read[adminapi.DeadLetters](c, path)
@@ -62,7 +62,7 @@ func (c *call) followDeadLetters(path string) error {
 			last = l.Time
 			printed := struct {
 				adminapi.DeadLetter
-				From string `json:"from"` // also if it is empty
+				From string `json:"from"` // sender of the message; printed even if it is empty
 			}{l, l.From}
 			if err := c.printLine(printed, l.Time, l.Reason, l.Message, "to", l.To); err != nil {
 				return err
@@ -80,7 +80,8 @@ func askCycles(c *call, _ []string) error {
 	})
 }
 
-// slowTurns lists the messages that took too long, and prints the latest stack.
+// slowTurns lists the actor turns that took too long, and prints the most recent stack trace that
+// was captured for one of them.
 func slowTurns(c *call, _ []string) error {
 	all, body, err := read[adminapi.SlowTurns](c, "/api/v1/slow-turns")
 	if err != nil {
@@ -139,7 +140,8 @@ func metrics(c *call, args []string) error {
 		return err
 	}
 	all := map[string]any{}
-	// The buckets of histograms would fill the screen, so they have to be asked for.
+	// Histogram buckets would fill the screen, so a table shows them only if the prefix contains
+	// "_bucket".
 	buckets := c.json || len(args) > 0 && strings.Contains(args[0], "_bucket")
 	for line := range strings.Lines(string(text)) {
 		if !buckets && strings.Contains(line, "_bucket{") {
@@ -157,7 +159,8 @@ func metrics(c *call, args []string) error {
 	return printPairs(c, all, args)
 }
 
-// printPairs prints names and values, sorted by name: all, or those with a prefix.
+// printPairs prints the entries of all, sorted by name. If prefix isn't empty, it first deletes the
+// entries whose names don't begin with prefix[0].
 func printPairs[V any](c *call, all map[string]V, prefix []string) error {
 	if len(prefix) > 0 {
 		maps.DeleteFunc(all, func(name string, _ V) bool { return !strings.HasPrefix(name, prefix[0]) })

@@ -12,7 +12,8 @@ import (
 
 const outboxesPath = "/api/v1/outboxes"
 
-// addNoOutbox explains an answer without outboxes, unless nodes that didn't answer may explain it.
+// addNoOutbox explains a response that lists no outboxes. If some nodes couldn't be queried
+// (unasked), it lists them. Otherwise it adds a note that the program has no outbox.
 func (t *table) addNoOutbox(unasked []adminapi.NodeError) {
 	if len(unasked) == 0 {
 		t.add("there is no outbox: the program doesn't call troupe.Outbox")
@@ -71,9 +72,11 @@ func ageText(seconds float64) string {
 	return time.Duration(seconds * float64(time.Second)).Round(time.Second).String()
 }
 
-// receiverPath returns the path for the arguments TYPE and ID, or for one name of an entity.
+// receiverPath returns the management API's path for a receiver of durable messages. args holds
+// either the receiving entity's type and id, or a single entity name.
 func receiverPath(args []string) string {
-	// The node reads TYPE ID, and takes quotes for a part of the id.
+	// Pass a single argument of the form "TYPE ID" unchanged. The node parses that form itself, and
+	// treats quotes as part of the id.
 	if typ, id, ok := adminapi.ParseEntityName(args[0]); ok && len(args) == 1 && !strings.HasPrefix(args[0], typ+" ") {
 		args = []string{typ, id}
 	}
@@ -103,7 +106,8 @@ func outboxRefused(c *call, _ []string) error {
 	})
 }
 
-// addQueues adds a row for each message, and then what is wrong with the queues. none is the text for an answer without messages.
+// addQueues adds a row for each durable message in all, followed by notes on stuck receivers and
+// outbox errors. If there is nothing to show, it adds the text none instead.
 func (t *table) addQueues(all adminapi.MessageQueues, none string, header []any, row func(adminapi.DurableMessage) []any) {
 	if len(all.Queues) == 0 {
 		t.addNoOutbox(all.Unasked)

@@ -13,7 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// checkOutput checks the flag -o. YAML is made of the same answers as JSON.
+// checkOutput validates the flag -o. It sets o.json for both json and yaml, because YAML output is
+// converted from the JSON output.
 func (o *options) checkOutput() error {
 	switch o.output {
 	case "json", "yaml":
@@ -25,7 +26,7 @@ func (o *options) checkOutput() error {
 	return nil
 }
 
-// print prints a table, or only its names.
+// print prints t. With "-o name", it prints only the name of each listed item, one per line.
 func (c *call) print(t *table) error {
 	if c.output != "name" {
 		return t.print(c.out)
@@ -36,7 +37,7 @@ func (c *call) print(t *table) error {
 	}
 	var unlisted error
 	for _, name := range names {
-		if strings.ContainsAny(name, "\n\x00") { // a script would take the parts for other names
+		if strings.ContainsAny(name, "\n\x00") { // a script would read this as several names
 			unlisted = fmt.Errorf("the name %q is left out, because it doesn't fit into a line: use -o json", name)
 		} else if err := c.printText(name); err != nil {
 			return err
@@ -45,7 +46,8 @@ func (c *call) print(t *table) error {
 	return unlisted
 }
 
-// printText prints a line of a user's text: unchanged for a script, and without control characters for a terminal.
+// printText prints one line of application data. On a terminal, control characters are replaced. In
+// a pipe or a file, text is left unchanged for scripts.
 func (c *call) printText(text string) error {
 	if file, ok := c.out.(*os.File); ok {
 		if info, err := file.Stat(); err != nil || info.Mode()&os.ModeCharDevice != 0 {
@@ -56,8 +58,9 @@ func (c *call) printText(text string) error {
 	return err
 }
 
-// printLine prints one of many things that happen: as a line of text, of JSON, or as a document of
-// YAML.
+// printLine prints one item of a stream, such as an event or a log entry. By default it prints the
+// time at and the cells as a line of text. If the flags request JSON or YAML, it prints v as one
+// line of JSON or as one YAML document.
 func (c *call) printLine(v any, at time.Time, cells ...any) error {
 	if !c.json {
 		texts := []string{at.UTC().Format(time.RFC3339)}
@@ -81,8 +84,9 @@ func (c *call) printLine(v any, at time.Time, cells ...any) error {
 	return err
 }
 
-// printYAML prints JSON as YAML, with the keys in the same order. A YAML parser can't read the JSON,
-// because it refuses some characters in strings, and changes others.
+// printYAML converts the JSON in body to YAML, keeping the order of keys, and writes it to w. It
+// doesn't read body with a YAML parser, which would reject some characters in strings and change
+// others.
 func printYAML(w io.Writer, body []byte) error {
 	in := json.NewDecoder(bytes.NewReader(body))
 	in.UseNumber()
@@ -98,7 +102,8 @@ func printYAML(w io.Writer, body []byte) error {
 	return out.Close()
 }
 
-// nextNode reads a value or a key.
+// nextNode reads the next JSON value or object key from the decoder, and converts it to a YAML
+// node.
 func nextNode(in *json.Decoder) (*yaml.Node, error) {
 	token, err := in.Token()
 	if err != nil {
@@ -132,5 +137,5 @@ func stringNode(text string) (*yaml.Node, error) {
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: text, Style: yaml.DoubleQuotedStyle}, nil
 	}
 	n := new(yaml.Node)
-	return n, n.Encode(text) // quotes what a parser would take for another type, such as no and 12:30
+	return n, n.Encode(text) // Encode quotes strings that look like other types, such as no and 12:30
 }

@@ -26,7 +26,8 @@ func persistenceEvents(c *call, args []string) error {
 		query.Set("from", strconv.Itoa(c.from))
 	}
 	err := showEvents(c, args[0], query)
-	// Any text can be a persistence id, so the argument counts as the path of an entity only if the journal lacks it.
+	// Any text can be a persistence id, so interpret the argument as an entity's path only if the
+	// journal has no such id.
 	if typ, id, ok := adminapi.ParseEntityName(args[0]); ok && isNotFound(err) && typ+"/"+id != args[0] {
 		return showEvents(c, typ+"/"+id, query)
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// profileSeconds is how long a profile takes unless the user says otherwise.
+// profileSeconds is the default duration of a profile, in seconds.
 const profileSeconds = 10
 
 // profile writes a profile of the node's process into a new file.

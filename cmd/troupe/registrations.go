@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// page returns the query for a page of what is sorted by name.
+// page returns the query string for one page of a sorted list, built from the flags -limit and
+// -after. more holds additional parameters, as alternating names and values.
 func (c *call) page(more ...string) string {
 	query := url.Values{"limit": {strconv.Itoa(c.limit)}, "after": {c.after}}
 	for i := 0; i < len(more); i += 2 {
@@ -18,7 +19,8 @@ func (c *call) page(more ...string) string {
 	return "?" + query.Encode()
 }
 
-// addNext says how to get the next page, if there is one.
+// addNext adds a line that shows the -after flag for the next page. It adds nothing if the cursor
+// next is empty.
 func (t *table) addNext(next string) {
 	if next != "" {
 		t.add("there are more: -after " + quoted(next))
@@ -61,7 +63,8 @@ func topicPublish(c *call, args []string) error {
 	return change(c, http.MethodPut, "/api/v1/topics/"+url.PathEscape(args[0]), messageForm(args[1:]))
 }
 
-// nameAndType splits a key at its last space, because names may have some and most types don't.
+// nameAndType splits the key of a service or topic into its name and its message type. It splits at
+// the last space, because names may contain spaces, and most types don't.
 func nameAndType(key string) (name, messages string) {
 	key = strings.ReplaceAll(key, "interface {}", "any")
 	at := strings.LastIndexByte(key, ' ')

@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// remembered is the comparison of one node, or why there is none.
+// remembered is one node's comparison of its running entities with the store of remembered
+// entities, or the error that prevented the comparison.
 type remembered struct {
 	adminapi.Remembered
 	Error string `json:"error,omitempty"`
@@ -33,8 +34,9 @@ func shardRebuild(c *call, args []string) error {
 	return err
 }
 
-// compare asks all nodes that host shards of a type, and prints their answers. It returns the
-// number of differences, and an error if a node didn't answer.
+// compare asks each host of the named entity type to compare its running entities with the store of
+// remembered entities, and prints the results. method and form can also request a rebuild of the
+// store. compare returns the number of differences, and an error if a node didn't answer.
 func (c *call) compare(method, name string, form url.Values) (differences int, err error) {
 	only := c.member
 	c.member = ""
@@ -83,7 +85,8 @@ func (c *call) compareOn(node, method, name string, form url.Values) (r remember
 	return r
 }
 
-// tableOf lists the nodes, and then the entities that differ.
+// tableOf returns a table with a summary row for each node, followed by the ids of the entities
+// that run without being in the store of remembered entities, or the reverse.
 func tableOf(answers []remembered) *table {
 	t := &table{}
 	t.add("NODE", "REMEMBERED", "MISSING", "SURPLUS", "")

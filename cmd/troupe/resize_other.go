@@ -4,5 +4,6 @@ package main
 
 import "os"
 
-// notifyResized does nothing: only Unix has stty, and so a screen.
+// notifyResized does nothing on this platform. The full-screen display needs the command stty,
+// which only Unix systems have.
 func notifyResized(chan<- os.Signal) {}

@@ -8,5 +8,5 @@ import (
 	"syscall"
 )
 
-// notifyResized makes signals arrive when the terminal gets another size.
+// notifyResized arranges for a signal to be sent to resized whenever the terminal is resized.
 func notifyResized(resized chan<- os.Signal) { signal.Notify(resized, syscall.SIGWINCH) }

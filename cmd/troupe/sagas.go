@@ -12,7 +12,7 @@ import (
 
 const sagasPath = "/api/v1/sagas"
 
-// sagaPath returns the path of the saga whose type and id are the first arguments.
+// sagaPath returns the management API's path for the saga with type args[0] and id args[1].
 func sagaPath(args []string) (string, error) {
 	if args[1] == "" {
 		return "", usage("the ID is empty; troupe saga list %s shows the ids", quoted(args[0]))
@@ -111,7 +111,8 @@ func sagaDelete(c *call, args []string) error {
 	return c.changeSaga(args, url.Values{"operation": {"Delete"}})
 }
 
-// changeSaga requests a change, and prints the saga afterwards.
+// changeSaga applies the operation in form to the saga that args identify, and prints the saga's
+// resulting status.
 func (c *call) changeSaga(args []string, form url.Values) error {
 	path, err := sagaPath(args)
 	if err != nil {

@@ -15,18 +15,20 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// minEvery is the shortest time between two samples: each makes a node walk through its actors.
+// minEvery is the shortest refresh interval of "troupe top". It is limited because each refresh
+// makes a node iterate over all its actors.
 const minEvery = 500 * time.Millisecond
 
-// screen is a terminal that the program redraws. It is controlled through the command stty, which
-// every Unix has, in place of a library for each system.
+// screen is a terminal in full-screen mode, as used by "troupe top". It is configured through the
+// command stty, which every Unix has, to avoid system-specific libraries.
 type screen struct {
 	tty           *os.File
-	before        string // the settings of the terminal
+	before        string // original stty settings of the terminal, restored by close
 	width, height int
 }
 
-// openScreen returns the terminal that out leads to, or nil if it leads elsewhere.
+// openScreen switches the terminal that out writes to into full-screen mode. It returns nil if out
+// isn't a terminal.
 func openScreen(out io.Writer) *screen {
 	tty, ok := out.(*os.File)
 	if !ok {
@@ -37,12 +39,12 @@ func openScreen(out io.Writer) *screen {
 		return nil
 	}
 	s.before, _ = s.stty("-g")
-	_, _ = s.stty("-icanon", "-echo", "min", "1") // otherwise, keys only come with Enter
-	s.write("\x1b[?1049h\x1b[?25l")               // another page, without a cursor
+	_, _ = s.stty("-icanon", "-echo", "min", "1") // deliver each key without waiting for Enter
+	s.write("\x1b[?1049h\x1b[?25l")               // switch to the alternate screen and hide the cursor
 	return s
 }
 
-// close shows again what the terminal had before.
+// close restores the terminal's previous contents and settings.
 func (s *screen) close() {
 	s.write("\x1b[?25h\x1b[?1049l")
 	_, _ = s.stty(s.before)
@@ -55,7 +57,8 @@ func (s *screen) stty(args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// measure reports whether this is a terminal whose size is known.
+// measure updates s.width and s.height. It returns false if s.tty isn't a terminal or its size is
+// unknown.
 func (s *screen) measure() bool {
 	size, err := s.stty("size")
 	if err != nil {
@@ -65,11 +68,12 @@ func (s *screen) measure() bool {
 	return n == 2 && s.height > 0 && s.width > 0
 }
 
-func (s *screen) write(text string) { _, _ = io.WriteString(s.tty, text) } // nobody can be told of an error
+// There is nowhere to report an error.
+func (s *screen) write(text string) { _, _ = io.WriteString(s.tty, text) }
 
 const keysHelp = "sort: w waiting, o oldest, b busiest, r restarts   n next node   q quit"
 
-// draw shows a page, with the keys in the last line.
+// draw redraws the terminal with p, and lists the keyboard shortcuts in the last line.
 func (s *screen) draw(p *page) {
 	lines := p.text(s.height - 1)
 	lines = lines[:min(len(lines), s.height-1)]
@@ -88,17 +92,17 @@ func (s *screen) draw(p *page) {
 	s.write(b.String())
 }
 
-// sorts are the figures to sort by, by key.
+// sorts maps a keyboard shortcut of "troupe top" to the statistic by which it sorts the actors.
 var sorts = map[byte]string{'w': "waiting", 'o': "oldest", 'b': "processed", 'r': "restarts"}
 
-// nextMember returns the address of the member that follows another one.
+// nextMember returns the address of the member after addr in m.Members, wrapping around at the end.
 func nextMember(m adminapi.Members, addr string) string {
 	at := slices.IndexFunc(m.Members, func(x adminapi.Member) bool { return address(x.Node) == addr })
 	return address(m.Members[(at+1)%len(m.Members)].Node)
 }
 
-// live redraws the page until the user quits. Samples are read aside, so that keys work even if the
-// node is slow.
+// live refreshes and redraws p until the user quits. It fetches data on another goroutine, so that
+// the keyboard stays responsive even if the node is slow.
 func live(c *call, s *screen, p *page) error {
 	defer s.close()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

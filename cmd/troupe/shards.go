@@ -45,7 +45,7 @@ func shardShow(c *call, args []string) error {
 	})
 }
 
-// shardWhy lists the shards of each node by why they are there.
+// shardWhy lists the shards of each node, grouped by the reason for their placement.
 func shardWhy(c *call, args []string) error {
 	return show(c, "/api/v1/shards/"+url.PathEscape(args[0]), func(s adminapi.Allocation, t *table) {
 		t.add("NODE", "SHARDS", "WHY")
@@ -65,7 +65,7 @@ func shardWhy(c *call, args []string) error {
 	})
 }
 
-// ranges writes ascending numbers: 1-3, 7.
+// ranges formats ascending numbers, collapsing consecutive ones into ranges, as in "1-3, 7".
 func ranges(all []int) string {
 	var texts []string
 	for i := 0; i < len(all); i++ {

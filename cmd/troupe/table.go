@@ -11,9 +11,9 @@ import (
 
 type table struct {
 	lines []string
-	keys  []string // the first cells of the lines with several cells, unchanged
-	names []string // what -o name prints; nil: the first column
-	wide  bool     // with the columns that -o wide adds
+	keys  []string // raw first cell of each data row; the default for "-o name"
+	names []string // names that "-o name" prints; if nil, the first column is used
+	wide  bool     // whether to include the extra columns of "-o wide"
 }
 
 func (t *table) add(cells ...any) {
@@ -26,10 +26,11 @@ func (t *table) add(cells ...any) {
 	t.lines = append(t.lines, line(cells))
 }
 
-// name says what -o name prints for the last line, if that isn't its first cell.
+// name sets the text that "-o name" prints for the row that was just added. Once it has been
+// called, rows without such a name are omitted from that output.
 func (t *table) name(name string) { t.names = append(t.names, name) }
 
-// more adds cells to the last line, if the table is wide.
+// more appends cells to the last row if "-o wide" was given.
 func (t *table) more(cells ...any) {
 	if t.wide {
 		t.lines[len(t.lines)-1] += "\t" + line(cells)
@@ -44,12 +45,12 @@ func line(cells []any) string {
 	return strings.Join(texts, "\t")
 }
 
-// text returns the lines of the table. None ends in a space.
+// text returns the lines of the table, with aligned columns and without trailing spaces.
 func (t *table) text() (lines []string) {
 	var b bytes.Buffer
 	columns := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprint(columns, strings.Join(t.lines, "\n"))
-	_ = columns.Flush() // a buffer takes everything
+	_ = columns.Flush() // writing to a bytes.Buffer can't fail
 	for line := range strings.Lines(b.String()) {
 		lines = append(lines, strings.TrimRight(line, " \n"))
 	}
@@ -65,8 +66,9 @@ func (t *table) print(w io.Writer) error {
 	return nil
 }
 
-// printable replaces characters with which a name could control the terminal. It keeps all
-// spaces, and the joiners that scripts such as Persian and sequences of emoji need.
+// printable replaces the non-graphic characters in text, so that data from the cluster can't
+// control the terminal. It keeps all kinds of spaces, and the zero-width joiners that emoji and
+// languages such as Persian need.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsGraphic(r) || unicode.Is(unicode.Join_Control, r) {
@@ -76,5 +78,5 @@ func printable(text string) string {
 	}, text)
 }
 
-// quoted returns a text as one word for the shell.
+// quoted quotes text so that a shell reads it as one word.
 func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -12,21 +12,24 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// sample is what top shows, read at one time.
+// sample holds the data that "troupe top" fetches for one refresh.
 type sample struct {
 	members adminapi.Members
 	nodes   adminapi.Nodes[*adminapi.Figures]
-	of      string // the member whose types and actors follow
+	of      string // address of the member whose entity types and actors are shown
 	sort    string
 	types   adminapi.Regions
 	actors  adminapi.Actors
-	err     error // why the rest is missing
+	err     error // error that prevented fetching the complete sample
 }
 
-// sampledActors is how many actors are read to find the busiest ones: those that have handled most.
+// sampledActors is the number of actors that "troupe top" fetches at each refresh. To find the
+// currently busiest actors, it considers only this many actors with the highest message totals.
 const sampledActors = 1000
 
-// sample reads a sample. of is the address of a member, or empty for the node that is asked.
+// sample fetches the data for one refresh of "troupe top". The parameter of is the address of the
+// member whose entity types and actors are fetched; if it is empty, the node given by -node is
+// used.
 func (c *call) sample(sort, of string) (s sample) {
 	s.of, s.sort = of, sort
 	s.members, _, s.err = read[adminapi.Members](c, "/cluster/members")
@@ -48,10 +51,12 @@ func (c *call) sample(sort, of string) (s sample) {
 	return s
 }
 
-// page is what top shows: a sample, and the one before it for rates.
+// page is the data that "troupe top" displays: the current sample, and the previous sample for
+// computing rates.
 type page struct{ now, before sample }
 
-// next takes a new sample. If it failed, the old one stays, with the error.
+// next makes s the current sample. If fetching s failed, next keeps the old data and records only
+// the error.
 func (p *page) next(s sample) {
 	if s.err != nil {
 		p.now.err = s.err
@@ -60,15 +65,17 @@ func (p *page) next(s sample) {
 	p.before, p.now = p.now, s
 }
 
-// rate returns how much a figure has grown each second since the previous sample.
+// rate formats the growth per second of a counter that rose from before to now in the time passed.
+// It returns "" if no rate can be computed.
 func rate(now, before uint64, passed time.Duration) string {
-	if passed <= 0 || now < before { // there is none yet, or another process has the address
+	if passed <= 0 || now < before { // there is no previous sample, or the node has restarted
 		return ""
 	}
 	return strconv.FormatFloat(float64(now-before)/passed.Seconds(), 'f', 1, 64)
 }
 
-// figuresBefore returns the previous figures of a node; they are zero if there are none.
+// figuresBefore returns the statistics of node in the previous sample, or the zero value if there
+// are none.
 func (p *page) figuresBefore(node string) adminapi.Figures {
 	for _, n := range p.before.nodes.Nodes {
 		if n.Node == node && n.Figures != nil {
@@ -78,7 +85,7 @@ func (p *page) figuresBefore(node string) adminapi.Figures {
 	return adminapi.Figures{}
 }
 
-// headline answers in one line whether the cluster is well.
+// headline returns a one-line summary of the cluster's health.
 func (p *page) headline() string {
 	if p.now.err != nil {
 		return printable(p.now.err.Error())
@@ -122,7 +129,7 @@ func (p *page) nodes() (t table) {
 		t.add(n.Node, cpu, size(now.HeapBytes), size(uint64(max(now.MailboxBytes, 0))), now.Entities, now.MailboxMessages+now.Waiting,
 			rate(now.Received, before.Received, passed), now.DeadLetters, rate(now.DeadLetters, before.DeadLetters, passed))
 	}
-	for _, why := range failed { // last, because they would end the columns
+	for _, why := range failed { // add errors last, because a one-cell row breaks the column alignment
 		t.add(why)
 	}
 	return t
@@ -140,10 +147,11 @@ func (p *page) types() (t table) {
 type handled struct {
 	adminapi.Actor
 	since uint64
-	known bool // whether the previous sample has it
+	known bool // whether the actor was also in the previous sample
 }
 
-// busy returns the actors of the page in order.
+// busy returns the sampled actors in display order, each with the number of messages that it has
+// handled since the previous sample.
 func (p *page) busy() (all []handled) {
 	before := map[string]uint64{}
 	if p.before.of == p.now.of {
@@ -153,7 +161,7 @@ func (p *page) busy() (all []handled) {
 	}
 	for _, a := range p.now.actors.Actors {
 		was, known := before[a.Path]
-		known = known && was <= a.Processed // otherwise, another actor has the path
+		known = known && was <= a.Processed // a lower count means a new actor at the same path
 		h := handled{Actor: a, known: known}
 		if known {
 			h.since = a.Processed - was
@@ -186,8 +194,8 @@ func (p *page) actors(limit int) (t table) {
 	return t
 }
 
-// text returns the page as lines: height at most, with a share for nodes and types, and the rest for
-// actors.
+// text renders p as lines for a screen of the given height. The tables of nodes and of entity types
+// each get up to a quarter of the height, and the actors fill the rest.
 func (p *page) text(height int) (lines []string) {
 	lines = append(lines, p.headline(), "")
 	share := max(height/4, 3)
@@ -198,12 +206,14 @@ func (p *page) text(height int) (lines []string) {
 	return append(lines, rest.text()...)
 }
 
-// orders say what stands first, by the figure to sort by.
+// orders maps each value of -sort to the phrase that describes that order in the header of the
+// actor table.
 var orders = map[string]string{
 	"waiting": "the fullest mailbox", "oldest": "the oldest message", "processed": "the busiest", "restarts": "the most restarts",
 }
 
-// cut shortens lines, and says how many are missing.
+// cut truncates the list lines to the length most. If it drops any lines, the last line of the
+// result states how many.
 func cut(lines []string, most int) []string {
 	if len(lines) <= most {
 		return lines
@@ -220,8 +230,8 @@ func size(bytes uint64) string {
 	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 1, 64), ".0") + units[unit]
 }
 
-// top shows the nodes and their busiest actors: until the user quits, or once if the output isn't a
-// terminal.
+// top shows the nodes and the busiest actors of one node. On a terminal, it refreshes the display
+// until the user quits. Otherwise it prints one page.
 func top(c *call, _ []string) error {
 	if orders[c.sort] == "" {
 		return usage("-sort is %q: choose waiting, oldest, processed or restarts", c.sort)
@@ -231,7 +241,7 @@ func top(c *call, _ []string) error {
 	}
 	var p page
 	of := c.member
-	c.member = "" // the rest of the page is about all
+	c.member = "" // -member applies only to the tables of entity types and actors
 	p.next(c.sample(c.sort, of))
 	if p.now.err != nil {
 		return p.now.err

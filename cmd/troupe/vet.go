@@ -30,7 +30,7 @@ func vetPackages(c *call, patterns []string) error {
 }
 
 func (c *call) printReports(reports []vet.Report) error {
-	here, _ := os.Getwd() // without it, the paths stay absolute
+	here, _ := os.Getwd() // after an error, the paths stay absolute
 	for _, r := range reports {
 		if relative, err := filepath.Rel(here, r.File); err == nil && filepath.IsLocal(relative) {
 			r.File = relative
@@ -42,7 +42,8 @@ func (c *call) printReports(reports []vet.Report) error {
 	return nil
 }
 
-// calledByGoVet reports whether args are those that "go vet -vettool" passes: a query, or flags and the description of a package.
+// calledByGoVet reports whether the program was started by "go vet -vettool". In that case, args is
+// -V=full, or -flags, or some flags followed by the path of a vet.cfg file.
 func calledByGoVet(args []string) bool {
 	if len(args) == 0 {
 		return false

@@ -54,7 +54,8 @@ func newReporter(pass *analysis.Pass) reporter {
 	}
 }
 
-// suppressed reports whether a comment names the check at the end of the line of pos, or alone on the line above.
+// suppressed reports whether a "//troupe:ignore" comment disables the current check at pos. The
+// comment must be on the same line as pos, or alone on the line above.
 func suppressed(pass *analysis.Pass, pos token.Pos) bool {
 	line := func(pos token.Pos) int { return pass.Fset.Position(pos).Line }
 	for _, file := range pass.Files {
@@ -76,7 +77,8 @@ func suppressed(pass *analysis.Pass, pos token.Pos) bool {
 	return false
 }
 
-// hasCode reports whether a node of the file begins or ends on a line.
+// hasCode reports whether any syntax node of file, other than a comment, begins or ends on the line
+// numbered at.
 func hasCode(file *ast.File, at int, line func(token.Pos) int) bool {
 	for n := range ast.Preorder(file) {
 		switch n.(type) {

@@ -7,31 +7,43 @@ import (
 	"slices"
 )
 
-// progress says whether the paths that arrive at a statement have dealt with the request.
+// progress indicates whether the control flow paths that reach a statement have handled the
+// request, by answering, forwarding, stashing or keeping it.
 type progress int
 
 const (
-	settled progress = iota // all have, or may have, or none arrives
-	partly                  // some have. Later conditions may select the others, so only the end of the function proves anything
-	open                    // none has
+	// settled means that every path to the statement may have handled the request, or that no path
+	// reaches the statement.
+	settled progress = iota
+	// partly means that only some paths have handled the request. A later condition may select
+	// exactly the remaining paths, so a missing reply is reported only if nothing else can handle
+	// the request before the function returns.
+	partly
+	open // no path to the statement has handled the request
 )
 
-// replyPaths follows the paths through a handler. Whatever may answer, forward, stash or keep the request settles a path.
+// replyPaths searches a message handler for control flow paths that leave a request unanswered. A
+// path counts as settled, and isn't reported, once it passes code that may answer, forward, stash
+// or keep the request.
 type replyPaths struct {
 	*program
-	names []*types.Var // of the request
-	scope ast.Node     // of the handling; nil in the functions that it calls
+	names []*types.Var // variables that hold the request
+	// scope is the block or case clause that handles the request. It is nil while a called function
+	// is being analysed.
+	scope ast.Node
 	depth int
-	ends  *[]ast.Node // of the paths that aren't settled
+	ends  *[]ast.Node // collects the return statements reached without a reply
 }
 
-// closingBrace is the end of a function, as the place of a report.
+// closingBrace is an ast.Node for the closing brace of a block, so that a diagnostic can point at
+// it.
 type closingBrace token.Pos
 
 func (b closingBrace) Pos() token.Pos { return token.Pos(b) }
 func (b closingBrace) End() token.Pos { return token.Pos(b) + 1 }
 
-// silentEnds returns the places at which body can end without an answer.
+// silentEnds returns the nodes at which body can finish without answering the request. scope is the
+// block or case clause that contains body.
 func (r replyPaths) silentEnds(body []ast.Stmt, scope ast.Node) (ends []ast.Node) {
 	r.ends = &ends
 	if r.block(body, open, true) == settled {
@@ -43,7 +55,9 @@ func (r replyPaths) silentEnds(body []ast.Stmt, scope ast.Node) (ends []ast.Node
 	return append(ends, scope)
 }
 
-// block returns the progress after a list of statements. last says that the function ends with the list.
+// block analyses the statements in list, and returns whether the request has been handled after
+// them. at is the state before the first statement. last is true if the function returns directly
+// after list.
 func (r replyPaths) block(list []ast.Stmt, at progress, last bool) progress {
 	for i, stmt := range list {
 		if at == settled || at == partly && r.mayHandle(stmt) {
@@ -77,7 +91,7 @@ func (r replyPaths) statement(stmt ast.Stmt, at progress, last bool) progress {
 		if r.mayHandle(stmt.X) {
 			return settled
 		}
-		return r.block(stmt.Body.List, open, false) // the collection may never be empty
+		return r.block(stmt.Body.List, open, false) // assume that the loop runs at least once
 	case *ast.BranchStmt, *ast.LabeledStmt:
 		return settled
 	case *ast.ReturnStmt:
@@ -115,7 +129,9 @@ func (r replyPaths) condition(stmt *ast.IfStmt, last bool) progress {
 	return merge(otherwise, then, r.leaves(stmt.Body.List))
 }
 
-// clauses returns the progress after a switch. Its cases count as exhaustive unless the values are unbounded.
+// clauses analyses the body of a switch, and returns whether the request has been handled after it.
+// The cases are assumed to be exhaustive, unless there is no default case and unbounded is true, as
+// it is for a switch on a plain int or string.
 func (r replyPaths) clauses(body *ast.BlockStmt, unbounded, last bool) progress {
 	var results []progress
 	for _, c := range body.List {
@@ -138,7 +154,9 @@ func (r replyPaths) clauses(body *ast.BlockStmt, unbounded, last bool) progress 
 	return merge(slices.Min(results), slices.Max(results), false)
 }
 
-// merge returns the progress where a path meets a branch. A branch that has left the block doesn't arrive.
+// merge combines the reply states of two control flow paths, path and branch, at the point where
+// they join. If left is true, the branch has returned or panicked before that point, so only path
+// counts.
 func merge(path, branch progress, left bool) progress {
 	if left || path == branch {
 		return path
@@ -155,7 +173,8 @@ func (r replyPaths) leaves(list []ast.Stmt) bool {
 	return isReturn(list[len(list)-1]) || final != nil && r.callsAny(final, neverReturns...)
 }
 
-// leavesOpen reports whether a call hands the request to a function or callback that has a path without an answer.
+// leavesOpen reports whether call delegates the request to a function or callback that can finish
+// without answering it.
 func (r replyPaths) leavesOpen(call *ast.CallExpr) bool {
 	f, others := r.called(call), []ast.Expr(nil)
 	if callback := r.continuationOf(call); callback != nil {
@@ -178,7 +197,8 @@ func (r replyPaths) leavesOpen(call *ast.CallExpr) bool {
 	return (selector == nil || !r.mayHandle(selector.X)) && r.mayHandle(call) && len(inner.silentEnds(bodyOf(f).List, bodyOf(f))) > 0
 }
 
-// mayHandle reports whether n, which may be nil, may deal with the request.
+// mayHandle reports whether the code in n may answer, forward, stash or keep the request, or calls
+// a function that never returns. n may be nil.
 func (r replyPaths) mayHandle(n ast.Node) bool {
 	if n == nil {
 		return false
@@ -197,10 +217,12 @@ var neverAnswer = []string{
 	"After", "AfterKey", "Every", "EveryKey", "CancelKey", "HasTimer", "SetReceiveTimeout", "UnstashAll",
 }
 
-// askerIsGone are the errors after which nobody waits for an answer.
+// askerIsGone lists the errors that indicate that the asker has stopped waiting. Code that mentions
+// one of them isn't required to reply.
 var askerIsGone = []string{"context.Canceled", "context.DeadlineExceeded", "actor.ErrCancelled"}
 
-// settles reports whether this use of a name may deal with the request.
+// settles reports whether this use of the identifier id may answer, forward, stash or keep the
+// request, or makes a reply unnecessary.
 func (r replyPaths) settles(id *ast.Ident) bool {
 	v, ok := r.Uses[id].(*types.Var)
 	if !ok || !r.isContext(id) {
@@ -220,7 +242,8 @@ func (r replyPaths) settles(id *ast.Ident) bool {
 	return true
 }
 
-// passesOn reports whether id is the request, and is used as a whole or for a field through which an answer can go.
+// passesOn reports whether id refers to the request and is used in a way that could lead to a
+// reply: either the whole request is used, or a field such as a ref, a channel or a function.
 func (r replyPaths) passesOn(id *ast.Ident) bool {
 	v, ok := r.Uses[id].(*types.Var)
 	if !ok || !slices.Contains(r.names, v) {
@@ -242,7 +265,8 @@ func (r replyPaths) passesOn(id *ast.Ident) bool {
 	return true
 }
 
-// selects reports whether n is the type assertion that leads to the handling.
+// selects reports whether n is the type assertion or type switch guard that dispatches the request
+// to r.scope, the code being analysed.
 func (r replyPaths) selects(n ast.Node) bool {
 	_, ok := n.(*ast.TypeAssertExpr)
 	return ok && r.scope != nil && contains(r.parents[r.parents[n]], r.scope.Pos())

@@ -9,10 +9,11 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
-// maxCallDepth limits the nested calls that a check follows.
+// maxCallDepth is the maximum depth to which a check follows nested function calls.
 const maxCallDepth = 4
 
-// callee names what a call calls, such as "actor.Reply", "actor.Context.Reply" or "delete". It returns "" for a function value.
+// callee returns the name of the function that call invokes, such as "actor.Reply",
+// "actor.Context.Reply" or "delete". It returns "" for a call of a function value.
 func (p *program) callee(call *ast.CallExpr) string {
 	switch f := typeutil.Callee(p.Info, call).(type) {
 	case *types.Builtin:
@@ -27,7 +28,8 @@ func (p *program) callee(call *ast.CallExpr) string {
 	return ""
 }
 
-// callsInto reports whether a call calls a function of one of the packages, or of a package below them.
+// callsInto reports whether call invokes a function of an imported package whose path is in paths,
+// or is below one of them.
 func (p *program) callsInto(call *ast.CallExpr, paths ...string) bool {
 	f, ok := typeutil.Callee(p.Info, call).(*types.Func)
 	return ok && f.Pkg() != nil && f.Pkg() != p.pkg && slices.ContainsFunc(paths, func(path string) bool {
@@ -35,7 +37,8 @@ func (p *program) callsInto(call *ast.CallExpr, paths ...string) bool {
 	})
 }
 
-// declaration returns the function of this package that a call calls, or nil.
+// declaration returns the declaration of the function that call invokes statically, or nil if it
+// isn't declared in the analysed package.
 func (p *program) declaration(call *ast.CallExpr) *ast.FuncDecl {
 	if f := typeutil.StaticCallee(p.Info, call); f != nil {
 		return p.decls[f.Origin()]
@@ -43,7 +46,8 @@ func (p *program) declaration(call *ast.CallExpr) *ast.FuncDecl {
 	return nil
 }
 
-// targets returns the functions of this package that a call may call. For an interface of this package, those are its implementations.
+// targets returns the functions of the analysed package that call may invoke. For a method of an
+// interface that the package declares, it returns the implementations of that method.
 func (p *program) targets(call *ast.CallExpr) (all []*ast.FuncDecl) {
 	if f := p.declaration(call); f != nil {
 		return []*ast.FuncDecl{f}
@@ -93,7 +97,7 @@ func bodyOf(n ast.Node) *ast.BlockStmt {
 	return nil
 }
 
-// parameters returns those of a function literal or declaration.
+// parameters returns the parameters of f, which is a function literal or declaration.
 func (p *program) parameters(f ast.Node) []*types.Var {
 	switch f := f.(type) {
 	case *ast.FuncDecl:
@@ -113,7 +117,9 @@ func (p *program) parameter(call *ast.CallExpr, i int) types.Type {
 	return sig.Params().At(min(i, sig.Params().Len()-1)).Type()
 }
 
-// called returns the literal or declaration that a call calls, if the call's arguments correspond to the function's parameters.
+// called returns the function literal or declaration that call invokes, or nil if it is unknown. It
+// also returns nil for a method expression, whose arguments don't line up with the method's
+// parameters.
 func (p *program) called(call *ast.CallExpr) ast.Node {
 	selector, _ := ast.Unparen(call.Fun).(*ast.SelectorExpr)
 	if method := p.Selections[selector]; method != nil && method.Kind() == types.MethodExpr {
@@ -128,7 +134,8 @@ func (p *program) called(call *ast.CallExpr) ast.Node {
 	return nil
 }
 
-// receiving returns the parameter that receives an argument of a call, or nil if the function isn't in this package.
+// receiving returns the parameter to which call passes argument. It returns nil if the function
+// isn't in the analysed package, or if argument is one element of a variadic parameter.
 func (p *program) receiving(call *ast.CallExpr, argument ast.Expr) *types.Var {
 	params, i := p.parameters(p.called(call)), slices.Index(call.Args, argument)
 	if i < 0 || i >= len(params) || !types.Identical(params[i].Type().Underlying(), p.TypeOf(argument).Underlying()) &&
@@ -158,7 +165,9 @@ func (p *program) arguments(call *ast.CallExpr, v *types.Var) []ast.Expr {
 	}
 }
 
-// atCaller translates a place of the called function into a place of the caller.
+// atCaller rewrites the memory location l, which starts at a parameter or the receiver of the
+// function that call invokes, in terms of the caller's variables. It returns the zero place if that
+// isn't possible.
 func (p *program) atCaller(call *ast.CallExpr, l place) place {
 	f, ok := p.called(call).(*ast.FuncDecl)
 	if !ok || l.root == nil {
@@ -178,7 +187,9 @@ func (p *program) atCaller(call *ast.CallExpr, l place) place {
 	return p.placeOf(given[0]).then(l.steps...)
 }
 
-// throughReceiver translates a place in a method's receiver into a place of the function that selects the method.
+// throughReceiver rewrites the memory location inner, which starts at a method's receiver, in terms
+// of the operand x of selected, the expression x.Method. It accounts for embedded fields and for
+// the implicit & or * of the selector.
 func (p *program) throughReceiver(selected ast.Expr, inner place) place {
 	selector, _ := selected.(*ast.SelectorExpr)
 	method := p.Selections[selector]
@@ -203,7 +214,8 @@ func isPointer(t types.Type) bool {
 	return ok
 }
 
-// results returns the first result of each return statement of the function of this package that a call calls.
+// results returns the first operand of each return statement in the function that call invokes. It
+// returns nil if that function isn't in the analysed package.
 func (p *program) results(call *ast.CallExpr) (all []ast.Expr) {
 	f := p.declaration(call)
 	if f == nil {
@@ -217,7 +229,9 @@ func (p *program) results(call *ast.CallExpr) (all []ast.Expr) {
 	return all
 }
 
-// isEntry reports whether f can run without a call in this package: the runtime calls it, or it is used as a value.
+// isEntry reports whether f is an entry point, which can run without a direct call from the
+// analysed package. That is assumed if f has no such calls, is used as a value, or is named
+// Receive, Decide or Evolve.
 func (p *program) isEntry(f *ast.FuncDecl) bool {
 	return len(p.calls[f]) == 0 || len(p.references[f]) > 0 || slices.Contains([]string{"Receive", "Decide", "Evolve"}, f.Name.Name)
 }
@@ -247,7 +261,8 @@ func (p *program) runsLater(n, outer ast.Node) bool {
 	return false
 }
 
-// anyCall reports whether root, or a function of this package that root calls, has a call that matches.
+// anyCall reports whether matches is true for any call in root. It also searches the called
+// functions of the analysed package, up to depth levels deep.
 func (p *program) anyCall(root ast.Node, depth int, matches func(*ast.CallExpr) bool) bool {
 	for call := range nodes[*ast.CallExpr](root) {
 		if f := p.declaration(call); matches(call) || f != nil && depth > 0 && p.anyCall(f.Body, depth-1, matches) {
@@ -257,7 +272,7 @@ func (p *program) anyCall(root ast.Node, depth int, matches func(*ast.CallExpr) 
 	return false
 }
 
-// callsAny reports whether root itself calls a function with one of the names.
+// callsAny reports whether root contains a direct call of one of the named functions.
 func (p *program) callsAny(root ast.Node, names ...string) bool {
 	return p.anyCall(root, 0, func(call *ast.CallExpr) bool { return slices.Contains(names, p.callee(call)) })
 }

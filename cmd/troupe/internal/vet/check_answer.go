@@ -6,13 +6,15 @@ import (
 	"slices"
 )
 
-// handling is the code that handles one type of request.
+// handling describes the part of a message handler that deals with one type of request.
 type handling struct {
 	function ast.Node
-	scope    ast.Node // the function's body, a case of a type switch, or the block of a type assertion
-	body     []ast.Stmt
-	request  types.Type
-	names    []*types.Var // of the request
+	// scope is the code that handles the request: a function's body, a case of a type switch, or
+	// the block that a type assertion guards.
+	scope   ast.Node
+	body    []ast.Stmt
+	request types.Type
+	names   []*types.Var // variables that hold the request
 }
 
 func checkNoReply(p *program, report reporter) {
@@ -34,8 +36,8 @@ func checkNoReply(p *program, report reporter) {
 	}
 }
 
-// handlings returns the handlings of requests in the functions that the runtime calls for a message. Tests have actors that
-// stay silent on purpose.
+// handlings finds the code for each request type in the package's message handlers, such as Receive
+// and Decide. It skips test files, whose actors may omit a reply on purpose.
 func (p *program) handlings() (all []handling) {
 	for _, f := range p.funcs {
 		byRuntime := f.Name.Name == "Receive" && p.actorOf(f) != nil || p.stateOf(f, "Decide") != nil || slices.ContainsFunc(p.references[f], p.isHandler)
@@ -100,7 +102,8 @@ func (p *program) silentDecisions(h handling) (all []*ast.ReturnStmt) {
 	return all
 }
 
-// mayPassOn reports whether the request, or a ref that it carries, is used on the way to a return statement.
+// mayPassOn reports whether the request of h, or a ref that the request carries, is used in stmt or
+// on a path to it. If so, other code may send the reply.
 func (p *program) mayPassOn(h handling, stmt *ast.ReturnStmt) bool {
 	paths := replyPaths{program: p, names: h.names, scope: h.scope, depth: maxCallDepth}
 	for id := range nodes[*ast.Ident](h.scope) {
@@ -126,7 +129,8 @@ func (p *program) isSilentEffect(e ast.Expr, depth int) bool {
 	return slices.ContainsFunc(p.results(call), func(result ast.Expr) bool { return p.isSilentEffect(result, depth-1) })
 }
 
-// isHandledAround reports whether code before or after a handling may deal with the request.
+// isHandledAround reports whether the request may be answered, forwarded, stashed or kept by code
+// that runs before or after h.scope in the same function.
 func (r replyPaths) isHandledAround(h handling) bool {
 	for id := range nodes[*ast.Ident](bodyOf(h.function)) {
 		if !contains(h.scope, id.Pos()) && r.settles(id) && (r.follows(id, h.body[0], nil) || r.follows(h.body[0], id, nil)) {

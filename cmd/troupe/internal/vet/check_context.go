@@ -12,10 +12,12 @@ var safeAnywhere = []string{"Self", "Parent", "Name", "System", "Now", "Deadline
 
 const escapeFix = "use actor.Go for slow work, or take later := actor.ReplyLater(ctx, request) in the turn and call later.Reply"
 
-// contextSearch finds the contexts in a value that are used in a way which needs their turn.
+// contextSearch searches a value that leaves an actor's turn, such as a message or a goroutine's
+// closure, for an actor.Context that is used in a way that is valid only during the turn.
 type contextSearch struct {
 	*program
-	// counts says which reads of a struct's field are uses of the context that the value has in that field.
+	// counts filters the reads of a struct field that holds an actor.Context. Only the reads for
+	// which it returns true are treated as uses of the escaping context.
 	counts func(read ast.Node) bool
 	found  func(ctx ast.Expr)
 }
@@ -76,7 +78,8 @@ func (p *program) checkKeptContext(stmt *ast.AssignStmt, report reporter) {
 
 func (p *program) isContext(e ast.Expr) bool { return isNamed(p.TypeOf(e), "actor.Context") }
 
-// inValue searches the value e, and the values that e holds or captures.
+// inValue calls s.found for each actor.Context that e is, contains or captures, if that context is
+// used in a way that is valid only during its turn.
 func (s contextSearch) inValue(e ast.Expr, depth int) {
 	if depth == 0 {
 		return
@@ -104,7 +107,8 @@ func (s contextSearch) inValue(e ast.Expr, depth int) {
 	}
 }
 
-// inResults searches what a function of this package returns, and blames the call's argument.
+// inResults searches the values that the function invoked by call returns. If they contain an
+// actor.Context that was passed in, it reports the corresponding argument of call.
 func (s contextSearch) inResults(call *ast.CallExpr, depth int) {
 	inner := contextSearch{s.program, s.counts, func(ctx ast.Expr) {
 		if v := s.variable(ctx); v != nil {
@@ -134,7 +138,8 @@ func (p *program) heldBy(v *types.Var) (all []ast.Expr) {
 	return all
 }
 
-// inFunction searches the receiver of a method value, or what a function literal captures.
+// inFunction searches the function value e for an escaping actor.Context: in the receiver if e is a
+// method value, or in the captured variables if e is a function literal.
 func (s contextSearch) inFunction(e ast.Expr, depth int) {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.SelectorExpr:
@@ -157,8 +162,9 @@ func (s contextSearch) inFunction(e ast.Expr, depth int) {
 	}
 }
 
-// needsTurn reports whether this use of a context is certain to be allowed only in the turn. It follows the context into
-// variables, fields and the functions of this package. Most uses as a context.Context are safe anywhere.
+// needsTurn reports whether the expression ctx, an actor.Context, is certainly used in a way that
+// is valid only during the actor's turn. It follows the value into variables, fields and the
+// functions of the analysed package. Most uses as a plain context.Context are safe anywhere.
 func (s contextSearch) needsTurn(ctx ast.Expr, depth int) bool {
 	switch use := s.parents[ctx].(type) {
 	case *ast.SelectorExpr:
@@ -168,7 +174,7 @@ func (s contextSearch) needsTurn(ctx ast.Expr, depth int) bool {
 			return true // an ask recognizes the actor's context, and blocks the actor's turn
 		}
 		if v := s.receiving(use, ctx); v != nil {
-			return s.holderNeedsTurn(v, depth)
+			return s.variableNeedsTurn(v, depth)
 		}
 		return s.callee(use) == "append" || s.callsInto(use, module) && s.callee(use) != "actor.Self" &&
 			isNamed(s.parameter(use, slices.Index(use.Args, ctx)), "actor.Context")
@@ -177,14 +183,15 @@ func (s contextSearch) needsTurn(ctx ast.Expr, depth int) bool {
 		return ok && !isNamed(ch.Elem(), "context.Context")
 	case *ast.AssignStmt, *ast.ValueSpec, *ast.KeyValueExpr, *ast.CompositeLit:
 		if v := s.assignedTo(ctx); v != nil {
-			return s.holderNeedsTurn(v, depth)
+			return s.variableNeedsTurn(v, depth)
 		}
 		return isNamed(s.elementFor(ctx), "actor.Context")
 	}
 	return false
 }
 
-// elementFor returns the type of the element of a slice or map that gets the value e, or nil.
+// elementFor returns the element type of the slice or map in which e is stored by an assignment or
+// a composite literal, or nil.
 func (p *program) elementFor(e ast.Expr) types.Type {
 	if stmt, ok := p.parents[e].(*ast.AssignStmt); ok {
 		if i := slices.Index(stmt.Rhs, e); i >= 0 {
@@ -200,14 +207,15 @@ func (p *program) elementFor(e ast.Expr) types.Type {
 	return nil
 }
 
-// holderNeedsTurn is needsTurn for the reads of a variable or field that gets a context.
-func (s contextSearch) holderNeedsTurn(v *types.Var, depth int) bool {
+// variableNeedsTurn reports whether the actor.Context that is stored in the variable or field v is
+// used anywhere in a way that is valid only during the actor's turn.
+func (s contextSearch) variableNeedsTurn(v *types.Var, depth int) bool {
 	if depth == 0 || !isNamed(v.Type(), "actor.Context") {
 		return false
 	}
 	reads := s.reads(v)
 	if v.IsField() && v.Exported() && len(reads) == 0 {
-		return true // the field is there for another package
+		return true // assume that another package reads the field
 	}
 	return slices.ContainsFunc(reads, func(read ast.Expr) bool { return (!v.IsField() || s.counts(read)) && s.needsTurn(read, depth-1) })
 }

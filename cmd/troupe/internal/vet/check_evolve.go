@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// impurity is a call that Evolve must not make.
+// impurity describes a call that an entity's Evolve method must not make, because it is
+// nondeterministic or has side effects.
 type impurity struct {
-	call        string // with the functions through which Evolve reaches it
+	call        string // name of the impure function, and the call chain from Evolve
 	consequence string
 }
 
@@ -31,7 +32,9 @@ func checkEvolvePure(p *program, report reporter) {
 	}
 }
 
-// impurityOf returns the first use of the clock, of randomness or of the outside world that a call in f reaches.
+// impurityOf returns the first use of the clock, of randomness or of I/O that call makes, directly
+// or through functions of the analysed package. f is the function that contains call. The boolean
+// is false if there is nothing to report.
 func (p *program) impurityOf(call *ast.CallExpr, f *ast.FuncDecl, visited map[*ast.FuncDecl]bool) (impurity, bool) {
 	switch {
 	case p.runsLater(call, f) && !p.mayRunOffTurn(call):
@@ -56,7 +59,8 @@ func (p *program) impurityOf(call *ast.CallExpr, f *ast.FuncDecl, visited map[*a
 	return impurity{}, false
 }
 
-// observers are the packages of logs and metrics. What they get has no influence on the state.
+// observers lists logging and metrics packages. Values that are passed to them can't affect an
+// entity's state.
 var observers = []string{"log", "expvar", "github.com/rs/zerolog", "go.uber.org/zap", "github.com/prometheus", "go.opentelemetry.io"}
 
 // isOnlyObserved reports whether the value of e goes only into logs and metrics.
@@ -84,7 +88,8 @@ func (p *program) isOnlyObserved(e ast.Expr, depth int) bool {
 	return false
 }
 
-// outside are the functions that use the network, files, a database or other processes. A final dot stands for all methods of a type.
+// outside lists the functions that use the network, files, a database or other processes. An entry
+// that ends with a dot matches all methods of that type.
 var outside = []string{
 	"net/http.Get", "net/http.Head", "net/http.Post", "net/http.PostForm", "net/http.Client.", "net/smtp.SendMail",
 	"net.Dial", "net.DialTimeout", "net.Dialer.", "net.LookupHost", "net.LookupIP",

@@ -10,11 +10,12 @@ import (
 type shared struct {
 	place
 	expr    ast.Expr
-	read    ast.Node // where the sender takes the reference
-	address bool     // the message has the place's address, and not a copy of its value
+	read    ast.Node // node at which the sender reads the reference that it sends
+	address bool     // the message holds the location's address, not a copy of its value
 }
 
-// includes reports whether the receiver sees a write to l.
+// includes reports whether a write to the location l changes memory that the message's receiver can
+// reach through s.
 func (s shared) includes(l place) bool {
 	steps, ok := l.below(s.place)
 	return ok && (s.address || indirect(steps))
@@ -22,7 +23,7 @@ func (s shared) includes(l place) bool {
 
 func checkSentMessage(p *program, report reporter) {
 	for _, s := range p.sends() {
-		if s.kind == asks || s.kind == schedules || s.to != nil && p.isSelf(s.to, p.turnAround(s.call), maxAliases) {
+		if s.kind == asks || s.kind == schedules || s.to != nil && p.isSelf(s.to, p.enclosingTurn(s.call), maxAliases) {
 			continue
 		}
 		for _, part := range p.sharedBy(s.message, maxAliases) {
@@ -31,7 +32,9 @@ func checkSentMessage(p *program, report reporter) {
 	}
 }
 
-// checkShared reports a write to a part of the message that call sends, directly or through functions of this package.
+// checkShared reports a diagnostic if the sender modifies part, which is memory that message refers
+// to, after call has sent the message. If part comes from a parameter, the check continues in the
+// callers, up to depth levels.
 func (p *program) checkShared(call *ast.CallExpr, message ast.Expr, part shared, depth int, report reporter) {
 	const fix = "send a copy, such as slices.Clone or maps.Clone returns"
 	f := enclosing[*ast.FuncDecl](p, call)
@@ -58,7 +61,8 @@ func (p *program) checkShared(call *ast.CallExpr, message ast.Expr, part shared,
 	}
 }
 
-// contents returns a place behind the reference that the message shares, to ask whether that memory is replaced.
+// contents returns a location inside the memory that the message shares with its sender. Callers
+// use it to test whether an assignment makes the sender stop referring to that memory.
 func (s shared) contents() place {
 	if s.address {
 		return s.place
@@ -66,7 +70,8 @@ func (s shared) contents() place {
 	return s.then(element)
 }
 
-// sharedAtCaller translates a part that is reached from a parameter or the receiver into parts of the call's argument.
+// sharedAtCaller rewrites part, which is memory that a message shares with a parameter or the
+// receiver of the called function, in terms of the argument that call passes for it.
 func (p *program) sharedAtCaller(call *ast.CallExpr, argument ast.Expr, part shared, depth int) []shared {
 	switch {
 	case len(part.steps) == 0 && !part.address && part.root.Kind() == types.ParamVar:
@@ -78,7 +83,8 @@ func (p *program) sharedAtCaller(call *ast.CallExpr, argument ast.Expr, part sha
 	return []shared{part}
 }
 
-// sharedBy returns the variables and fields that a message is made of.
+// sharedBy returns the sender's variables and fields from which message is built, and with which it
+// may therefore share memory.
 func (p *program) sharedBy(message ast.Expr, depth int) (all []shared) {
 	for _, part := range p.parts(message) {
 		if call, ok := part.(*ast.CallExpr); ok && depth > 0 {
@@ -103,7 +109,8 @@ func (p *program) sharedBy(message ast.Expr, depth int) (all []shared) {
 	return all
 }
 
-// sharedByResult returns the parts of the receiver and the arguments that a function of this package returns.
+// sharedByResult returns the parts of call's receiver and arguments with which its result may share
+// memory. It handles conversions and calls of functions in the analysed package.
 func (p *program) sharedByResult(call *ast.CallExpr, depth int) (all []shared) {
 	if p.Types[call.Fun].IsType() && !isString(p.TypeOf(call)) {
 		return p.sharedBy(call.Args[0], depth)
@@ -121,7 +128,8 @@ func (p *program) sharedByResult(call *ast.CallExpr, depth int) (all []shared) {
 	return slices.DeleteFunc(all, func(s shared) bool { return s.root == nil })
 }
 
-// replacesPartOf reports whether the function that returns result gives part, or a field of it, other memory.
+// replacesPartOf reports whether the function that contains result reassigns a location that
+// overlaps part. If so, result may no longer share memory with the caller.
 func (p *program) replacesPartOf(result ast.Expr, part shared) bool {
 	return slices.ContainsFunc(p.writes(enclosing[*ast.FuncDecl](p, result).Body), func(w write) bool { return w.replaces && w.overlaps(part.place) })
 }
@@ -131,13 +139,15 @@ func isString(t types.Type) bool {
 	return ok && basic.Info()&types.IsString != 0
 }
 
-// fieldAssigned reports whether a field of the local variable v is assigned before its use.
+// fieldAssigned reports whether the local variable v, or a part of it, is written earlier in the
+// source than the node use.
 func (p *program) fieldAssigned(v *types.Var, use ast.Node) bool {
 	f := enclosing[*ast.FuncDecl](p, use)
 	return f == nil || slices.ContainsFunc(p.writes(f), func(w write) bool { return w.root == v && w.at.Pos() < use.Pos() })
 }
 
-// writeAfter returns a write to the shared memory that can follow the call in the same function.
+// writeAfter finds a write to part, the memory that a message shares with its sender, that can run
+// after the send call in the same function. The boolean reports whether there is one.
 func (p *program) writeAfter(call *ast.CallExpr, part shared) (write, bool) {
 	f := p.function(call)
 	all := p.writes(bodyOf(f))
@@ -152,7 +162,8 @@ func (p *program) writeAfter(call *ast.CallExpr, part shared) (write, bool) {
 			return contains(n, w.root.Pos()) || p.mayAwaitReceiver(n) ||
 				slices.ContainsFunc(all, func(r write) bool { return contains(n, r.at.Pos()) && r.detaches(w.place) })
 		}
-		// The message may have been built earlier, and the sender have other memory by now.
+		// The sender may have pointed its variable at new memory between building the message and
+		// sending it.
 		early := slices.ContainsFunc(all, func(r write) bool {
 			return r.detaches(w.place) && r.at.End() > part.read.Pos() && r.at.Pos() < call.End()
 		})
@@ -163,12 +174,15 @@ func (p *program) writeAfter(call *ast.CallExpr, part shared) (write, bool) {
 	return write{}, false
 }
 
-// mayAwaitReceiver reports whether n asks or receives from a channel, after which the receiver may be done with the message.
+// mayAwaitReceiver reports whether n blocks, for example in an ask or a channel receive. After such
+// a wait, the receiver of an earlier message may have finished using that message.
 func (p *program) mayAwaitReceiver(n ast.Node) bool {
 	return p.callsAny(n, waitsFor...) || slices.ContainsFunc(slices.Collect(ast.Preorder(n)), p.waits)
 }
 
-// writeInLaterTurn returns a write, and its method, that changes the part of an actor's state that a call sends.
+// writeInLaterTurn finds a write by which a later turn can modify part, the piece of an actor's
+// state that call has sent in a message. It returns the write and the method that makes it. The
+// method is nil if there is no such write.
 func (p *program) writeInLaterTurn(call *ast.CallExpr, part shared) (write, *ast.FuncDecl) {
 	stateOf := func(f *ast.FuncDecl) *types.Var {
 		if self := p.actorOf(f); self != nil {
@@ -180,7 +194,7 @@ func (p *program) writeInLaterTurn(call *ast.CallExpr, part shared) (write, *ast
 	if part.root != stateOf(f) || len(part.steps) == 0 && p.actorOf(f) != nil || p.stopsSelf(call) {
 		return write{}, nil
 	}
-	for _, other := range p.methodsBeside(f) {
+	for _, other := range p.siblingMethods(f) {
 		state := stateOf(other)
 		if state == nil || isHook(other) || !p.isEntry(other) {
 			continue
@@ -195,7 +209,9 @@ func (p *program) writeInLaterTurn(call *ast.CallExpr, part shared) (write, *ast
 	return write{}, nil
 }
 
-// isReplacedAround reports whether the turn in which n runs may give l other memory, or be the actor's last.
+// isReplacedAround reports whether the turn that runs n may also reassign the pointer, slice or map
+// that leads to the location l, or whether a caller may stop the actor. In either case, later turns
+// can't modify the memory that was sent.
 func (p *program) isReplacedAround(n ast.Node, l place, depth int) bool {
 	f := enclosing[*ast.FuncDecl](p, n)
 	if f == nil || l.root == nil {

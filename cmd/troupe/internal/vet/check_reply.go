@@ -23,16 +23,19 @@ func checkKeptRequest(p *program, report reporter) {
 	}
 }
 
-// keptSearch follows an answered request back to its source, through variables, arguments and results.
+// keptSearch detects replies to a request that an actor stored in an earlier turn. It traces the
+// request argument of a reply back to its source, through variables, arguments and results.
 type keptSearch struct {
 	*program
 	found func(blamed ast.Expr)
 }
 
-// keepsElements are the functions whose result has the elements of their first argument.
+// keepsElements lists the functions whose result contains the elements of their first argument.
 var keepsElements = []string{"append", "slices.Clone", "maps.Clone", "slices.Collect", "slices.Values", "maps.Values"}
 
-// value searches the source of the request that the steps reach from e. The node use needs that request.
+// value traces a request back to its source, and reports the expression blamed if the request was
+// stored in an earlier turn. The request is at the access path steps within the expression e. use
+// is the node at which the request is read.
 func (s keptSearch) value(use ast.Node, e ast.Expr, steps []string, blamed ast.Expr, depth int) {
 	if operand := addressed(e); operand != nil {
 		e, steps = operand, steps[min(1, len(steps)):]
@@ -56,7 +59,9 @@ func (s keptSearch) value(use ast.Node, e ast.Expr, steps []string, blamed ast.E
 	}
 }
 
-// aliasInActor returns the part of the actor from which the value e was copied, if there is one.
+// aliasInActor follows e back through local variables to the method's receiver, and returns the
+// location in the receiver that corresponds to the access path steps within e. The location's root
+// is nil if e wasn't copied from the receiver.
 func (s keptSearch) aliasInActor(e ast.Expr, steps []string) place {
 	l := s.placeOf(e).then(steps...)
 	for range maxAliases {
@@ -82,7 +87,7 @@ func (s keptSearch) place(use ast.Node, l place, blamed ast.Expr, depth int) {
 			return
 		}
 		if s.parents[value] != nil && !s.isCaptured(l.root, use) {
-			use = value // the copy has the request that its source had then
+			use = value // what matters is the source's value at the time of the copy
 		}
 		s.value(use, value, l.steps, blamed, depth)
 	case !s.isSet(use, l):
@@ -92,7 +97,8 @@ func (s keptSearch) place(use ast.Node, l place, blamed ast.Expr, depth int) {
 	}
 }
 
-// argument continues the search in a caller of the function that has l in a parameter or its receiver.
+// argument continues tracing a request in the calling function. l is the request's location within
+// a parameter or the receiver of the function that call invokes.
 func (s keptSearch) argument(call *ast.CallExpr, l place, depth int) {
 	for _, argument := range s.arguments(call, l.root) {
 		if outer := s.atCaller(call, l); outer.root != nil && depth > 0 {

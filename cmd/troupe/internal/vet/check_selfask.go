@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// waitsFor are the functions that block until the actor in their second argument has acted.
+// waitsFor lists the functions that block until the actor in their second argument has replied or
+// stopped.
 var waitsFor = []string{"actor.Ask", "actor.AskAs", "actor.Call", "actor.GracefulStop", "actor.AwaitTermination"}
 
 func checkSelfAsk(p *program, report reporter) {
@@ -17,12 +18,14 @@ func checkSelfAsk(p *program, report reporter) {
 	}
 }
 
-// checkWait reports a call that waits in an actor's turn for target, if target is that actor.
+// checkWait reports a diagnostic if call, which blocks waiting for the actor target, runs in that
+// same actor's turn. If target is a parameter, the check continues in the callers, up to depth
+// levels.
 func (p *program) checkWait(call *ast.CallExpr, target ast.Expr, depth int, report reporter) {
 	if _, started := p.parents[call].(*ast.GoStmt); started {
 		return
 	}
-	if p.isSelf(target, p.turnAround(call), maxAliases) {
+	if p.isSelf(target, p.enclosingTurn(call), maxAliases) {
 		report(target, "the actor waits for itself in its own turn, so the wait can't succeed: call a method, or use actor.CallThen")
 		return
 	}
@@ -37,7 +40,8 @@ func (p *program) checkWait(call *ast.CallExpr, target ast.Expr, depth int, repo
 	}
 }
 
-// comparesRefs reports whether f may tell its own actor from others, and so avoid the wait.
+// comparesRefs reports whether f compares actor refs. If so, f may be checking for its own ref to
+// avoid waiting for itself.
 func (p *program) comparesRefs(f *ast.FuncDecl) bool {
 	for test := range nodes[*ast.BinaryExpr](f.Body) {
 		if isNamed(p.TypeOf(test.X), "actor.Ref", "actor.PID") {
@@ -81,7 +85,8 @@ func (p *program) isActorOfTurn(e ast.Expr, ctx *types.Var) bool {
 	return self != nil && p.variable(e) == self
 }
 
-// onlyGetsSelf reports whether an actor's field is assigned, and always gets that actor's own ref.
+// onlyGetsSelf reports whether an actor's unexported field is assigned at least once, and every
+// assignment stores that actor's own ref.
 func (p *program) onlyGetsSelf(field *types.Var, depth int) bool {
 	values := p.values[field]
 	return len(values) > 0 && !field.Exported() && !slices.ContainsFunc(values, func(value ast.Expr) bool {
@@ -89,7 +94,7 @@ func (p *program) onlyGetsSelf(field *types.Var, depth int) bool {
 		if !ok || len(stmt.Lhs) != 1 {
 			return true
 		}
-		ctx := p.turnAround(stmt)
+		ctx := p.enclosingTurn(stmt)
 		target, ok := stmt.Lhs[0].(*ast.SelectorExpr)
 		return !ok || !p.isSelf(value, ctx, depth) || !p.isActorOfTurn(target.X, ctx)
 	})

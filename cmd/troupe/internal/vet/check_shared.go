@@ -13,7 +13,7 @@ func checkSharedState(p *program, report reporter) {
 	for _, l := range p.launches {
 		f := enclosing[*ast.FuncDecl](p, l.value)
 		self := p.actorOf(f)
-		if l.code == nil || self == nil && p.handlerAround(l.value) == nil || p.isJoined(l) || p.holdsMessagesBack(f) {
+		if l.code == nil || self == nil && p.enclosingHandler(l.value) == nil || p.isJoined(l) || p.holdsMessagesBack(f) {
 			continue
 		}
 		guarded := p.runsAlone(f, l)
@@ -29,7 +29,8 @@ func checkSharedState(p *program, report reporter) {
 	}
 }
 
-// writesOf returns the writes of a goroutine to the places of the function that starts it.
+// writesOf returns the writes that the goroutine l makes, in terms of the variables of the function
+// that starts it. It returns nil if the goroutine uses a lock.
 func (p *program) writesOf(l launch) (all []write) {
 	if p.synchronizes(l.code) {
 		return nil
@@ -54,13 +55,16 @@ func (p *program) synchronizes(f ast.Node) bool {
 	return p.anyCall(bodyOf(f), maxCallDepth, func(call *ast.CallExpr) bool { return slices.Contains(lockers, p.callee(call)) })
 }
 
-// holdsMessagesBack reports whether the actor with the method f stashes, and so may handle nothing while its goroutine runs.
+// holdsMessagesBack reports whether any method of the actor type that f belongs to stashes
+// messages. Such an actor may be deferring all messages while its goroutine runs, so there may be
+// no race.
 func (p *program) holdsMessagesBack(f *ast.FuncDecl) bool {
-	return f == nil || slices.ContainsFunc(append(p.methodsBeside(f), f), func(m *ast.FuncDecl) bool { return p.callsAny(m, "actor.Context.Stash") })
+	return f == nil || slices.ContainsFunc(append(p.siblingMethods(f), f), func(m *ast.FuncDecl) bool { return p.callsAny(m, "actor.Context.Stash") })
 }
 
-// runsAlone reports whether only one goroutine of the launch may run at a time: a hook starts it, its callback sets the timer
-// for the next, or f sets a flag for it.
+// runsAlone reports whether the actor appears to run at most one instance of the goroutine l at a
+// time. That is assumed if f, the method that starts the goroutine, is a lifecycle hook or sets a
+// boolean flag, or if the goroutine's completion callback schedules a timer for the next run.
 func (p *program) runsAlone(f *ast.FuncDecl, l launch) bool {
 	schedulesNext := func(call *ast.CallExpr) bool { return senders[p.callee(call)].kind == schedules }
 	if callback := p.continuationOf(l.start); callback != nil && p.anyCall(callback, 1, schedulesNext) {
@@ -75,9 +79,11 @@ func (p *program) runsAlone(f *ast.FuncDecl, l launch) bool {
 	})
 }
 
-// isUsedInTurns reports whether a method of the actor uses the field with the place l, outside of the launch and of hooks.
+// isUsedInTurns reports whether the actor that has the method f also uses the field at location l
+// while it handles messages. Uses on other goroutines, in the statement that starts goroutine, and
+// in lifecycle hooks don't count.
 func (p *program) isUsedInTurns(f *ast.FuncDecl, goroutine launch, l place) bool {
-	for _, method := range p.methodsBeside(f) {
+	for _, method := range p.siblingMethods(f) {
 		for e := range nodes[*ast.SelectorExpr](method.Body) {
 			used := p.placeOf(e)
 			if used.root != p.actorOf(method) || isHook(method) || p.mayRunOffTurn(e) || p.runsLater(e, method) || contains(goroutine.start, e.Pos()) {
@@ -91,8 +97,9 @@ func (p *program) isUsedInTurns(f *ast.FuncDecl, goroutine launch, l place) bool
 	return false
 }
 
-// checkSharedReads reports a field that a goroutine reads while turns keep changing it. A field that is merely assigned may be
-// set once, before the goroutine starts.
+// checkSharedReads reports an actor's field that goroutine reads while the actor's turns increment
+// it, append to it, or modify its map entries. Plain assignments are ignored, because such a field
+// may be set only once, before the goroutine starts.
 func (p *program) checkSharedReads(f *ast.FuncDecl, goroutine *ast.FuncLit, report reporter) {
 	self, own := p.actorOf(f), p.writes(goroutine.Body)
 	for e := range nodes[*ast.SelectorExpr](goroutine.Body) {
@@ -100,7 +107,7 @@ func (p *program) checkSharedReads(f *ast.FuncDecl, goroutine *ast.FuncLit, repo
 		if read.root != self || !indirect(read.steps) || p.runsLater(e, goroutine) || slices.ContainsFunc(own, func(w write) bool { return w.overlaps(read) }) {
 			continue
 		}
-		for _, method := range p.methodsBeside(f) {
+		for _, method := range p.siblingMethods(f) {
 			changes := func(w write) bool {
 				steps, ok := (place{self, w.steps}).below(read)
 				return ok && w.root == p.actorOf(method) && !p.mayRunOffTurn(w.at) &&

@@ -24,8 +24,10 @@ func checkValueReceiver(p *program, report reporter) {
 	}
 }
 
-// servesThisTurn reports whether a write to a copy of the actor may be meant to last only for this call, as a default is. A total
-// is meant to last, and so is a map that the call goes on to fill.
+// servesThisTurn reports whether w, a write to a value receiver's copy of the actor, may be
+// intended to last only for this call, as when a default is filled in. Updating a running total, or
+// creating a map that the method then fills, is assumed to be intended to persist. all lists the
+// method's writes.
 func (p *program) servesThisTurn(w write, all []write) bool {
 	reads := p.readsAfter(w)
 	if w.accumulates && !isNamed(p.TypeOf(w.what), "time.Duration") {
@@ -55,7 +57,8 @@ func checkDecideState(p *program, report reporter) {
 				report(w.at, "%v changes the state in Decide, so the state differs from what is stored: %s", w, fix)
 			}
 		}
-		for _, w := range all { // after the graver mistake, because a call gets one report
+		// A second pass: each position is reported once, and the mistake above is worse.
+		for _, w := range all {
 			switch {
 			case w.root == state && p.isLost(f, w):
 				report(w.at, "%v changes Decide's copy of the state, so the change is lost: %s", w, fix)
@@ -71,8 +74,9 @@ func (p *program) isLost(f *ast.FuncDecl, w write) bool {
 	return len(w.steps) > 0 && !indirect(w.steps) && !p.escapesAfter(f, w.root, w.at.End()) && !p.clones(w) && len(p.readsAfter(w)) == 0
 }
 
-// mayBeTransient reports whether a field of a behaviour may be meant not to be stored: a callback or a lock changes the field,
-// or each entity has its own behaviour.
+// mayBeTransient reports whether the field of a persistent behaviour that w changes may be
+// intentionally kept only in memory. That is assumed if w is in a callback, if the method decide
+// takes a lock, or if each entity has its own behaviour value.
 func (p *program) mayBeTransient(decide *ast.FuncDecl, w write) bool {
 	if w.later || p.locks(decide) {
 		return true
@@ -95,7 +99,8 @@ func (p *program) clones(w write) bool {
 	return p.anyCall(w.at, 1, func(call *ast.CallExpr) bool { return strings.HasSuffix(p.callee(call), ".Clone") })
 }
 
-// undoes reports whether second restores the element that first has changed, as after a trial.
+// undoes reports whether the write second reverts the write first, as in code that tries out a
+// change and then restores the old value.
 func (p *program) undoes(first, second write) bool {
 	_, isDeferred := p.parents[second.at].(*ast.DeferStmt)
 	if first.at == second.at || !p.follows(first.at, second.at, nil) && !isDeferred && p.function(second.at) == p.function(first.at) {
@@ -121,7 +126,8 @@ func (p *program) undoes(first, second write) bool {
 	return false
 }
 
-// checkDroppedEffect reports an effect that is built and not used. An effect only describes what is to happen.
+// checkDroppedEffect reports a persistence.Effect that is created and then discarded. An effect
+// does nothing unless Decide returns it.
 func checkDroppedEffect(p *program, report reporter) {
 	for _, stmt := range everywhere[*ast.ExprStmt](p) {
 		call, ok := stmt.X.(*ast.CallExpr)

@@ -9,13 +9,14 @@ import (
 	"golang.org/x/tools/go/cfg"
 )
 
-// nextIteration stands in a path for the step of a range loop, which has no node of its own.
+// nextIteration is a synthetic ast.Node that marks where a range loop advances to its next
+// iteration. The control flow graph has no node for that step.
 type nextIteration struct{ loop *ast.RangeStmt }
 
 func (nextIteration) Pos() token.Pos { return token.NoPos }
 func (nextIteration) End() token.Pos { return token.NoPos }
 
-// neverReturns are the functions that end a path.
+// neverReturns lists the functions that never return to their caller.
 var neverReturns = []string{"panic", "os.Exit", "log.Fatal", "log.Fatalf", "log.Panic", "log.Panicf", "runtime.Goexit", "actor.Context.Abort"}
 
 func (p *program) mayReturn(call *ast.CallExpr) bool {
@@ -40,7 +41,8 @@ func (p *program) follows(from, to ast.Node, blocks func(ast.Node) bool) bool {
 	return false
 }
 
-// reachable is [program.follows] from the beginning of the nearest function around n.
+// reachable reports whether control can flow from the start of the enclosing function to n, without
+// passing a node for which blocks returns true.
 func (p *program) reachable(n ast.Node, blocks func(ast.Node) bool) bool {
 	graph := p.graphs[p.function(n)]
 	return graph == nil || search(graph.Blocks[0], 0, n, blocks, map[*cfg.Block]bool{})
@@ -65,7 +67,7 @@ func search(b *cfg.Block, from int, to ast.Node, blocks func(ast.Node) bool, vis
 	})
 }
 
-// together reports whether one run of a function can pass both nodes.
+// together reports whether a and b can both be executed in one call of their function.
 func (p *program) together(a, b ast.Node) bool {
 	return contains(a, b.Pos()) || contains(b, a.Pos()) || p.follows(a, b, nil) || p.follows(b, a, nil)
 }

@@ -6,21 +6,25 @@ import (
 	"slices"
 )
 
-// runsConcurrently has the functions that run an argument on another goroutine, with the index of that argument.
+// runsConcurrently maps each function that runs an argument on another goroutine to the index of
+// that argument.
 var runsConcurrently = map[string]int{
 	"actor.Go": 1, "actor.GoWith": 2, "actor.Await": 1, "actor.Executor.Go": 0, "actor.Clock.AfterFunc": 1, "actor.System.Promise": 1,
 	"actor.Latch.Notify": 0, "stream.Reply": 2, "time.AfterFunc": 1, "context.AfterFunc": 1, "sync.WaitGroup.Go": 0,
 	"golang.org/x/sync/errgroup.Group.Go": 0, "golang.org/x/sync/errgroup.Group.TryGo": 0,
 }
 
-// launch is a function that runs on another goroutine.
+// launch describes a function that the analysed code starts on another goroutine.
 type launch struct {
-	value ast.Expr // a literal, or the name of a function or method
-	code  ast.Node // the literal or the declaration; nil if it is in another package
+	value ast.Expr // the started function: a literal, or a function or method name
+	// code is the literal or declaration of the started function, or nil if that function is in
+	// another package.
+	code  ast.Node
 	start ast.Node // the go statement or the call that starts the goroutine
 }
 
-// indexLaunches finds the functions that run on other goroutines, also if a function of this package starts them for its caller.
+// indexLaunches records the functions that are started on other goroutines. That includes functions
+// that are passed to a helper in the analysed package, which then starts them.
 func (p *program) indexLaunches() {
 	for _, stmt := range everywhere[*ast.GoStmt](p) {
 		p.addLaunch(stmt.Call.Fun, stmt, maxAliases)
@@ -66,7 +70,8 @@ func (p *program) addLaunch(value ast.Expr, start ast.Node, depth int) {
 	}
 }
 
-// passedFor returns the arguments of all calls for v, if e is the parameter v or an element of it.
+// passedFor returns the arguments that all known callers pass for the parameter v. It returns nil
+// unless e is v itself or an element of v.
 func (p *program) passedFor(v *types.Var, e ast.Expr) (all []ast.Expr) {
 	if v.Kind() != types.ParamVar || slices.ContainsFunc(p.placeOf(e).steps, func(step string) bool { return step != element }) {
 		return nil

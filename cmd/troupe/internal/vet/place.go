@@ -7,13 +7,15 @@ import (
 	"slices"
 )
 
-// place is memory that is reached from a variable.
+// place identifies a memory location by a variable and an access path. For example, if a is a
+// pointer, a.items[i] has the root a and the steps "*", "items" and "[]".
 type place struct {
-	root  *types.Var // nil: unknown
-	steps []string   // names of fields, and the steps below
+	root  *types.Var // variable at which the access path starts; nil if unknown
+	steps []string   // access path: field names, "*" (dereference) and "[]" (element)
 }
 
-// The steps that follow a reference, and so leave the memory of the variable itself.
+// These steps of an access path go through a pointer, slice or map, so they lead outside the
+// variable's own memory.
 const (
 	pointee = "*"
 	element = "[]" // any element of a slice or a map
@@ -21,7 +23,8 @@ const (
 
 func (l place) then(steps ...string) place { return place{l.root, slices.Concat(l.steps, steps)} }
 
-// below returns the steps from outer to l, if outer contains l.
+// below returns the access path that leads from the location outer to l. ok is false unless l is
+// outer or is reached through it.
 func (l place) below(outer place) (steps []string, ok bool) {
 	n := len(outer.steps)
 	if l.root == nil || l.root != outer.root || n > len(l.steps) || !slices.Equal(l.steps[:n], outer.steps) {
@@ -44,7 +47,8 @@ func (l place) overlaps(other place) bool {
 
 func isField(step string) bool { return token.IsIdentifier(step) }
 
-// indirect reports whether the steps follow a reference. A copy of the value shares the memory behind a reference.
+// indirect reports whether the access path steps goes through a pointer, slice or map. If so, a
+// copy of the starting value shares the memory at the end of the path.
 func indirect(steps []string) bool {
 	return slices.Contains(steps, pointee) || slices.Contains(steps, element)
 }
@@ -80,7 +84,9 @@ func (p *program) placeOf(e ast.Expr) place {
 	return place{}
 }
 
-// fields follows a path of field indexes from l, which has type t. It returns the last field and its type, or no type if t is generic.
+// fields follows the field indexes in path from the location l, which has type t. It returns the
+// location and the type of the last field. The type is nil if the path can't be followed, as for a
+// type parameter.
 func fields(l place, t types.Type, path []int) (place, types.Type) {
 	for _, i := range path {
 		if pointer, ok := t.Underlying().(*types.Pointer); ok {
@@ -103,7 +109,9 @@ func addressed(e ast.Expr) ast.Expr {
 	return nil
 }
 
-// through returns the place that the steps reach from the value of e. The place is unknown if the steps stay within a copy of the value.
+// through returns the location that the access path steps reaches from a copy of the value e. It
+// returns the zero place if the path stays within the copy, because the original doesn't share that
+// memory.
 func (p *program) through(e ast.Expr, steps []string) place {
 	if operand := addressed(e); operand != nil && len(steps) > 0 && steps[0] == pointee {
 		return p.placeOf(operand).then(steps[1:]...)
@@ -117,8 +125,10 @@ func (p *program) through(e ast.Expr, steps []string) place {
 	return p.placeOf(e).then(steps...)
 }
 
-// throughGetter is through for the call of a function that may return a part of its receiver or of an argument. Such a
-// function calls no other function of this package, and replaces nothing.
+// throughGetter returns the location that the access path steps reaches from the result of call, if
+// the called function is a getter. A getter returns a part of its receiver or of an argument, calls
+// no other function of the analysed package, and reassigns nothing. For any other function, the
+// result is the zero place.
 func (p *program) throughGetter(call *ast.CallExpr, steps []string) place {
 	f := p.declaration(call)
 	if f == nil || p.anyCall(f.Body, 0, func(inner *ast.CallExpr) bool { return p.declaration(inner) != nil }) ||
@@ -135,7 +145,8 @@ func (p *program) throughGetter(call *ast.CallExpr, steps []string) place {
 	return place{}
 }
 
-// part returns the place that the steps reach from the operand of a selector or an index.
+// part returns the location that the access path steps reaches from operand, which is the x in
+// x.field or x[i].
 func (p *program) part(operand ast.Expr, steps ...string) place {
 	if _, isCall := ast.Unparen(operand).(*ast.CallExpr); isCall {
 		return p.through(operand, steps)
@@ -146,7 +157,8 @@ func (p *program) part(operand ast.Expr, steps ...string) place {
 // maxAliases limits the chain of local variables that a check follows.
 const maxAliases = 8
 
-// aliases returns l, followed by the names of the same memory in the variables from which l's root was copied.
+// aliases returns l, followed by other paths to the same memory through the variables from which
+// l.root was copied. For example, after m := a.items, the location m[k] has the alias a.items[k].
 func (p *program) aliases(l place) (all []place) {
 	for ; l.root != nil && len(all) < maxAliases; l = p.through(p.onlyValue(l.root), l.steps) {
 		all = append(all, l)

@@ -15,27 +15,30 @@ import (
 
 const module = "github.com/troupe-go/troupe"
 
-// program is a package with the indexes that the checks share. Only its cache changes after newProgram.
+// program is the package under analysis, with the indexes that all checks share. After newProgram
+// returns, only the cache in the field summaries is modified.
 type program struct {
 	*types.Info
 	pkg     *types.Package
 	fset    *token.FileSet
 	files   []*ast.File
 	parents map[ast.Node]ast.Node
-	funcs   []*ast.FuncDecl // those with a body
+	funcs   []*ast.FuncDecl // all function and method declarations that have a body
 	decls   map[*types.Func]*ast.FuncDecl
-	graphs  map[ast.Node]*cfg.CFG // of each function literal and declaration
-	// calls are the calls of each function, and references its uses as a value.
+	graphs  map[ast.Node]*cfg.CFG // control flow graph of each function literal and declaration
+	// calls maps each function to its call sites. references maps each function to the expressions
+	// that use it as a value.
 	calls      map[*ast.FuncDecl][]*ast.CallExpr
 	references map[*ast.FuncDecl][]ast.Expr
-	// values are the expressions that are assigned to each variable and field. A range variable gets an index expression.
+	// values maps each variable and field to the expressions that are assigned to it. The variable
+	// v in "for k, v := range x" is recorded with a synthetic expression x[k].
 	values      map[*types.Var][]ast.Expr
-	targetOf    map[ast.Expr]*types.Var // the inverse of values
+	targetOf    map[ast.Expr]*types.Var // variable or field to which each expression is assigned
 	definitions map[*types.Var]*ast.Ident
 	mentions    map[*types.Var][]*ast.Ident
 	launches    []launch
-	offTurn     map[ast.Node]bool // the functions that the launches reach
-	summaries   sync.Map          // summary → []write
+	offTurn     map[ast.Node]bool // functions reachable from goroutines that the package starts
+	summaries   sync.Map          // cache of the results of sharedWrites, from summary to []write
 }
 
 func newProgram(pass *analysis.Pass) *program {
@@ -87,7 +90,8 @@ func (p *program) indexName(id *ast.Ident) {
 	}
 }
 
-// qualified returns the selector that ends with id, or id.
+// qualified returns the selector expression x.id if id is the selected name in one, and otherwise
+// id itself.
 func (p *program) qualified(id *ast.Ident) ast.Expr {
 	if selector, ok := p.parents[id].(*ast.SelectorExpr); ok && selector.Sel == id {
 		return selector
@@ -134,7 +138,7 @@ func (p *program) index(n ast.Node) {
 
 func (p *program) indexFields(literal *ast.CompositeLit) {
 	t := p.TypeOf(literal)
-	if pointer, ok := t.Underlying().(*types.Pointer); ok { // an element whose type is left out
+	if pointer, ok := t.Underlying().(*types.Pointer); ok { // a nested literal whose &T is elided
 		t = pointer.Elem()
 	}
 	s, ok := t.Underlying().(*types.Struct)
@@ -145,22 +149,22 @@ func (p *program) indexFields(literal *ast.CompositeLit) {
 		if pair, ok := value.(*ast.KeyValueExpr); ok {
 			p.assigned(pair.Key, pair.Value)
 		} else {
-			p.gets(s.Field(i).Origin(), value)
+			p.recordAssignment(s.Field(i).Origin(), value)
 		}
 	}
 }
 
 func (p *program) assigned(left, value ast.Expr) {
 	if v := p.fieldOrVariable(left); v != nil {
-		p.gets(v, value)
+		p.recordAssignment(v, value)
 	}
 }
 
-func (p *program) gets(v *types.Var, value ast.Expr) {
+func (p *program) recordAssignment(v *types.Var, value ast.Expr) {
 	p.values[v], p.targetOf[value] = append(p.values[v], value), v
 }
 
-// assignedTo returns the variable or field that gets the value e, or nil.
+// assignedTo returns the variable or field to which e is assigned, or nil.
 func (p *program) assignedTo(e ast.Expr) *types.Var { return p.targetOf[e] }
 
 // fieldOrVariable returns the field or variable that e names, or nil.
@@ -198,7 +202,9 @@ func (p *program) owner(v *types.Var) *ast.FuncDecl {
 	return f
 }
 
-// resolve replaces a local variable that is assigned once by its value.
+// resolve follows local variables that are assigned only once, starting at e, and returns the
+// expression that they stand for. If e isn't such a variable, resolve returns e without
+// parentheses.
 func (p *program) resolve(e ast.Expr) ast.Expr {
 	for range maxAliases {
 		value := p.onlyValue(p.variable(e))
@@ -262,7 +268,8 @@ func enclosing[N ast.Node](p *program, n ast.Node) (found N) {
 
 func contains(n ast.Node, pos token.Pos) bool { return n.Pos() <= pos && pos < n.End() }
 
-// nameOf returns the package's path and the object's name, without Troupe's module: "actor.Ref", "math/rand.Int".
+// nameOf returns the name of obj qualified by its import path, such as "math/rand.Int". Troupe's
+// module path is omitted, as in "actor.Ref".
 func nameOf(obj types.Object) string {
 	if obj.Pkg() == nil {
 		return obj.Name()
@@ -321,7 +328,7 @@ func (p *program) stateOf(f *ast.FuncDecl, names ...string) *types.Var {
 	return p.signature(f).Params().At(0)
 }
 
-// typeText writes a type as the package's source does.
+// typeText formats t as it would be written in the analysed package.
 func (p *program) typeText(t types.Type) string {
 	return types.TypeString(t, func(other *types.Package) string {
 		if other == p.pkg {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// Report is one mistake.
+// Report describes one mistake that a check has found, and its position in the source.
 type Report struct {
 	File    string `json:"file"`
 	Line    int    `json:"line"`

@@ -6,23 +6,24 @@ import (
 	"slices"
 )
 
-// sendKind says what a call does with its message.
+// sendKind classifies a call that sends a message, by who receives the message and when.
 type sendKind int
 
 const (
 	tells     sendKind = iota // the receiver may use the message at any later time
-	schedules                 // the sender gets the message itself, in a later turn
+	schedules                 // a timer delivers the message to its own sender, in a later turn
 	asks                      // the call returns when the receiver has answered
 	answers                   // the message is the answer to a request
 )
 
-// The values of sender.to that aren't the index of an argument.
+// Special values of sender.to, for functions whose destination isn't one of the arguments.
 const (
-	toReceiver = -1 // the operand of the method
+	toReceiver = -1 // the destination is the method's receiver, as in ref.Tell
 	toUnknown  = -2
 )
 
-// sender describes a function that sends: the indexes of the destination and the message among the arguments.
+// sender describes a function that sends a message. to and message are the indexes of the arguments
+// that hold the destination and the message.
 type sender struct {
 	kind        sendKind
 	to, message int
@@ -71,7 +72,7 @@ var senders = map[string]sender{
 type send struct {
 	call    *ast.CallExpr
 	kind    sendKind
-	to      ast.Expr // nil: unknown
+	to      ast.Expr // destination of the message; nil if unknown
 	message ast.Expr
 }
 
@@ -107,7 +108,7 @@ func (p *program) protocol(s send) types.Type {
 	return named(p.TypeOf(s.to)).TypeArgs().At(0)
 }
 
-// answerType returns the type that the call takes as its message.
+// answerType returns the declared type of the parameter to which s passes its message.
 func (p *program) answerType(s send) types.Type {
 	return p.parameter(s.call, slices.Index(s.call.Args, s.message))
 }

@@ -6,20 +6,22 @@ import (
 	"slices"
 )
 
-// continuations are the functions whose last argument is called in a later turn, with the message and the sender of this turn.
+// continuations lists the functions whose last argument is a callback that runs in a later turn of
+// the actor. The callback sees the message and the sender of the turn that made the call.
 var continuations = []string{"actor.Go", "actor.GoWith", "actor.Await", "actor.AwaitCall", "actor.AskThen", "actor.AskAsThen", "actor.CallThen"}
 
-// becomes are the functions that take the handler of later messages.
+// becomes lists the functions that install a new handler for an actor's later messages.
 var becomes = []string{"actor.Become", "actor.Context.Become", "actor.Context.BecomeStacked"}
 
-// isHandler reports whether the function value e is made the handler of messages.
+// isHandler reports whether the function value e is used as a message handler, by being converted
+// to actor.Func or passed to Become.
 func (p *program) isHandler(e ast.Expr) bool {
 	call, ok := p.parents[e].(*ast.CallExpr)
 	return ok && (p.Types[call.Fun].IsType() && isNamed(p.TypeOf(call), "actor.Func") || slices.Contains(becomes, p.callee(call)))
 }
 
-// handlerAround returns the nearest function literal around n that handles later messages, or nil.
-func (p *program) handlerAround(n ast.Node) *ast.FuncLit {
+// enclosingHandler returns the nearest function literal around n that handles later messages, or nil.
+func (p *program) enclosingHandler(n ast.Node) *ast.FuncLit {
 	for f := enclosing[*ast.FuncLit](p, n); f != nil; f = enclosing[*ast.FuncLit](p, f) {
 		if p.isHandler(f) {
 			return f
@@ -28,9 +30,10 @@ func (p *program) handlerAround(n ast.Node) *ast.FuncLit {
 	return nil
 }
 
-// isCaptured reports whether v is a variable that a handler around n keeps from turn to turn.
+// isCaptured reports whether the message handler literal that encloses n captures the local
+// variable v, so that v keeps its value between turns.
 func (p *program) isCaptured(v *types.Var, n ast.Node) bool {
-	handler := p.handlerAround(n)
+	handler := p.enclosingHandler(n)
 	return handler != nil && !contains(handler, v.Pos()) && v.Kind() != types.PackageVar
 }
 
@@ -44,8 +47,9 @@ func (p *program) contextOf(f ast.Node) *types.Var {
 	return nil
 }
 
-// turnAround returns the context of the turn in which n runs, or nil if n may run outside of a turn.
-func (p *program) turnAround(n ast.Node) *types.Var {
+// enclosingTurn returns the actor.Context parameter of the turn in which n runs, or nil if n may run
+// outside of a turn.
+func (p *program) enclosingTurn(n ast.Node) *types.Var {
 	for f := p.function(n); f != nil && !p.isConcurrent(f); f = p.function(f) {
 		if ctx := p.contextOf(f); ctx != nil {
 			return ctx
@@ -57,7 +61,8 @@ func (p *program) turnAround(n ast.Node) *types.Var {
 	return nil
 }
 
-// continuationOf returns the callback if n is a call such as actor.Go, or nil.
+// continuationOf returns the completion callback that n passes, if n is a call of a function such
+// as actor.Go or actor.AskThen. Otherwise it returns nil.
 func (p *program) continuationOf(n ast.Node) ast.Expr {
 	if call, ok := n.(*ast.CallExpr); ok && slices.Contains(continuations, p.callee(call)) {
 		return call.Args[len(call.Args)-1]
@@ -65,7 +70,8 @@ func (p *program) continuationOf(n ast.Node) ast.Expr {
 	return nil
 }
 
-// isSet reports whether the function around use assigns l on every path to use in this turn.
+// isSet reports whether the enclosing function assigns the location l, within the same turn, on
+// every control flow path to the node use.
 func (p *program) isSet(use ast.Node, l place) bool {
 	f := enclosing[*ast.FuncDecl](p, use)
 	if f == nil {
@@ -88,7 +94,9 @@ func (p *program) isSet(use ast.Node, l place) bool {
 	return false
 }
 
-// setsElement reports whether w sets the element that use reads: both have the same index, or w appends and use reads the last element.
+// setsElement reports whether the write w sets the slice or map element that is read in the node
+// use. Either both have the same index expression, or w appends and the read is of the last
+// element.
 func (p *program) setsElement(w write, use ast.Node, steps []string) bool {
 	target := types.ExprString(w.what)
 	for e := range nodes[*ast.IndexExpr](use) {
@@ -100,13 +108,14 @@ func (p *program) setsElement(w write, use ast.Node, steps []string) bool {
 	return false
 }
 
-// isStale reports whether l, which is a part of an actor, can have the value of an earlier turn at use.
+// isStale reports whether the location l, which is part of an actor's state, may still hold a value
+// from an earlier turn when the node use is executed.
 func (p *program) isStale(use ast.Node, l place, depth int) bool {
 	f := enclosing[*ast.FuncDecl](p, use)
 	switch {
 	case f == nil || l.root == nil || p.isSet(use, l):
 		return false
-	case p.handlerAround(use) != nil || f.Name.Name == "Receive" || f.Name.Name == "Decide":
+	case p.enclosingHandler(use) != nil || f.Name.Name == "Receive" || f.Name.Name == "Decide":
 		return true
 	case len(p.calls[f])+len(p.references[f]) == 0: // an unexported method may be called through an interface, in the same turn
 		return f.Name.IsExported() && p.actorOf(f) != nil
@@ -119,8 +128,8 @@ func (p *program) isStale(use ast.Node, l place, depth int) bool {
 		})
 }
 
-// methodsBeside returns the methods of the type that has the method f.
-func (p *program) methodsBeside(f *ast.FuncDecl) []*ast.FuncDecl {
+// siblingMethods returns all methods that have the same receiver type as f, including f.
+func (p *program) siblingMethods(f *ast.FuncDecl) []*ast.FuncDecl {
 	owner := func(f *ast.FuncDecl) types.Object {
 		if f.Recv == nil {
 			return nil

@@ -7,16 +7,16 @@ import (
 	"slices"
 )
 
-// write is a change of memory.
+// write describes an assignment, increment or call that modifies a memory location.
 type write struct {
 	place
 	at ast.Node
 	// what is the changed expression, or the call that changes the memory.
 	what ast.Expr
 
-	replaces    bool // the place refers to other memory afterwards
+	replaces    bool // the new value doesn't reuse the old value's memory
 	clears      bool // the new value is nil or an empty struct
-	accumulates bool // the new value builds on the old value, as a count or a list does
+	accumulates bool // the new value builds on the old one, as with += or append
 	later       bool // the write is in a function literal that may run after its function has returned
 }
 
@@ -27,7 +27,8 @@ func (w write) String() string {
 	return "the assignment to " + types.ExprString(w.what)
 }
 
-// detaches reports whether l is other memory after the write.
+// detaches reports whether w reassigns a pointer, slice or map on the path to the location l, so
+// that l denotes different memory afterwards.
 func (w write) detaches(l place) bool {
 	steps, ok := l.below(w.place)
 	return ok && w.replaces && indirect(steps)
@@ -41,7 +42,8 @@ var changesElements = []string{
 	"sort.Float64s", "sort.Ints", "sort.Slice", "sort.SliceStable", "sort.Strings",
 }
 
-// writes returns the writes in root, with those that functions of this package make through their arguments.
+// writes returns the memory writes in the syntax tree root. It includes the writes that called
+// functions of the analysed package make through their arguments.
 func (p *program) writes(root ast.Node) []write { return p.writesTo(root, maxCallDepth) }
 
 func (p *program) writesTo(root ast.Node, depth int) (all []write) {
@@ -66,7 +68,7 @@ func (p *program) writesTo(root ast.Node, depth int) (all []write) {
 	return all
 }
 
-// assignment returns the write to the operand i of a statement.
+// assignment returns the write that stmt makes to stmt.Lhs[i].
 func (p *program) assignment(stmt *ast.AssignStmt, i int) write {
 	w := write{place: p.placeOf(stmt.Lhs[i]), at: stmt, what: stmt.Lhs[i]}
 	value := ast.Unparen(stmt.Rhs[min(i, len(stmt.Rhs)-1)])
@@ -85,18 +87,20 @@ func (p *program) assignment(stmt *ast.AssignStmt, i int) write {
 	return w
 }
 
-// reuses reports whether e is a slice of l, or appends to such a slice.
+// reuses reports whether e may reuse the backing array of the slice at location l, because e
+// reslices that slice or appends to it.
 func (p *program) reuses(e ast.Expr, l place) bool {
 	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok && p.callee(call) == "append" {
 		e = call.Args[0]
 	}
 	if slice, ok := ast.Unparen(e).(*ast.SliceExpr); ok && (slice.High == nil || slice.Slice3) {
-		return false // the rest of a buffer, or a slice without capacity
+		return false // s[n:] moves past the old elements, and s[:n:n] has no spare capacity
 	}
 	return p.placeOf(e).is(l)
 }
 
-// initializes reports whether w happens only if its place is nil. Such a write leaves existing memory in place.
+// initializes reports whether w is a lazy initialisation, as in "if x == nil { x = ... }". Such a
+// write never replaces existing memory.
 func (p *program) initializes(w write) bool {
 	guard, _ := p.parents[p.parents[w.at]].(*ast.IfStmt)
 	if guard == nil || !contains(guard.Body, w.at.Pos()) {
@@ -106,20 +110,23 @@ func (p *program) initializes(w write) bool {
 	return ok && test.Op == token.EQL && p.Types[test.Y].IsNil() && p.placeOf(test.X).is(w.place)
 }
 
-// initializesFor reports whether w has initialized the memory at l, because w precedes n in the same branch.
+// initializesFor reports whether the memory at location l is newly allocated when n runs, because
+// the lazy initialisation w precedes n in the same "if x == nil" block.
 func (p *program) initializesFor(w write, n ast.Node, l place) bool {
 	steps, ok := l.below(w.place)
 	return ok && indirect(steps) && w.at.End() <= n.Pos() && contains(p.parents[w.at], n.Pos()) && p.initializes(w)
 }
 
-// summary names a result of sharedWrites.
+// summary is the key under which a result of sharedWrites is cached.
 type summary struct {
 	function ast.Node
 	depth    int
 }
 
-// sharedWrites returns the writes of a function under all their names, except those to memory that the function may have
-// replaced before. The caller must not change the result.
+// sharedWrites returns the writes of the function f, with one entry for each alias of the written
+// location. It omits writes through a pointer, slice or map that f may already have reassigned,
+// because they needn't affect the caller's memory. The result is cached, so the caller must not
+// modify it.
 func (p *program) sharedWrites(f ast.Node, depth int) (all []write) {
 	if known, ok := p.summaries.Load(summary{f, depth}); ok {
 		return known.([]write)
@@ -141,7 +148,8 @@ func (p *program) sharedWrites(f ast.Node, depth int) (all []write) {
 	return all
 }
 
-// changedBy returns the writes that a call makes to the caller's places.
+// changedBy returns the writes that call makes through its receiver and arguments, in terms of the
+// caller's variables.
 func (p *program) changedBy(call *ast.CallExpr, depth int) (all []write) {
 	name := p.callee(call)
 	if slices.Contains(changesElements, name) || name == "append" && p.truncated(call.Args[0]) {
@@ -188,10 +196,12 @@ func (p *program) inOtherCase(w write, sig *types.Signature, call *ast.CallExpr)
 
 var lockers = []string{"sync.Mutex.Lock", "sync.RWMutex.Lock", "sync.RWMutex.RLock", "sync.Locker.Lock", "sync.Once.Do"}
 
-// locks reports whether f takes a mutex. Memory under a mutex is shared on purpose.
+// locks reports whether f locks a mutex or uses a sync.Once. The checks assume that such a function
+// shares memory on purpose.
 func (p *program) locks(f *ast.FuncDecl) bool { return p.callsAny(f.Body, lockers...) }
 
-// truncated reports whether e is a slice whose elements an append overwrites: s[:n], or a variable or field that is set to its own s[:0].
+// truncated reports whether appending to the slice e can overwrite existing elements. That is the
+// case if e has the form s[:n], or is a variable or field that is reset with s = s[:0].
 func (p *program) truncated(e ast.Expr) bool {
 	slice, ok := ast.Unparen(e).(*ast.SliceExpr)
 	if ok {
@@ -229,7 +239,8 @@ func (p *program) escapesAfter(f *ast.FuncDecl, v *types.Var, pos token.Pos) boo
 	return false
 }
 
-// readsAfter returns the expressions that may read the value which w has written to a variable's own memory.
+// readsAfter returns the expressions that may read the value that w has written. w must write to a
+// variable or one of its fields directly, not through a pointer, slice or map.
 func (p *program) readsAfter(w write) (all []ast.Expr) {
 	for _, e := range p.reads(w.root) {
 		for isOperand(p.parents[e], e) && p.placeOf(p.parents[e].(ast.Expr)).root != nil {
@@ -246,7 +257,7 @@ func (p *program) readsAfter(w write) (all []ast.Expr) {
 	return all
 }
 
-// isOperand reports whether outer selects a part of e.
+// isOperand reports whether outer has the form e.name or e[i].
 func isOperand(outer ast.Node, e ast.Expr) bool {
 	switch outer := outer.(type) {
 	case *ast.SelectorExpr:
