@@ -1,3 +1,4 @@
-// Package actortest has the fixtures that the tests of package actor and its subpackages share. They
-// use nothing but package actor, unlike package testkit, which those tests can't presume to work.
+// Package actortest provides fixtures for the tests of package actor and its subpackages. Those
+// tests can't assume that package testkit works, so these fixtures use no Troupe package other than
+// actor.
 package actortest

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// NewSystem returns a system that logs nothing, and stops with the test.
+// NewSystem returns an actor system with logging disabled. The system is stopped when the test
+// ends.
 func NewSystem(t *testing.T) *actor.System {
 	t.Helper()
 	quiet := zerolog.Nop()
@@ -29,14 +30,16 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// Recorder records the messages that it receives, and the values that are added.
+// Recorder is an actor that records every message it receives, for a test to inspect. A test can
+// also record values directly with [Recorder.Add].
 type Recorder struct {
 	mu   sync.Mutex
 	seen []any
 	news chan struct{}
 }
 
-// NewRecorder returns a recorder. Adding blocks when 1,000 entries haven't been awaited.
+// NewRecorder returns an empty recorder. [Recorder.Add] blocks while there are 1,000 entries that
+// [Recorder.Next] has not yet consumed.
 func NewRecorder() *Recorder { return &Recorder{news: make(chan struct{}, 1000)} }
 
 // SpawnRecorder spawns a recorder as an actor.
@@ -73,7 +76,8 @@ func (r *Recorder) Count() int {
 	return len(r.seen)
 }
 
-// Next waits for n more entries, and returns all entries so far.
+// Next waits until n entries have been recorded beyond those that earlier calls waited for, and
+// returns all entries so far. It fails the test if no entry arrives for a minute.
 func (r *Recorder) Next(t *testing.T, n int) []any {
 	t.Helper()
 	for range n {

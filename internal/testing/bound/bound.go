@@ -5,11 +5,12 @@ import (
 	"testing"
 )
 
-// Slack is how many bytes a decoder may allocate whatever its input is.
+// Slack is the number of bytes that a decoder may allocate regardless of the size of its input.
 const Slack = 64 << 10
 
-// Allocation fails the test when f allocates more than [Slack] and twice the length
-// of its input, in bytes. It stops the world twice.
+// Allocation calls f, and fails the test if f allocates more than [Slack] + 2*input bytes, where
+// input is the length of the data that f decodes. It calls runtime.ReadMemStats twice, which
+// briefly stops all goroutines.
 func Allocation(t testing.TB, input int, f func()) {
 	t.Helper()
 	var before, after runtime.MemStats

@@ -15,38 +15,43 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
 
-// Version is the server's version.
+// Version is the version of Cassandra that this package runs.
 const Version = "5.0.9"
 
-// The default superuser, who exists with [Options.Password].
+// User and Password are the credentials of Cassandra's default superuser. Clients need them if
+// [Options.Password] is set.
 const (
 	User     = "cassandra"
 	Password = "cassandra"
 )
 
-// Options of a [Cluster].
+// Options configures a [Cluster].
 type Options struct {
 	// Servers is the number of servers. The default is 1.
 	Servers int
 	// DataCentres is the number of data centres, named datacenter1, datacenter2 and so on. The servers
 	// are assigned to them in turn. The default is 1.
 	DataCentres int
-	// Optimize is for benchmarks. It turns on Java's optimizing compiler, a heap of 2 GB and fsync.
-	// Without it a server starts with much less processor time.
+	// Optimize enables Java's optimizing compiler, a heap of 2 GB and fsync, for benchmarks. If it
+	// is false, a server needs much less CPU time to start.
 	Optimize bool
 	// FastSchema makes schema changes about three times as fast, because the server doesn't flush its
 	// system tables. A restart would lose the new tables, so [Server.Run] returns an error.
 	FastSchema bool
-	// Settings adds to cassandra.yaml, or overrides its top-level keys. The values are YAML.
+	// Settings holds top-level keys to add to cassandra.yaml or to override there. The values are
+	// YAML text.
 	Settings map[string]string
-	// JavaFlags follow the other flags of Java, and override them.
+	// JavaFlags are appended to the default flags of the java command, so they take precedence.
 	JavaFlags []string
-	// Prepare may change the command of a server before each start. The index is that of [Cluster.Servers].
+	// Prepare, if not nil, is called before each start of a server and may modify cmd. index is the
+	// server's position in [Cluster.Servers].
 	Prepare func(index int, cmd *exec.Cmd)
-	// Password makes clients log in, as [User] with [Password]. Unlike in a default installation,
-	// every server has a replica of system_auth, so that tests can kill any server.
+	// Password requires clients to log in with the constants [User] and [Password]. Unlike in a
+	// default installation, every server has a replica of system_auth, so that tests can kill any
+	// server and still log in.
 	Password bool
-	// TLS makes clients use TLS, with the files of [Cluster.ClientFiles].
+	// TLS requires clients to connect with TLS. [Cluster.ClientFiles] returns the files that they
+	// need.
 	TLS bool
 	// RequireClientCertificate implies TLS, and refuses clients without a certificate.
 	RequireClientCertificate bool
@@ -54,7 +59,7 @@ type Options struct {
 
 // Cluster is a set of private servers.
 type Cluster struct {
-	// Servers must not be changed.
+	// Servers lists the cluster's servers. Callers must not modify the slice.
 	Servers []*Server
 
 	opt       Options
@@ -62,7 +67,8 @@ type Cluster struct {
 	dir       string
 }
 
-// ForTest starts a cluster that ends with the test. Without Java the test is skipped; with CI=true it fails.
+// ForTest starts a cluster and stops it when the test ends. If Java is missing, the test is
+// skipped, or fails if the environment has CI=true.
 func ForTest(t testing.TB, opt Options) *Cluster {
 	t.Helper()
 	c, err := Start(opt)
@@ -71,14 +77,15 @@ func ForTest(t testing.TB, opt Options) *Cluster {
 	return c
 }
 
-// Require ends a test if err, an error of [Start], isn't nil. It skips the test if the cause is
-// [jvm.ErrNotInstalled], unless CI is true.
+// Require fails the test if err, the error from [Start], is not nil. If the cause is
+// [jvm.ErrNotInstalled], it skips the test instead, unless the environment has CI=true.
 func Require(t testing.TB, err error) {
 	t.Helper()
 	jvm.Require(t, err)
 }
 
-// Install fetches the server unless it is in the cache. [Start] does so too, but needs a route to Maven's repository then.
+// Install downloads Cassandra unless it is already cached. [Start] does the same, so call Install
+// first only if Start will run without network access to the Maven repository.
 func Install() error {
 	_, err := install()
 	return err
@@ -117,7 +124,7 @@ func (c *Cluster) configure() error {
 		if err != nil {
 			return err
 		}
-		defer l.Close() // only after the last one, so that the ports differ
+		defer l.Close() // keep every listener open until the end, so that the ports differ
 		ports[i] = l.Addr().(*net.TCPAddr).AddrPort().Port()
 	}
 	for i := range c.opt.Servers {
@@ -181,7 +188,7 @@ func (c *Cluster) URL(keyspace string) string {
 	return fmt.Sprintf("cassandra://%s%s/%s?replication=%d", login, strings.Join(c.Hosts(), ","), keyspace, len(c.Servers))
 }
 
-// Stop ends all servers and removes their data.
+// Stop kills all servers and removes their data.
 func (c *Cluster) Stop() {
 	for _, s := range c.Servers {
 		s.Kill()

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/jvm"
 )
 
-// started is what a server logs when it serves clients.
+// started is the log message with which a server reports that it accepts clients.
 const started = "Startup complete"
 
 // Server is one server of a [Cluster]. Its methods must not be called concurrently, except Addr, PeerAddr and Log.
@@ -70,14 +70,14 @@ func (s *Server) AwaitPeers() error {
 	return nil
 }
 
-// Kill ends the server as kill -9 does, and waits until it is gone.
+// Kill kills the server, like kill -9, and waits for the process to exit.
 func (s *Server) Kill() {
 	if s.process != nil {
 		s.process.Kill()
 	}
 }
 
-// Freeze stops the server with SIGSTOP. Its connections stay open.
+// Freeze suspends the server with SIGSTOP. Its connections stay open.
 func (s *Server) Freeze() error { return s.process.Freeze() }
 
 // Thaw lets a frozen server continue.

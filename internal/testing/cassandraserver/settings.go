@@ -65,9 +65,9 @@ func (s *Server) settings() map[string]string {
 
 		"commitlog_sync":        "batch",
 		"paxos_variant":         "v2",
-		"write_request_timeout": "10s", // for overloaded machines
+		"write_request_timeout": "10s", // generous, for overloaded test machines
 
-		// Tests create, truncate and drop many tables.
+		// Tests create, truncate and drop many tables, so minimise the work per table.
 		"auto_snapshot":          "false",
 		"top_partitions_enabled": "false",
 		"concurrent_compactors":  "1",
@@ -95,7 +95,8 @@ func (s *Server) javaFlags() []string {
 	c := s.cluster
 	flags := []string{"-Xms2g", "-Xmx2g", "-XX:+UseParallelGC"}
 	if !c.opt.Optimize {
-		// Without fsync, writes still survive the end of the process.
+		// skip_sync turns off fsync. Writes still survive a killed process, because the kernel has
+		// them.
 		flags = []string{"-Xms512m", "-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dcassandra.skip_sync=true",
 			"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"}
 	}
@@ -110,7 +111,9 @@ func (s *Server) javaFlags() []string {
 	}
 	superuserDelay := "0"
 	if s.index > 0 {
-		superuserDelay = "3600000" // Start waits for the first server to create the superuser
+		// Delay the other servers by an hour, so that the first server creates the superuser. Start
+		// waits for that line in the first server's log.
+		superuserDelay = "3600000"
 	}
 	flags = append(flags,
 		"-javaagent:"+filepath.Join(c.installed.Libs, "jamm-0.4.0.jar"),
@@ -120,8 +123,10 @@ func (s *Server) javaFlags() []string {
 		"-Dcassandra.config=file://"+filepath.ToSlash(filepath.Join(s.dir, "cassandra.yaml")),
 		"-Dcassandra-rackdc.properties=file://"+filepath.ToSlash(filepath.Join(s.dir, "rackdc.properties")),
 		"-Dcassandra.storagedir="+s.dir,
-		"-Dorg.apache.cassandra.disable_mbean_registration=true", // GCInspector then logs a harmless NullPointerException
-		"-Dcassandra.memtable_row_overhead_computation_step=100", // shortens a measurement at the start
+		// Without MBeans, GCInspector logs a harmless NullPointerException.
+		"-Dorg.apache.cassandra.disable_mbean_registration=true",
+		// Shorten the measurement of row overhead that Cassandra runs at startup.
+		"-Dcassandra.memtable_row_overhead_computation_step=100",
 		"-Dcassandra.triggers_dir=triggers",
 		"-Dcassandra.skip_wait_for_gossip_to_settle=0",
 		"-Dcassandra.allow_unsafe_join=true", // the addresses and tokens can't collide, so no server waits for the others

@@ -1,5 +1,5 @@
-// Package clustertest runs clusters in tests: all nodes in one process, over a network in
-// memory, and in virtual time, so that minutes of silence cost nothing.
+// Package clustertest runs clusters in tests. All nodes run in one process, over an in-memory
+// network and in virtual time, so a test can wait for long timeouts at almost no cost.
 //
 //	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 //		nodes := w.Start("a:1", "b:1", "c:1")
@@ -9,15 +9,16 @@
 //
 // # Guarantees
 //
-//   - The test runs in a bubble of testing/synctest: time moves only when every goroutine
-//     of every node waits.
-//   - At the end all nodes are stopped, even if the test has failed. A node that doesn't stop
-//     in order fails the test.
-//   - A test fails if a singleton or shard runs on two nodes for long; see cluster/audit.
-//   - If a wait times out, the failure shows what each node sees.
+//   - The test runs in a testing/synctest bubble: time advances only when every goroutine of every
+//     node is blocked.
+//   - All nodes are stopped at the end, even if the test has failed. The test fails if a node
+//     doesn't shut down gracefully.
+//   - The test fails if a singleton or shard runs on two nodes for long enough that cluster/audit
+//     reports it.
+//   - If a wait times out, the failure message includes each node's view of the membership.
 //
 // # Limits
 //
-// The order of events within one instant isn't fixed. For clusters that are replayed from
-// a seed see testkit/simtest; for the kernel and its sockets start real nodes.
+// Events at the same virtual instant run in no fixed order. Use testkit/simtest for runs that are
+// reproducible from a seed, and real nodes to test the behaviour of the kernel and its sockets.
 package clustertest

@@ -21,34 +21,35 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// World is a network with the nodes of a test. [Run] makes one. Its methods that start,
-// stop and wait are for the test's own goroutine.
+// World holds the nodes of a test and their in-memory network. [Run] creates it. Call the methods
+// that start, stop or wait for nodes only from the test's own goroutine.
 type World struct {
-	// Net connects the nodes. It knows each by its address.
+	// Net is the in-memory network between the nodes. Its methods identify a node by its address.
 	Net *memnet.Network
-	// Seeds are the seeds of the nodes that are started from now on. Default: the address
-	// of the first node.
+	// Seeds lists the seed nodes for each node that is started after the field is set. Default: the
+	// address of the first node.
 	Seeds []string
-	// Configure, if not nil, changes the configuration of every node.
+	// Configure, if not nil, is called to modify each node's configuration before the node starts.
 	Configure func(*Config)
-	// Twice says that the test makes singletons or shards run on two nodes. Otherwise the
-	// test fails if the audit finds that.
+	// Twice must be set by a test that deliberately runs a singleton or shard on two nodes at once.
+	// Otherwise the test fails if the cluster's audit finds such a duplicate.
 	Twice bool
-	// CutOff says that the test exhausts the budget of a stop. Otherwise the test fails if a stop times out.
+	// CutOff must be set by a test that deliberately lets a node's shutdown exceed its stop budget.
+	// Otherwise the test fails if a shutdown times out.
 	CutOff bool
 
 	t     *testing.T
-	nodes []*cluster.Cluster // also those that have stopped
+	nodes []*cluster.Cluster // every node that was started, including stopped ones
 }
 
-// Config is the configuration of a node: of its part in the cluster, and of its actor
-// system.
+// Config holds the cluster configuration and the actor system configuration of one node.
 type Config struct {
 	cluster.Config
 	System actor.Config
 }
 
-// Run runs a test in a bubble of its own time.
+// Run calls test with an empty [World], in the virtual time of a synctest bubble. Afterwards it
+// stops all nodes.
 func Run(t *testing.T, test func(t *testing.T, w *World)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -100,8 +101,8 @@ func (w *World) Open(addr string, change ...func(*Config)) *cluster.Cluster {
 	return n
 }
 
-// Start starts nodes, all at once, and waits until they and those that run already are
-// one cluster.
+// Start starts a node at each address, and waits until the new nodes and those already running have
+// formed one cluster. It returns the new nodes.
 func (w *World) Start(addrs ...string) []*cluster.Cluster {
 	w.t.Helper()
 	var started []*cluster.Cluster
@@ -112,7 +113,7 @@ func (w *World) Start(addrs ...string) []*cluster.Cluster {
 	return started
 }
 
-// Stop stops a node in order.
+// Stop shuts n down gracefully, and fails the test on an error. [World.CutOff] permits a timeout.
 func (w *World) Stop(n *cluster.Cluster) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -124,7 +125,8 @@ func (w *World) Stop(n *cluster.Cluster) {
 	}
 }
 
-// Crash ends a node without telling the others. Another can then start at its address.
+// Crash simulates a crash by stopping n while it is cut off from the other nodes. A new node can
+// then start at the same address.
 func (w *World) Crash(n *cluster.Cluster) {
 	w.t.Helper()
 	w.Cut(n)
@@ -141,7 +143,8 @@ func (w *World) Stall(nodes ...*cluster.Cluster) { w.links(nodes, w.Net.Stall) }
 // Heal undoes Cut and Stall.
 func (w *World) Heal(nodes ...*cluster.Cluster) { w.links(nodes, w.Net.Heal) }
 
-// links changes the links between these nodes and all others.
+// links calls change for each pair of addresses in which a belongs to one of the given nodes and b
+// to any other node.
 func (w *World) links(nodes []*cluster.Cluster, change func(a, b string)) {
 	inside, all := addresses(nodes), addresses(w.nodes)
 	for _, a := range inside {
@@ -160,8 +163,9 @@ func addresses(nodes []*cluster.Cluster) (all []string) {
 	return all
 }
 
-// AwaitUp waits until each of these nodes sees exactly them: all Up, and none unreachable.
-// Without nodes it waits for all that haven't left or been removed.
+// AwaitUp waits until the view of each given node contains exactly the given nodes, all Up and
+// reachable. If nodes is empty, it uses every node that hasn't left or been removed. The test fails
+// if this takes longer than limit.
 func (w *World) AwaitUp(limit time.Duration, nodes ...*cluster.Cluster) {
 	w.t.Helper()
 	if len(nodes) == 0 {
@@ -172,7 +176,7 @@ func (w *World) AwaitUp(limit time.Duration, nodes ...*cluster.Cluster) {
 	})
 }
 
-// sees reports whether a view has exactly these nodes, all Up and reachable.
+// sees reports whether the members of v are exactly the given nodes, all Up and reachable.
 func sees(v membership.View, nodes []*cluster.Cluster) bool {
 	return len(v.Members()) == len(nodes) && len(v.Unreachable()) == 0 &&
 		!slices.ContainsFunc(nodes, func(n *cluster.Cluster) bool {
@@ -181,8 +185,9 @@ func sees(v membership.View, nodes []*cluster.Cluster) bool {
 		})
 }
 
-// Until lets time pass until holds returns true. It looks when all goroutines wait, so
-// holds may read what they have written.
+// Until advances virtual time until holds returns true. If limit passes first, it fails the test
+// with the description what. holds is called only while all other goroutines are blocked, so it may
+// read their data without locking.
 func (w *World) Until(what string, limit time.Duration, holds func() bool) {
 	w.t.Helper()
 	for end := time.Now().Add(limit); ; time.Sleep(10 * time.Millisecond) {
@@ -196,7 +201,7 @@ func (w *World) Until(what string, limit time.Duration, holds func() bool) {
 	}
 }
 
-// views describes what each node sees.
+// views formats each node's view of the membership, for failure messages.
 func (w *World) views() string {
 	var b strings.Builder
 	for _, n := range w.nodes {

@@ -1,4 +1,4 @@
-// Package components has only tests. Each file checks one concern in all the components that it
-// applies to: admission, the limits of queues and of memory, workers, streamed answers,
-// certificates, the audit of owners, and the reports of a program's mistakes.
+// Package components contains only tests. Each file checks one concern across all the components
+// that it applies to: load shedding, queue and memory limits, workers, streamed replies,
+// certificates, the audit for duplicate owners, and the reporting of programming errors.
 package components

@@ -1,6 +1,6 @@
-// Package coresim has what the simulators of protocol cores share: virtual time and a lossy network.
-// The same seed gives the same run.
+// Package coresim provides virtual time and a lossy network for the simulators that test protocol
+// cores. The same seed reproduces the same run.
 //
-// A protocol with timeouts runs in a [Loop], where messages take time. A protocol that must tolerate
-// any order keeps its messages in a [Wire], which delivers them at random.
+// Use a [Loop], which delivers messages after a simulated delay, for a protocol with timeouts. Use
+// a [Wire], which delivers messages in random order, for a protocol that must tolerate any order.
 package coresim

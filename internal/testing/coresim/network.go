@@ -6,18 +6,21 @@ import (
 	"time"
 )
 
-// Send transmits a message over a lossy network: it may be lost, duplicated, overtaken, or very late.
-// Most messages keep their order within a lane, and take up to latency.
+// Send simulates sending a message over a lossy network, and calls deliver each time that the
+// message arrives. The message may be lost, duplicated, reordered or very late. lane names a
+// simulated connection: most messages on one lane arrive in order, after a delay of at most
+// latency.
 func (l *Loop) Send(lane string, latency time.Duration, deliver func()) {
 	if l.Random.Float64() < l.Stale {
 		l.After(l.late(), deliver)
 	}
+	// One message in 20 is sent twice.
 	for range 1 + l.Random.IntN(20)/19 {
 		switch {
 		case l.Random.Float64() < l.Loss:
 		case l.Random.Float64() < l.Stale/2:
 			l.After(l.late(), deliver)
-		case l.Random.IntN(10) == 0: // on a new connection, while others are still on the old one
+		case l.Random.IntN(10) == 0: // reordered, as when a new connection overtakes the old one
 			l.After(l.Jitter(latency*5/2), deliver)
 		default:
 			l.SendInOrder(lane, latency, deliver)
@@ -25,10 +28,12 @@ func (l *Loop) Send(lane string, latency time.Duration, deliver func()) {
 	}
 }
 
-// late returns mostly some seconds, and sometimes so long that the message's subject no longer exists.
+// late returns a random delay for a stale message. The delay is usually a few seconds, but can
+// reach 64 s, by which time whatever the message refers to may no longer exist.
 func (l *Loop) late() time.Duration { return l.Jitter(time.Second << l.Random.IntN(7)) }
 
-// SendInOrder delivers a message once, after the earlier messages of its lane.
+// SendInOrder schedules exactly one call of deliver, after a random delay of up to latency, but not
+// before the earlier messages on the same lane (simulated connection).
 func (l *Loop) SendInOrder(lane string, latency time.Duration, deliver func()) {
 	at := l.Now.Add(l.Jitter(latency))
 	if last := l.lanes[lane]; at.Before(last) {
@@ -38,10 +43,11 @@ func (l *Loop) SendInOrder(lane string, latency time.Duration, deliver func()) {
 	l.After(at.Sub(l.Now), deliver)
 }
 
-// Wire has the messages in flight.
+// Wire holds the simulated messages that have been sent but not yet delivered.
 type Wire[M any] []M
 
-// Take returns a random message of a wire that isn't empty. One in ten stays, and so arrives again.
+// Take returns a random message from w, which must not be empty. Nine times in ten it removes the
+// message; otherwise the message stays in w to simulate a duplicate.
 func (w *Wire[M]) Take(random *rand.Rand) M {
 	at := random.IntN(len(*w))
 	m := (*w)[at]

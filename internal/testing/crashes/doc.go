@@ -1,3 +1,4 @@
-// Package crashes has only tests. They give each component that repeats work after a crash an item
-// that ends every process that handles it, and count how many hosts that costs.
+// Package crashes contains only tests, for the components that retry work after a crash. Each test
+// submits a poison item, which crashes any process that handles it, and counts how many hosts are
+// lost.
 package crashes

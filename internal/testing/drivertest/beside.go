@@ -21,12 +21,13 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// beside is a service whose journal has no SQL.
+// beside is the fixture of [BesideJournal]: a service that keeps its journal in a store without
+// SQL, and uses a separate SQL database.
 type beside struct {
 	t        *testing.T
 	drivers  []persistence.Driver
 	settings troupe.Settings
-	handled  atomic.Int64 // events, by the projection without a transaction
+	handled  atomic.Int64 // number of events handled by the non-transactional projection
 	plain    actor.Ref[projection.Command]
 }
 
@@ -37,12 +38,13 @@ func (b *beside) start(setup func(*troupe.Node) error, args ...string) (*troupe.
 	}
 	n, err := troupe.Start(b.t.Context(), "test", o, setup)
 	if err == nil {
-		b.t.Cleanup(func() { _ = n.Stop(context.Background()) }) // the checks see the result where it matters
+		// The error is ignored here; checks that care about it call Stop themselves.
+		b.t.Cleanup(func() { _ = n.Stop(context.Background()) })
 	}
 	return n, err
 }
 
-// run starts a node with the database at url, and stops the node after check.
+// run starts a node that uses the SQL database at url, calls check, and stops the node.
 func (b *beside) run(url string, check func(n *node)) {
 	n := &node{}
 	_, err := b.start(func(node *troupe.Node) (err error) {
@@ -60,7 +62,8 @@ func (b *beside) run(url string, check func(n *node)) {
 	require.NoError(b.t, n.Stop(b.t.Context()))
 }
 
-// add stores the event seq of a counter, and requires that both projections have handled each event once.
+// add increments the counter "a", which must store event number seq. It then checks that both
+// projections have handled each event exactly once.
 func (b *beside) add(ctx context.Context, n *node, seq int) {
 	sum, err := actor.Ask(ctx, n.counters.Ref("a"), add{By: 1})
 	require.NoError(b.t, err)
@@ -75,7 +78,9 @@ func (b *beside) add(ctx context.Context, n *node, seq int) {
 	require.EqualValues(b.t, seq, b.handled.Load())
 }
 
-// BesideJournal checks a driver's database as that of the flag -sql. url and other are two databases that no such node has used.
+// BesideJournal tests driver as the provider of the separate SQL database (the flag -sql) of a node
+// whose journal has no SQL. url and other must name two databases that have never been used for
+// -sql.
 func BesideJournal(t *testing.T, driver persistence.Driver, url, other string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -108,7 +113,9 @@ func BesideJournal(t *testing.T, driver persistence.Driver, url, other string) {
 	require.NoError(t, n.Backend().DB.QueryRow("SELECT count(*) FROM added").Scan(new(int)), "a node without a store reads the tables")
 }
 
-// warnsOfNewDatabase reports whether a node says at its start that the journal's reminders may be in another database.
+// warnsOfNewDatabase starts a node with -sql set to url. It reports whether the node warns that its
+// journal has never been used with this database, which means that reminders may be stored in
+// another one.
 func (b *beside) warnsOfNewDatabase(url string) bool {
 	path := filepath.Join(b.t.TempDir(), "log")
 	log, err := os.Create(path)
@@ -126,7 +133,9 @@ func (b *beside) warnsOfNewDatabase(url string) bool {
 
 func nothing(*troupe.Node) error { return nil }
 
-// checkJoins lets nodes with the same database, with none and with another one join.
+// checkJoins checks which nodes can join a cluster whose -sql database is url. Nodes with the same
+// database or with none are accepted. A node that uses other is refused, or fails its readiness
+// check if it joined through a member without a database.
 func (b *beside) checkJoins(url, other string) {
 	t := b.t
 	join := func(args ...string) (*troupe.Node, error) {

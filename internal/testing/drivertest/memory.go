@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// MemoryDriver is a driver without SQL that opens one store for all URLs with the scheme memory.
+// MemoryDriver is a persistence driver without SQL. It returns Store for every URL that begins with
+// memory://.
 type MemoryDriver struct {
 	persistence.WithoutSQL
 	Store persistence.DurableStore
@@ -24,7 +25,8 @@ func (d MemoryDriver) OpenStore(context.Context, persistence.Location) (persiste
 	return d.Store, nil
 }
 
-// MemoryStore is a [persistence.DurableStore] that outlasts its nodes, and has no offsets or reminders.
+// MemoryStore is an in-memory [persistence.DurableStore] that keeps its data when the nodes that
+// use it stop. It stores no projection offsets or reminders.
 type MemoryStore struct {
 	*persistence.Memory
 	// Closes counts the calls of Close.
@@ -42,7 +44,8 @@ func NewMemoryStore(id string) *MemoryStore {
 // ID implements [persistence.DurableStore].
 func (s *MemoryStore) ID() string { return s.id }
 
-// Claim notes the stamp of the epoch. Every writer claims first.
+// Claim records the highest cluster stamp of any epoch, for [MemoryStore.Stamp], and then claims
+// id. Other writes needn't record the stamp, because every writer calls Claim first.
 func (s *MemoryStore) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	for seen := s.stamp.Load(); seen < epoch.Cluster && !s.stamp.CompareAndSwap(seen, epoch.Cluster); {
 		seen = s.stamp.Load()
@@ -56,7 +59,7 @@ func (s *MemoryStore) Stamp(context.Context) (uint64, error) { return s.stamp.Lo
 // Err implements [persistence.DurableStore].
 func (*MemoryStore) Err() error { return nil }
 
-// Close implements [persistence.DurableStore]. The data stays.
+// Close implements [persistence.DurableStore]. It counts the call and keeps the data.
 func (s *MemoryStore) Close() error {
 	s.Closes.Add(1)
 	return nil

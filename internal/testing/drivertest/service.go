@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// add is the command and the event of a counter.
+// add serves both as the command that increments a counter and as the resulting event.
 type add struct {
 	actor.Returns[int]
 	By int
@@ -71,7 +71,8 @@ func (n *node) setup(node *troupe.Node) (err error) {
 	return err
 }
 
-// start returns a node that is Up, or why it has ended.
+// start starts a node with the store at url and waits until it is Up. If the node stops first,
+// start returns the cause as an error.
 func start(t *testing.T, driver persistence.Driver, url, owner string, args ...string) (*node, error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	n, up, done := &node{ended: make(chan error, 1)}, make(chan struct{}), make(chan struct{})
@@ -95,8 +96,8 @@ func start(t *testing.T, driver persistence.Driver, url, owner string, args ...s
 	}
 }
 
-// Service checks that a service keeps its data with a driver, and that other clusters can't damage it.
-// url and other are two empty stores.
+// Service tests driver with a complete service: the data must survive a change of cluster, and
+// other clusters must not be able to damage it. url and other must name two empty stores.
 func Service(t *testing.T, driver persistence.Driver, url, other string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -114,7 +115,8 @@ func Service(t *testing.T, driver persistence.Driver, url, other string) {
 	_, err = start(t, driver, other, "", "-seeds", seed)
 	require.ErrorIs(t, err, cluster.ErrIncompatible, "a node with another store")
 
-	// A second cluster has the same owner by mistake. The first stops instead of staying fenced.
+	// A second cluster is started with the same owner name by mistake, and fences the first. The
+	// first must stop instead of running on with failing writes.
 	second, err := start(t, driver, url, "")
 	require.NoError(t, err)
 	_, err = increment(second, "a")

@@ -1,7 +1,8 @@
-// Package frozen lets a test hold a released interface to its record in the folder api: Go
-// declarations, configuration keys, commands and flags, HTTP routes, or metrics.
+// Package frozen lets a test check that a released interface stays compatible. The interface can
+// consist of Go declarations, configuration keys, commands and flags, HTTP routes, or metrics.
 //
-// A record has one line for each fact that a user's program can depend on. make api adds lines, and
-// removes only lines that the newest release doesn't have. The tests that call [Check] have "API" in
-// their names, which is how make api finds them.
+// Each interface has a record: a file in the folder api with one line for each fact that a user's
+// program can depend on. "make api" adds new lines to the records, and removes a line only if it is
+// not part of the newest release. Tests that call [Check] must have "API" in their names so that
+// "make api" runs them.
 package frozen

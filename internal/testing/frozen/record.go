@@ -13,9 +13,10 @@ import (
 	"testing"
 )
 
-// Check compares lines with a record, whose name is relative to the folder api. With update, Check
-// rewrites the record, and deletes a record without lines. A change that breaks programs of the newest
-// release fails the test in either mode.
+// Check fails the test if lines, which describe the current API, differ from the file named record
+// in the folder api. If update is true, Check rewrites the file instead, or deletes it if lines is
+// empty. In either mode the test fails if the change would break programs written for the newest
+// release.
 func Check(t *testing.T, record string, lines []string, update bool) {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -70,20 +71,22 @@ func check(folder, record string, lines []string, update bool) error {
 	return nil
 }
 
-// breaks returns an error if lines break a program that was written against the released lines.
+// breaks returns an error if the current API, described by lines, would break a program written for
+// the API described by released.
 func breaks(released, lines []string) error {
 	if removed := without(released, lines); len(removed) > 0 {
 		return fmt.Errorf("these were removed or changed, which breaks released programs:\n\t%s\n"+
 			"Keep them, mark them as deprecated, and add the new form", strings.Join(removed, "\n\t"))
 	}
-	if demands := newDemands(released, without(lines, released)); len(demands) > 0 {
+	if methods := newInterfaceMethods(released, without(lines, released)); len(methods) > 0 {
 		return fmt.Errorf("these methods were added to interfaces that users implement, which breaks released programs:\n\t%s\n"+
-			"Declare a second, optional interface instead", strings.Join(demands, "\n\t"))
+			"Declare a second, optional interface instead", strings.Join(methods, "\n\t"))
 	}
 	return nil
 }
 
-// releasedLines reads a record from the commit of the newest release, which the file baseline names.
+// releasedLines returns the lines that the file record had in the newest release. The file
+// "baseline" in folder names the commit of that release.
 func releasedLines(folder, record string) ([]string, error) {
 	baseline, err := os.ReadFile(filepath.Join(folder, "baseline"))
 	if err != nil {
@@ -91,7 +94,7 @@ func releasedLines(folder, record string) ([]string, error) {
 	}
 	commit := strings.TrimSpace(string(baseline))
 	text, err := exec.Command("git", "-C", folder, "ls-tree", commit, "--", record).Output()
-	if err == nil && len(text) > 0 { // otherwise the whole record is new
+	if err == nil && len(text) > 0 { // empty output means that the release didn't have this file
 		text, err = exec.Command("git", "-C", folder, "show", commit+":./"+record).Output()
 	}
 	if err != nil {
@@ -116,8 +119,9 @@ var (
 	interfaceMethod = regexp.MustCompile(`^type (\w+) interface, \w+\(`)
 )
 
-// newDemands returns the added lines that are methods of released interfaces that users can implement.
-func newDemands(released, added []string) (demands []string) {
+// newInterfaceMethods returns the lines of added that declare a new method on a released interface that
+// users can implement. Such a method would break the users' implementations.
+func newInterfaceMethods(released, added []string) (methods []string) {
 	open := map[string]bool{}
 	for _, line := range released {
 		if m := openInterface.FindStringSubmatch(line); m != nil {
@@ -126,8 +130,8 @@ func newDemands(released, added []string) (demands []string) {
 	}
 	for _, line := range added {
 		if m := interfaceMethod.FindStringSubmatch(line); m != nil && open[m[1]] {
-			demands = append(demands, line)
+			methods = append(methods, line)
 		}
 	}
-	return demands
+	return methods
 }

@@ -12,14 +12,15 @@ import (
 	"os/exec"
 )
 
-// Package is what go list says about a package.
+// Package holds selected fields of the output of "go list -json" for one package.
 type Package struct {
 	ImportPath, Name, Dir, Export string
 	GoFiles, Imports              []string
 	Module                        struct{ Path string }
 }
 
-// List runs go list in a directory, with further flags and the patterns.
+// List runs "go list" in dir and returns the packages. args holds additional flags and the package
+// patterns.
 func List(dir string, args ...string) (all []Package, err error) {
 	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Name,Dir,Export,GoFiles,Imports,Module"}, args...)...)
 	var stderr bytes.Buffer
@@ -38,7 +39,8 @@ func List(dir string, args ...string) (all []Package, err error) {
 	return all, nil
 }
 
-// Compiled compiles the packages that the arguments of go list name, and returns their importer.
+// Compiled runs "go list -export" with args in dir, and returns an importer that reads the export
+// data of the listed packages.
 func Compiled(dir string, fset *token.FileSet, args ...string) (types.Importer, error) {
 	all, err := List(dir, append([]string{"-export"}, args...)...)
 	if err != nil {

@@ -1,7 +1,11 @@
-// Package jvm fetches and runs the Java servers of packages kafkaserver and cassandraserver.
+// Package jvm downloads and runs the Java servers of packages kafkaserver and cassandraserver.
 //
-// [Install] needs Java 17, and Maven to fetch a server once into the user's cache folder.
-// On Linux a [Process] ends with the process that started it.
+// [Install] needs Java 17, and Maven to download a server once into the user's cache folder. On
+// Linux a [Process] is killed when the process that started it exits.
 package jvm
 
-// Read install.go, process.go, freeze_unix.go, freeze_other.go.
+// Design: an Installation is a folder of jar files, which Maven fills under a temporary name and
+// which is then renamed, so concurrent test programs can install without a lock. A Process writes
+// its output to a file, which callers poll to learn that the server is ready.
+//
+// Start reading with install.go, then process.go.

@@ -4,8 +4,8 @@ package jvm
 
 import "errors"
 
-// Freeze needs the signals of Unix.
+// Freeze returns errors.ErrUnsupported, because suspending a process requires Unix signals.
 func (p *Process) Freeze() error { return errors.ErrUnsupported }
 
-// Thaw needs the signals of Unix.
+// Thaw returns errors.ErrUnsupported, because resuming a process requires Unix signals.
 func (p *Process) Thaw() error { return errors.ErrUnsupported }

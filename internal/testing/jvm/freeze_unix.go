@@ -4,7 +4,7 @@ package jvm
 
 import "syscall"
 
-// Freeze stops the server with SIGSTOP. Its connections stay open.
+// Freeze suspends the server with SIGSTOP. Its connections stay open.
 func (p *Process) Freeze() error { return p.process.Signal(syscall.SIGSTOP) }
 
 // Thaw lets a frozen server continue.

@@ -21,9 +21,9 @@ var ErrNotInstalled = errors.New("this server needs Java 17 or later and Maven (
 // Artifact names a library in Maven's repositories.
 type Artifact struct{ Group, Name, Version string }
 
-// Installation is a server that is ready to run.
+// Installation holds the paths that are needed to run a downloaded Java server.
 type Installation struct {
-	Java string // the path of the program java
+	Java string // path of the java executable
 	Libs string // the folder of the server's libraries
 }
 
@@ -38,7 +38,8 @@ func Install(name string, artifacts ...Artifact) (Installation, error) {
 	return Installation{Java: java, Libs: libs}, err
 }
 
-// Require ends a test if err isn't nil. It skips the test if the cause is [ErrNotInstalled], unless CI is true.
+// Require fails the test if err is not nil. If the cause is [ErrNotInstalled], it skips the test
+// instead, unless the environment has CI=true.
 func Require(t testing.TB, err error) {
 	t.Helper()
 	if errors.Is(err, ErrNotInstalled) {
@@ -58,7 +59,7 @@ func pom(artifacts []Artifact) []byte {
 	return append(text, "</dependencies></project>\n"...)
 }
 
-// findJava returns the path of a Java that is new enough.
+// findJava returns the path of the java executable, which must be version 17 or later.
 func findJava() (string, error) {
 	java, err := exec.LookPath("java")
 	if err != nil {
@@ -109,7 +110,8 @@ func fetch(name string, artifacts []Artifact) (string, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("fetch %s with Maven: %w\n%s", name, err, out)
 	}
-	// The folder appears complete or not at all. A concurrent installation may have been first.
+	// The rename is atomic, so no process sees an incomplete folder. It fails if a concurrent
+	// installation finished first, which is fine as long as the folder exists.
 	err = os.Rename(filepath.Join(work, "libs"), libs)
 	if _, missing := os.Stat(libs); missing != nil {
 		return "", errors.Join(err, missing)

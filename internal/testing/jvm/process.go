@@ -24,11 +24,11 @@ func (i Installation) Command(dir string, args ...string) *exec.Cmd {
 // Process is a running server. It is safe for concurrent use.
 type Process struct {
 	process *os.Process
-	log     string // the name of a file
+	log     string // path of the file that receives the server's output
 	ended   <-chan struct{}
 }
 
-// Start runs a command. Its output replaces the file log.
+// Start starts cmd and redirects its output to the file at path log, which it truncates first.
 func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	file, err := os.Create(log)
 	if err != nil {
@@ -43,8 +43,8 @@ func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	return &Process{process: cmd.Process, log: log, ended: ended}, nil
 }
 
-// Await waits until the log contains any of the texts. If the server ends first, or five minutes
-// pass, Await kills the server and returns the end of the log in an error.
+// Await waits until the server's log contains any of texts. If the server exits first, or five
+// minutes pass, Await kills the server and returns an error that includes the tail of the log.
 func (p *Process) Await(texts ...string) error {
 	limit := time.After(5 * time.Minute)
 	for {
@@ -70,8 +70,8 @@ func (p *Process) Await(texts ...string) error {
 // PID returns the id of the process.
 func (p *Process) PID() int { return p.process.Pid }
 
-// Kill ends the server as kill -9 does, and waits until it is gone.
+// Kill kills the server, like kill -9, and waits for the process to exit.
 func (p *Process) Kill() {
-	_ = p.process.Kill() // it may have ended already
+	_ = p.process.Kill() // the process may have exited already
 	<-p.ended
 }

@@ -16,10 +16,10 @@ import (
 // Version is the broker's version.
 const Version = "4.4.0"
 
-// Options of a [Server].
+// Options configures a [Server].
 type Options struct {
-	// Optimize turns on Java's optimizing compiler and a larger heap, for benchmarks. Without it
-	// the broker starts with much less processor time.
+	// Optimize enables Java's optimizing compiler and a larger heap, for benchmarks. If it is
+	// false, the broker needs much less CPU time to start.
 	Optimize bool
 }
 
@@ -31,8 +31,9 @@ type Server struct {
 	process   *jvm.Process
 }
 
-// settings has placeholders for the addresses of the broker and the controller, and for the data folder.
-// The controller accepts a restarted broker only after the session of the killed broker has expired.
+// settings is the template of server.properties. Its arguments are the broker's address, the
+// controller's address and the data folder. The broker's session timeout is short because the
+// controller accepts a restarted broker only after the previous session has expired.
 const settings = `process.roles=broker,controller
 node.id=1
 listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
@@ -57,7 +58,8 @@ num.io.threads=2
 background.threads=2
 `
 
-// ForTest starts a broker that ends with the test. Without Java the test is skipped; with CI=true it fails.
+// ForTest starts a broker and stops it when the test ends. If Java is missing, the test is skipped,
+// or fails if the environment has CI=true.
 func ForTest(t testing.TB) *Server {
 	t.Helper()
 	s, err := Start(Options{})
@@ -66,8 +68,8 @@ func ForTest(t testing.TB) *Server {
 	return s
 }
 
-// Require ends a test if err, an error of [Start], isn't nil. It skips the test if the cause is
-// [jvm.ErrNotInstalled], unless CI is true.
+// Require fails the test if err, the error from [Start], is not nil. If the cause is
+// [jvm.ErrNotInstalled], it skips the test instead, unless the environment has CI=true.
 func Require(t testing.TB, err error) {
 	t.Helper()
 	jvm.Require(t, err)
@@ -105,7 +107,7 @@ func (s *Server) format() error {
 		if err != nil {
 			return err
 		}
-		defer l.Close() // only after the last one, so that the ports differ
+		defer l.Close() // keep every listener open until the end, so that the ports differ
 		addrs[i] = l.Addr().String()
 	}
 	s.addr = addrs[0]
@@ -148,14 +150,14 @@ func (s *Server) Run() error {
 	return process.Await("Kafka Server started")
 }
 
-// Kill ends the broker as kill -9 does, and waits until it is gone.
+// Kill kills the broker, like kill -9, and waits for the process to exit.
 func (s *Server) Kill() {
 	if s.process != nil {
 		s.process.Kill()
 	}
 }
 
-// Stop ends the broker and removes its data.
+// Stop kills the broker and removes its data.
 func (s *Server) Stop() {
 	s.Kill()
 	_ = os.RemoveAll(s.dir)

@@ -1,2 +1,3 @@
-// Package logbuffer has a log that a test may read while a node writes.
+// Package logbuffer provides a buffer for log output, which a test may read while a node writes to
+// it.
 package logbuffer

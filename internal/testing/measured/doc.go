@@ -1,6 +1,6 @@
-// Package measured compares a measured time, rate or amount of memory with its limit.
+// Package measured compares a measured time, rate or amount of memory with a limit.
 //
-// Such a figure depends on the machine and its load, so the default tests only log it. With the
-// variable TROUPE_TEST_LIMITS, which the section limits of .ci/run sets, a figure beyond its limit fails
-// the test. Times in virtual time are exact, and need no such care.
+// Measurements depend on the machine and its load, so by default an exceeded limit is only logged.
+// It fails the test if the environment variable TROUPE_TEST_LIMITS is set, as it is in the "limits"
+// section of .ci/run. Durations in virtual time are exact, so tests can assert them directly.
 package measured

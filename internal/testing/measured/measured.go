@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// variable turns the limits on.
+// variable names the environment variable that makes an exceeded limit fail the test.
 const variable = "TROUPE_TEST_LIMITS"
 
 // T is the part of testing.TB that this package uses.
@@ -15,7 +15,8 @@ type T interface {
 	Errorf(format string, args ...any)
 }
 
-// AtMost logs a figure that exceeds its limit, and fails the test if the limits are on.
+// AtMost checks that the measurement figure, described by what, doesn't exceed limit. An excess
+// fails the test if TROUPE_TEST_LIMITS is set, and is only logged otherwise.
 func AtMost[F cmp.Ordered](t T, figure, limit F, what string) {
 	t.Helper()
 	switch {

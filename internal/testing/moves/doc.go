@@ -1,12 +1,15 @@
-// Package moves has only tests. They generate entity programs, and check that a move of shards doesn't change a
-// program's outcome. Each seed of the simulator draws one program and one event, and runs the program twice: first as an
-// undisturbed control, then with the event.
+// Package moves contains only tests. They generate random programs for entities, and check that
+// moving shards doesn't change a program's outcome. Each simulator seed selects one program and one
+// event that moves shards. The program runs twice: first undisturbed, as a control, and then with
+// the event.
 //
-// A forced move (a leave or a drain) has these allowances, and other moves have none:
+// The tests relax their requirements only for a forced move, in which the host is leaving or being
+// drained:
 //
-//   - Each job fits into one HandOffTimeout, and so does the timeout of a call that may expire.
-//   - An ask that isn't read-only may wait for the next host.
-//   - A call may expire if an entity on the departing host has stashed the call until a commit.
+//   - Each job is short enough to finish within one HandOffTimeout. The timeout of a call that may
+//     expire is also within that limit.
+//   - An ask that isn't read-only may be delayed until the shard's next host takes over.
+//   - A call may time out if an entity on the departing host has stashed it until a commit.
 package moves
 
-// Reading order: moves_test.go, program_test.go, message_test.go, entity_test.go, run_test.go, cluster_test.go.
+// Start reading with moves_test.go, then program_test.go.

@@ -1,7 +1,13 @@
 // Package netns creates Linux network namespaces for tests.
 //
-// A namespace has no name and no mount, so nothing of it remains after the process that created
-// it, and the processes in it, have ended. The package changes nothing in the namespace of the
-// machine. It needs the capability CAP_SYS_ADMIN and the program ip; on other systems [New] returns
-// an error.
+// The namespaces are anonymous and not mounted, so each disappears once its creator and the
+// processes inside it have exited. The package never changes the machine's own namespace. It needs
+// the capability CAP_SYS_ADMIN and the ip command. On systems other than Linux, [New] returns an
+// error.
 package netns
+
+// Design: a Namespace is an open file descriptor for the kernel's namespace. Linux assigns
+// namespaces per thread, so Namespace.Do locks a goroutine to a thread, moves that thread into the
+// namespace, and moves it back afterwards.
+//
+// Start reading with netns.go, then netns_linux.go.

@@ -24,7 +24,7 @@ func New() (*Namespace, error) {
 	return n, nil
 }
 
-// Path returns a file by which programs such as ip and nsenter find the namespace.
+// Path returns a path under /proc that identifies the namespace to programs such as ip and nsenter.
 func (n *Namespace) Path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), n.file.Fd()) }
 
 // IP runs commands of the program ip in the namespace, such as "link set lo up".
@@ -39,5 +39,6 @@ func (n *Namespace) IP(commands ...string) error {
 	})
 }
 
-// Close releases the namespace. It ends with its last process and socket.
+// Close releases this reference to the namespace. The kernel destroys the namespace once no process
+// or socket uses it.
 func (n *Namespace) Close() { _ = n.file.Close() }

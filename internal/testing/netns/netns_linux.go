@@ -31,8 +31,10 @@ func (n *Namespace) Do(f func() error) error {
 	})
 }
 
-// onThread calls f, which may change the namespace of its thread. The thread is kept if it can
-// return, because its end would send the parent-death signal to the children that it has started.
+// onThread calls f on a locked OS thread, whose network namespace f may change. Afterwards it
+// restores the original namespace and unlocks the thread. The thread should stay alive because its
+// exit would send the parent-death signal to any child process that f started. If the namespace
+// can't be restored, the thread stays locked, so that the Go runtime discards it.
 func onThread(f func() error) error {
 	result := make(chan error)
 	go func() {
@@ -59,7 +61,7 @@ func sameFile(f *os.File, info os.FileInfo) bool {
 }
 
 func setns(file *os.File) error {
-	// Package syscall lacks this number on some architectures.
+	// Package syscall doesn't define SYS_SETNS on every architecture.
 	number, known := map[string]uintptr{
 		"386": 346, "amd64": 308, "arm": 375, "arm64": 268, "loong64": 268, "ppc64": 350, "ppc64le": 350, "riscv64": 268, "s390x": 339,
 	}[runtime.GOARCH]

@@ -13,20 +13,25 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Unlucky is the amount at which an account is stuck until the bank is repaired. Accounts refuse negative amounts.
+// Unlucky is an amount that accounts reject with a temporary error until [Bank.Repaired] is set, so
+// a durable message with this amount gets stuck. Negative amounts are refused permanently.
 const Unlucky = 13
 
-// Role confines the bank to the nodes with this role, if the node that starts the bank has the role.
+// Role is an optional cluster role. If the node that sets up the bank has this role, the bank's
+// entities run only on nodes that have it.
 const Role = "bank"
 
-// Bank has the types "order" and "refund", which send amounts to the type "account".
+// Bank is a test application with three entity types. Entities of the types "order" and "refund"
+// send amounts to "account" entities as durable messages.
 type Bank struct {
-	// Journal has the events of all types; nil: the node's store.
+	// Journal stores the events of all the bank's entity types. If it is nil, the node's store is
+	// used.
 	Journal persistence.Journal
 	// Repaired makes accounts accept [Unlucky].
 	Repaired atomic.Bool
 
-	types map[string]*troupe.Entities[command] // of the last node
+	// types holds the entity types by name, on the node that was set up last.
+	types map[string]*troupe.Entities[command]
 }
 
 type (
@@ -45,7 +50,7 @@ func (pay) isCommand()        {}
 func (book) isCommand()       {}
 func (getBalance) isCommand() {}
 
-// ledger is the behaviour of all types.
+// ledger is the event-sourced behaviour that all three entity types of the bank share.
 type ledger struct {
 	persistence.Effects[int, booked]
 	repaired *atomic.Bool
@@ -104,7 +109,7 @@ func Open(cl *cluster.Cluster) (*Bank, error) {
 	return b, err
 }
 
-// Pay makes the entity "1" of a type send each amount to an account.
+// Pay asks entity "1" of the type named by senders to send each of amounts to account.
 func (b *Bank) Pay(ctx context.Context, senders, account string, amounts ...int) error {
 	for _, amount := range amounts {
 		if _, err := actor.Ask(ctx, b.types[senders].Ref("1"), pay{Account: account, Amount: amount}); err != nil {

@@ -1,2 +1,3 @@
-// Package outboxtest has a small program with durable messages, for the tests of the tools that operators use.
+// Package outboxtest provides a small application that sends durable messages, as a fixture for the
+// tests of the operator tools.
 package outboxtest

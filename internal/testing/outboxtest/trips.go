@@ -13,11 +13,11 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// Dispatch is a [Bank] with two more types: the event-sourced "trip", which sets reminders and sends fares to accounts, and
-// the durable state "driver".
+// Dispatch extends [Bank] with two entity types: "trip", which is event-sourced, sets reminders and
+// sends fares to accounts, and "driver", which is a durable state.
 type Dispatch struct {
 	Bank
-	// Trips and Drivers are the entities of the last node.
+	// Trips and Drivers give access to the two entity types through the node that was set up last.
 	Trips   *troupe.Entities[TripCommand]
 	Drivers *troupe.Entities[Rename]
 }
@@ -25,7 +25,8 @@ type Dispatch struct {
 type (
 	// TripCommand is a command of a trip.
 	TripCommand interface{ isTripCommand() }
-	// Request begins a trip, and sets the reminder "no-driver" for after Patience, by default an hour. PIN is hidden from JSON.
+	// Request starts a trip and sets the reminder "no-driver", which is due after Patience (one
+	// hour if zero). PIN is stored, but omitted from the JSON form of the event and the state.
 	Request struct {
 		actor.Returns[struct{}]
 		Rider, PIN string
@@ -112,7 +113,7 @@ func (b drivers) Decide(_ driver, c Rename) persistence.Effect[driver, driver] {
 	return persistence.Reply(b.Persist(driver{c.Name}), c, struct{}{})
 }
 
-// Setup starts all types on a node.
+// Setup starts the entity types of d, including those of its bank, on n.
 func (d *Dispatch) Setup(n *troupe.Node) error {
 	registered := n.Register(troupe.Named[Request]("trip.Request.v1"), troupe.Named[Drive]("trip.Drive.v1"), troupe.Named[Charge]("trip.Charge.v1"),
 		troupe.Named[Forget]("trip.Forget.v1"), troupe.Named[overdue]("trip.Overdue.v1"), troupe.Named[requested]("trip.Requested.v1"),
@@ -137,7 +138,7 @@ func (d *Dispatch) Setup(n *troupe.Node) error {
 	return err
 }
 
-// OpenDispatch starts all types on nodes that share a store. It starts their receptionists too.
+// OpenDispatch starts a [Dispatch] and a receptionist on each of nodes. All nodes share store.
 func OpenDispatch(store *persistence.Memory, nodes ...*cluster.Cluster) (*Dispatch, error) {
 	d, backend := &Dispatch{}, troupe.Backend{Store: store, Reminders: &reminder.Memory{}}
 	for _, cl := range nodes {
@@ -148,7 +149,8 @@ func OpenDispatch(store *persistence.Memory, nodes ...*cluster.Cluster) (*Dispat
 	return d, nil
 }
 
-// Run gives a trip one command after the other.
+// Run sends commands to the trip with the given id, waiting for each reply before it sends the
+// next.
 func (d *Dispatch) Run(ctx context.Context, id string, commands ...TripCommand) error {
 	for _, c := range commands {
 		if _, err := actor.AskAs[struct{}](ctx, d.Trips.Ref(id).PID(), any(c)); err != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
 
-// urlVariable has the URL of the server, for tests and for processes that they start.
+// urlVariable names the environment variable that passes the server's URL to tests and their child
+// processes.
 const urlVariable = "TROUPE_POSTGRES"
 
-// Setup starts a server for the tests of a package, unless there is one, and returns the
-// function that ends it. Call it from TestMain. If PostgreSQL isn't installed it does
-// nothing.
+// Setup starts a server for the tests of a package, and returns a function that stops it. Call it
+// from TestMain. It does nothing if TROUPE_POSTGRES is already set or PostgreSQL isn't installed.
 func Setup() (stop func(), err error) {
 	if CanStart() != nil || os.Getenv(urlVariable) != "" {
 		return func() {}, nil
@@ -29,16 +29,18 @@ func Setup() (stop func(), err error) {
 	return s.Stop, os.Setenv(urlVariable, s.URL("postgres"))
 }
 
-// CanStart returns an error if PostgreSQL isn't installed, so that there can be no private server.
+// CanStart returns nil if a private server can be started, and an error if PostgreSQL isn't
+// installed.
 func CanStart() error {
 	_, err := find("initdb")
 	return err
 }
 
-// Tests are the tests of a package that need a server. TestMain calls their Run.
+// Tests wraps the testing.M of a package whose tests need a PostgreSQL server. Call [Tests.Run]
+// from TestMain.
 type Tests struct{ *testing.M }
 
-// Run runs the tests between [Setup] and the end of the server, and returns the exit code.
+// Run calls [Setup], runs the tests, stops the server, and returns the exit code.
 func (tests Tests) Run() int {
 	stop, err := Setup()
 	if err != nil {
@@ -49,8 +51,8 @@ func (tests Tests) Run() int {
 	return tests.M.Run()
 }
 
-// Database makes an empty database that is dropped when the test ends, and returns its
-// URL.
+// Database creates an empty database and returns its URL. The database is dropped when the test
+// ends.
 func Database(t testing.TB) string {
 	t.Helper()
 	server := os.Getenv(urlVariable)

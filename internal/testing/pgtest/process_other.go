@@ -7,7 +7,8 @@ import (
 	"os/exec"
 )
 
-// quit ends a server at once; it recovers its data at the next start.
+// quit is the signal that stops a server immediately. The server runs crash recovery at its next
+// start.
 var quit = os.Kill
 
 func (a *account) command(program string, args ...string) *exec.Cmd {

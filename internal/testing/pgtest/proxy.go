@@ -12,13 +12,15 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
 
-// Proxy starts a [Pooler] in front of a database, and returns the URL through it.
+// Proxy starts a [Pooler] in front of the database with the given URL, and returns a URL that
+// connects through the pooler.
 func Proxy(t testing.TB, database string) string {
 	t.Helper()
 	return StartPooler(t, database).URL()
 }
 
-// Pooler is PgBouncer. It shares a few connections among all clients, and lends one for each transaction.
+// Pooler is a PgBouncer process in transaction pooling mode: all clients share a few server
+// connections, and hold one only for the duration of a transaction.
 type Pooler struct {
 	config, url string
 	port, size  int
@@ -26,18 +28,20 @@ type Pooler struct {
 	process     *os.Process
 }
 
-// StartPooler starts PgBouncer with two connections in front of a database, until the test ends. Without PgBouncer the test is
-// skipped; with CI=true it fails.
+// StartPooler starts PgBouncer with a pool of two connections to the given database URL, and stops
+// it when the test ends. If PgBouncer is missing, the test is skipped, or fails if the environment
+// has CI=true.
 func StartPooler(t testing.TB, database string) *Pooler {
 	t.Helper()
 	return StartPoolerOfSize(t, database, 2)
 }
 
-// StartPoolerOfSize is [StartPooler] with some number of connections, and with settings such as "max_client_conn = 5".
+// StartPoolerOfSize is like [StartPooler], but the pool has size connections. settings are extra
+// configuration lines, such as "max_client_conn = 5".
 func StartPoolerOfSize(t testing.TB, database string, size int, settings ...string) *Pooler {
 	t.Helper()
 	program := servertest.Program(t, "pgbouncer", "pgbouncer")
-	as, err := ordinary()
+	as, err := nonRootAccount()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +73,7 @@ func StartPoolerOfSize(t testing.TB, database string, size int, settings ...stri
 		_ = cmd.Process.Kill()
 		<-ended
 	})
-	if !answers(port, ended) {
+	if !awaitReady(port, ended) {
 		t.Fatal("PgBouncer accepts no connections")
 	}
 	p.process = cmd.Process
@@ -79,7 +83,8 @@ func StartPoolerOfSize(t testing.TB, database string, size int, settings ...stri
 // URL returns the URL of the database through the pooler.
 func (p *Pooler) URL() string { return p.url }
 
-// Redirect changes the configuration to the server of another database, and has the pooler reload it.
+// Redirect points the pooler at the server in the given database URL, by rewriting and reloading
+// PgBouncer's configuration.
 func (p *Pooler) Redirect(t testing.TB, database string) {
 	t.Helper()
 	p.configure(t, database)

@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
 
-// Options of a [Server].
+// Options configures a [Server].
 type Options struct {
 	// Durable makes commits wait for the disk, as in production. Without it a server that
 	// is killed still loses nothing, but a machine that loses power does.
@@ -61,7 +61,8 @@ func find(program string) (string, error) {
 	return "", fmt.Errorf("%s not found: install PostgreSQL 13 or newer (Debian: apt-get install postgresql), or set %s to the URL of a server", program, urlVariable)
 }
 
-// Start creates the data of a server, starts it and waits until it answers.
+// Start initialises a data directory, starts a server on it, and waits until the server accepts
+// connections.
 func Start(opt Options) (*Server, error) {
 	s, err := prepare(opt)
 	if err != nil {
@@ -76,9 +77,10 @@ func Start(opt Options) (*Server, error) {
 	return s, nil
 }
 
-// prepare returns a server with a folder and a port, but without data.
+// prepare creates the folder of a new server and chooses its port. It doesn't initialise the data
+// directory.
 func prepare(opt Options) (*Server, error) {
-	as, err := ordinary()
+	as, err := nonRootAccount()
 	if err != nil {
 		return nil, err
 	}
@@ -140,16 +142,16 @@ func (s *Server) Run() error {
 		return err
 	}
 	s.process, s.ended = cmd, ended
-	if !answers(s.port, ended) {
+	if !awaitReady(s.port, ended) {
 		text, _ := os.ReadFile(filepath.Join(s.dir, "server.log"))
 		return fmt.Errorf("the server accepts no connections: %s", text)
 	}
 	return nil
 }
 
-// answers waits until a server accepts connections on a port. It returns false if the
-// server has ended, or doesn't within a minute.
-func answers(port int, ended <-chan struct{}) bool {
+// awaitReady waits until the server accepts connections on port. It returns false if the server
+// exits first, which closes ended, or if about a minute passes.
+func awaitReady(port int, ended <-chan struct{}) bool {
 	check, err := find("pg_isready")
 	for range 600 {
 		if err == nil && exec.Command(check, "--quiet", "--host", "127.0.0.1", "--port", strconv.Itoa(port)).Run() == nil {
@@ -164,14 +166,14 @@ func answers(port int, ended <-chan struct{}) bool {
 	return false
 }
 
-// Signal sends a signal to the server's first process.
+// Signal sends signal to the server's main process (the postmaster).
 func (s *Server) Signal(signal os.Signal) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.process.Process.Signal(signal)
 }
 
-// processes returns the server's first process and its children.
+// processes returns the server's main process, followed by its children.
 func (s *Server) processes() (all []*os.Process, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,8 +203,8 @@ func (s *Server) SignalAll(signal os.Signal) error {
 	return err
 }
 
-// Kill ends the server as kill -9 does, and waits until all of its processes are gone: the next
-// start fails while one of them holds the shared memory.
+// Kill kills all processes of the server, like kill -9, and waits for them to exit. A restart would
+// fail while any of them still holds the shared memory.
 func (s *Server) Kill() error {
 	all, err := s.processes()
 	if err != nil {
@@ -220,7 +222,7 @@ func (s *Server) Kill() error {
 	return nil
 }
 
-// Ended reports whether the server has ended without a call of Kill or Stop.
+// Ended reports whether the server's main process has exited.
 func (s *Server) Ended() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,20 +234,21 @@ func (s *Server) Ended() bool {
 	}
 }
 
-// Stop ends the server and removes its data.
+// Stop stops the server immediately and removes its data.
 func (s *Server) Stop() {
-	if s.ended != nil { // it has run
+	if s.ended != nil { // the server has been started at least once
 		_ = s.Signal(quit)
 		<-s.ended
 	}
 	_ = os.RemoveAll(s.dir)
 }
 
-// account is the user that the server runs as; nil for the current one.
+// account identifies the OS user that the server runs as. A nil *account means the current user.
 type account struct{ uid, gid int }
 
-// ordinary returns a user other than root, because PostgreSQL refuses to run as root.
-func ordinary() (*account, error) {
+// nonRootAccount returns the OS user to run the server as, because PostgreSQL refuses to run as
+// root. It returns nil, meaning the current user, if that user is not root.
+func nonRootAccount() (*account, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
 	}

@@ -21,7 +21,8 @@ func (s *Server) Tool(program string, args ...string) (string, error) {
 	cmd.Dir, cmd.Stderr = s.dir, &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s: %w: %s%s", program, err, stderr.String(), out[max(0, len(out)-1000):]) // initdb reports a signal in its output
+		// Include the tail of stdout, because initdb reports a fatal signal there.
+		return "", fmt.Errorf("%s: %w: %s%s", program, err, stderr.String(), out[max(0, len(out)-1000):])
 	}
 	return strings.TrimSpace(string(out)), nil
 }
@@ -38,8 +39,8 @@ func (s *Server) WriteFile(name string, data []byte) error {
 	return s.as.own(path)
 }
 
-// BaseBackup copies the data of s with pg_basebackup and further arguments for it, and returns a server
-// with that data. The server hasn't started: call [Server.Run].
+// BaseBackup copies the data of s with pg_basebackup, passing args as extra arguments, and returns
+// a new server with the copy. Call [Server.Run] to start that server.
 func (s *Server) BaseBackup(opt Options, args ...string) (*Server, error) {
 	backup, err := prepare(opt)
 	if err != nil {
@@ -65,7 +66,8 @@ func (s *Server) Standby() (*Server, error) {
 	return standby, nil
 }
 
-// Shutdown ends the server in order, as pg_ctl stop does, and keeps its data for [Server.Run].
+// Shutdown stops the server cleanly, as pg_ctl stop does, and keeps its data so that [Server.Run]
+// can restart it.
 func (s *Server) Shutdown() error {
 	if err := s.Signal(syscall.SIGINT); err != nil {
 		return err

@@ -1,5 +1,6 @@
-// Package rawpeer implements the wire protocol of remoting independently, from
-// docs/reference/wire.md and without any code of the product. Tests use it
-// to connect to a node as unauthorised or broken peers would. If a node refuses a client that
-// follows that page, the page, this package or the product is wrong.
+// Package rawpeer is an independent implementation of Troupe's wire protocol. It follows
+// docs/reference/wire.md and shares no code with package remote. Tests use it to connect to a node
+// as an unauthorised or broken peer would. It also cross-checks the specification: if a node
+// refuses a well-behaved rawpeer connection, there is a bug in that page, in this package or in the
+// node.
 package rawpeer

@@ -9,7 +9,7 @@ import (
 	"io"
 )
 
-// Magic begins both directions of a connection.
+// Magic is the prefix that each side sends at the start of a connection.
 const Magic = "TRP1"
 
 // The kinds of frames.
@@ -25,23 +25,24 @@ const (
 	KindNack      byte = 13
 )
 
-// frameMaxBack is the largest length of a frame on the way back.
+// frameMaxBack is the maximum length of a frame that the accepting node sends back to the dialer.
 const frameMaxBack = 4096
 
-// Frame returns a frame of a kind.
+// Frame encodes a frame: a four-byte length, kind, and body.
 func Frame(kind byte, body ...byte) []byte {
 	b := binary.BigEndian.AppendUint32(nil, uint32(1+len(body)))
 	return append(append(b, kind), body...)
 }
 
-// AppendString appends a string as it is on the wire.
+// AppendString appends s to b in wire format: a uvarint length followed by the bytes.
 func AppendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// Greeting has the fields of a hello. Zero fields are sent as they are.
+// Greeting holds the fields of the hello frame, which opens a handshake. Zero values are sent
+// unchanged; no defaults are applied.
 type Greeting struct {
-	Version, Stream           byte // version 1 is that of release 0.2
+	Version, Stream           byte // protocol version (1 in release 0.2), and kind of stream
 	System, Cluster, Addr, To string
 	UID                       uint64
 	Features                  byte
@@ -52,37 +53,38 @@ func (g Greeting) Fields() []byte {
 	b := []byte{g.Version, 1, g.Stream}
 	b = AppendString(AppendString(b, g.System), g.Addr)
 	b = AppendString(binary.BigEndian.AppendUint64(b, g.UID), g.Cluster)
-	b = binary.BigEndian.AppendUint64(b, 0) // fingerprint of the types
+	b = binary.BigEndian.AppendUint64(b, 0) // fingerprint of the registered types
 	b = AppendString(binary.AppendUvarint(b, 1<<20), g.To)
-	b = append(append(b, g.Features), make([]byte, 32)...) // and a nonce
+	b = append(append(b, g.Features), make([]byte, 32)...) // feature flags, then a nonce of zeros
 	return append(b, 0, 0)                                 // the first stream of its kind; no large messages are accepted
 }
 
-// Hello returns the beginning of a connection: the magic and the hello.
+// Hello returns the first bytes that a dialer sends: [Magic], followed by the hello frame.
 func (g Greeting) Hello() []byte { return append([]byte(Magic), Frame(KindHello, g.Fields()...)...) }
 
-// Role is one end of a handshake by secret.
+// Role identifies one side of a handshake that authenticates with a shared secret.
 type Role string
 
-// The two ends.
+// The Dialer opens the connection, and the Acceptor accepts it.
 const (
 	Dialer   Role = "dialer"
 	Acceptor Role = "acceptor"
 )
 
-// Transcript is a digest of all messages before the proofs, and of the channel binding if there
-// is TLS.
+// Transcript returns the SHA-256 digest that a [Proof] authenticates. It covers the hello, the
+// challenge and, on a TLS connection, the channel binding.
 func Transcript(hello, challenge []byte, binding ...byte) []byte {
 	b := AppendString(AppendString(nil, string(hello)), string(challenge))
 	sum := sha256.Sum256(AppendString(b, string(binding)))
 	return sum[:]
 }
 
-// Proof returns the proof of an end that knows the secret, over the messages so far.
+// Proof returns the HMAC with which one side of a handshake proves that it knows secret. by is that
+// side's role, and said is the handshake data to authenticate.
 func Proof(secret string, by Role, said ...[]byte) []byte {
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "troupe handshake, "+string(by), 32)
 	if err != nil {
-		return nil // no proof: 32 bytes can be derived from any secret
+		return nil // not expected: HKDF can derive 32 bytes from any secret
 	}
 	h := hmac.New(sha256.New, key)
 	for _, b := range said {
@@ -91,13 +93,15 @@ func Proof(secret string, by Role, said ...[]byte) []byte {
 	return h.Sum(nil)
 }
 
-// Message returns a frame for the actor at a path, with a body of a type.
+// Message returns a message frame for the actor at path. typeName is the message's wire name, and
+// body is its encoding.
 func Message(path, typeName string, body ...byte) []byte {
 	b := append(AppendString([]byte{0}, path), 0)
 	return Frame(KindMessage, append(AppendString(b, typeName), body...)...)
 }
 
-// ReadMagic reads the beginning of the way back.
+// ReadMagic reads the first bytes that the accepting node sends, and returns an error unless they
+// are [Magic].
 func ReadMagic(from io.Reader) error {
 	b := make([]byte, len(Magic))
 	if _, err := io.ReadFull(from, b); err != nil {
@@ -109,7 +113,7 @@ func ReadMagic(from io.Reader) error {
 	return nil
 }
 
-// ReadFrame reads the next frame of the way back, after the magic.
+// ReadFrame reads the next frame that the accepting node sends. Call [ReadMagic] first.
 func ReadFrame(from io.Reader) (kind byte, body []byte, err error) {
 	head := make([]byte, 5)
 	if _, err := io.ReadFull(from, head); err != nil {
@@ -124,8 +128,8 @@ func ReadFrame(from io.Reader) (kind byte, body []byte, err error) {
 	return head[4], body, err
 }
 
-// Prove does the handshake with a secret, which may be a wrong one, and returns the kind
-// of the answer: a welcome or a refusal.
+// Prove performs the dialer's side of the handshake with secret, which may deliberately be wrong.
+// It returns the kind of the node's final frame: [KindWelcome] or [KindRefusal].
 func Prove(conn io.ReadWriter, g Greeting, secret string) (kind byte, err error) {
 	if _, err := conn.Write(g.Hello()); err != nil {
 		return 0, err

@@ -1,6 +1,7 @@
-// Package refs has only tests. They check that every kind of ref keeps the same promises: order,
-// back-pressure, and no loss during a leave or a stop.
+// Package refs contains only tests. They check that every kind of ref gives the same guarantees:
+// message order, backpressure, and no loss while a node leaves or stops.
 //
-// refs_test.go has the table of the kinds and of their promises, and contract_test.go finds a kind
-// that the table lacks. The other files have the promises that need a scenario of their own.
+// refs_test.go contains the table of the kinds of refs and their guarantees, and contract_test.go
+// fails if a kind is missing from that table. The other files test guarantees that need a scenario
+// of their own.
 package refs

@@ -1,11 +1,17 @@
-// Package servertest starts private servers for tests: etcd, Prometheus and the control plane of
-// Kubernetes.
+// Package servertest starts private servers for tests: etcd, Prometheus and the Kubernetes control
+// plane.
 //
-// [Etcd], [EtcdCluster], [Prometheus] and [Kubernetes] take free ports of the loopback interface, keep
-// their data in a temporary folder, and end with the test. If the program isn't installed, the test
-// is skipped and says what to install; with CI=true it fails ([Missing]).
-// [Run] starts other programs so that they don't outlive the tests; package pgtest uses
-// it for PostgreSQL.
+// The servers of [Etcd], [EtcdCluster], [Prometheus] and [Kubernetes] listen on free loopback
+// ports, keep their data in a temporary folder, and are killed when the test ends. If a program
+// isn't installed, the test is skipped with installation instructions, or fails if the environment
+// has CI=true; see [Missing].
+//
+// [Run] starts any other program so that it doesn't outlive the tests. Package pgtest uses it for
+// PostgreSQL.
 package servertest
 
-// Read servertest.go, etcd.go, prometheus.go, kubernetes.go, run.go, run_linux.go, run_other.go.
+// Design: every server is a child process, started by serve, whose output goes to a file. The
+// caller polls a health URL, and prints that file if the server doesn't become ready. On Linux a
+// parent-death signal kills the server even if the test's cleanup functions never run.
+//
+// Start reading with servertest.go, then run.go and etcd.go.

@@ -8,26 +8,27 @@ import (
 
 // Member is a member of an etcd cluster.
 type Member struct {
-	// URL is where it serves clients.
+	// URL is the address at which the member serves clients.
 	URL string
-	// Kill ends it as kill -9 does.
+	// Kill kills the member's process, like kill -9.
 	Kill func()
 }
 
-// Etcd starts an etcd of one member without data, and returns its URL.
+// Etcd starts an empty single-member etcd cluster, and returns its client URL.
 func Etcd(t testing.TB) string {
 	t.Helper()
 	return EtcdCluster(t, 1)[0].URL
 }
 
-// EtcdWith is [Etcd] with more flags, such as a quota.
+// EtcdWith is like [Etcd], but passes extra command-line flags to etcd, such as a storage quota.
 func EtcdWith(t testing.TB, flags ...string) string {
 	t.Helper()
 	return etcdCluster(t, Program(t, "etcd", "etcd-server"), 1, flags...)[0].URL
 }
 
-// EtcdTLS is [Etcd] with a second URL, at which etcd wants a client certificate. The files have
-// etcd's self-signed certificate, which is also the authority of the clients, and its key.
+// EtcdTLS is like [Etcd], but also returns an HTTPS URL at which etcd requires a client
+// certificate. certificate and key are the paths of etcd's self-signed certificate and its private
+// key. etcd also uses that certificate as the CA for verifying clients.
 func EtcdTLS(t testing.TB, certificate, key string) (plain, secure string) {
 	t.Helper()
 	secure = "https://" + freeAddrs(t, 1)[0]
@@ -35,7 +36,8 @@ func EtcdTLS(t testing.TB, certificate, key string) (plain, secure string) {
 		"--cert-file", certificate, "--key-file", key, "--trusted-ca-file", certificate), secure
 }
 
-// EtcdCluster starts an etcd of some members without data. They elect a new leader within a second.
+// EtcdCluster starts an empty etcd cluster with the given number of members. If the leader fails,
+// the others elect a new one within a second.
 func EtcdCluster(t testing.TB, members int) (all []Member) {
 	t.Helper()
 	return etcdCluster(t, Program(t, "etcd", "etcd-server"), members)
@@ -51,7 +53,7 @@ func etcdCluster(t testing.TB, program string, members int, flags ...string) (al
 	for i := range members {
 		url, peer := "http://"+addrs[i], "http://"+addrs[members+i]
 		listen, more := url, flags
-		if len(more) >= 2 && more[0] == "--listen-client-urls" { // in addition to url
+		if len(more) >= 2 && more[0] == "--listen-client-urls" { // add to url instead of replacing it
 			listen, more = url+","+more[1], more[2:]
 		}
 		s := serve(t, program, append([]string{"--name", fmt.Sprint("m", i), "--data-dir", t.TempDir(), "--logger", "zap", "--log-level", "warn",

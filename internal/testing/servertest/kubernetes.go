@@ -18,24 +18,26 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/testca"
 )
 
-// KubernetesVar names the environment variable with the folder of the programs of Kubernetes.
+// KubernetesVar names the environment variable that points to the folder with the Kubernetes
+// executables.
 const KubernetesVar = "TROUPE_KUBERNETES"
 
-// ControlPlane is a Kubernetes cluster whose machines exist on paper only: nothing runs in its pods.
+// ControlPlane is a Kubernetes cluster without kubelets. Its nodes and pods exist only as API
+// objects, and no containers run.
 type ControlPlane struct {
-	Addr  string // of the Kubernetes API
-	Audit string // the file in which the API notes all requests, as JSON, one a line
+	Addr  string // host and port of the Kubernetes API server
+	Audit string // path of the API server's audit log, with one JSON line per request
 
 	kubectl, config string
-	authority       string // the file with the certificate that clients trust
-	token           string // of the administrator
+	authority       string // path of the CA certificate that API clients trust
+	token           string // bearer token of the cluster administrator
 	client          *platform.Client
 }
 
-// Kubernetes starts the Kubernetes API with its usual authorization, the controllers of deployments,
-// service accounts and services, and the scheduler, which has three machines. It looks for the
-// programs in the folder that [KubernetesVar] names. If the variable isn't set, it looks for them in
-// PATH, and skips the test if they aren't there.
+// Kubernetes starts a control plane with three fake nodes. It runs the API server with RBAC
+// authorization, the scheduler, and the controllers for deployments, service accounts and services.
+// The executables must be in the folder that [KubernetesVar] points to or, if that variable isn't
+// set, in PATH. If they aren't in PATH, Kubernetes calls [Missing].
 func Kubernetes(t testing.TB) *ControlPlane {
 	t.Helper()
 	server, controllers := kubernetesProgram(t, "kube-apiserver"), kubernetesProgram(t, "kube-controller-manager")
@@ -83,7 +85,8 @@ func (p *ControlPlane) addMachine(name string) error {
 	size := object{"cpu": "64", "memory": "256Gi", "pods": "100"}
 	return errors.Join(
 		p.Do("", http.MethodPost, "/api/v1/nodes", object{"metadata": object{"name": name, "labels": object{"kubernetes.io/hostname": name}}}, &object{}),
-		p.Do("", http.MethodPatch, "/api/v1/nodes/"+name, object{"spec": object{"taints": nil}}, &object{}), // the one of machines that aren't ready
+		// Remove the not-ready taint, which would keep pods off the node.
+		p.Do("", http.MethodPatch, "/api/v1/nodes/"+name, object{"spec": object{"taints": nil}}, &object{}),
 		p.Do("", http.MethodPatch, "/api/v1/nodes/"+name+"/status", object{"status": object{"capacity": size, "allocatable": size}}, &object{}))
 }
 
@@ -92,8 +95,8 @@ func (p *ControlPlane) Kubectl(args ...string) *exec.Cmd {
 	return exec.Command(p.kubectl, append([]string{"--kubeconfig", p.config}, args...)...)
 }
 
-// Do sends a request as the administrator, or as a user for whom he speaks, and decodes the
-// answer.
+// Do sends an API request as the administrator, and decodes the response into answer. If the
+// parameter as is not empty, the request impersonates the user with that name.
 func (p *ControlPlane) Do(as, method, path string, body, answer any) error {
 	header := map[string]string{"Authorization": "Bearer " + p.token}
 	if as != "" {
@@ -106,11 +109,12 @@ func (p *ControlPlane) Do(as, method, path string, body, answer any) error {
 	return err
 }
 
-// object is a part of an object in JSON.
+// object is a JSON object in a request to the Kubernetes API, or in a response.
 type object = map[string]any
 
-// Mount writes the files of a service account, as Kubernetes does in each pod. The token is for the
-// Kubernetes API unless another audience is named.
+// Mount writes a service account's namespace, token and CA certificate to files in dir, as
+// Kubernetes does in each pod. The token is valid for audience, or for the Kubernetes API if
+// audience is empty.
 func (p *ControlPlane) Mount(dir, namespace, account string, audience ...string) error {
 	var request struct{ Status struct{ Token string } }
 	path := fmt.Sprintf("/api/v1/namespaces/%s/serviceaccounts/%s/token", namespace, account)
@@ -122,7 +126,8 @@ func (p *ControlPlane) Mount(dir, namespace, account string, audience ...string)
 	return errors.Join(err, failed)
 }
 
-// Report says that a pod runs, as its machine does, and whether it is ready.
+// Report sets a pod's status to Running, with the given IP address and readiness, as a kubelet
+// would.
 func (p *ControlPlane) Report(namespace, pod, ip string, ready bool) error {
 	condition := object{"type": "Ready", "status": "False", "lastTransitionTime": time.Now().UTC().Format(time.RFC3339)}
 	if ready {
@@ -133,7 +138,7 @@ func (p *ControlPlane) Report(namespace, pod, ip string, ready bool) error {
 	}}, &object{})
 }
 
-// Ended says that the processes of a pod have ended, after somebody has deleted it.
+// Ended completes the deletion of a pod, as a kubelet would once the pod's processes have exited.
 func (p *ControlPlane) Ended(namespace, pod string) error {
 	return p.Do("", http.MethodDelete, podPath(namespace, pod)+"?gracePeriodSeconds=0", nil, &object{})
 }

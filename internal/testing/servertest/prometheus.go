@@ -7,7 +7,7 @@ func Prometheus(t testing.TB, config string) string {
 	t.Helper()
 	program, addr := Program(t, "prometheus", "prometheus"), freeAddrs(t, 1)[0]
 	serve(t, program, "--config.file", config, "--storage.tsdb.path", t.TempDir(), "--web.listen-address", addr, "--log.level", "warn",
-		"--scrape.discovery-reload-interval", "100ms"). // otherwise it begins to scrape after 5 s
+		"--scrape.discovery-reload-interval", "100ms"). // by default, scraping starts only after 5 s
 		healthy(t, "http://"+addr+"/-/ready")
 	return "http://" + addr
 }

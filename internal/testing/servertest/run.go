@@ -2,11 +2,13 @@ package servertest
 
 import "os/exec"
 
-// Run starts a program, and returns a channel that is closed when it has ended. On Linux the
-// program also ends when the tests are killed.
+// Run starts cmd, and returns a channel that is closed when the process exits. On Linux the process
+// is also killed if the test process dies.
 func Run(cmd *exec.Cmd) (ended <-chan struct{}, err error) {
 	end, started := make(chan struct{}), make(chan error)
-	go func() { // the program may end with the thread that has started it
+	// On Linux the child is killed when the thread that started it exits, so one goroutine both
+	// starts the child and waits for it.
+	go func() {
 		defer close(end)
 		err := start(cmd)
 		started <- err

@@ -6,8 +6,9 @@ import (
 	"syscall"
 )
 
-// start locks the goroutine to its thread, so that the thread lives as long as the program.
-// Otherwise the kernel would end the program together with the thread.
+// start starts cmd with a parent-death signal. The kernel sends that signal when the starting
+// thread exits, so start locks the calling goroutine to its thread. The goroutine must then live as
+// long as the child.
 func start(cmd *exec.Cmd) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}

@@ -14,8 +14,9 @@ import (
 	"time"
 )
 
-// Missing ends a test that lacks a program, and names the command that installs the program. The test is skipped; with CI=true it
-// fails. The command testreport collects these commands.
+// Missing skips the test because program isn't installed, or fails it if the environment has
+// CI=true. The message includes install, the shell command that installs the program. The
+// testreport tool collects these commands from the test output.
 func Missing(t testing.TB, program, install string) {
 	t.Helper()
 	text := fmt.Sprintf("%s is missing; to install it, run: %s", program, install)
@@ -29,7 +30,8 @@ func Missing(t testing.TB, program, install string) {
 // Debian returns the command that installs packages on Debian and Ubuntu.
 func Debian(packages string) string { return "sudo apt-get install " + packages }
 
-// Program returns the path of a program that belongs to a package of Debian. Without the program, it calls [Missing].
+// Program returns the path of the executable name. If it isn't in PATH, Program calls [Missing] and
+// suggests installing the Debian package named by debian.
 func Program(t testing.TB, name, debian string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
@@ -47,7 +49,7 @@ func freeAddrs(t testing.TB, n int) (all []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer l.Close() // only after the last one, so that all differ
+		defer l.Close() // keep every listener open until the end, so that the ports differ
 		all = append(all, l.Addr().String())
 	}
 	return all
@@ -66,8 +68,8 @@ func Listen() (l net.Listener, err error) {
 
 type server struct {
 	cmd   *exec.Cmd
-	trust *tls.Config // for those that answer over TLS
-	log   string      // the name of a file
+	trust *tls.Config // client TLS settings for health checks; nil for plain HTTP
+	log   string      // path of the file that receives the server's output
 	ended <-chan struct{}
 }
 
@@ -93,18 +95,19 @@ func (s *server) kill() {
 	<-s.ended
 }
 
-// healthy waits until the server answers at a URL.
+// healthy waits until url responds with status 200. Otherwise it fails the test and prints the
+// server's log.
 func (s *server) healthy(t testing.TB, url string) {
 	t.Helper()
-	if !answers(url, s.trust, s.ended) {
+	if !awaitOK(url, s.trust, s.ended) {
 		text, _ := os.ReadFile(s.log)
 		t.Fatalf("%s doesn't answer at %s:\n%s", s.cmd.Path, url, text)
 	}
 }
 
-// answers waits until a URL answers 200. It returns false if the server has ended, or doesn't
-// answer within a minute.
-func answers(url string, trust *tls.Config, ended <-chan struct{}) bool {
+// awaitOK polls url until it responds with status 200. It returns false if the server exits first,
+// which closes ended, or if a minute passes.
+func awaitOK(url string, trust *tls.Config, ended <-chan struct{}) bool {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: trust}, Timeout: time.Second}
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 		if answer, err := client.Get(url); err == nil {

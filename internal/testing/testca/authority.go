@@ -21,8 +21,8 @@ type Authority struct {
 	names []string
 }
 
-// New makes an authority with a new key. Its certificates are for these names (see [For])
-// unless an option changes them.
+// New creates a root authority with a new key. The certificates that it issues are valid for names,
+// unless the option [For] overrides them.
 func New(names ...string) *Authority {
 	root := template("authority")
 	root.NotAfter = root.NotAfter.AddDate(1, 0, 0) // outlives the certificates that it issues
@@ -32,8 +32,8 @@ func New(names ...string) *Authority {
 	return &Authority{signed.Leaf, signed.PrivateKey.(*ecdsa.PrivateKey), names}
 }
 
-// Issue returns a new certificate for a node, with its key, changed by the options. Leaf
-// is set.
+// Issue returns a new node certificate and its private key. It applies options before signing, and
+// sets the result's Leaf field.
 func (a *Authority) Issue(options ...Option) *tls.Certificate { return a.sign(a.node(options)) }
 
 // SelfSigned returns the same certificate as [Authority.Issue], but signed by its own
@@ -42,7 +42,8 @@ func (a *Authority) SelfSigned(options ...Option) *tls.Certificate {
 	return new(Authority).sign(a.node(options))
 }
 
-// Intermediate returns an authority whose certificate a has signed, changed by the options.
+// Intermediate returns a new intermediate authority that is signed by a. It applies options to the
+// new authority's certificate before signing.
 func (a *Authority) Intermediate(options ...Option) *Authority {
 	c := template("intermediate")
 	c.IsCA, c.BasicConstraintsValid, c.KeyUsage = true, true, a.cert.KeyUsage
@@ -96,8 +97,8 @@ func (a *Authority) node(options []Option) *x509.Certificate {
 	return c
 }
 
-// sign makes a key and a certificate for it. With the zero authority, the certificate is
-// self-signed.
+// sign generates a key and signs a certificate for it from the template c. If a is the zero
+// Authority, the certificate is self-signed.
 func (a *Authority) sign(c *x509.Certificate) *tls.Certificate {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	parent, signer := a.cert, a.key

@@ -25,8 +25,8 @@ func (d Dir) Files() (cert, key, authorities string) {
 	return d.file(certFile), d.file(keyFile), d.file(authoritiesFile)
 }
 
-// Show replaces the certificate and its key. It writes the key first, so for a moment the
-// two don't fit; readers have to cope with that.
+// Show writes cert and its key to d, as the certificate that the node presents to peers. It
+// replaces the key first, so readers must tolerate a brief mismatch between the two files.
 func (d Dir) Show(cert *tls.Certificate) error {
 	der, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	if err != nil {
@@ -41,7 +41,7 @@ func (d Dir) Show(cert *tls.Certificate) error {
 		d.put(certFile, chain...))
 }
 
-// Trust replaces the authorities.
+// Trust replaces the file of trusted CA certificates in d with the certificates of authorities.
 func (d Dir) Trust(authorities ...*Authority) error {
 	var blocks []pem.Block
 	for _, a := range authorities {

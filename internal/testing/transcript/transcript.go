@@ -12,8 +12,8 @@ var rewrite = flag.Bool("rewrite", false, "write the output of the scripts in te
 
 // Command is a line of a script.
 type Command struct {
-	Name  string            // the first word
-	Args  []string          // the other words, except for named arguments
+	Name  string            // first word of the line
+	Args  []string          // words after the command's name, except key=value pairs
 	Named map[string]string // the words of the form key=value
 }
 
@@ -74,7 +74,7 @@ func parse(words []string) Command {
 	return c
 }
 
-// indent returns the lines of an output that aren't blank, as they stand in a script.
+// indent formats output for a script file: it drops blank lines and indents the others with a tab.
 func indent(output string) string {
 	var b strings.Builder
 	for line := range strings.Lines(output) {

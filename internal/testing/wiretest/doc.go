@@ -1,3 +1,3 @@
-// Package wiretest tests how messages look on the wire. Nodes of other versions read the same
-// bytes, so they must not change under the same name.
+// Package wiretest tests the wire encoding of messages against golden bytes. Nodes of other
+// versions decode these messages, so the encoding that belongs to a wire name must not change.
 package wiretest

@@ -11,22 +11,23 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
-// Message is a message with its name and its bytes, in hexadecimal. It is an alias, so that
-// tables of messages need no field names.
+// Message is a test case: a wire name, a message value, and the expected encoding in hexadecimal.
+// It is an alias so that test tables can omit the field names.
 type Message = struct {
 	Name  string
 	Value any
 	Bytes string
 }
 
-// Pinned checks that messages have exactly these names and bytes, and that they can be read
-// if a newer version has added fields at the end.
+// Pinned checks that each message encodes to its expected wire name and bytes. It also checks that
+// the message decodes correctly with trailing bytes, as if a newer version had appended fields.
 func Pinned(t *testing.T, s codec.Scope, messages []Message) {
 	t.Helper()
 	pinned(t, s, messages, "fields of a newer version")
 }
 
-// Exact is Pinned for messages that can't get more fields.
+// Exact is like [Pinned], but appends no trailing bytes. Use it for messages whose format can't be
+// extended.
 func Exact(t *testing.T, s codec.Scope, messages []Message) {
 	t.Helper()
 	pinned(t, s, messages, "")
@@ -46,8 +47,9 @@ func pinned(t *testing.T, s codec.Scope, messages []Message, more string) {
 	}
 }
 
-// Fuzz checks that any bytes are refused, or read as a message that can be written and read
-// again, and that they don't make a node allocate much. messages are the first to be tried.
+// Fuzz fuzzes the decoders of s, with messages as the seed corpus. Each input must either be
+// rejected or decode to a message that survives a round trip. Decoding must stay within the memory
+// limit of [bound.Allocation].
 func Fuzz(f *testing.F, s codec.Scope, messages []Message) {
 	for _, m := range messages {
 		b, err := hex.DecodeString(m.Bytes)
@@ -76,8 +78,8 @@ func Fuzz(f *testing.F, s codec.Scope, messages []Message) {
 	})
 }
 
-// encodesAs reports whether a message has these bytes. A message with a NaN has the same bytes as
-// its copy, although it isn't equal to it.
+// encodesAs reports whether msg encodes to b. Fuzz needs this comparison for messages that contain
+// a NaN, which reflect.DeepEqual doesn't consider equal to their copies.
 func encodesAs(s codec.Scope, msg any, b []byte) bool {
 	_, again, err := s.Registry.Encode(s, nil, msg)
 	return err == nil && bytes.Equal(again, b)
