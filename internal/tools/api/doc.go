@@ -1,15 +1,17 @@
-// Package api compares the exported names of every public package with the files in the
-// folder api, which have one line for each declaration. The API of a release only grows:
+// Package api compares the exported names of every public package with the files in the folder api,
+// which have one line for each declaration. Declarations may be added, but a released declaration
+// may not be changed or removed:
 //
 //	go test ./internal/tools/api    # what changed?
 //	make api                        # record the changes; those that break the newest release are refused
 //
-// An internal package that another published module imports counts as public. Parameter names
-// are left out, because callers don't depend on them. The test also reports every declaration that
+// An internal package that another published module imports counts as public. Parameter names are
+// left out, because callers don't depend on them. The test also reports every declaration that
 // names a type of an internal package, which users can't refer to.
 //
 // The package exports nothing.
 package api
 
-// Reading order: load_test.go type-checks the packages,
-// describe_test.go turns a package into lines, api_test.go passes the lines to package frozen.
+// Start reading with load_test.go, which type-checks the packages, then describe_test.go, which
+// formats each declaration as a line. api_test.go has package frozen compare those lines with the
+// recorded ones.

@@ -1,4 +1,4 @@
-// Package gate has only tests. They check the script .ci/run, which decides whether a change may land:
-// that it reports every failure, and that --full skips a section only if the section has passed for
-// the same files and settings.
+// Package gate contains only tests, for the script .ci/run, which decides whether a change may be
+// merged. They check that the script reports every failure, and that --full skips a section only if
+// that section has already passed with the same files and settings.
 package gate

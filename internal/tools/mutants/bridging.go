@@ -27,7 +27,7 @@ var bridging = area{
 		name: "forgives-every-failure", file: "internal/clustered/failover/keeper.go",
 		old:    "r.peer.doubts(r.sentAt) && mayComeFromFailover(failure)",
 		new:    "mayComeFromFailover(failure)",
-		breaks: "the failures of a healthy host turn into timeouts",
+		breaks: "errors from a healthy host are suppressed, so the asks time out instead",
 	}, {
 		name: "a-pause-repeats-requests", file: "internal/clustered/failover/keeper.go",
 		old:    "if !replaced && k.failed == 0 {\n\t\treturn nil\n\t}",
@@ -47,7 +47,7 @@ var bridging = area{
 		name: "pauses-before-held-messages", file: "singleton/proxy.go",
 		old:    "p.bridge.settles = true",
 		new:    "p.bridge.settles = false",
-		breaks: "the last instance of a singleton stops without its held messages",
+		breaks: "the last instance of a singleton stops before it receives the messages that a proxy held back",
 	}, {
 		name: "keys-leave-a-suspect", file: "internal/local/workpool/hosts.go",
 		old:    "case h.suspected && !byKey:",

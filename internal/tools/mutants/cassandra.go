@@ -9,12 +9,12 @@ var cassandra = area{
 		name: "top-of-the-same-read", file: ticketsDir + "watch.go",
 		old:    "min(promised, w.top))",
 		new:    "promised)",
-		breaks: "a horizon passes a log that is joining",
+		breaks: "readers advance past the writes of a log that is still registering",
 	}, {
 		name: "ignores-the-promises", file: ticketsDir + "watch.go",
 		old:    "promised = min(promised, r.Promise)",
 		new:    "promised = max(promised, r.Promise)",
-		breaks: "a horizon passes a page that is being written",
+		breaks: "readers advance past a page that is still being written",
 	}, {
 		name: "removes-a-row-without-a-seal", file: ticketsDir + "watch.go",
 		old:    "return w.enter(sealing, WriteSeal{silent})",
@@ -24,7 +24,7 @@ var cassandra = area{
 		name: "goes-on-after-a-failed-seal", file: ticketsDir + "watch.go",
 		old:    "if in.Err != nil {\n\t\t\treturn w.enter(idle",
 		new:    "if false {\n\t\t\treturn w.enter(idle",
-		breaks: "a writer misses its seal",
+		breaks: "a writer doesn't notice that readers have stopped waiting for its log",
 	}, {
 		name: "never-seals", file: ticketsDir + "watch.go",
 		old:    "if now-s.at >= SealAfter {",
@@ -44,7 +44,7 @@ var cassandra = area{
 		name: "misses-the-seal-of-a-join", file: ticketsDir + "writer.go",
 		old:    "case result.Seal >= w.joined:",
 		new:    "case result.Seal > w.joined:",
-		breaks: "a writer that was frozen just after its join misses its seal",
+		breaks: "a writer that was frozen just after registering doesn't notice that its log was sealed",
 	}, {
 		name: "starts-below-the-top", file: ticketsDir + "writer.go",
 		old:    "\t\tw.Clock.Observe(now, result.Top)\n",
@@ -54,17 +54,17 @@ var cassandra = area{
 		name: "goes-on-after-a-failed-join", file: ticketsDir + "writer.go",
 		old:    "case result.Err != nil:\n\t\tw.abandonJoin(now, result.Err)\n\tdefault:\n\t\tw.state = aligning",
 		new:    "default:\n\t\tw.state = aligning",
-		breaks: "readers don't wait for a log",
+		breaks: "a writer uses a log that isn't registered, so readers don't wait for it",
 	}, {
 		name: "uses-a-page-in-doubt", file: ticketsDir + "writer.go",
 		old:    "case result.Err != nil: // the page",
 		new:    "case false: // the page",
-		breaks: "an event has no ticket",
+		breaks: "an event is stored without the ticket by which readers find it",
 	}, {
 		name: "promises-too-much", file: ticketsDir + "writer.go",
 		old:    "promise = min(promise, t-1)",
 		new:    "promise = min(promise, t)",
-		breaks: "a horizon passes a page that is being written",
+		breaks: "readers advance past a page that is still being written",
 	}, {
 		name: "rests-while-writing", file: ticketsDir + "writer.go",
 		old:    "case w.state == open && len(w.held) == 0 && now-w.usedAt >= restAfter:",
@@ -74,7 +74,7 @@ var cassandra = area{
 		name: "forgets-what-it-observes", file: ticketsDir + "clock.go",
 		old:    "c.lead, c.last = max(c.lead, t-now), t",
 		new:    "c.lead = max(c.lead, 0)",
-		breaks: "an append precedes an event that its process has read",
+		breaks: "an append is ordered before an event that the same process has already read",
 	}, {
 		name: "passes-an-absent-event", file: ticketsDir + "resolution.go",
 		old:    "r.endUnless(r.firstAbsent(r.To) != 0, Settle)",
@@ -84,7 +84,7 @@ var cassandra = area{
 		name: "does-not-look-again", file: ticketsDir + "resolution.go",
 		old:    "a.Head, a.Head.Highest, RereadEvents",
 		new:    "a.Head, a.Head.Highest, Resolved",
-		breaks: "an append just before the voiding is missed",
+		breaks: "readers miss an append that completes just before its ticket is voided",
 	}, {
 		name: "trusts-a-removable-head", file: ticketsDir + "resolution.go",
 		old:    "return h.Settled >= t && !removable",

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The checks that should catch mutants: a package's tests, and the simulator, which tests
-// everything together.
+// These are the go test commands that should catch mutants. Each runs either the tests of one
+// package, or simulator scenarios that exercise the components together.
 var (
 	membershipTests  = check{"./cluster/membership", 4 * time.Minute}
 	clusterTests     = check{"./cluster", 3 * time.Minute}
@@ -35,8 +35,8 @@ var (
 	ticketsSim       = check{"./persistence/cassandra/internal/tickets -run ^TestReadersMissNoEventUnderFaults$ -tickets.seeds=400", 5 * time.Minute}
 	ticketsTests     = check{"./persistence/cassandra/internal/tickets -skip ^TestReadersMissNoEventUnderFaults$", time.Minute}
 
-	// The scenarios of the simulator that know a protocol, in few worlds: a mistake that needs
-	// hundreds of them deserves a test in its own package.
+	// Simulator scenarios, grouped by the protocol that they exercise. They run with few seeds,
+	// because a bug that needs hundreds of seeds to appear deserves a test in its own package.
 	chaos        = scenarios(30, "TestClustersSurviveChaos")
 	joiningSim   = scenarios(5, "TestSeedsRejoinTheirCluster|TestHalfConnectedNodesWaitOutside|TestTwoClustersThatMeet|TestTwoFirstSeeds|TestNodesLeaveTogether|TestWhoLeftWasNotDead|TestManyJoinAtOnce|TestAClusterIsShutDownAsAWhole")
 	crashSim     = scenarios(5, "TestACrashIsKnownAndDecidedInTime|TestAKilledNodeComesBackAsAnother|TestShortPausesHarmNobody|TestASleeperDoesNotGoOnFromThePast|TestAFlappingLink|TestAFirewallForgetsConnections")
@@ -50,7 +50,8 @@ var (
 	journalSim   = scenarios(20, "TestEventsSurviveCrashesAndDoubt|TestAReplacedOwnerStops")
 )
 
-// scenarios runs scenarios of the simulator in so many worlds each.
-func scenarios(worlds int, tests string) check {
-	return check{fmt.Sprintf("./testkit/simtest -run ^(%s)$ -sim.seeds=%d", tests, worlds), 3 * time.Minute}
+// scenarios returns a check that runs the simulator tests matching the regular expression tests,
+// each with the given number of seeds.
+func scenarios(seeds int, tests string) check {
+	return check{fmt.Sprintf("./testkit/simtest -run ^(%s)$ -sim.seeds=%d", tests, seeds), 3 * time.Minute}
 }

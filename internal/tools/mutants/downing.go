@@ -12,7 +12,7 @@ var downing = area{
 		name: "joiner-outlives-the-cluster", file: "cluster/downing/assessment.go",
 		old:    `return downed && len(s.counted) > 1`,
 		new:    `return downed && len(s.counted) < 0`,
-		breaks: "a joining node goes on alone after all members were downed, although some of them still run",
+		breaks: "a joining node continues alone after all members were downed, although some of them still run",
 	}, {
 		name: "losing-member-waits-for-its-leader", file: "cluster/downing/resolver.go",
 		old:    `case !leads && !(slices.Contains(d.Down, v.Self) && slices.Contains(r.seen.counted, v.Self)):`,
@@ -22,7 +22,7 @@ var downing = area{
 		name: "both-halves-go-on", file: "cluster/downing/strategy.go",
 		old:    `return own > others || own == others && lowest`,
 		new:    `return own >= others || lowest`,
-		breaks: "of two equal halves both survive",
+		breaks: "both sides of an evenly split cluster survive",
 	}, {
 		name: "leaving-member-counts-when-worse", file: "cluster/downing/strategy.go",
 		old:    `case set[i] && g.counts[i] && m.Status != membership.Leaving:`,
@@ -42,7 +42,7 @@ var downing = area{
 		name: "oldest-of-two-is-alone", file: "cluster/downing/strategy.go",
 		old:    `own == 1 && g.total()-own >= 2 {`,
 		new:    `own == 1 && g.total()-own >= 1 {`,
-		breaks: "of two members the younger survives a partition, and so may the oldest",
+		breaks: "in a partitioned cluster of two, the younger member survives, and the oldest may too",
 	}, {
 		name: "recovered-links-are-forgotten", file: "cluster/downing/resolver.go",
 		old:    `r.history = r.history.with(r.seen.pairs)`,

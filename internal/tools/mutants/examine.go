@@ -16,36 +16,40 @@ import (
 	"time"
 )
 
-// verdict is the result for a mutant, or for a check on the unchanged code.
+// verdict is the result of running tests against a mutant, or against the unchanged code.
 type verdict struct {
 	caught bool
-	by     check  // the check that caught it
-	how    string // the test that failed, or what else happened
+	by     check  // the check that caught the mutant
+	how    string // name of the failed test, or a cause such as "panic"
 	took   time.Duration
-	err    error // the mutant can't be planted, or doesn't compile
+	// err is set if the result is invalid, for example because the mutant doesn't apply or doesn't
+	// compile.
+	err error
 }
 
 // maxBuild is how long building may take, in addition to the time limit of a check.
 const maxBuild = 10 * time.Minute
 
-// memoryMax bounds the address space of a process under test, in KiB: a mutant may well use up
-// all memory. An etcd server maps 10 GiB.
+// memoryMax limits the address space of each test process, in KiB, because a mutant may allocate
+// without bound. The limit is high because an etcd server maps 10 GiB.
 const memoryMax = 12 << 20
 
-// lab runs checks on a tree.
-type lab struct {
+// runner runs the checks of mutants against the source tree at root.
+type runner struct {
 	root    string
-	scratch string // overlays, one for each mutant
+	scratch string // temporary folder for the mutants' overlay files
 
-	mu     sync.Mutex
-	proven map[check]func() error // the checks that have run on the unchanged code
+	mu sync.Mutex
+	// Baselines memoises the result of running each check on the unchanged code.
+	baselines map[check]func() error
 }
 
-// sound returns an error unless a check passes on the unchanged code: there it would
-// catch everything. Each check runs once.
-func (l *lab) sound(ctx context.Context, c check) error {
+// checkBaseline returns an error unless c passes on the unchanged code. A check that always fails
+// would appear to catch every mutant. The result is cached, so each check runs this way at most
+// once.
+func (l *runner) checkBaseline(ctx context.Context, c check) error {
 	l.mu.Lock()
-	f := l.proven[c]
+	f := l.baselines[c]
 	if f == nil {
 		f = sync.OnceValue(func() error {
 			v := l.run(ctx, c, "")
@@ -54,14 +58,14 @@ func (l *lab) sound(ctx context.Context, c check) error {
 			}
 			return v.err
 		})
-		l.proven[c] = f
+		l.baselines[c] = f
 	}
 	l.mu.Unlock()
 	return f()
 }
 
-// examine plants a mutant and runs its checks until one catches it.
-func (l *lab) examine(ctx context.Context, m mutant) verdict {
+// examine applies m and runs its checks in order, until one of them fails and thereby catches m.
+func (l *runner) examine(ctx context.Context, m mutant) verdict {
 	start := time.Now()
 	v := l.search(ctx, m)
 	if v.err != nil {
@@ -71,7 +75,7 @@ func (l *lab) examine(ctx context.Context, m mutant) verdict {
 	return v
 }
 
-func (l *lab) search(ctx context.Context, m mutant) verdict {
+func (l *runner) search(ctx context.Context, m mutant) verdict {
 	overlay, err := l.overlay(m)
 	if err != nil {
 		return verdict{err: err}
@@ -79,7 +83,7 @@ func (l *lab) search(ctx context.Context, m mutant) verdict {
 	for _, c := range m.checks {
 		v := l.run(ctx, c, overlay)
 		if v.caught {
-			v.err = l.sound(ctx, c)
+			v.err = l.checkBaseline(ctx, c)
 		}
 		if v.caught || v.err != nil {
 			return v
@@ -88,9 +92,9 @@ func (l *lab) search(ctx context.Context, m mutant) verdict {
 	return verdict{}
 }
 
-// overlay writes the mutant's file outside the tree, and returns the path of an overlay
-// that replaces the original by it.
-func (l *lab) overlay(m mutant) (string, error) {
+// overlay writes the mutated source file to the scratch folder. It returns the path of a JSON file
+// for "go test -overlay" that substitutes the mutated file for the original.
+func (l *runner) overlay(m mutant) (string, error) {
 	path, text, err := m.plant(l.root)
 	if err != nil {
 		return "", err
@@ -108,8 +112,8 @@ func (l *lab) overlay(m mutant) (string, error) {
 	return overlay, errors.Join(os.WriteFile(planted, text, 0o600), os.WriteFile(overlay, replace, 0o600))
 }
 
-// run runs a check, with an overlay if there is one.
-func (l *lab) run(ctx context.Context, c check, overlay string) verdict {
+// run executes c with the given overlay file, or on the unchanged code if overlay is empty.
+func (l *runner) run(ctx context.Context, c check, overlay string) verdict {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, c.limit+maxBuild)
 	defer cancel()
@@ -146,7 +150,8 @@ var (
 	runningTest = regexp.MustCompile(`(?m)^\trunning tests:\n\t\t([^/\s]+)`)
 )
 
-// culprit finds the first test that failed, or that still ran when the time was up.
+// culprit returns the name of the first test that failed, or that was still running at the timeout,
+// in the go test output out. It returns "" if there is none.
 func culprit(out []byte) string {
 	for _, re := range []*regexp.Regexp{failedTest, runningTest} {
 		if found := re.FindSubmatch(out); found != nil {
@@ -156,7 +161,8 @@ func culprit(out []byte) string {
 	return ""
 }
 
-// cause says what happened if no test failed in the ordinary way.
+// cause classifies go test output that has no "--- FAIL" line, for example as a timeout or a panic.
+// It returns "" if there is such a line, or if the cause is unknown.
 func cause(out []byte) string {
 	switch {
 	case failedTest.Match(out):
@@ -173,7 +179,7 @@ func cause(out []byte) string {
 	return ""
 }
 
-// head returns the first lines of an output.
+// head returns the first 20 lines of out.
 func head(out []byte) string {
 	lines := strings.SplitAfterN(string(out), "\n", 21)
 	return strings.Join(lines[:min(len(lines), 20)], "")

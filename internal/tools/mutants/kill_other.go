@@ -4,6 +4,6 @@ package main
 
 import "os/exec"
 
-// killTogether does nothing: without process groups, a test that hangs ends at its own
-// time limit.
+// killTogether does nothing on systems without process groups. A hung test binary there keeps
+// running until its own timeout.
 func killTogether(*exec.Cmd) {}

@@ -7,7 +7,7 @@ var lease = area{
 		name: "believed-from-the-answer-on", file: "cluster/lease/renew.go",
 		old:    `l.until = start.Add(l.validFor())`,
 		new:    `l.until = clock.Now().Add(l.validFor())`,
-		breaks: "the holder believes in its lease for too long, by the time the store took to answer",
+		breaks: "the holder overestimates the validity of its lease by the store's response time",
 	}, {
 		name: "believed-for-the-whole-time", file: "cluster/lease/lease.go",
 		old:    `return s.TTL - s.TTL/10`,

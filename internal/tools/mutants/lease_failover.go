@@ -9,12 +9,12 @@ var leaseFailover = area{
 		name: "lapses-by-an-early-reading", file: "sharding/internal/core/lapse.go",
 		old:    ` && c.leasesAt.After(p.sessionAt) && `,
 		new:    ` && `,
-		breaks: "a host loses its shards by a reading from before it got its lease, and runs them beside their next host",
+		breaks: "a list of leases that predates a host's lease revokes its shards, so they run on two hosts",
 	}, {
 		name: "new-session-keeps-its-time", file: "sharding/internal/core/lapse.go",
 		old:    `if !p.registered || p.session != m.Session {`,
 		new:    `if !p.registered {`,
-		breaks: "a reading from between two sessions ends the second",
+		breaks: "a list of leases that was read between two of a host's lease sessions invalidates the second",
 	}, {
 		name: "lapses-without-the-setting", file: "sharding/internal/core/lapse.go",
 		old:    `c.Failover && p.failover && p.registered`,
@@ -39,7 +39,7 @@ var leaseFailover = area{
 		name: "registered-host-counts-as-leased", file: "sharding/internal/core/lapse.go",
 		old:    `p.leased = p.leased || m.Failover || m.Session != 0`,
 		new:    `p.leased = true`,
-		breaks: "a host without a lease gets no shards, and has no margin",
+		breaks: "a host without a lease is granted no shards, and its removal margin is skipped",
 	}, {
 		name: "failover-ignores-former-hosts", file: "sharding/internal/core/coordinator.go",
 		old:    `case c.Leased && !c.Failover:`,
@@ -49,7 +49,7 @@ var leaseFailover = area{
 		name: "stopping-shard-is-refused", file: "sharding/internal/core/lapse.go",
 		old:    ` && r.hosted[m.Grant.Shard] == nil:`,
 		new:    `:`,
-		breaks: "a region reports the end of a shard whose entities are still stopping",
+		breaks: "a region reports a shard as stopped while its entities are still stopping",
 	}, {
 		name: "forfeited-shard-forwards", file: "sharding/region_lease.go",
 		checks: []check{pausedHostSim},

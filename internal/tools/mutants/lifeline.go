@@ -17,17 +17,17 @@ var lifeline = area{
 		name: "any-end-is-proof", file: lifelineCore,
 		old:    `if in.Orderly && l.phase == lifelineOpen {`,
 		new:    `if l.phase == lifelineOpen {`,
-		breaks: "a firewall's reset declares a running process dead",
+		breaks: "a connection reset by a firewall causes a running process to be declared dead",
 	}, {
 		name: "proof-during-the-handshake", file: lifelineCore,
 		old:    `if in.Orderly && l.phase == lifelineOpen {`,
 		new:    `if in.Orderly {`,
-		breaks: "a node that turns a connection away is declared dead",
+		breaks: "a node that rejects a connection is declared dead",
 	}, {
 		name: "ignores-ports", file: "remote/conn.go",
 		old:    `WithZone(""), a.Port())`,
 		new:    `WithZone(""), 0)`,
-		breaks: "the end of a proxy that preserves addresses declares a running process dead",
+		breaks: "when a proxy that preserves addresses exits, a running process is declared dead",
 	}, {
 		name: "ignores-the-acceptors-address", file: lifelineCore,
 		old:    `case own != theirs:`,
@@ -37,7 +37,7 @@ var lifeline = area{
 		name: "dials-older-releases", file: lifelineCore,
 		old:    `case Supported:`,
 		new:    `case Supported, SupportUnknown:`,
-		breaks: "nodes that know no lifelines are dialed again and again",
+		breaks: "nodes that don't support lifelines are dialed repeatedly",
 	}, {
 		name: "closes-in-good-order", file: "remote/transport/conn.go",
 		old:    `s.SetLinger(0)`,
@@ -47,21 +47,21 @@ var lifeline = area{
 		name: "poll-swallows-the-reset", file: "remote/transport/conn.go",
 		old:    `c.nonblocking.readError(); err != nil {`,
 		new:    `c.nonblocking.readError(); err != nil && false {`,
-		breaks: "a reset that arrives during a poll looks like the end of the process",
+		breaks: "a connection reset during a poll is mistaken for the exit of the process",
 	}, {
 		name: "close-notify-is-proof", file: "remote/transport/conn.go",
 		old:    `c.err = errCloseNotify`,
 		new:    `_ = errCloseNotify`,
-		breaks: "an announced end of TLS looks like the end of the process",
+		breaks: "a TLS close_notify alert is mistaken for the exit of the process",
 	}, {
 		name: "any-incarnation-answers", file: "remote/lifeline_conn.go",
 		old:    `case who.UID != c.to.UID:`,
 		new:    `case who.UID == 0:`,
-		breaks: "the end of one process counts as the end of another at the same address",
+		breaks: "the exit of one process is attributed to another incarnation at the same address",
 	}, {
 		name: "ignores-a-begun-notice", file: "remote/lifeline_conn.go",
 		old:    `c.established && c.frames.Incomplete() != 0:`,
 		new:    `c.established && false:`,
-		breaks: "a notice that is cut short counts as none",
+		breaks: "a truncated closing notice is treated as a close without notice",
 	}},
 }

@@ -59,7 +59,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	l := &lab{root: root, scratch: scratch, proven: map[check]func() error{}}
+	l := &runner{root: root, scratch: scratch, baselines: map[check]func() error{}}
 	r := &report{out: out, verdicts: make([]verdict, len(mutants)), mutants: mutants}
 	var running sync.WaitGroup
 	slots := make(chan struct{}, max(*jobs, 1))
@@ -80,7 +80,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	return r.end(*least)
 }
 
-// checkFit returns an error for each mutant whose text is no longer in its file.
+// checkFit verifies that each mutant can still be applied to its source file, and returns the
+// joined errors of those that can't.
 func checkFit(root string, mutants []mutant, out io.Writer) error {
 	var errs []error
 	for _, m := range mutants {

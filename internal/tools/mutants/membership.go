@@ -7,12 +7,12 @@ var membership = area{
 		name: "doubtful-number-is-given", file: "cluster/membership/numbers.go",
 		old:    `out = claimDoubtful`,
 		new:    `out = claimGood`,
-		breaks: "the leader gives a number that a former leader may have given to another member",
+		breaks: "the leader assigns an up-number that a former leader may have assigned to another member",
 	}, {
 		name: "number-of-the-removed-is-free", file: "cluster/membership/numbers.go",
 		old:    `promised: t.number}), taken || t.given`,
 		new:    `promised: t.number}), taken`,
-		breaks: "the number of a removed member is given again",
+		breaks: "the up-number of a removed member is reused",
 	}, {
 		name: "removed-member-comes-back-past-the-horizon", file: "cluster/membership/gossip.go",
 		old:    `if theirs.has(from) && theirs.Horizon >= c.state.Horizon {`,
@@ -37,17 +37,17 @@ var membership = area{
 		name: "much-larger-cluster-yields-by-age", file: "cluster/membership/yield.go",
 		old:    `case m.Size > 0 && isMuchSmaller(m.Size, c.size()):`,
 		new:    `case m.Size < 0:`,
-		breaks: "a small old cluster and a large young one both end",
+		breaks: "a small old cluster and a large young one both shut down when they meet",
 	}, {
 		name: "cluster-yields-to-a-fenced-one", file: "cluster/membership/yield.go",
 		old:    `case c.journal.stamp > m.Created:`,
 		new:    `case c.journal.stamp < 0:`,
-		breaks: "a cluster gives way to one whose writes the journal refuses",
+		breaks: "a cluster shuts down in favour of one whose writes the journal refuses",
 	}, {
 		name: "only-own-settings-are-compared", file: "cluster/membership/yield.go",
 		old:    `p.own = append(p.own, m.Settings)`,
 		new:    `_ = m.Settings`,
-		breaks: "a member with a foreign journal ends a working cluster",
+		breaks: "a member with a different journal makes a healthy cluster shut down",
 	}, {
 		name: "joining-members-need-not-be-reached", file: "cluster/internal/admission/gate.go",
 		old:    `if m.Status < membership.Exiting &&`,
@@ -58,7 +58,7 @@ var membership = area{
 		name: "old-answers-admit", file: "cluster/internal/admission/applicant.go",
 		old:    `return !a.now.Before(a.peers[n].answered.Add(validFor))`,
 		new:    `return a.peers[n].answered.IsZero()`,
-		breaks: "a node is admitted although it has lost a member while it waited for another",
+		breaks: "a node is admitted although it lost contact with one member while it waited for another",
 		checks: []check{admissionTests},
 	}, {
 		name: "deferred-node-leaves-its-predecessor", file: "cluster/membership/join.go",

@@ -13,18 +13,18 @@ import (
 	"time"
 )
 
-// mutant is one mistake in one place.
+// mutant is a deliberate bug, expressed as one text replacement in one source file.
 type mutant struct {
-	name   string // area/what-is-wrong
-	file   string // from the root of the repository
-	old    string // occurs once in the file
-	new    string // replaces old
-	breaks string // what it breaks, in a sentence
+	name   string // short name of the bug; the function all adds the prefix "area/"
+	file   string // path of the file to change, relative to the repository root
+	old    string // source text to replace; must occur exactly once in the file
+	new    string // faulty source text that replaces the original
+	breaks string // the failure that the bug causes; printed if no test catches it
 	checks []check
 }
 
-// check is a run of go test that should catch something. Its time limit starts with the
-// test binary, so building doesn't count.
+// check is a go test command that is expected to fail when a mutant is applied. Its time limit
+// covers running the test binary, but not building it.
 type check struct {
 	args  string
 	limit time.Duration
@@ -33,7 +33,7 @@ type check struct {
 // String returns the command line.
 func (c check) String() string { return "go test " + c.args }
 
-// pkg returns the package of the check, without ./
+// pkg returns the folder of the package that c tests, without the leading "./".
 func (c check) pkg() string {
 	for arg := range strings.FieldsSeq(c.args) {
 		if p, ok := strings.CutPrefix(arg, "./"); ok {
@@ -43,14 +43,16 @@ func (c check) pkg() string {
 	return ""
 }
 
-// area is the mutants of one protocol, and the checks for mutants that don't name any.
+// area groups the mutants of one component or protocol. Its checks are the default for mutants that
+// list none of their own.
 type area struct {
 	name    string
 	checks  []check
 	mutants []mutant
 }
 
-// all returns every mutant of the list, with its full name and its checks.
+// all returns the mutants of all areas. It prefixes each name with the area, and fills in the
+// area's default checks.
 func all() []mutant {
 	var out []mutant
 	for _, a := range []area{membership, heartbeat, lifeline, downing, removal, proof, lease, singleton, sharding, leaseFailover, bridging, persistence, postgres, cassandra, overload, saga, feed, outbox, reading, stream} {
@@ -65,8 +67,8 @@ func all() []mutant {
 	return out
 }
 
-// nearest returns the checks with those of the file's own package first: they build
-// fastest, and are the most likely to catch the mutant.
+// nearest returns checks reordered so that the tests of the package that contains file run first.
+// They build fastest, and are the most likely to catch a mutant in that file.
 func nearest(checks []check, file string) []check {
 	own := func(c check) int {
 		if c.pkg() == path.Dir(file) {
@@ -77,25 +79,26 @@ func nearest(checks []check, file string) []check {
 	return slices.SortedStableFunc(slices.Values(checks), func(a, b check) int { return own(a) - own(b) })
 }
 
-// picked returns the mutants whose name matches.
+// picked returns the mutants in list whose names match pattern.
 func picked(list []mutant, pattern *regexp.Regexp) []mutant {
 	return slices.DeleteFunc(slices.Clone(list), func(m mutant) bool { return !pattern.MatchString(m.name) })
 }
 
-// plant returns the path of the mutant's file, and its text with the mistake in it.
+// plant returns the path of m's source file under root, and the file's contents with the mutation
+// applied. It doesn't modify the file.
 func (m mutant) plant(root string) (path string, text []byte, err error) {
 	path = filepath.Join(root, filepath.FromSlash(m.file))
-	sound, err := os.ReadFile(path)
+	original, err := os.ReadFile(path)
 	if err != nil {
 		return "", nil, fmt.Errorf("mutant %s: %w", m.name, err)
 	}
-	switch n := bytes.Count(sound, []byte(m.old)); {
+	switch n := bytes.Count(original, []byte(m.old)); {
 	case m.old == m.new:
 		return "", nil, fmt.Errorf("mutant %s changes nothing", m.name)
 	case n != 1:
 		return "", nil, fmt.Errorf("mutant %s: its text occurs %d times in %s instead of once; adapt it to the current code:\n%s", m.name, n, m.file, m.old)
 	}
-	text = bytes.Replace(sound, []byte(m.old), []byte(m.new), 1)
+	text = bytes.Replace(original, []byte(m.old), []byte(m.new), 1)
 	switch formatted, err := format.Source(text); {
 	case err != nil:
 		return "", nil, fmt.Errorf("mutant %s isn't valid Go: %w", m.name, err)

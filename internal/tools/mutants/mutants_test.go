@@ -52,7 +52,7 @@ func TestLeast(t *testing.T) {
 `
 )
 
-func guarded(t *testing.T) *lab {
+func guarded(t *testing.T) *runner {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -60,7 +60,7 @@ func guarded(t *testing.T) *lab {
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	return &lab{root: dir, scratch: t.TempDir(), proven: map[check]func() error{}}
+	return &runner{root: dir, scratch: t.TempDir(), baselines: map[check]func() error{}}
 }
 
 func TestMutantsAreExamined(t *testing.T) {
@@ -102,7 +102,7 @@ func TestAMutantThatNoLongerFitsIsReported(t *testing.T) {
 
 func TestChecksThatRunNothingAreErrors(t *testing.T) {
 	l := guarded(t)
-	require.ErrorContains(t, l.sound(t.Context(), check{"./. -run ^TestNothing$", time.Minute}), "runs no test")
+	require.ErrorContains(t, l.checkBaseline(t.Context(), check{"./. -run ^TestNothing$", time.Minute}), "runs no test")
 }
 
 func TestAFailureWithoutAMutantCatchesNothing(t *testing.T) {

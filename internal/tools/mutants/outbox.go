@@ -27,7 +27,7 @@ var outbox = area{
 		name: "a-message-hides-the-state", file: "persistence/build.go",
 		old:    "if len(events) == 0 && e.states.last.exists {",
 		new:    "if false {",
-		breaks: "a durable state is lost behind the records of messages",
+		breaks: "a durable state is lost when records of durable messages are stored after it",
 	}, {
 		name: "deletion-mixes-two-offsets", file: "persistence/confirmed.go",
 		old:    ".latest(f.known).merge(current)",
@@ -63,7 +63,7 @@ var outbox = area{
 		name: "parks-before-the-listing", file: courierCoreDir + "parking.go",
 		old:    "\tl.listing = enlisting\n",
 		new:    "\tl.listing = enlisting\n\tc.release(l, l.entries[0].message.Offset)\n",
-		breaks: "a message leaves the window before a successor could find it",
+		breaks: "a message is parked before the next courier would be able to find it",
 	}, {
 		name: "memory-overtakes-parked-messages", file: courierCoreDir + "core.go",
 		old:    "case !l.hasParked():",
@@ -83,7 +83,7 @@ var outbox = area{
 		name: "returns-a-message-that-a-release-could-cure", file: "persistence/receiving.go",
 		old:    "isOnlyRefusal || !isBadData(err) ||",
 		new:    "isOnlyRefusal ||",
-		breaks: "a forgotten registration refuses messages for good",
+		breaks: "messages are refused permanently only because a type wasn't registered",
 	}, {
 		name: "deletes-the-key-of-a-parked-message", file: courierDir + "keys.go",
 		old:    "if len(l.inherited) == 0 {",

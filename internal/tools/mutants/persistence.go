@@ -54,7 +54,7 @@ var persistence = area{
 		name: "replay-forgets-commands", file: "persistence/replay.go",
 		old:    "\t\tr.window.add(o)\n",
 		new:    "",
-		breaks: "a command that comes again after a restart has a second effect",
+		breaks: "a command that is retried after a restart takes effect twice",
 	}, {
 		name: "write-in-doubt-is-applied", file: "persistence/pipeline.go",
 		old:    "w *write, err error) {\n\tif err != nil {",

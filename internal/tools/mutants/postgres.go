@@ -12,7 +12,7 @@ var postgres = area{
 		name: "append-under-way-is-passed-over", file: "persistence/postgres/takeover.go",
 		old:    `h.locked = h.locked || slices.Contains(tx.former, h.writer)`,
 		new:    `_ = h`,
-		breaks: "a new owner doesn't wait for the append that is under way, and the former one can go on",
+		breaks: "a new owner doesn't wait for an append in progress, so the former owner can keep writing",
 	}, {
 		name: "readers-overlook-a-transaction", file: "persistence/postgres/transaction.go",
 		old:    `LOCK TABLE @event IN ROW EXCLUSIVE MODE`,
@@ -22,12 +22,12 @@ var postgres = area{
 		name: "refused-append-counts-as-stored", file: "persistence/postgres/append.go",
 		old:    `return len(answer) == 1 && answer[0] == 1, nil`,
 		new:    `return len(answer) == 1, nil`,
-		breaks: "events of a writer that was dismissed are confirmed and lost",
+		breaks: "the events of a revoked writer are acknowledged but not stored",
 	}, {
 		name: "newer-epoch-is-no-fence", file: "persistence/postgres/claims.go",
 		old:    `head.fence == w.epoch`,
 		new:    `!w.epoch.Older(head.fence)`,
-		breaks: "an append with a newer epoch doesn't shut out the older one",
+		breaks: "an append with a newer epoch doesn't fence the older epoch",
 	}, {
 		name: "gap-behind-a-claim", file: "persistence/postgres/claims.go",
 		old:    `head.highest+1 == w.events[0].Seq`,

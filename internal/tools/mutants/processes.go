@@ -12,7 +12,7 @@ var saga = area{
 		name: "stop-counts-as-an-attempt", file: "saga/attempt.go",
 		old:    `&& e.failedByStop(r) {`,
 		new:    `&& e.failedByStop(result{}) {`,
-		breaks: "an orderly stop fails a saga",
+		breaks: "a graceful shutdown makes a saga fail",
 	}, {
 		name: "doubtful-step-is-not-compensated", file: "saga/attempt.go",
 		old:    `InDoubt: e.doubt}`,
@@ -47,7 +47,7 @@ var saga = area{
 		name: "repeated-request-is-a-signal", file: "saga/inbox.go",
 		old:    `if r.token == token {`,
 		new:    `if r.token == "" {`,
-		breaks: "a loop takes one signal twice",
+		breaks: "a loop consumes one signal twice",
 	}, {
 		name: "one-visit-too-many", file: "saga/choose.go",
 		old:    `if entered.Visit > r.maxVisits {`,

@@ -7,17 +7,17 @@ var proof = area{
 		name: "one-monitor-suffices", file: "cluster/internal/proof/tally.go",
 		old:    "\t\tif !slices.Contains(s.noticed, n) {\n\t\t\treturn false",
 		new:    "\t\tif !slices.Contains(s.noticed, n) {\n\t\t\tcontinue",
-		breaks: "the end of one proxy removes a living member",
+		breaks: "the exit of one network proxy removes a running member",
 	}, {
 		name: "no-monitor-suffices", file: "cluster/internal/proof/tally.go",
 		old:    `return remaining > 0`,
 		new:    `return remaining >= 0`,
-		breaks: "the notice of a joining node is proof",
+		breaks: "a report from a joining node alone counts as proof of death",
 	}, {
 		name: "believes-a-downed-member", file: "cluster/internal/proof/tally.go",
 		old:    ` || sender == membership.Down || `,
 		new:    ` || `,
-		breaks: "a member that was declared dead makes others skip a margin",
+		breaks: "a report from a downed member makes others skip the removal margin",
 	}, {
 		name: "downs-living-members-too", file: "cluster/downing/ended.go",
 		old:    `undecided) || downsLiving {`,
@@ -27,6 +27,6 @@ var proof = area{
 		name: "downs-without-the-lease", file: "cluster/downing/ended.go",
 		old:    "\tif !answer.granted {",
 		new:    "\tif !answer.granted && len(ended) == 0 {",
-		breaks: "under LeaseMajority, a side goes on although the lease was refused",
+		breaks: "under LeaseMajority, one side of a partition survives although it was refused the lease",
 	}},
 }

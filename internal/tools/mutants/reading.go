@@ -4,7 +4,8 @@ import "time"
 
 const readingDir = "internal/clustered/reading/"
 
-// reading has the rules by which a projection of states retries, and discards or leaves out states.
+// reading holds the mutants for projections that rebuild entity states. They break the rules for
+// retrying, for discarding a cached state, and for skipping a state.
 var reading = area{
 	name:   "reading",
 	checks: []check{{"./internal/clustered/reading", time.Minute}},
@@ -12,7 +13,7 @@ var reading = area{
 		name: "outage-counts-against-the-event", file: readingDir + "projector.go",
 		old:    "\t\tif err != nil {\n\t\t\treturn projection.Outage(err)",
 		new:    "\t\tif err != nil {\n\t\t\treturn err",
-		breaks: "an outage of the journal makes the projection skip a sound event",
+		breaks: "an outage of the journal makes the projection skip a valid event",
 	}, {
 		name: "damage-is-an-outage", file: readingDir + "projector.go",
 		old:    "ErrPermanent):\n\t\t\treturn err",
@@ -27,7 +28,7 @@ var reading = area{
 		name: "late-outage-counts-against-the-event", file: readingDir + "projector.go",
 		old:    "return asOutage(batch, err)",
 		new:    "return err",
-		breaks: "a failed read after the preparation makes the projection skip a sound event",
+		breaks: "a failed read after the preparation makes the projection skip a valid event",
 	}, {
 		name: "slow-read-uses-the-handlers-time", file: readingDir + "projector.go",
 		old:    "len(batch) == 1 && took > slowRead",
@@ -52,12 +53,12 @@ var reading = area{
 		name: "trusts-the-sequence-number", file: readingDir + "advance.go",
 		old:    "err := entity.readBefore(ctx, e)",
 		new:    "if entity.state.Seq+1 == e.Seq {\n\t\treturn nil\n\t}\n\terr := entity.readBefore(ctx, e)",
-		breaks: "a state in memory keeps a lost event",
+		breaks: "a cached state still includes an event that the journal has lost",
 	}, {
 		name: "trusts-a-checkpoint", file: readingDir + "checkpoints.go",
 		old:    "stored || err != nil {",
 		new:    "stored || err == nil {",
-		breaks: "a checkpoint keeps a lost event",
+		breaks: "a checkpoint still includes an event that the journal has lost",
 	}, {
 		name: "leaves-out-events-without-a-skip", file: readingDir + "gap.go",
 		old:    "ok && skipped < e.Seq",

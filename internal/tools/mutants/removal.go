@@ -28,7 +28,7 @@ var removal = area{
 		name: "newcomer-dates-old-reports", file: "cluster/internal/removal/downed.go",
 		old:    `if d.brokenAt.After(g.joinedAt) && `,
 		new:    `if `,
-		breaks: "a leader that has just joined takes links that broke one after another for a clean partition",
+		breaks: "a leader that has just joined mistakes links that broke one after another for a clean partition",
 	}, {
 		name: "newcomer-relies-on-its-margin", file: "cluster/internal/removal/downed.go",
 		old:    `if now.After(g.joinedAt) {`,

@@ -7,14 +7,14 @@ import (
 	"sync"
 )
 
-// report prints the table, each row as soon as it is known.
+// report collects the results of the mutants, and prints each result as soon as it is known.
 type report struct {
 	out     io.Writer
 	mutants []mutant
 
 	mu       sync.Mutex
 	done     int
-	verdicts []verdict // by mutant
+	verdicts []verdict // verdicts[i] is the result for mutants[i]
 }
 
 func (r *report) add(i int, v verdict) {
@@ -25,7 +25,7 @@ func (r *report) add(i int, v verdict) {
 	fmt.Fprintf(r.out, "%3d of %d  %s\n", r.done, len(r.mutants), r.row(i))
 }
 
-// row is a line of the table.
+// row formats the result of mutant i as one line of the table.
 func (r *report) row(i int) string {
 	m, v := r.mutants[i], r.verdicts[i]
 	what := "SURVIVED  " + m.breaks
@@ -38,8 +38,8 @@ func (r *report) row(i int) string {
 	return fmt.Sprintf("%-58s %4.0f s  %s", m.name, v.took.Seconds(), what)
 }
 
-// end prints the whole table in the order of the list, and returns an error if too few
-// mutants were caught, or the list is wrong.
+// end prints the results of all mutants in their listed order. It returns an error if the
+// percentage of caught mutants is below least, or if any mutant could not be tested.
 func (r *report) end(least float64) error {
 	fmt.Fprintln(r.out)
 	var errs []error

@@ -14,14 +14,15 @@ import (
 	modzip "golang.org/x/mod/zip"
 )
 
-// archive is a version of a module as a proxy serves it.
+// archive holds the go.mod and the zip file that a Go module proxy serves for one version of a
+// module.
 type archive struct {
 	module.Version
 	mod, zip []byte
 }
 
-// archive packs a module at a commit or tree. The contents are those that the go command gets
-// from git, so both sources have the same checksum.
+// archive builds the module zip of m from commit, which may also name a git tree. It exports the
+// files from git as the go command does, so the checksum matches that of a direct download.
 func (r *repository) archive(m *member, version, commit string) (archive, error) {
 	a := archive{Version: module.Version{Path: m.path, Version: version}}
 	exported, err := command(r.root, nil, "git", "-c", "core.autocrlf=input", "-c", "core.eol=lf", "archive", "--format=zip", "-0", commit)
@@ -50,7 +51,8 @@ func (r *repository) archive(m *member, version, commit string) (archive, error)
 	return a, err
 }
 
-// archivedFile is a file of git's archive under its name in the module.
+// archivedFile adapts a file from "git archive" to modzip.File, with a path relative to the
+// module's root.
 type archivedFile struct {
 	name string
 	file *zip.File

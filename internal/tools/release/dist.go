@@ -22,8 +22,9 @@ import (
 // commandPackage is the program that dist builds, relative to the root module.
 const commandPackage = "cmd/troupe"
 
-// dist writes HEAD into a folder: every published module with the versions that it pins, in the
-// layout of a module proxy, and the command in bin/. Versions that the folder has already stay.
+// dist writes the published modules at HEAD to folder, in the layout of a Go module proxy, along
+// with the versions of each other that they require. It also builds the troupe command for each of
+// platforms into bin/. Other versions that are already in folder are kept.
 func (r *repository) dist(folder string, platforms []string, out io.Writer) error {
 	if err := r.requireClean("--untracked-files=no"); err != nil {
 		return err
@@ -65,7 +66,9 @@ func (p proxy) url() string {
 	return (&url.URL{Scheme: "file", Path: path.Join("/", filepath.ToSlash(p.folder))}).String()
 }
 
-// add writes a version of a module, and the versions that it requires of the other modules.
+// add writes the given version of m to the proxy folder and, recursively, the versions of this
+// repository's other modules that it requires. If latest is true, the version also becomes m's
+// @latest.
 func (p proxy) add(m *member, version string, latest bool) error {
 	id := module.Version{Path: m.path, Version: version}
 	if p.added[id] {
@@ -92,8 +95,8 @@ func (p proxy) add(m *member, version string, latest bool) error {
 		return err
 	}
 	for _, required := range f.Require {
-		if below := p.repo.member(required.Mod.Path); below != nil {
-			if err := p.add(below, required.Mod.Version, false); err != nil {
+		if dependency := p.repo.member(required.Mod.Path); dependency != nil {
+			if err := p.add(dependency, required.Mod.Version, false); err != nil {
 				return err
 			}
 		}

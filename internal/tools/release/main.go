@@ -1,15 +1,19 @@
 // Command release makes a commit of this repository installable from outside the checkout.
 //
-//	release pin              pin each published module that has changed to the last commit of the modules below it
-//	release pin -all         also pin the unchanged modules, so that they get a fix of a module below them
-//	release pin VERSION      pin VERSION instead, and print the tags to create
+// Inside the checkout, go.work connects the repository's modules. Everywhere else, a module is
+// built with its pins: the versions of the other modules that its go.mod requires.
+//
+//	release pin              update the pins of each changed module to the latest commits
+//	release pin -all         also update unchanged modules, so that they pick up a fix in a dependency
+//	release pin VERSION      set all pins to VERSION, and print the tags to create
 //	release dist [-o FOLDER] [-platforms LIST]
 //	                         write HEAD as a file GOPROXY, with binaries and their checksums
 //
-// A module of go.work is published unless it is benchmarks or e2e, or lies in an internal folder.
-// docs/internals/releasing.md has the procedure.
+// The command handles only published modules: all modules of go.work except benchmarks, e2e and
+// those in an internal folder. docs/internals/releasing.md describes the procedure.
 //
-// Reading order: main.go, repository.go, version.go, pin.go, archive.go, dist.go.
+// Modules are processed in dependency order, because updating a module's pins changes its own
+// checksum and pseudo-version. Start reading with repository.go, then pin.go.
 package main
 
 import (

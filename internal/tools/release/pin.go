@@ -15,26 +15,27 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// pins are the versions to require, by module.
+// pins maps each module of the workspace to the version at which other modules should require it.
 type pins map[*member]string
 
-// pinCommits pins published modules to the last change of the modules below them: all modules, or
-// those whose pins are stale. A pseudo-version names a commit, so each level needs a commit before the
-// next level can name it.
+// pinCommits updates the go.mod files of published modules to require the latest change of the
+// workspace modules that they depend on. Unless all is true, it skips modules that haven't changed
+// since their last update. It commits after each dependency level, because the pseudo-versions that
+// the next level requires contain the hash of that commit.
 func (r *repository) pinCommits(all bool, out io.Writer) error {
 	return r.allOrNothing(func(levels [][]*member) error {
 		versions, commits := pins{}, map[*member]string{}
 		for _, m := range levels[0] {
-			if m.dir != "." { // it may import a module that it doesn't require
+			if m.dir != "." { // tidy detects an import of a workspace module that go.mod doesn't require
 				if err := r.tidy(m); err != nil {
 					return err
 				}
 			}
 		}
 		for i, level := range levels[1:] {
-			for _, below := range levels[i] {
+			for _, dependency := range levels[i] {
 				var err error
-				if versions[below], commits[below], err = r.currentVersion(below); err != nil {
+				if versions[dependency], commits[dependency], err = r.currentVersion(dependency); err != nil {
 					return err
 				}
 			}
@@ -73,16 +74,17 @@ func (r *repository) stale(modules []*member, all bool) (found []*member, err er
 	return found, nil
 }
 
-// hasCurrentPins reports whether a module's pins name commits of the history, and no file of the module has
-// changed since a pin was last written. Such a module needs nothing that its pins lack.
+// hasCurrentPins reports whether m's pins (the versions of workspace modules that it requires) need
+// no update. That is so if they all name commits in the history of HEAD, and the last commit that
+// changed m was made by "release pin". m then can't depend on anything newer.
 func (r *repository) hasCurrentPins(m *member) (bool, error) {
 	f, err := r.readMod(m)
 	if err != nil {
 		return false, err
 	}
 	for _, required := range f.Require {
-		if below := r.member(required.Mod.Path); below != nil {
-			if _, err := r.commitOf(below, required.Mod.Version); err != nil {
+		if dependency := r.member(required.Mod.Path); dependency != nil {
+			if _, err := r.commitOf(dependency, required.Mod.Version); err != nil {
 				return false, nil
 			}
 		}
@@ -95,13 +97,15 @@ func (r *repository) hasCurrentPins(m *member) (bool, error) {
 	return strings.HasPrefix(subject, pinSubject) || strings.HasPrefix(subject, versionSubject), err
 }
 
-// The subjects of the commits that write pins begin with these texts.
+// These prefixes begin the subjects of the commits that "release pin" creates. hasCurrentPins
+// recognises the commits by them.
 const (
 	pinSubject     = "release: update the pins of "
 	versionSubject = "release: pin "
 )
 
-// pinVersion pins all published modules to one version in one commit, which gets all the tags.
+// pinVersion makes all published modules require each other at version, in a single commit. It
+// prints the commands that tag this commit for each module.
 func (r *repository) pinVersion(version string, out io.Writer) error {
 	version = "v" + strings.TrimPrefix(strings.TrimSpace(version), "v")
 	if err := checkVersion(version); err != nil {
@@ -120,8 +124,9 @@ func (r *repository) pinVersion(version string, out io.Writer) error {
 		if err := r.require(all, versions); err != nil {
 			return err
 		}
-		// A checksum covers the go.sum of the module that it describes, so the levels take turns,
-		// each with a snapshot of the working tree.
+		// A module's checksum covers its own go.sum. So complete the go.sum files of one dependency
+		// level and snapshot the working tree before computing the checksums that the next level
+		// needs.
 		for _, level := range levels {
 			if err := r.writeSums(level, versions, commits); err != nil {
 				return err
@@ -179,15 +184,16 @@ func (r *repository) allOrNothing(pin func(levels [][]*member) error) error {
 	return nil
 }
 
-// require writes the pins into the go.mod of these modules, and into go.work.
+// require updates the go.mod of each of modules to require the given versions of its workspace
+// dependencies, and then updates go.work to match.
 func (r *repository) require(modules []*member, versions pins) error {
 	for _, m := range modules {
 		if m.dir == "." {
 			continue
 		}
 		if err := r.editMod(m, func(f *modfile.File) (err error) {
-			for _, below := range m.requires {
-				err = errors.Join(err, refuseDowngrade(f, below, versions[below]), f.AddRequire(below.path, versions[below]))
+			for _, dependency := range m.requires {
+				err = errors.Join(err, refuseDowngrade(f, dependency, versions[dependency]), f.AddRequire(dependency.path, versions[dependency]))
 			}
 			return err
 		}); err != nil {
@@ -200,15 +206,17 @@ func (r *repository) require(modules []*member, versions pins) error {
 	return r.writeWork()
 }
 
-// unpinned is the version by which a go.mod asks for its first pin.
+// unpinned is the placeholder version for a newly added requirement on a workspace module. "release
+// pin" replaces it with a real version.
 const unpinned = "v0.0.0"
 
-// refuseDowngrade refuses a pin below the current one. The go command selects the highest version, so
-// users of the current pin would get new code together with the old module below it.
-func refuseDowngrade(f *modfile.File, below *member, version string) error {
+// refuseDowngrade returns an error if version is lower than the version of dependency that f
+// requires. The go command selects the highest required version, so existing users would keep the
+// dependency's old code while getting new code that relies on the update.
+func refuseDowngrade(f *modfile.File, dependency *member, version string) error {
 	for _, required := range f.Require {
-		if now := required.Mod.Version; required.Mod.Path == below.path && now != unpinned && semver.Compare(version, now) < 0 {
-			return fmt.Errorf("the pin of %s would fall from %s to %s: run git fetch --tags, create the tags of the last release, or check the dates of the commits", below.path, now, version)
+		if now := required.Mod.Version; required.Mod.Path == dependency.path && now != unpinned && semver.Compare(version, now) < 0 {
+			return fmt.Errorf("the pin of %s would fall from %s to %s: run git fetch --tags, create the tags of the last release, or check the dates of the commits", dependency.path, now, version)
 		}
 	}
 	return nil
@@ -234,8 +242,8 @@ func (r *repository) tidy(m *member) error {
 			err = errors.Join(err, f.DropReplace(path, ""))
 		}
 		for _, required := range f.Require {
-			if below := r.member(required.Mod.Path); below != nil && !slices.Contains(m.requires, below) {
-				err = errors.Join(err, fmt.Errorf("%s imports %s: add \"require %[2]s %s\" to its go.mod, commit, and pin again", m.dir, below.path, unpinned))
+			if dependency := r.member(required.Mod.Path); dependency != nil && !slices.Contains(m.requires, dependency) {
+				err = errors.Join(err, fmt.Errorf("%s imports %s: add \"require %[2]s %s\" to its go.mod, commit, and pin again", m.dir, dependency.path, unpinned))
 			}
 		}
 		return err
@@ -266,8 +274,8 @@ func (r *repository) writeWork() error {
 			return readErr
 		}
 		for _, required := range f.Require {
-			if below := r.member(required.Mod.Path); below != nil && m.published() {
-				lines = append(lines, fmt.Sprintf("\t%s %s => %s\n", below.path, required.Mod.Version, strings.TrimSuffix("./"+below.dir, "/.")))
+			if dependency := r.member(required.Mod.Path); dependency != nil && m.published() {
+				lines = append(lines, fmt.Sprintf("\t%s %s => %s\n", dependency.path, required.Mod.Version, strings.TrimSuffix("./"+dependency.dir, "/.")))
 			}
 		}
 	}
@@ -276,8 +284,9 @@ func (r *repository) writeWork() error {
 	return errors.Join(err, os.WriteFile(filepath.Join(r.root, "go.work"), []byte(text), 0o644))
 }
 
-// writeSums adds the checksums of the pins to the go.sum of each module that has no replace
-// directive for them. commits has the contents of each pin.
+// writeSums adds the checksums of the required workspace modules to the go.sum of each of modules,
+// except where a replace directive applies. versions gives each dependency's version, and commits
+// the git commit or tree with its contents.
 func (r *repository) writeSums(modules []*member, versions pins, commits map[*member]string) error {
 	for _, m := range modules {
 		f, err := r.readMod(m)
@@ -285,11 +294,11 @@ func (r *repository) writeSums(modules []*member, versions pins, commits map[*me
 			return err
 		}
 		var added []string
-		for _, below := range m.requires {
-			if replaces(f, below) {
+		for _, dependency := range m.requires {
+			if replaces(f, dependency) {
 				continue
 			}
-			a, err := r.archive(below, versions[below], commits[below])
+			a, err := r.archive(dependency, versions[dependency], commits[dependency])
 			if err != nil {
 				return err
 			}
@@ -321,7 +330,7 @@ func (r *repository) addSums(m *member, added []string) error {
 	return os.WriteFile(name, []byte(strings.Join(lines, "")), 0o644)
 }
 
-// snapshot returns a git tree with the files as they are now.
+// snapshot stages all changes in the working tree, and returns the hash of the resulting git tree.
 func (r *repository) snapshot() (string, error) {
 	if _, err := r.git("add", "--all"); err != nil {
 		return "", err

@@ -17,17 +17,19 @@ import (
 // repository is a git checkout with a go.work in its root.
 type repository struct {
 	root    string
-	modules []*member // in the order of go.work
+	modules []*member // the workspace's modules, in the order of go.work
 }
 
 // member is a module of the workspace.
 type member struct {
-	path     string
-	dir      string    // relative to the root, with slashes; "." for the root module
-	requires []*member // the other members that its go.mod names
+	path string
+	// dir is the module's folder, slash-separated and relative to the repository root. It is "."
+	// for the root module.
+	dir      string
+	requires []*member // workspace modules that this module's go.mod requires
 }
 
-// published reports whether users fetch the module.
+// published reports whether m is released to users, rather than used only within this repository.
 func (m *member) published() bool {
 	return m.dir != "benchmarks" && m.dir != "e2e" && !slices.Contains(strings.Split(m.dir, "/"), "internal")
 }
@@ -60,16 +62,17 @@ func openRepository(dir string) (*repository, error) {
 	}
 	for _, m := range r.modules {
 		for _, required := range files[m].Require {
-			if below := r.member(required.Mod.Path); below != nil {
-				m.requires = append(m.requires, below)
+			if dependency := r.member(required.Mod.Path); dependency != nil {
+				m.requires = append(m.requires, dependency)
 			}
 		}
 	}
 	return r, r.requireAllInWork()
 }
 
-// requireAllInWork refuses a module that go.work omits, which would get neither pins nor tags. The peers of
-// benchmarks may stay outside, so that their dependencies raise no version in the workspace.
+// requireAllInWork returns an error if a module of the repository is missing from go.work, because
+// it would be left out of releases. Modules nested in benchmarks are exempt: they measure other
+// products, whose dependencies must not raise versions in the workspace.
 func (r *repository) requireAllInWork() error {
 	files, err := r.git("ls-files", ":(glob)**/go.mod", ":(glob,exclude)**/testdata/**", ":(glob,exclude)benchmarks/*/**/go.mod")
 	for file := range strings.FieldsSeq(files) {
@@ -97,7 +100,7 @@ func (r *repository) levels() ([][]*member, error) {
 	for len(waiting) > 0 {
 		var level []*member
 		for _, m := range waiting {
-			if !slices.ContainsFunc(m.requires, func(below *member) bool { return !placed[below] }) {
+			if !slices.ContainsFunc(m.requires, func(dependency *member) bool { return !placed[dependency] }) {
 				level = append(level, m)
 			}
 		}
@@ -147,7 +150,8 @@ func (r *repository) readWork() (*modfile.WorkFile, error) {
 	return modfile.ParseWork(name, text, nil)
 }
 
-// requireClean refuses uncommitted changes, which no version would contain.
+// requireClean returns an error if there are uncommitted changes, which a release would not
+// include. untracked is the --untracked-files flag to pass to git status.
 func (r *repository) requireClean(untracked string) error {
 	changes, err := r.git("status", "--porcelain", untracked)
 	if err == nil && changes != "" {

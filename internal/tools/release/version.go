@@ -11,8 +11,9 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// currentVersion returns a version of a module that has the files of HEAD, and its commit. The
-// version is a tag if the module hasn't changed since that tag.
+// currentVersion returns a version of m whose files are the same as at HEAD, and the commit of that
+// version. It returns a tagged version if m hasn't changed since the tag, and a pseudo-version
+// otherwise.
 func (r *repository) currentVersion(m *member) (version, commit string, err error) {
 	if commit, err = r.lastChange(m); err != nil {
 		return "", "", err
@@ -24,8 +25,8 @@ func (r *repository) currentVersion(m *member) (version, commit string, err erro
 	return version, commit, err
 }
 
-// lastChange returns the newest commit that changed a module's files. go.work doesn't count: users
-// never read the file, and every pin changes it.
+// lastChange returns the newest commit that changed m's files. It ignores go.work, which doesn't
+// affect users' builds and is rewritten by every "release pin".
 func (r *repository) lastChange(m *member) (string, error) {
 	args := []string{"log", "-1", "--first-parent", "--format=%H", "--", m.dir, ":!go.work", ":!go.work.sum"}
 	for _, nested := range r.modules {
@@ -65,7 +66,8 @@ func (r *repository) highestTag(m *member, filter ...string) (highest string, er
 	return highest, err
 }
 
-// checkVersion refuses what can't be the tag of a module whose path has no major version.
+// checkVersion returns an error unless v is a canonical v0 or v1 version other than a
+// pseudo-version. Higher major versions would need a suffix such as /v2 in the module paths.
 func checkVersion(v string) error {
 	switch {
 	case v == "" || semver.Canonical(v) != v || module.IsPseudoVersion(v):

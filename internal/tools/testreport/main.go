@@ -33,16 +33,19 @@ type report struct {
 	out                     io.Writer
 	running                 map[string]map[string][]string // package → test → output so far
 	passed, failed, skipped int
-	finished                int            // packages whose tests have ended
-	broken                  bool           // something other than a test has failed
-	installs                map[string]int // command → tests that were skipped for want of what it installs
+	finished                int  // number of packages whose tests have finished
+	broken                  bool // a build, a whole package or go test itself has failed
+	// installs counts the tests that were skipped because of a missing program, keyed by the
+	// command that installs the program.
+	installs map[string]int
 }
 
-// summarize writes the report of a run, and reports whether the run has succeeded. It also writes a
-// line of progress at each tick.
+// summarize reads go test -json output from in, writes a summary to out, and reports whether the
+// test run succeeded. It also writes a progress line at each tick of p.
 func summarize(in io.Reader, out io.Writer, p progress) bool {
 	r := &report{out: out, running: map[string]map[string][]string{}, installs: map[string]int{}}
-	// Reading blocks while the compiler works, which is when the reader most needs a sign of life.
+	// Read on a separate goroutine. No input arrives during compilation, which is when the user
+	// most needs progress lines.
 	lines := make(chan string)
 	var readErr error
 	go func() {
@@ -128,11 +131,11 @@ func (r *report) endPackage(e event) {
 	own := tests[""]
 	switch {
 	case e.Action == "pass" && len(own) > 0:
-		r.print(own[len(own)-1]) // ok, the package and its time
+		r.print(own[len(own)-1]) // the "ok" line with the package and its duration
 	case e.Action == "fail":
 		r.broken = true
 		delete(tests, "")
-		for _, test := range slices.Sorted(maps.Keys(tests)) { // a panic or a timeout has cut these tests off
+		for _, test := range slices.Sorted(maps.Keys(tests)) { // tests interrupted by a panic or a timeout
 			r.print("--- UNFINISHED: ", test, "\n", strings.Join(tests[test], ""))
 		}
 		r.print(strings.Join(own, ""))

@@ -21,7 +21,8 @@ type progress struct {
 	ticks    <-chan time.Time
 }
 
-// line describes how far a run has come, and what it is waiting for.
+// line formats a progress message: the elapsed time, the number of finished packages, and the
+// packages that are running.
 func (p progress) line(now time.Time, r *report) string {
 	finished := fmt.Sprint(r.finished)
 	if p.packages > 0 {
