@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// box is the mailbox of a goroutine in the baseline.
+// box is a minimal mailbox for the plain goroutines that Troupe is compared with.
 type box interface {
 	send(v any)
 	recv() any
@@ -13,11 +13,12 @@ type box interface {
 
 type chanBox chan any
 
-func newChanBox(room int) box { return make(chanBox, room) }
-func (b chanBox) send(v any)  { b <- v }
-func (b chanBox) recv() any   { return <-b }
+func newChanBox(capacity int) box { return make(chanBox, capacity) }
+func (b chanBox) send(v any)      { b <- v }
+func (b chanBox) recv() any       { return <-b }
 
-// queueBox is two slices under a mutex that the receiver swaps.
+// queueBox is an unbounded mailbox made of two slices. Senders append to in under a mutex. The
+// receiver reads from out without locking, and swaps the slices when out is exhausted.
 type queueBox struct {
 	mu   sync.Mutex
 	some sync.Cond
@@ -58,9 +59,9 @@ func (b *queueBox) recv() any {
 	return v
 }
 
-// baseline runs the workloads with goroutines and boxes and nothing else: no names,
-// supervision, watches or orderly stop.
-type baseline struct{ box func(room int) box }
+// baseline runs the workloads with plain goroutines and minimal mailboxes, without names,
+// supervision, watches or graceful shutdown.
+type baseline struct{ box func(capacity int) box }
 
 func (f baseline) oneWay(senders, pairs, n int) time.Duration {
 	var done sync.WaitGroup

@@ -47,7 +47,8 @@ func (o *options) measure(w workload) ([]compare.Row, error) {
 	return w.rows(samples[""]), err
 }
 
-// rows compares the product with the better baseline and with the other runtimes.
+// rows returns table rows that compare Troupe with the better of the two plain-goroutine baselines,
+// and with each other actor runtime.
 func (w workload) rows(samples map[string][]float64) (rows []compare.Row) {
 	r := compare.Row{ID: w.id, What: w.what, Unit: w.unit, Higher: w.higher, Target: w.target, Samples: samples}
 	ofChannels, _ := compare.Median(samples[channels])
@@ -59,7 +60,7 @@ func (w workload) rows(samples map[string][]float64) (rows []compare.Row) {
 	for _, base := range append([]string{better}, otherRuntimes()...) {
 		r.Contenders = []string{base, product}
 		rows = append(rows, r)
-		r.Target = 0 // the target refers to the baseline
+		r.Target = 0 // only the comparison with the baseline has a target
 	}
 	return rows
 }

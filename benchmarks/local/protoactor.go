@@ -74,7 +74,8 @@ func (p protoSystem) pingPong(n int) time.Duration {
 	return time.Since(begun)
 }
 
-// ask is the same in every style, because a request takes a timeout and no context.
+// ask times n requests. It ignores the style, because Proto.Actor's requests take a timeout instead
+// of a context.
 func (p protoSystem) ask(_ style, askers, n int) time.Duration {
 	server := p.root.Spawn(proto.PropsFromFunc(func(ctx proto.Context) {
 		if q, ok := ctx.Message().(question); ok {

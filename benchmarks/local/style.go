@@ -18,17 +18,18 @@ type (
 	answer struct{ N int }
 )
 
-// style says how a workload asks. All contenders of a row use the same style.
+// style selects the kind of context that a workload passes to each ask. The implementations in one
+// comparison all use the same style.
 type style int
 
 const (
-	// ordinary code makes a context with a timeout for each ask.
+	// ordinary creates a new context with a timeout for each ask, as most programs do.
 	ordinary style = iota
-	// tuned code asks with context.Background.
+	// tuned passes context.Background to each ask, which avoids the cost of creating a context.
 	tuned
 )
 
-// askTimeout is never reached.
+// askTimeout is the timeout of each ask. It is long enough never to expire during a benchmark.
 const askTimeout = 5 * time.Second
 
 func (s style) context() (context.Context, context.CancelFunc) {

@@ -9,16 +9,16 @@ import (
 
 type figures = compare.Figures
 
-// workload is one measurement, for several contenders that take turns.
+// workload is one benchmark, which is run on each of several implementations (the contenders).
 type workload struct {
 	id, what, unit string
 	higher         bool    // higher figures are better
-	target         float64 // for the ratio product : baseline; 0: none
+	target         float64 // goal for Troupe's result divided by the baseline's; 0 for none
 	contenders     []string
 	run            func(contender string) figures
 }
 
-// The contenders.
+// These are the names of the implementations that are compared.
 const (
 	channels = "channels"
 	queue    = "queue"
@@ -33,7 +33,8 @@ func (w workload) family() string {
 	return first
 }
 
-// messaging has the workloads that the baselines, the product and other runtimes all implement.
+// messaging has one method for each kind of workload. It is implemented for the plain-goroutine
+// baselines, for Troupe, and for the other actor runtimes.
 type messaging interface {
 	oneWay(senders, pairs, n int) time.Duration
 	pingPong(n int) time.Duration
@@ -59,19 +60,20 @@ func common(w workload, run func(m messaging) figures) workload {
 	return w
 }
 
-// rate returns millions of messages a second.
+// rate returns the throughput of n messages in the time d, in millions per second.
 func rate(n int, d time.Duration) figures {
 	return figures{"": float64(n) / d.Seconds() / 1e6}
 }
 
-// each returns nanoseconds for each message.
+// each returns the average time per message in nanoseconds, for n messages in the time d.
 func each(n int, d time.Duration) figures {
 	return figures{"": float64(d.Nanoseconds()) / float64(n)}
 }
 
 func sized(full, scale int) int { return max(full/scale, 1000) }
 
-// workloads returns L1 to L6, with their sizes divided by scale. A row without a label is ordinary code.
+// workloads returns the benchmarks L1 to L6, with their sizes divided by scale. Only those with
+// "tuned" in their id use code that is optimised for speed.
 func workloads(scale int) []workload {
 	million, ten := sized(1_000_000, scale), sized(10_000_000, scale)
 	oneWay := func(id, what string, target float64, senders, pairs, n int) workload {

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// Measures of the chart, in pixels.
+// Dimensions of the chart, in pixels.
 const (
 	chartLeft  = 400
 	chartWidth = 520
@@ -16,7 +16,8 @@ const (
 	chartHead  = 40
 )
 
-// chart draws a bar for each row as SVG. Pekko's speed is a dashed line.
+// chart returns an SVG bar chart of Troupe's speed relative to Pekko's, with one bar per row. A
+// dashed line marks equal speed.
 func chart(rows []compare.Row) []byte {
 	most := 1.0
 	for _, r := range rows {

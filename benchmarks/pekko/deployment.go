@@ -16,14 +16,16 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 )
 
-// deployment is the running processes of one contender.
+// deployment holds the running processes and the database of one of the compared runtimes, Troupe
+// or Pekko.
 type deployment struct {
 	contender
-	database  *database.Database // nil: none
-	processes []*process         // the caller is the last
+	database  *database.Database // nil if the workloads need no database
+	processes []*process         // the hosts, followed by the caller, which generates the load
 }
 
-// start starts the host, if the group has one, and the caller. where is the URL of the database.
+// start starts the processes for the workloads of g: a host, unless the workloads are local, and
+// then the caller that generates the load. where is the URL of the database.
 func (d *deployment) start(g group, where string) (err error) {
 	roles := []string{"host", "caller"}
 	if g.isLocal() {
@@ -38,7 +40,8 @@ func (d *deployment) start(g group, where string) (err error) {
 	return nil
 }
 
-// add starts a process, and returns its first line.
+// add starts a process with the given role and waits for its first line of output, which it
+// returns. For a host, that line is its address.
 func (d *deployment) add(role string, g group, where string) (string, error) {
 	p, err := startProcess(d.contender, role, string(g), where)
 	if err != nil {
@@ -52,13 +55,14 @@ func (d *deployment) add(role string, g group, where string) (string, error) {
 	return line, nil
 }
 
-// measure takes one sample. compiling is the share of Java's compilers in the processor time of all processes, in per cent.
+// measure runs w once and returns its results. compiling is the percentage of the deployment's CPU
+// time that the JVM's JIT compilers used meanwhile.
 func (d *deployment) measure(w workload) (figures compare.Figures, compiling float64, err error) {
 	before, err := d.usage()
 	if err != nil {
 		return nil, 0, err
 	}
-	figures, err = d.order(w)
+	figures, err = d.runWorkload(w)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -75,8 +79,9 @@ func (d *deployment) usage() (compare.Usage, error) {
 	return compare.UsageOf(pids...)
 }
 
-// order has the caller run a workload once.
-func (d *deployment) order(w workload) (figures compare.Figures, err error) {
+// runWorkload instructs the load-generating process to run w once, and returns the results that it
+// prints.
+func (d *deployment) runWorkload(w workload) (figures compare.Figures, err error) {
 	caller := d.processes[len(d.processes)-1]
 	if _, err := fmt.Fprintln(caller.input, w.id, w.operations, w.rate); err != nil {
 		return nil, err
@@ -91,11 +96,11 @@ func (d *deployment) order(w workload) (figures compare.Figures, err error) {
 	return figures, nil
 }
 
-// stop ends what start has started, and drops the database.
+// stop stops the deployment's processes and drops its database.
 func (d *deployment) stop() error {
 	for _, p := range slices.Backward(d.processes) {
-		_ = p.input.Close() // makes it exit
-		_ = p.cmd.Wait()    // its exit code doesn't matter
+		_ = p.input.Close() // the process exits when its input is closed
+		_ = p.cmd.Wait()    // the exit code doesn't matter
 	}
 	if d.database == nil {
 		return nil
@@ -103,7 +108,8 @@ func (d *deployment) stop() error {
 	return d.database.Drop(context.Background())
 }
 
-// process is a host or a caller.
+// process is a child process of the benchmark, with pipes to its input and output. It either hosts
+// actors or generates load.
 type process struct {
 	cmd    *exec.Cmd
 	input  io.WriteCloser

@@ -10,6 +10,8 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
+// gapGroup is the failover benchmark. It measures the gap: the time from killing a host until all
+// entities reply again.
 const gapGroup group = "G"
 
 const (
@@ -18,15 +20,16 @@ const (
 
 	gapHosts    = 3
 	gapEntities = 30
-	askEvery    = 50 * time.Millisecond // as in Workloads.java
-	// settleFor lets all hosts register with the coordinator, and gives the failure detectors a history.
+	askEvery    = 50 * time.Millisecond // interval between retried asks; must match Workloads.java
+	// settleFor is how long the benchmark lets a new cluster settle, so that all hosts register
+	// with the coordinator and the failure detectors collect heartbeats.
 	settleFor = 5 * time.Second
 )
 
-// gapCase is a contender with settings for failover.
+// gapCase is one runtime and configuration whose failover time is measured.
 type gapCase struct {
 	id, what string
-	// prepare may use a temporary folder.
+	// prepare builds or locates the program to measure. It may write to the temporary folder dir.
 	prepare func(dir string) (contender, error)
 }
 
@@ -44,7 +47,8 @@ func (o *options) gapCases() []gapCase {
 	}
 }
 
-// compareGaps prints how long the entities of a killed host are away.
+// compareGaps measures and prints how long the entities of a killed host are unavailable, for each
+// selected runtime and configuration.
 func (o *options) compareGaps() error {
 	cases, err := compare.Chosen(o.gapCases(), o.Only, func(c gapCase) string { return c.id })
 	if err != nil {
@@ -63,7 +67,8 @@ func (o *options) compareGaps() error {
 	return nil
 }
 
-// gaps returns the seconds for each kill. The victims are the youngest and the oldest host in turn.
+// gaps measures the failover of c o.kills times, and returns each duration in seconds. It
+// alternates between killing the youngest and the oldest host.
 func (o *options) gaps(c gapCase) (gaps []float64, err error) {
 	dir, err := os.MkdirTemp("", "pekko")
 	if err != nil {
@@ -100,9 +105,9 @@ func gapAfterKill(c contender, victim int) (gap time.Duration, err error) {
 		}
 	}
 	rollCall := workload{id: string(gapGroup), operations: gapEntities}
-	for range 2 { // the first roll call starts the entities
+	for range 2 { // the first round of asks starts the entities
 		time.Sleep(settleFor)
-		if _, err := d.order(rollCall); err != nil {
+		if _, err := d.runWorkload(rollCall); err != nil {
 			return 0, err
 		}
 	}
@@ -110,8 +115,8 @@ func gapAfterKill(c contender, victim int) (gap time.Duration, err error) {
 	if err := d.processes[victim].cmd.Process.Kill(); err != nil {
 		return 0, err
 	}
-	_ = d.processes[victim].cmd.Wait() // it reports the signal
-	figures, err := d.order(rollCall)
+	_ = d.processes[victim].cmd.Wait() // the error only reports the kill signal
+	figures, err := d.runWorkload(rollCall)
 	if err == nil && figures[startedFigure] == 0 {
 		err = errors.New("the killed host had no entity; use an idle machine")
 	}

@@ -30,7 +30,9 @@ func buildPekko(java, dir, heap string) (contender, error) {
 		name: pekkoName, program: java,
 		args: []string{
 			"-XX:+UseParallelGC", "-Xms" + heap, "-Xmx" + heap, "-XX:+AlwaysPreTouch", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
-			"-XX:-UseDynamicNumberOfCompilerThreads", // the time of a thread that has ended can't be read
+			// Keep the compiler threads alive, because the CPU time of an exited thread can't be
+			// read.
+			"-XX:-UseDynamicNumberOfCompilerThreads",
 			"-cp", classPath, "Workloads",
 		},
 	}, nil

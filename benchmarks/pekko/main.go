@@ -1,13 +1,26 @@
-// Command pekko measures ordinary Troupe code beside ordinary Apache Pekko code. It needs Linux, a JDK of version 17 or
-// newer, Maven and PostgreSQL. The README of the benchmarks explains the method.
+// Command pekko compares the performance of idiomatic Troupe and Apache Pekko programs. It needs
+// Linux, a JDK of version 17 or newer, Maven and PostgreSQL. The README of the benchmarks explains
+// the method.
 //
-// Both contenders are programs with the arguments ROLE GROUP WHERE, and run until their input is closed. The role "host" gets the URL of a
-// database as WHERE, and prints its address. The role "caller" gets that address, and prints a line when it is ready. It then answers each
-// line "ID OPERATIONS RATE" of its input with figures in JSON. With the rate 0, each operation follows the previous one, and the only figure
-// is the seconds for one operation. Otherwise the figures are percentiles of the latency in seconds.
+// The command drives both programs through the same protocol. Each takes the arguments ROLE GROUP
+// WHERE, and runs until its standard input is closed:
 //
-// In the group G, which measures the gap after a kill, a host gets the address of the first host as WHERE, or "-" if it is the first. The caller
-// asks OPERATIONS entities until each has answered. Its only figure, "started", is how many entities are new since the previous line.
+//   - With the role "host", WHERE is the URL of a database. The process hosts the actors and prints
+//     its address.
+//   - With the role "caller", WHERE is the host's address. The process prints a line when it is
+//     ready. For each input line "ID OPERATIONS RATE", it runs that workload and prints the results
+//     as JSON.
+//
+// If RATE is 0, each operation starts when the previous one has finished, and the only result is
+// the time per operation in seconds. Otherwise operations start at that rate, and the results are
+// latency percentiles in seconds.
+//
+// The group G measures failover after a host is killed. In this group a host's WHERE is the address
+// of the first host, or "-" for the first host itself. The caller asks OPERATIONS entities until
+// each has replied. Its only result, "started", is the number of entities that have started since
+// the previous input line.
+//
+// Start reading with main.go, then deployment.go and troupe.go.
 package main
 
 import (
@@ -24,16 +37,18 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
-// The names of the contenders.
+// These are the names of the two runtimes that are compared.
 const (
 	pekkoName  = "Pekko"
 	troupeName = "Troupe"
 )
 
-// maxWarmUp is how long a workload is repeated for one sample.
+// maxWarmUp limits how long a workload is repeated while waiting for the JVM's JIT compilation to
+// subside.
 const maxWarmUp = 5 * time.Minute
 
-// contender is a program with its first arguments.
+// contender describes how to start the benchmark program of one runtime: the executable, its
+// leading arguments and its extra environment variables.
 type contender struct {
 	name, program string
 	args, env     []string
@@ -124,7 +139,8 @@ func (o *options) rows(all []workload) (rows []compare.Row, err error) {
 	return rows, nil
 }
 
-// run starts both contenders in new processes and with new databases. They take their samples in turn.
+// run starts Troupe and Pekko in new processes with new databases. It samples each workload in all
+// on the two alternately, and adds the results to got.
 func (o *options) run(all []workload, got map[string]results) (err error) {
 	var running []*deployment
 	for _, c := range o.contenders {
@@ -162,7 +178,9 @@ func (o *options) deploy(d *deployment, g group) error {
 	return d.start(g, where)
 }
 
-// sample repeats a workload until the compilers take little of the time. The first attempt of a cold workload never counts.
+// sample repeats w until the JIT compilers use at most o.compilers per cent of the CPU time, and
+// returns the results of that attempt. If cold is true, it always discards the first attempt as a
+// warm-up.
 func (o *options) sample(d *deployment, w workload, cold bool) (compare.Figures, error) {
 	for begun := time.Now(); ; cold = false {
 		figures, compiling, err := d.measure(w)

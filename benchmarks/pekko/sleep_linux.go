@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// sleepPrecisely is time.Sleep, which may take a millisecond longer in an idle process. It may return early.
+// sleepPrecisely sleeps for d with nanosleep, because time.Sleep may oversleep by a millisecond in
+// an idle process. It may return early.
 func sleepPrecisely(d time.Duration) {
 	_ = syscall.Nanosleep(new(syscall.NsecToTimespec(int64(d))), nil)
 }

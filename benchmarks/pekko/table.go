@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// speeds returns how many times as fast as Pekko Troupe was in each pair of samples, whatever the row's unit.
+// speeds returns Troupe's speed divided by Pekko's, for each pair of samples in r. A value above 1
+// means that Troupe was faster, whether r holds rates or durations.
 func speeds(r compare.Row) (all []float64) {
 	for i, ours := range r.Samples[troupeName] {
 		ratio := ours / r.Samples[pekkoName][i]

@@ -73,13 +73,13 @@ func (a account) Decide(_ int, d deposit) persistence.Effect[int, deposited] {
 
 func (account) Evolve(balance int, e deposited) int { return balance + e.Amount }
 
-// node is a process of the contender Troupe.
+// node holds the state of one process on the Troupe side of the benchmark.
 type node struct {
 	*troupe.Node
 	counter  actor.Ref[any]
 	counters *troupe.Entities[any]
 	accounts *troupe.Entities[deposit]
-	started  atomic.Int64 // new accounts
+	started  atomic.Int64 // counter that gives each new account a unique id
 	memo     string
 }
 
@@ -97,7 +97,8 @@ func runTroupe(args []string) error {
 	})
 }
 
-// takeSamples does the work of the role "caller".
+// takeSamples is the main loop of the load-generating process. For each line of in, it runs the
+// named workload and writes the results to out as JSON.
 func (n *node) takeSamples(g group, host string, in io.Reader, out io.Writer) error {
 	operations := n.operations(g, host)
 	fmt.Fprintln(out, "ready")
@@ -129,7 +130,8 @@ func (n *node) sample(w workload, operations func(id string, n int) error) (comp
 	return compare.Figures{"": time.Since(begun).Seconds() / float64(w.operations)}, err
 }
 
-// withNode runs a node with default settings for as long as use runs.
+// withNode starts a node with default settings, calls use once the node is Up, and then stops the
+// node.
 func withNode(g group, role, where string, use func(*node) error) error {
 	args := []string{"-listen", "127.0.0.1:0", "-log", "error", "-http", "none", "-management", "none", "-roles", role}
 	switch {
@@ -177,7 +179,8 @@ func (n *node) declare(g group) error {
 	return err
 }
 
-// operations returns a function that does a number of a workload's operations in a closed loop.
+// operations returns a function that performs a given number of operations of a workload in g. It
+// runs a closed loop: each sender starts an operation when its previous one has finished.
 func (n *node) operations(g group, host string) func(id string, operations int) error {
 	switch g {
 	case "L1":
@@ -198,9 +201,9 @@ func (n *node) operations(g group, host string) func(id string, operations int) 
 	}
 }
 
-// call makes the ask number i of a workload.
+// call performs the i-th ask of the workload with the given id.
 func (n *node) call(id string, i int) (err error) {
-	ctx, cancel := limited()
+	ctx, cancel := askContext()
 	defer cancel()
 	switch id {
 	case "L5":
@@ -215,7 +218,9 @@ func (n *node) call(id string, i int) (err error) {
 	return err
 }
 
-// rollCall asks entities until each has answered, and marks them. It counts the entities without a mark.
+// rollCall asks the given number of entities until each has replied, and reports how many have
+// started since the previous call. It increments each entity's in-memory counter, so a counter of
+// zero identifies a newly started entity.
 func (n *node) rollCall(entities int) (compare.Figures, error) {
 	var started atomic.Int64
 	_, err := compare.Each(entities, entities, func(i int) error {
@@ -229,9 +234,9 @@ func (n *node) rollCall(entities int) (compare.Figures, error) {
 	return compare.Figures{startedFigure: float64(started.Load())}, err
 }
 
-// firstAnswer begins an ask at each interval, until one of the asks is answered.
+// firstAnswer sends entity a new ask every askEvery, and returns the first reply that arrives.
 func firstAnswer(entity actor.Ref[any]) total {
-	ctx, cancel := limited()
+	ctx, cancel := askContext()
 	defer cancel()
 	answers := make(chan total)
 	for again := time.Tick(askEvery); ; {
@@ -251,9 +256,9 @@ func firstAnswer(entity actor.Ref[any]) total {
 	}
 }
 
-// limited returns the context of one ask. It is an ordinary context with a timer, which the caller cancels
+// askContext returns the context of one ask. It is an ordinary context with a timer, which the caller cancels
 // afterwards, because most programs ask that way. actor.WithAskTimeout would be cheaper.
-func limited() (context.Context, context.CancelFunc) {
+func askContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), time.Minute)
 }
 
@@ -261,7 +266,8 @@ func (n *node) spawn(receive actor.Func) (actor.PID, error) {
 	return n.System().Spawn("", func() actor.Actor { return receive })
 }
 
-// tells lets an actor tell the counter, and checks that everything has arrived.
+// tells returns a workload function in which one actor sends the requested number of messages to
+// counter. The function returns an error unless all of them arrive.
 func (n *node) tells(counter actor.PID, message func(i int) any) func(string, int) error {
 	sender, spawnErr := n.spawn(func(ctx *actor.Context) {
 		for i := range ctx.Message().(count).N {
@@ -271,7 +277,7 @@ func (n *node) tells(counter actor.PID, message func(i int) any) func(string, in
 	})
 	told := 0
 	return func(_ string, operations int) error {
-		ctx, cancel := limited()
+		ctx, cancel := askContext()
 		defer cancel()
 		got, err := actor.Ask(ctx, sender, count{N: operations})
 		told += operations

@@ -6,22 +6,27 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// group names the workloads that share their processes, and so Pekko's warm-up.
+// group identifies a set of workloads that run in the same processes, and therefore share the JVM's
+// warm-up.
 type group string
 
 func (g group) isLocal() bool  { return g[0] == 'L' }
 func (g group) isStored() bool { return g == "P" }
 
-// workload is one load on both contenders.
+// workload describes one benchmark that runs on both Troupe and Pekko.
 type workload struct {
 	id         string
 	group      group
 	what, unit string
-	operations int // of one sample
-	rate       int // operations a second, whether or not earlier ones have ended; 0: a closed loop
+	operations int // number of operations in one sample
+	// rate is the number of operations to start per second, whether or not earlier ones have
+	// finished (an open loop). If it is 0, each operation waits for the previous one (a closed
+	// loop).
+	rate int
 }
 
-// workloads returns all workloads. An open loop comes first in its group, because it leaves processor time to Java's compilers.
+// workloads returns all workloads. Within a group, the fixed-rate workload runs first, because it
+// leaves spare CPU time for the JVM's JIT compilers.
 func workloads() []workload {
 	return []workload{
 		{"L1", "L1", "local tells", "M/s", 10_000_000, 0},
@@ -36,7 +41,7 @@ func workloads() []workload {
 	}
 }
 
-// byGroup divides workloads into runs of neighbours with the same group.
+// byGroup splits all into slices of consecutive workloads that have the same group.
 func byGroup(all []workload) (groups [][]workload) {
 	for i, w := range all {
 		if i == 0 || all[i-1].group != w.group {
@@ -47,10 +52,11 @@ func byGroup(all []workload) (groups [][]workload) {
 	return groups
 }
 
-// results has the samples of one workload by contender, in seconds.
+// results holds the samples of one workload, in seconds, keyed by the name of the runtime.
 type results map[string][]compare.Figures
 
-// rows returns one row for a closed loop, and a row for each percentile of an open loop.
+// rows converts the samples in got to table rows: one for each latency percentile if w runs at a
+// fixed rate, and a single row otherwise.
 func (w workload) rows(got results) (rows []compare.Row) {
 	figures := []string{""}
 	if w.rate > 0 {

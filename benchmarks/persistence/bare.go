@@ -16,13 +16,14 @@ import (
 // driver is the baseline: a database driver that writes to the journal's tables, and
 // does nothing else. It checks no sequence numbers, epochs or checksums.
 type driver interface {
-	// insert writes events of different ids with one number, in one transaction.
+	// insert writes count events in one transaction. Each has a different persistence id and the
+	// sequence number seq.
 	insert(ctx context.Context, seq, count int) error
 	close(ctx context.Context) error
 }
 
-// openBare opens as many drivers as the journal has connections that write. The journal makes
-// the tables.
+// openBare opens the baseline's database connections, as many as the journal uses for writing. It
+// first opens and closes the journal in order to create the tables.
 func openBare(ctx context.Context, db database.Database) (all []driver, err error) {
 	journal, err := db.Open(ctx)
 	if err != nil {
@@ -78,8 +79,8 @@ type pgxDriver struct {
 	number int
 }
 
-// insert sends a value for each column of each event, as the SQLite driver does: the events
-// of a real batch differ in all of them.
+// insert writes count events in one statement. Like the SQLite baseline, it sends every column's
+// value separately for each event, because the values would all differ in a real batch.
 func (d *pgxDriver) insert(ctx context.Context, seq, count int) error {
 	ids, names, kinds := make([]string, count), make([]string, count), make([]string, count)
 	seqs, times, sums, slices := make([]int64, count), make([]int64, count), make([]int64, count), make([]int16, count)

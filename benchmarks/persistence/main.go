@@ -22,7 +22,7 @@ type options struct {
 	compare.Flags
 	dir, postgres string
 
-	batch float64 // for the processes that this one starts
+	batch float64 // events per transaction of the baseline; set in child processes
 }
 
 func main() {
@@ -89,7 +89,8 @@ func (o options) run(w workload, contender string) (got figures, err error) {
 	return w.run(ctx, setting{contender: contender, db: db, batch: max(1, int(o.batch+0.5))})
 }
 
-// rows measures a workload. The bare driver gets the size of batches that the contender before it had.
+// rows measures w and returns its table rows. For a fair comparison, the baseline (the bare
+// database driver) uses the average batch size that the journal achieved in the preceding run.
 func (o options) rows(w workload) (rows []compare.Row, err error) {
 	var batch float64
 	samples, err := compare.InTurn(o.Runs, contenders, func(c string) (compare.Figures, error) {

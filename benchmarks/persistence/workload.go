@@ -11,14 +11,15 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 )
 
-// Contenders.
+// These are the names of the implementations that are compared.
 const (
 	entities = "entities" // event-sourced actors
 	journal  = "journal"  // the journal without actors
-	bare     = "bare"     // the database driver on the journal's tables
+	bare     = "bare"     // direct inserts into the journal's tables, as the baseline
 )
 
-// contenders are in the order of their runs: the bare driver takes over the journal's batches.
+// contenders lists the compared implementations in the order in which they run. The bare driver is
+// last, because it uses the batch size that was measured for the journal.
 var contenders = []string{entities, journal, bare}
 
 // figures are the results of one run of a workload, by name; "" is the main figure.
@@ -27,21 +28,24 @@ type figures map[string]float64
 type setting struct {
 	contender string
 	db        database.Database
-	batch     int // writes in one transaction of the bare driver
+	batch     int // number of events that the baseline inserts per transaction
 }
 
-// workload is one or more rows of the table.
+// workload describes one benchmark, which produces one or more rows of the results table.
 type workload struct {
 	id, on, what, unit string
 	higher             bool    // higher figures are better
-	target             float64 // for the ratio to the bare driver
+	target             float64 // goal for the entities' result divided by the bare driver's
 	run                func(ctx context.Context, s setting) (figures, error)
 }
 
-// figureOrder is the order of the figures of a workload.
+// figureOrder lists a workload's results in the order in which they are printed: the main result,
+// then the batch size.
 var figureOrder = []string{"", "batch"}
 
-// rows returns a row for each contender that has the figure, compared with the bare driver if possible.
+// rows returns the table rows for the measurement named figure: one each for the journal and the
+// entities, if they have samples. Each row is compared with the bare database driver, if that has
+// samples too.
 func (w workload) rows(figure string, samples map[string][]float64) (rows []compare.Row) {
 	for _, c := range []string{journal, entities} {
 		if samples[c] == nil {
@@ -62,7 +66,7 @@ func (w workload) rows(figure string, samples map[string][]float64) (rows []comp
 	return rows
 }
 
-// sizes divides the sizes of the workloads.
+// sizes is the divisor, from the flag -scale, by which workloads are shortened.
 type sizes int
 
 func (s sizes) of(full int) int { return max(full/int(s), 10) }
@@ -81,7 +85,8 @@ func workloads(scale int) []workload {
 	return all
 }
 
-// appends measures n appends, one event each, of so many ids at once.
+// appends returns a benchmark in which the given number of persistence ids concurrently append one
+// event at a time. full is the total number of appends before scaling.
 func (s sizes) appends(ids, full int) func(context.Context, setting) (figures, error) {
 	n := s.of(full)
 	ids = min(ids, n)
@@ -105,7 +110,8 @@ func (s sizes) appends(ids, full int) func(context.Context, setting) (figures, e
 	}
 }
 
-// appendBare inserts n events or a few more, a batch in each transaction.
+// appendBare inserts n events, rounded up to whole batches, directly through the database driver.
+// Each transaction inserts set.batch events.
 func appendBare(ctx context.Context, set setting, ids, n int) (took time.Duration, err error) {
 	drivers, err := openBare(ctx, set.db)
 	if err != nil {
@@ -125,8 +131,9 @@ func appendBare(ctx context.Context, set setting, ids, n int) (took time.Duratio
 	return took, err
 }
 
-// appendEach appends the same number of events to each id, with or without actors. batch is
-// how many of them a transaction had on average.
+// appendEach appends events to the given number of persistence ids, through entities or directly to
+// the journal. The parameter each is the number of events per id. The result batch is the average
+// number of events per transaction.
 func appendEach(ctx context.Context, set setting, ids, each int) (took time.Duration, batch float64, err error) {
 	store, err := set.db.Open(ctx)
 	if err != nil {

@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-// Kinds of frames of the baseline. A frame has a length, a kind and a body.
+// These are the frame kinds of the plain-TCP baseline. A frame consists of a length, a kind and a
+// body.
 const (
 	frameOneWay   = 'w'
-	frameAnswered = 'r' // the other end sends it back unchanged
+	frameAnswered = 'r' // a frame that the server echoes back
 )
 
 type baseline struct {
@@ -93,7 +94,7 @@ func (f *baseline) oneWay(n int) (time.Duration, error) {
 }
 
 func (f *baseline) rounds(n, atOnce int, _ bool) (time.Duration, error) {
-	room := make(chan struct{}, atOnce)
+	inFlight := make(chan struct{}, atOnce)
 	var failed error
 	var readers sync.WaitGroup
 	begun := time.Now()
@@ -103,21 +104,21 @@ func (f *baseline) rounds(n, atOnce int, _ bool) (time.Duration, error) {
 			_, failed = f.read(buf)
 			if failed != nil {
 				_ = f.conn.Close() // makes writing fail too
-				close(room)
+				close(inFlight)
 				return
 			}
-			<-room
+			<-inFlight
 		}
 	})
 	b := frameOf(frameAnswered)
 	for range n {
 		select {
-		case room <- struct{}{}:
+		case inFlight <- struct{}{}:
 		default:
 			if err := f.out.Flush(); err != nil {
 				return 0, err
 			}
-			room <- struct{}{}
+			inFlight <- struct{}{}
 		}
 		if _, err := f.out.Write(b); err != nil {
 			return 0, err

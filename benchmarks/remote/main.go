@@ -16,7 +16,7 @@ import (
 type options struct {
 	compare.Flags
 
-	to, serve string // for the processes that this one starts
+	to, serve string // internal flags of child processes: the address to dial, and the server to run
 }
 
 func main() {

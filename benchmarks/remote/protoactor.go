@@ -17,12 +17,13 @@ import (
 
 func otherRuntimes() []string { return []string{protoActor} }
 
-// protoEnd runs the exchanges with Proto.Actor in its default configuration. Its remote messages must be
-// Protocol Buffers: a note is a string, a question is empty, and an answer is the number of notes so far.
+// protoEnd is the client that runs the workloads on Proto.Actor in its default configuration.
+// Proto.Actor requires Protocol Buffers for remote messages, so a one-way message is a StringValue,
+// a request is an Empty, and the reply is the number of one-way messages received.
 type protoEnd struct {
 	root  *proto.RootContext
 	there *proto.PID
-	notes int // sent so far
+	notes int // number of one-way messages sent so far
 }
 
 func startProtoActor() *proto.ActorSystem {
@@ -48,10 +49,11 @@ func serveProtoActor() (addr string, err error) {
 
 func dialProtoActor(addr string) (exchanger, error) {
 	p := &protoEnd{root: startProtoActor().Root, there: proto.NewPID(addr, "there")}
-	return p, p.ask() // connects
+	return p, p.ask() // the first ask opens the connection
 }
 
-// ask fails unless all notes have arrived.
+// ask makes one request, and returns an error unless the server has received all one-way messages
+// sent so far.
 func (p *protoEnd) ask() error {
 	reply, err := p.root.RequestFuture(p.there, &emptypb.Empty{}, time.Minute).Result()
 	if arrived, _ := reply.(*wrapperspb.Int64Value); err == nil && arrived.GetValue() != int64(p.notes) {

@@ -4,8 +4,8 @@ package main
 
 import "errors"
 
-// otherRuntimes returns no contender: Proto.Actor and its dependencies are only compiled with the
-// build tag protoactor.
+// otherRuntimes lists the other actor runtimes to measure. There are none in this build, because
+// Proto.Actor needs the build tag protoactor.
 func otherRuntimes() []string { return nil }
 
 var errNoProtoActor = errors.New("build with -tags protoactor")

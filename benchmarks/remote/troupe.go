@@ -17,12 +17,12 @@ import (
 const askTimeout = 10 * time.Second
 
 type (
-	// note is the measured message.
+	// note is the one-way message whose throughput is measured.
 	note struct {
 		N    int64
 		Text string
 	}
-	// question is answered with the number of notes before it.
+	// question asks the server how many note messages it has received.
 	question struct {
 		actor.Returns[answer]
 		N int64
@@ -69,7 +69,7 @@ func serveTroupe() (string, error) {
 type troupe struct {
 	sys   *actor.System
 	there actor.PID
-	notes int // sent so far
+	notes int // number of one-way messages sent so far
 }
 
 func dialTroupe(addr string) (*troupe, error) {
@@ -78,7 +78,7 @@ func dialTroupe(addr string) (*troupe, error) {
 		return nil, err
 	}
 	t := &troupe{sys: sys, there: sys.RefAt(addr, "/user/there")}
-	_, err = t.ask() // connects
+	_, err = t.ask() // the first ask opens the connection
 	return t, err
 }
 
@@ -88,8 +88,8 @@ func (t *troupe) ask() (answer, error) {
 	return actor.Ask(ctx, t.there, question{})
 }
 
-// confirm fails unless all notes have arrived. There is no room for its question while the
-// notes fill the buffer.
+// confirm asks the server for its count of one-way messages, and returns an error unless all have
+// arrived. It retries after ErrBackpressure, because those messages may still fill the send buffer.
 func (t *troupe) confirm() error {
 	for {
 		a, err := t.ask()

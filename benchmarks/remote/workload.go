@@ -2,7 +2,7 @@ package main
 
 import "time"
 
-// Contenders.
+// These are the names of the implementations that are compared.
 const (
 	bare       = "baseline"
 	product    = "troupe"
@@ -13,27 +13,29 @@ const (
 // messages on a connection cost more.
 const warmUp = 1000
 
-// text is the content of a measured message, after a number of 8 bytes.
+// text is the 16-byte string that each one-way message carries in addition to an 8-byte number.
 var text = string(make([]byte, 16))
 
-// workload is a row of the table.
+// workload describes one benchmark, which produces one row of the results table.
 type workload struct {
 	id, what, unit string
 	higher         bool    // higher figures are better
-	target         float64 // for the ratio to the base
-	base           string  // the contender that the product is compared with
+	target         float64 // goal for Troupe's result divided by the baseline's
+	base           string  // name of the implementation that Troupe is compared with
 	measure        func(c exchanger) (float64, error)
 }
 
-// exchanger is one end of a connection to the other process.
+// exchanger is the client side of one of the compared implementations, connected to its server
+// process.
 type exchanger interface {
 	// oneWay sends n messages, and returns the time until the last has arrived.
 	oneWay(n int) (time.Duration, error)
-	// rounds asks n questions, atOnce at a time, each from a separate asker or all from one.
+	// rounds times n round trips, with atOnce of them in flight. If askers is true, each concurrent
+	// request has its own asker; otherwise one sender pipelines them all.
 	rounds(n, atOnce int, askers bool) (time.Duration, error)
 }
 
-// serve starts the answering end of a contender, and returns its address.
+// serve starts the server of the implementation named contender, and returns its address.
 func serve(contender string) (string, error) {
 	switch contender {
 	case bare:
@@ -54,7 +56,7 @@ func dial(contender, addr string) (exchanger, error) {
 	return dialTroupe(addr)
 }
 
-// run measures one contender, whose answering end is at addr.
+// run measures w with the implementation named contender, whose server listens at addr.
 func (w workload) run(contender, addr string) (float64, error) {
 	c, err := dial(contender, addr)
 	if err != nil {
@@ -66,7 +68,7 @@ func (w workload) run(contender, addr string) (float64, error) {
 	return w.measure(c)
 }
 
-// sizes divides the sizes of the workloads.
+// sizes is the divisor, from the flag -scale, by which workloads are shortened.
 type sizes int
 
 func (s sizes) of(full int) int { return max(full/int(s), 200) }

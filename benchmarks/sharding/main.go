@@ -1,5 +1,5 @@
-// Command sharding measures entities beside plain actors: asks on the same node and on another node,
-// activations and memory. The README of the benchmarks explains the method.
+// Command sharding compares sharded entities with plain actors. It measures local and remote asks,
+// the rate of starts, and memory use. The README of the benchmarks explains the method.
 package main
 
 import (
@@ -14,7 +14,7 @@ import (
 type options struct {
 	compare.Flags
 
-	to    string // for the processes that this one starts
+	to    string // address of the host to join; set only in child processes
 	serve bool
 }
 

@@ -16,13 +16,14 @@ import (
 )
 
 type (
-	// question is answered with its number, by actors and entities alike.
+	// question is the measured request. The receiver replies with the same N.
 	question struct {
 		actor.Returns[answer]
 		N int64
 	}
 	answer struct{ N int64 }
-	// arrive is told to a new actor or entity of the same process.
+	// arrive is the first message to a new local actor or entity, which acknowledges it by calling
+	// all.Done.
 	arrive struct{ all *sync.WaitGroup }
 )
 
@@ -33,8 +34,8 @@ func ask(to actor.Ref[any]) error {
 	return err
 }
 
-// answering is the behaviour of all actors and entities. It has no state, so what an idle
-// one takes is the runtime's.
+// answering is the behaviour of all actors and entities in the benchmark. It has no state, so their
+// measured memory is purely the runtime's overhead.
 type answering struct{}
 
 func (answering) Receive(ctx *actor.Context, msg any) {
@@ -81,7 +82,7 @@ func (n *node) spawn(name string) (actor.Ref[any], error) {
 	return actor.SpawnTyped(n.sys, name, func() actor.Receiver[any] { return answering{} })
 }
 
-// startHost starts a node that hosts entities beside a thousand plain actors, and returns its address.
+// startHost starts a node that hosts both entities and 1,000 plain actors, and returns its address.
 func startHost() (addr string, err error) {
 	n, err := startNode(cluster.Config{}, sharding.Config[any]{})
 	if err != nil {

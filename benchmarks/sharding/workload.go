@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Contenders.
+// These are the names of the implementations that are compared.
 const (
 	actors   = "actors"
 	entities = "entities"
@@ -23,26 +23,28 @@ type figures = compare.Figures
 
 type setting struct {
 	contender string
-	hosts     []string // addresses
+	hosts     []string // addresses of the remote hosts; empty for a local workload
 }
 
-// workload is one or more rows of the table.
+// workload describes one benchmark, which produces one or more rows of the results table.
 type workload struct {
 	id      string
 	figures []figure
-	hosts   int // 0: the process that measures hosts the entities; 1: another process
+	hosts   int // number of host processes; with 0, the measuring process hosts the entities
 	run     func(s setting) (figures, error)
 }
 
-// figure is one result of a workload.
+// figure describes one quantity that a workload measures.
 type figure struct {
 	name, what, unit string
-	higher           bool    // higher figures are better
-	target           float64 // for the ratio, or for the figure itself if absolute is set; 0: none
-	absolute         bool
+	higher           bool // higher figures are better
+	// target is the goal for the entities' result divided by the plain actors', or for the
+	// entities' result itself if absolute is set. It is 0 if there is no goal.
+	target   float64
+	absolute bool
 }
 
-// sizes divides the sizes of the workloads.
+// sizes is the divisor, from the flag -scale, by which workloads are shortened.
 type sizes int
 
 func (s sizes) of(full int) int { return max(full/int(s), 200) }
@@ -93,8 +95,9 @@ func askAll(refs []actor.Ref[any], n, askers int) error {
 	return err
 }
 
-// asks measures asks to 1,000 targets: the time of one in a unit, or with 0 how many
-// thousand there are each second.
+// asks returns a benchmark that spreads asks over 1,000 receivers. full is the number of asks
+// before scaling. The result is the time per ask in multiples of unit or, if unit is 0, thousands
+// of asks per second.
 func (s sizes) asks(full, askers int, unit time.Duration) func(setting) (figures, error) {
 	n := s.of(full)
 	return func(set setting) (figures, error) {
@@ -128,13 +131,13 @@ func (s sizes) start(full int) func(setting) (figures, error) {
 		if set.contender == actors {
 			first = func(i int) (actor.Ref[any], error) { return node.spawn(fmt.Sprintf("counter-%d", i)) }
 		}
-		if err := started(first, -atOnce, 0); err != nil { // all shards get a home
+		if err := startRange(first, -atOnce, 0); err != nil { // warm up, so that all shards are allocated
 			return nil, err
 		}
 		before := inUse()
 		begun := time.Now()
 		for i := 0; i < n; i += atOnce {
-			if err := started(first, i, min(i+atOnce, n)); err != nil {
+			if err := startRange(first, i, min(i+atOnce, n)); err != nil {
 				return nil, err
 			}
 		}
@@ -145,9 +148,9 @@ func (s sizes) start(full int) func(setting) (figures, error) {
 	}
 }
 
-// started starts what the numbers stand for, with a message to each, and waits until all
-// messages are handled.
-func started(ref func(i int) (actor.Ref[any], error), from, to int) error {
+// startRange starts the actors or entities ref(from) to ref(to-1), sends each one a message, and
+// waits until all have handled it.
+func startRange(ref func(i int) (actor.Ref[any], error), from, to int) error {
 	var all sync.WaitGroup
 	all.Add(to - from)
 	for i := from; i < to; i++ {

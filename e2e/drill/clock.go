@@ -10,10 +10,12 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// SkewedClock is the machine's clock, except that its wall clock is off.
+// SkewedClock is an actor.Clock that adds an adjustable offset to the machine's wall clock.
+// Monotonic time and timers are unaffected.
 type SkewedClock struct{ offset atomic.Int64 }
 
-// Set sets the offset to a duration such as "-5s", and writes its [ClockNotice] to out.
+// Set parses text as a duration, such as "-5s", and makes it the clock's offset. It confirms the
+// change by writing a [ClockNotice] line to out.
 func (c *SkewedClock) Set(text string, out io.Writer) error {
 	offset, err := time.ParseDuration(text)
 	if err == nil {
@@ -23,7 +25,7 @@ func (c *SkewedClock) Set(text string, out io.Writer) error {
 	return err
 }
 
-// ClockNotice returns the line that confirms an offset.
+// ClockNotice returns the line that [SkewedClock.Set] prints once it has applied offset.
 func ClockNotice(offset time.Duration) string {
 	return fmt.Sprintf("the wall clock is off by %v.", offset)
 }
@@ -34,8 +36,9 @@ func (c *SkewedClock) Now() time.Time { return shiftWall(time.Now(), time.Durati
 // AfterFunc implements actor.Clock.
 func (*SkewedClock) AfterFunc(d time.Duration, f func()) actor.Timer { return time.AfterFunc(d, f) }
 
-// shiftWall moves the wall reading of a result of time.Now and keeps its monotonic reading, as setting the machine's
-// clock does. Package time can only move both.
+// shiftWall adds offset to the wall-clock reading of t but keeps its monotonic reading, as setting
+// the machine's clock would. t must come from time.Now. The function needs unsafe because Time.Add
+// shifts both readings.
 func shiftWall(t time.Time, offset time.Duration) time.Time {
 	t = t.Add(offset)
 	(*struct {

@@ -1,8 +1,13 @@
-// Package drill has what the workloads of this module share. A [Schedule] injects faults one after another, a [Supervisor] restarts
-// the nodes that end, and a [Variant] builds an example with changes. Processes and network faults come from testkit/multinode,
-// and the faults of a firewall from [NFT].
+// Package drill provides fault injection for the end-to-end tests. A [Schedule] injects faults one
+// after another, a [Supervisor] restarts nodes whose process exits, and a [Variant] builds a
+// modified copy of an example program. [NFT] injects firewall faults. Package testkit/multinode
+// provides the processes and the other network faults.
 //
 // Every test binary that imports the package has the flags -drill.seed and -drill.faults.
 package drill
 
-// Read wait.go, schedule.go, supervisor.go, variant.go, firewall.go and clock.go.
+// Design: faults, repairs and restarts all run on the test's goroutine, so they need no locks. In
+// particular, a Supervisor restarts nodes only while the test is calling it. Firewall rules are
+// changed only inside a private network namespace, never on the machine itself.
+//
+// Start reading with schedule.go, then supervisor.go.

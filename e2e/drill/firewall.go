@@ -14,17 +14,20 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/netns"
 )
 
-// networkVariable names the network namespace that RerunInPrivateNetwork has created for this process.
+// networkVariable is the environment variable in which RerunInPrivateNetwork passes the identity of
+// the new network namespace to its child process.
 const networkVariable = "DRILL_PRIVATE_NETWORK"
 
-// InPrivateNetwork reports whether this process may change the rules of the firewall.
+// InPrivateNetwork reports whether this process runs in a network namespace created by
+// [RerunInPrivateNetwork], where it may safely change firewall rules.
 func InPrivateNetwork() bool {
 	own, err := os.Readlink("/proc/thread-self/ns/net")
 	return err == nil && own == os.Getenv(networkVariable)
 }
 
-// RerunInPrivateNetwork runs the test in another process, which has a network namespace of its own, and further variables.
-// It returns an error, and runs nothing, if this machine lacks namespaces or nft.
+// RerunInPrivateNetwork runs the current test again in a child process that has its own network
+// namespace and the extra environment variables env. It returns an error, and runs nothing, if
+// network namespaces or nft are unavailable.
 func RerunInPrivateNetwork(t *testing.T, env ...string) error {
 	if _, err := exec.LookPath("nft"); err != nil {
 		return err
@@ -40,7 +43,8 @@ func RerunInPrivateNetwork(t *testing.T, env ...string) error {
 	}
 	args := []string{"-test.v", "-test.run=^" + t.Name() + "$"}
 	flag.Visit(func(f *flag.Flag) {
-		// The other flags of go test select tests, or name files of this process.
+		// Don't pass on the remaining test.* flags: they select tests, or name files that belong to
+		// this process.
 		if !strings.HasPrefix(f.Name, "test.") || slices.Contains([]string{"test.timeout", "test.artifacts", "test.outputdir"}, f.Name) {
 			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
 		}
@@ -52,7 +56,8 @@ func RerunInPrivateNetwork(t *testing.T, env ...string) error {
 	return nil
 }
 
-// NFT runs a script of nftables in the private network, and returns the output.
+// NFT runs an nftables script and returns its output. It fails the test unless [InPrivateNetwork]
+// is true.
 func NFT(t *testing.T, script string) string {
 	require.True(t, InPrivateNetwork(), "the firewall of the machine must stay as it is")
 	cmd := exec.Command("nft", "-f", "-")

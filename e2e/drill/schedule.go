@@ -16,7 +16,7 @@ var (
 	faultsFlag = flag.String("drill.faults", "", "kinds of fault, with commas (default: those of the workload)")
 )
 
-// Seed returns the seed of a run, and logs it.
+// Seed logs and returns the value of -drill.seed, or a random seed if that flag is 0.
 func Seed(t *testing.T) uint64 {
 	seed := *seedFlag
 	if seed == 0 {
@@ -26,40 +26,49 @@ func Seed(t *testing.T) uint64 {
 	return seed
 }
 
-// Fault is a kind of fault.
+// Fault describes one kind of failure that a [Schedule] can inject, and how to repair it.
 type Fault struct {
 	Name string
-	// Times is how often the fault occurs in a round. A fault that is selected by name occurs at least once.
+	// Times is the number of times that the fault is injected in each round of a [Schedule]. A
+	// fault that is selected by name is injected at least once.
 	Times int
-	// Inject causes the fault. It returns the repair, or nil.
+	// Inject causes the fault. It returns a function that undoes the fault, or nil if none is
+	// needed.
 	Inject func(*Episode) (repair func())
-	// Hold returns when the repair is due. Nil means at once.
+	// Hold blocks for as long as the fault should last. If it is nil, the fault is repaired
+	// immediately.
 	Hold func(*Episode)
 }
 
 // Episode is one occurrence of a fault.
 type Episode struct {
 	Fault string
-	// N is the number of earlier episodes of this fault.
+	// N is the number of times that this kind of fault has been injected before.
 	N int
-	// Victim and Others are the nodes in a random order.
+	// Victim is the randomly chosen node that the fault targets. Others lists the remaining nodes
+	// in random order.
 	Victim string
 	Others []string
 
 	Began, Repaired time.Time
 }
 
-// Schedule injects faults in rounds. Each fault is repaired, and has been recovered from, before the next fault begins.
+// Schedule injects faults in rounds, each of which includes every selected fault. Faults don't
+// overlap: the next one begins only after the previous one is repaired and Recover has returned.
 type Schedule struct {
 	Nodes  []string
 	Faults []Fault
-	// Only selects faults by their names, with commas. Default: the flag -drill.faults.
+	// Only is a comma-separated list of the names of the faults to inject. Default: the flag
+	// -drill.faults.
 	Only string
-	// For is how long further faults begin. The first round always completes.
+	// For is how long the schedule keeps injecting new faults. The first round of faults always
+	// completes, even if it takes longer.
 	For time.Duration
-	// InOrder keeps the order of Faults. Otherwise each round is shuffled.
+	// InOrder injects the faults in the order in which they are listed. Otherwise they are shuffled
+	// for each round.
 	InOrder bool
-	// Rand draws the order and the victims. Default: a source with the result of [Seed].
+	// Rand chooses the order of the faults and the nodes that they target. Default: a generator
+	// seeded with [Seed].
 	Rand *rand.Rand
 	// Before is called before each fault, and Recover after each repair. Both may be nil.
 	Before  func()
@@ -87,7 +96,8 @@ func (s Schedule) Run(t *testing.T) {
 	}
 }
 
-// round returns the selected faults, each as often as it occurs.
+// round returns the faults to inject in one round, with each selected fault repeated according to
+// [Fault.Times].
 func (s Schedule) round() (round []Fault, _ error) {
 	s.Only = cmp.Or(s.Only, *faultsFlag)
 	var known []string

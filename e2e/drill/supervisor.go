@@ -19,16 +19,19 @@ import (
 // exitCrashed is the exit code of a Go program after a panic or a fatal error.
 const exitCrashed = 2
 
-// Supervisor restarts the nodes that end, as a process supervisor does, and fails the test if a node crashes. Only the test's
-// goroutine calls its methods.
+// Supervisor restarts nodes whose process has exited, as a process supervisor would. It fails the
+// test if a node has panicked or reported a data race. Call its methods only from the test's
+// goroutine.
 type Supervisor struct {
 	T   *testing.T
 	Kit *multinode.Cluster
-	// Program returns the next process of a node.
+	// Program returns the program to run each time that node is started.
 	Program func(node string) multinode.Program
-	// Patience bounds each wait, and Poll is the time between two checks of its condition.
+	// Patience is the timeout of [Supervisor.Await], and Poll is the interval at which Await checks
+	// its condition.
 	Patience, Poll time.Duration
-	// State describes the workload when a wait fails. It may be nil.
+	// State, if not nil, returns a description of the test's state, which is logged when a wait
+	// fails.
 	State func() string
 
 	byAge   []string
@@ -47,7 +50,8 @@ func (s *Supervisor) Start(node string) {
 		saved <- os.WriteFile(file, []byte(p.Output()), 0o644)
 	}()
 	s.T.Cleanup(func() {
-		if !s.T.Failed() { // otherwise the kit asks the process for its goroutines
+		// After a failure, leave the process running so that multinode can dump its goroutines.
+		if !s.T.Failed() {
 			p.Kill()
 			require.NoError(s.T, <-saved)
 		}
@@ -57,10 +61,11 @@ func (s *Supervisor) Start(node string) {
 // ByAge returns the nodes in the order in which their current processes were started.
 func (s *Supervisor) ByAge() []string { return slices.Clone(s.byAge) }
 
-// HasEnded reports whether the current process of a node has ended.
+// HasEnded reports whether the most recently started process of node has exited.
 func (s *Supervisor) HasEnded(node string) bool { return IsClosed(s.Kit.Process(node).Done()) }
 
-// RestartEnded restarts the nodes that have ended.
+// RestartEnded restarts each node whose process has exited. It fails the test if the process
+// crashed or reported a data race.
 func (s *Supervisor) RestartEnded() {
 	for _, node := range s.ByAge() {
 		if !s.HasEnded(node) {
@@ -78,13 +83,14 @@ func (s *Supervisor) RestartEnded() {
 	}
 }
 
-// Await waits for a condition, and restarts the nodes that end meanwhile.
+// Await polls holds until it returns true, and restarts any node that exits meanwhile. After
+// s.Patience it fails the test with the description what.
 func (s *Supervisor) Await(what string, holds func() bool) {
 	s.T.Helper()
 	s.AwaitFor(s.Patience, what, holds)
 }
 
-// AwaitFor is Await with another limit.
+// AwaitFor is like [Supervisor.Await], but times out after limit.
 func (s *Supervisor) AwaitFor(limit time.Duration, what string, holds func() bool) {
 	s.T.Helper()
 	held := false
@@ -100,8 +106,9 @@ func (s *Supervisor) AwaitFor(limit time.Duration, what string, holds func() boo
 	})
 }
 
-// CompleteCluster waits until a cluster consists of the test's own member and the running processes, and only then starts the missing
-// processes. Otherwise the next kill could cost the cluster its majority.
+// CompleteCluster restores the cluster to its full size, so that the next kill can't cost it its
+// majority. It waits until own, the test's own member, sees just itself and the running nodes, all
+// Up. Only then does it restart the nodes that have exited, and wait for them to join.
 func (s *Supervisor) CompleteCluster(own *cluster.Cluster) {
 	Until(s.T, s.Patience, "the cluster is complete", func() error {
 		running, members := slices.DeleteFunc(s.ByAge(), s.HasEnded), own.Members()

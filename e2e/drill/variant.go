@@ -13,19 +13,23 @@ import (
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
-// Variant is an example with changes, which leave the source tree alone.
+// Variant describes a modified build of an example program. The changes are applied with a build
+// overlay, so the source tree isn't touched.
 type Variant struct {
 	// Example is the name of a folder in examples.
 	Example string
-	// Version goes into the variable main.version, if the example has one.
+	// Version is the value that the linker assigns to the example's variable main.version, if there
+	// is one.
 	Version string
-	// Edits has pairs of a text that occurs once and its replacement, by the path of the file in the example.
+	// Edits maps file paths within the example to pairs of old and new text. Each old text must
+	// occur exactly once in its file.
 	Edits map[string][][2]string
 	// Main is the path of a file whose function main replaces that of the example's main.go. It may be empty.
 	Main string
 }
 
-// Build compiles the variant for a test in a folder directly below this module's, and returns the path of the executable.
+// Build compiles the variant and returns the path of the executable. The calling test must be in a
+// direct subfolder of e2e, because Build finds the examples by a relative path.
 func (v Variant) Build(t *testing.T) string {
 	t.Helper()
 	example, err := filepath.Abs(filepath.Join("..", "..", "examples", v.Example))

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Until calls missing until it returns nil, and returns how long that took. After the limit it fails the test with the last error.
+// Until polls the function missing until it returns nil, and returns the elapsed time. If limit
+// passes first, Until fails the test with the description what and the last error.
 func Until(t *testing.T, limit time.Duration, what string, missing func() error) time.Duration {
 	t.Helper()
 	return poll(t, 50*time.Millisecond, limit, what, missing)
@@ -25,7 +26,7 @@ func poll(t *testing.T, every, limit time.Duration, what string, missing func() 
 	}
 }
 
-// Unless returns an error with a description of the state, unless a condition holds.
+// Unless returns nil if holds is true, and otherwise an error with the text state.
 func Unless(holds bool, state string) error {
 	if holds {
 		return nil

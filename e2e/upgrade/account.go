@@ -19,13 +19,14 @@ type (
 		Entry string
 		Once  bool
 	}
-	// Remind sets a reminder in an effect. A reminder adds the entry NAME@VERSION.
+	// Remind makes an account set a reminder as part of a persistence effect. When the reminder
+	// fires, the account adds the entry NAME@VERSION, with the version of the node that handles it.
 	Remind struct {
 		actor.Returns[Done]
 		Name  string
 		After time.Duration
 	}
-	// Read asks for the state.
+	// Read asks an account for its [Ledger].
 	Read struct{ actor.Returns[Ledger] }
 	// Count asks for an endless stream of numbers.
 	Count struct {
@@ -40,7 +41,7 @@ type (
 		Value         int
 		Node, Version string
 	}
-	// Added is the only event.
+	// Added records that an entry was added. It is the only event type of an account.
 	Added struct{ Entry string }
 	// Ledger is the state of an account: how often each entry was added.
 	Ledger struct{ Entries map[string]int }

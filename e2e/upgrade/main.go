@@ -1,8 +1,9 @@
-// Command upgrade is the service with which a test updates a cluster from the newest release to the working
-// tree, and back. It has sagas, a feed from Kafka, streams, reminders and a projection. The test builds these
-// files with both versions of Troupe, so they may use only the API of the release.
+// Command upgrade is the service that the rolling-update test runs while it updates a cluster from
+// the newest release to the working tree, and back. It uses sagas, a feed from Kafka, streams,
+// reminders and a projection. The test builds these files with both versions of Troupe, so they may
+// use only the API of the release.
 //
-// Reading order: main.go, account.go, routes.go.
+// Start reading with main.go, then account.go and routes.go.
 package main
 
 import (
@@ -79,7 +80,8 @@ func (s *service) setup(n *troupe.Node) (err error) {
 	return n.Serve(s.routes())
 }
 
-// countEntries isn't idempotent, so a repeated or lost event shows in the table.
+// countEntries is a projection handler that counts each account's entries in the table totals. It
+// is deliberately not idempotent, so that a duplicated or lost event produces a wrong count.
 func countEntries(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
 	for _, e := range events {
 		if _, ok := e.Value.(Added); !ok {
@@ -96,9 +98,9 @@ func countEntries(ctx context.Context, tx *sql.Tx, events []projection.Event) er
 // Transfer is the state of a saga.
 type Transfer struct {
 	Account  string
-	Declined bool   // the last step fails
-	Reserved string // by this version
-	Booked   string // by this version
+	Declined bool   // makes the saga's last step fail
+	Reserved string // version of the program that ran the step "reserve"
+	Booked   string // version of the program that ran the step "book"
 }
 
 const approval saga.Signal[string] = "approval"

@@ -21,11 +21,11 @@ type Progress struct {
 	Status saga.Status
 }
 
-// Line is a line of the response that follows a stream.
+// Line is one JSON line of the HTTP response that relays an account's stream of numbers.
 type Line struct {
 	Number
-	Consumer string // the version of the node that has asked
-	Ended    bool   // the endless stream has ended without an error
+	Consumer string // program version of the node that consumes the stream
+	Ended    bool   // set if the stream, which should be endless, completed without an error
 }
 
 // routes returns the API. Every request is idempotent.
@@ -61,7 +61,7 @@ func (s *service) routes() http.Handler {
 		if err := saga.Send(r.Context(), s.transfers, r.PathValue("id"), approval, "test"); !errors.Is(err, saga.ErrStatus) {
 			return Done{}, err
 		}
-		return Done{}, nil // an earlier request has ended the saga
+		return Done{}, nil // an earlier request has already let the saga finish
 	}))
 	mux.Handle("POST /transfers/{id}/read", respond(func(r *http.Request, _ Done) (p Progress, err error) {
 		p.Transfer, p.Status, err = s.transfers.Get(r.Context(), r.PathValue("id"))

@@ -16,7 +16,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// The events of all workloads: about 200 bytes each, stored under one name.
+// Kind is the entity type in all workloads, and EventName is the wire name of its only event type.
+// An encoded event is about 200 bytes long.
 const (
 	Kind      = "account"
 	EventName = "bench.Deposited.v1"
@@ -27,7 +28,7 @@ type (
 		Number int
 		Note   []byte
 	}
-	// deposit is the command; the answer is the number of events.
+	// deposit asks an account to store one event. The reply is the account's new event count.
 	deposit struct {
 		actor.Returns[int]
 		Number int
@@ -62,7 +63,8 @@ func encoded(number int) []byte {
 	return p
 }
 
-// Stored returns the events from one number to another, both included.
+// Stored returns encoded events with the sequence numbers in the range [from, to], ready to append
+// to a journal.
 func Stored(from, to int) []persistence.Event {
 	events := make([]persistence.Event, 0, to-from+1)
 	for seq := from; seq <= to; seq++ {
@@ -71,7 +73,7 @@ func Stored(from, to int) []persistence.Event {
 	return events
 }
 
-// account counts its events.
+// account is an event-sourced behaviour whose state is the number of events that it has stored.
 type account struct {
 	persistence.Effects[int, deposited]
 }
@@ -88,13 +90,14 @@ func (a account) Decide(count int, command any) persistence.Effect[int, deposite
 
 func (account) Evolve(count int, _ deposited) int { return count + 1 }
 
-// Running are running entities.
+// Running is a set of account entities and the actor system that runs them.
 type Running struct {
 	sys  *actor.System
 	refs []actor.Ref[any]
 }
 
-// Start starts n entities on a journal. Their recoveries go on in the background.
+// Start spawns n entities that store their events in journal. It doesn't wait for them to recover;
+// see [Running.Recovered].
 func Start(journal persistence.Journal, n int) (*Running, error) {
 	log := zerolog.New(os.Stderr).Level(zerolog.WarnLevel)
 	sys, err := actor.NewSystem("bench", actor.Config{Registry: registry(), Logger: &log, AskTimeout: time.Minute})
@@ -120,12 +123,14 @@ func (a *Running) System() *actor.System { return a.sys }
 // Stop stops the actor system.
 func (a *Running) Stop() error { return a.sys.Stop(context.Background()) }
 
-// Deposit makes entity i store an event, and checks that the event gets a sequence number.
+// Deposit makes entity i store an event, and returns an error unless the event's sequence number is
+// seq.
 func (a *Running) Deposit(ctx context.Context, i, seq int) error {
 	return a.ask(ctx, i, deposit{Number: seq}, seq)
 }
 
-// ask asks entity i and checks the answer; want 0 accepts any.
+// ask sends command to entity i, and checks that the event count in the reply equals want. If want
+// is 0, any count is accepted.
 func (a *Running) ask(ctx context.Context, i int, command any, want int) error {
 	got, err := actor.AskAs[int](ctx, a.refs[i], command)
 	if err == nil && want != 0 && got != want {
@@ -134,7 +139,8 @@ func (a *Running) ask(ctx context.Context, i int, command any, want int) error {
 	return err
 }
 
-// Recovered waits until every entity has answered that it has so many events.
+// Recovered waits until every entity has recovered. Unless events is 0, it also checks that each
+// entity has that many events.
 func (a *Running) Recovered(ctx context.Context, events int) error {
 	_, err := compare.Each(len(a.refs), len(a.refs), func(i int) error { return a.ask(ctx, i, show{}, events) })
 	return err

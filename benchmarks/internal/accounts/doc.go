@@ -1,2 +1,2 @@
-// Package accounts has the event-sourced entities and the events with which the benchmarks measure journals.
+// Package accounts provides the event-sourced entities and events that the journal benchmarks use.
 package accounts

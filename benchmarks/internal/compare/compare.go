@@ -10,14 +10,16 @@ import (
 	"time"
 )
 
-// Figures are the results of one run, by name. The main figure has the name "".
+// Figures holds the values that one benchmark run measured, keyed by name. The main value has the
+// key "".
 type Figures = map[string]float64
 
-// Samples are the results of several runs: by figure, then by contender.
+// Samples holds the values from repeated runs, keyed first by the name of the measurement and then
+// by the implementation (contender) that was measured.
 type Samples map[string]map[string][]float64
 
-// Chosen returns the workloads whose ids are in a comma-separated list, in its order; all if the
-// list is empty. It returns an error for an id that no workload has.
+// Chosen selects workloads from all by the comma-separated ids in only, and returns them in that
+// order. If only is empty, it returns all. An unknown id is an error.
 func Chosen[W any](all []W, only string, id func(W) string) ([]W, error) {
 	if only == "" {
 		return all, nil
@@ -37,8 +39,9 @@ func Chosen[W any](all []W, only string, id func(W) string) ([]W, error) {
 	return out, nil
 }
 
-// InTurn runs every contender as often as runs says. The contenders take turns, so the
-// drift of the machine affects all alike. InTurn stops at the first error.
+// InTurn calls run once for each contender, repeats this runs times, and collects the results.
+// Alternating the contenders means that changes in the machine's speed affect them equally. InTurn
+// stops at the first error.
 func InTurn(runs int, contenders []string, run func(contender string) (Figures, error)) (Samples, error) {
 	all := Samples{}
 	for range runs {
@@ -58,8 +61,8 @@ func InTurn(runs int, contenders []string, run func(contender string) (Figures, 
 	return all, nil
 }
 
-// Median returns the median of the samples, and their spread in per cent of it. Both are
-// 0 if there are no samples.
+// Median returns the median of samples, and their range (maximum minus minimum) as a percentage of
+// the median. Both are 0 if there are no samples.
 func Median(samples []float64) (mid, spread float64) {
 	if len(samples) == 0 {
 		return 0, 0
@@ -69,8 +72,8 @@ func Median(samples []float64) (mid, spread float64) {
 	return mid, 100 * (s[len(s)-1] - s[0]) / cmp.Or(mid, 1)
 }
 
-// Each calls f for every number below n, in as many goroutines as atOnce says, and returns
-// how long that takes.
+// Each calls f(i) for every i in [0, n), spread over atOnce goroutines, and returns the elapsed
+// time. Each goroutine stops at its first error.
 func Each(n, atOnce int, f func(i int) error) (time.Duration, error) {
 	errs := make([]error, atOnce)
 	var all sync.WaitGroup

@@ -1,6 +1,9 @@
-// Package compare measures contenders against each other: each run takes place in fresh
-// processes of the same program, the contenders take turns, and a table shows their
-// medians and ratios.
+// Package compare runs a benchmark workload on several implementations, called contenders, and
+// prints a table of their medians and ratios.
 package compare
 
-// Reading order: program (flags and progress), process, usage, compare, table.
+// Design: a benchmark program re-executes itself for each run, so that no run inherits another's
+// heap or goroutines. The child process prints its results as JSON. Runs alternate between the
+// contenders, so that changes in the machine's speed affect them equally.
+//
+// Start reading with program.go, then process.go and compare.go.

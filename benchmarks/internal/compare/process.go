@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// RunTime limits one run, so that a run that hangs is reported.
+// RunTime is the timeout for one benchmark run, so that a hung run is reported as an error.
 const RunTime = 5 * time.Minute
 
-// Run runs this program in a fresh process that prints its [Figures] with [Report]. env
-// is added to the environment.
+// Run re-executes this program with args, adding env to its environment. It returns the [Figures]
+// that the child process prints with [Report].
 func Run(env []string, args ...string) (Figures, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -43,11 +43,12 @@ func Run(env []string, args ...string) (Figures, error) {
 	return f, nil
 }
 
-// Report prints figures for the process that has called [Run].
+// Report prints f as JSON to standard output, where [Run] in the parent process reads it.
 func Report(f Figures) error { return json.NewEncoder(os.Stdout).Encode(f) }
 
-// Start starts this program as a server, which says where it is with [Serve]. stop makes
-// it exit, and waits for that.
+// Start re-executes this program as a server, with args and the extra environment variables env. It
+// returns the address that the child passes to [Serve], and a function that stops the child and
+// waits for it to exit.
 func Start(env []string, args ...string) (where string, stop func(), err error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -67,8 +68,8 @@ func Start(env []string, args ...string) (where string, stop func(), err error) 
 		return "", nil, err
 	}
 	stop = func() {
-		_ = stdin.Close() // makes it exit
-		_ = server.Wait() // its exit code doesn't matter
+		_ = stdin.Close() // the server exits when its input is closed
+		_ = server.Wait() // the exit code doesn't matter
 	}
 	where, err = bufio.NewReader(stdout).ReadString('\n')
 	if err != nil {
@@ -78,9 +79,9 @@ func Start(env []string, args ...string) (where string, stop func(), err error) 
 	return strings.TrimSpace(where), stop, nil
 }
 
-// Serve tells the process that has called [Start] where this one is, and returns when
-// that process wants it to exit, or has ended.
+// Serve reports this server's address, where, to the parent process that called [Start]. It then
+// blocks until the parent stops the server or exits.
 func Serve(where string) {
-	_, _ = fmt.Fprintln(os.Stdout, where)       // if it can't read that, it ends this process
-	_, _ = bufio.NewReader(os.Stdin).ReadByte() // until the input is closed
+	_, _ = fmt.Fprintln(os.Stdout, where)       // the parent stops this process if its read fails
+	_, _ = bufio.NewReader(os.Stdin).ReadByte() // blocks until the parent closes the pipe
 }

@@ -8,15 +8,17 @@ import (
 	"strings"
 )
 
-// Flags are the flags that all benchmarks with contenders have.
+// Flags holds the command-line flags that all comparative benchmarks share.
 type Flags struct {
 	Runs, Scale int
 	Only        string
-	// One is the workload and the contender that a child process runs, separated by commas.
+	// One is set only in a child process. It names the workload and the implementation to measure,
+	// separated by commas.
 	One string
 }
 
-// Define defines the flags. only is the help of -only.
+// Define registers the flags with package flag. The parameter only is the help text of the flag
+// -only.
 func (f *Flags) Define(only string) {
 	flag.IntVar(&f.Runs, "runs", 5, "runs of every workload and contender, each in fresh processes")
 	flag.IntVar(&f.Scale, "scale", 1, "divide the sizes of the workloads")
@@ -38,7 +40,8 @@ func (f *Flags) Main(name string, program func() error) int {
 	return 0
 }
 
-// Measure returns the rows of all workloads, and shows its progress by their ids.
+// Measure calls measure for each workload in all, and returns the combined table rows. It prints
+// the id of each finished workload to standard error.
 func Measure[W, R any](all []W, id func(W) string, measure func(W) ([]R, error)) (rows []R, err error) {
 	for _, w := range all {
 		more, err := measure(w)
@@ -52,8 +55,9 @@ func Measure[W, R any](all []W, id func(W) string, measure func(W) ([]R, error))
 	return rows, nil
 }
 
-// RunWithHosts is [Run] for a process that joins a cluster of hosts. All processes get args, and with
-// -to the addresses of the hosts before them. The hosts also get -serve.
+// RunWithHosts starts the given number of host processes, and then calls [Run] for a process that
+// joins their cluster. Every process receives args, and a -to flag with the addresses of the hosts
+// that were started before it. The hosts also receive -serve.
 func RunWithHosts(hosts int, env []string, args ...string) (Figures, error) {
 	var addrs []string
 	for range hosts {
@@ -67,7 +71,7 @@ func RunWithHosts(hosts int, env []string, args ...string) (Figures, error) {
 	return Run(env, append([]string{"-to", strings.Join(addrs, ",")}, args...)...)
 }
 
-// Addrs returns the addresses in the value of -to.
+// Addrs splits the value of the flag -to into its comma-separated addresses.
 func Addrs(to string) []string {
 	return strings.FieldsFunc(to, func(r rune) bool { return r == ',' })
 }

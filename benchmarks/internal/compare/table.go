@@ -7,19 +7,20 @@ import (
 	"text/tabwriter"
 )
 
-// Row is one figure of one workload.
+// Row is one line of the results table: one measured quantity of one workload.
 type Row struct {
-	// ID and What say what was measured, and Unit in which unit.
+	// ID and What are the workload's id and description. Unit is the unit of the measured values.
 	ID, What, Unit string
-	// Higher says that higher figures are better.
+	// Higher is true if higher values are better.
 	Higher bool
-	// Target is what the ratio has to reach, or the figure itself if there is only one
-	// contender or Absolute is set. 0 means that there is no target.
+	// Target is the performance goal, or 0 for none. It applies to [Row.Ratio], or to the measured
+	// value itself if Absolute is set or only one implementation was measured.
 	Target   float64
 	Absolute bool
-	// Contenders are the base and what is compared with it, or just one.
+	// Contenders names the measured implementations: either the baseline followed by the one that
+	// is compared with it, or a single one.
 	Contenders []string
-	// Samples are the figures of all runs, by contender.
+	// Samples holds the measured value of each run, keyed by the name of the implementation.
 	Samples map[string][]float64
 }
 
@@ -39,7 +40,7 @@ func (r Row) cell(contender string) string {
 	return fmt.Sprintf("%s %s ±%.0f %%", contender, significant(mid), spread/2)
 }
 
-// significant returns a figure with four significant digits, or with all digits before the point.
+// significant formats v with four significant digits, or as a whole number if v is at least 1000.
 func significant(v float64) string {
 	if v >= 1000 {
 		return fmt.Sprintf("%.0f", v)

@@ -11,7 +11,8 @@ import (
 // tick is the unit of the processor times in /proc.
 const tick = 10 * time.Millisecond
 
-// Usage is processor time: of all threads, and of Java's compilers among them.
+// Usage is an amount of CPU time. All is the total for all threads, and Compilers is the part used
+// by the JVM's JIT compiler threads.
 type Usage struct{ All, Compilers time.Duration }
 
 // Since returns the time that was used after an earlier reading.
@@ -19,10 +20,10 @@ func (u Usage) Since(earlier Usage) Usage {
 	return Usage{u.All - earlier.All, u.Compilers - earlier.Compilers}
 }
 
-// Compiling returns the compilers' share in per cent.
+// Compiling returns the percentage of the CPU time that the JVM's JIT compilers used.
 func (u Usage) Compiling() float64 { return 100 * float64(u.Compilers) / float64(max(u.All, tick)) }
 
-// UsageOf returns the sum for some processes.
+// UsageOf returns the total CPU time that the given processes have used. It requires Linux.
 func UsageOf(pids ...int) (u Usage, err error) {
 	for _, pid := range pids {
 		dir := fmt.Sprint("/proc/", pid)
@@ -33,7 +34,8 @@ func UsageOf(pids ...int) (u Usage, err error) {
 		u.All += time.Duration(ticks) * tick
 		threads, _ := filepath.Glob(dir + "/task/*/stat") // the pattern is valid
 		for _, thread := range threads {
-			// A thread that has just ended is no compiler: those run as long as their process.
+			// Ignore a thread that has just exited. It can't be a compiler thread, because those
+			// live as long as the process.
 			if name, ticks, err := readStat(thread); err == nil && strings.Contains(name, "CompilerThre") {
 				u.Compilers += time.Duration(ticks) * tick
 			}
@@ -48,7 +50,7 @@ func readStat(path string) (name string, ticks int, err error) {
 	if err != nil {
 		return "", 0, err
 	}
-	const userTime = 11 // among the fields after the name; the system time follows
+	const userTime = 11 // index of utime among the fields after the name; stime follows
 	stat := string(content)
 	open, end := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')
 	fields := strings.Fields(stat[end+1:])

@@ -18,13 +18,13 @@ import (
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
 
-// The databases of the workloads.
+// These are the database engines that a workload can run on.
 const (
 	SQLite   = "sqlite"
 	Postgres = "postgres"
 )
 
-// Store is what both journals have in common.
+// Store is the interface that the SQLite and PostgreSQL journals both implement.
 type Store interface {
 	persistence.Journal
 	persistence.Notifier
@@ -33,13 +33,14 @@ type Store interface {
 
 // Database is a new, empty database for one run.
 type Database struct {
-	On     string // SQLite or Postgres
-	path   string // of the SQLite file
+	On     string // database engine: SQLite or Postgres
+	path   string // folder that holds the SQLite files
 	server string // URL of the PostgreSQL server
-	name   string // of the PostgreSQL database
+	name   string // name of the PostgreSQL database
 }
 
-// New makes a database: in dir, or on the PostgreSQL server with a URL.
+// New creates an empty database on the engine named by on. An SQLite database is a new folder in
+// dir. A PostgreSQL database is created on the server whose URL is server.
 func New(ctx context.Context, on, dir, server string) (Database, error) {
 	db := Database{On: on, server: server, name: "run_" + strings.ToLower(rand.Text())}
 	db.path = filepath.Join(dir, db.name)
@@ -66,17 +67,17 @@ func (db Database) Drop(ctx context.Context) error {
 	return os.RemoveAll(db.path)
 }
 
-// URL returns the URL of a database on PostgreSQL.
+// URL returns the connection URL of db, which must be a PostgreSQL database.
 func (db Database) URL() string {
 	u, err := url.Parse(db.server)
-	if err != nil { // New has used it
+	if err != nil { // New has already connected with this URL
 		panic(err)
 	}
 	u.Path = "/" + db.name
 	return u.String()
 }
 
-// File returns the path of a file of a database on SQLite.
+// File returns the path of the named file in the folder of db, which must be an SQLite database.
 func (db Database) File(name string) string { return filepath.Join(db.path, name) }
 
 // Open opens the journal.

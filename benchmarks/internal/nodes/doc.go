@@ -1,2 +1,3 @@
-// Package nodes starts a PostgreSQL server and a cluster on that server, which end with a benchmark.
+// Package nodes starts a PostgreSQL server and a Troupe cluster that uses it, for the duration of a
+// benchmark.
 package nodes

@@ -15,10 +15,10 @@ const modulePath = "github.com/troupe-go/troupe"
 
 var earlier = flag.String("baseline.commit", "", "the commit of the release to update from; default: the newest release")
 
-// Tree is the folder of a source tree.
+// Tree is the root folder of a copy of Troupe's source code.
 type Tree string
 
-// Working returns the working tree.
+// Working returns the root of the current git checkout.
 func Working(t *testing.T) Tree {
 	t.Helper()
 	return resolve(t, outputOf(t, ".", nil, "git", "rev-parse", "--show-toplevel"))
@@ -51,7 +51,7 @@ func resolve(t *testing.T, folder string) Tree {
 	return Tree(folder)
 }
 
-// Folder returns the path of a package's folder, which is given with slashes.
+// Folder converts name, a slash-separated path relative to the tree's root, to a full file path.
 func (tree Tree) Folder(name string) string {
 	return filepath.Join(string(tree), filepath.FromSlash(name))
 }
@@ -63,9 +63,11 @@ func (tree Tree) Build(t *testing.T, folder, version string) string {
 	t.Helper()
 	dir, executable := tree.Folder(folder), filepath.Join(t.TempDir(), filepath.Base(folder))
 	env := []string{"GOWORK=" + tree.Folder("go.work"), "PWD=" + dir}
-	// An installed build names its release in the handshake, which the other release has to accept.
+	// A build of an installed Troupe reports its release version in the handshake. Link a version
+	// in, to test that the other release accepts it.
 	link := "-ldflags=-X=main.version=" + version
-	for _, pkg := range []string{"/internal/release", "/internal/base/release"} { // the first is the path in 0.3
+	// Release 0.3 has this package at the first path, and later releases at the second.
+	for _, pkg := range []string{"/internal/release", "/internal/base/release"} {
 		link += " -X=" + modulePath + pkg + ".linked=v0.0.0-20260101000000-0123456789ab"
 	}
 	outputOf(t, dir, env, "go", "build", "-buildvcs=false", link, "-o", executable, ".")

@@ -31,9 +31,12 @@ type Job struct{ ID int }
 // service is the state of one node, and also the worker.
 type service struct {
 	resultsPath string
-	results     *os.File    // all nodes append a line for each job
-	closed      atomic.Bool // stands for a client that jobs need, and that is closed in service-stop
-	hurries     atomic.Bool // jobs take no time, so that the test needn't wait for its last backlog
+	results     *os.File // file to which every node appends one line per job
+	// closed simulates a client that jobs depend on. It is set in the shutdown phase service-stop,
+	// and jobs that finish afterwards count as failed.
+	closed atomic.Bool
+	// hurries makes jobs skip their sleep, so that the final backlog drains quickly.
+	hurries atomic.Bool
 }
 
 func main() {
