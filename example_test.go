@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// Run is Main for programs that handle signals and errors themselves.
+// Use Run instead of Main in a program that handles signals and errors itself.
 func ExampleRun() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -136,7 +136,8 @@ func ExampleNode_Stream() {
 	})
 }
 
-// A service that has its own main function, flags, signals, logger and HTTP server.
+// Start embeds a node in a service that has its own main function, flags, signal handling, logger
+// and HTTP server.
 func ExampleStart() {
 	run := func() error {
 		addr, seeds := flag.String("addr", ":8000", "address for clients"), flag.String("seeds", "", "addresses of the first nodes")

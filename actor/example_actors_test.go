@@ -18,7 +18,7 @@ func ExampleOf() {
 	// Output: /user/greeter <nil>
 }
 
-// Chain passes a number on to a child, which it spawns for that.
+// Chain spawns a child and passes it the number that it received, minus one.
 type Chain struct{ next actor.Ref[int] }
 
 // Receive counts down along the chain.
@@ -73,7 +73,7 @@ func ExampleNarrow() {
 	defer sys.Stop(context.Background())
 
 	pid, _ := sys.Spawn("shouter", shout)
-	shouter := actor.Narrow[string](pid) // unchecked: we know that it takes strings
+	shouter := actor.Narrow[string](pid) // not checked: we know that the actor accepts strings
 	shouter.Tell("only strings from here on")
 	fmt.Println(shouter.PID() == pid)
 	// Output: true
@@ -83,7 +83,7 @@ func ExampleOptions() {
 	sys := newShop()
 	defer sys.Stop(context.Background())
 
-	small, err := actor.Options(actor.Bounded(100), actor.StashMax(10)) // once, for all of them
+	small, err := actor.Options(actor.Bounded(100), actor.StashMax(10)) // built once for all spawns
 	for range 1000 {
 		_, failed := sys.Spawn("", actor.Of[Greeter], small)
 		err = errors.Join(err, failed)
@@ -170,7 +170,7 @@ func ExampleContext_Group() {
 	ended := make(chan string, 2)
 	_, _ = sys.Spawn("parent", func() actor.Actor {
 		return family{func(ctx *actor.Context) error {
-			pair := ctx.Group(actor.Supervise{AllForOne: true, MaxRestarts: -1}) // one fails: both stop
+			pair := ctx.Group(actor.Supervise{AllForOne: true, MaxRestarts: -1}) // if one fails, both stop
 			for _, name := range []string{"left", "right"} {
 				pid, err := pair.Spawn(name, func() actor.Actor {
 					return actor.Func(func(ctx *actor.Context) { ctx.Fail(errors.New("slipped")) })
@@ -190,7 +190,7 @@ func ExampleContext_Group() {
 	// Output: both have ended
 }
 
-// family is a parent that reports when its children end.
+// family is a parent actor that reports when its children stop.
 type family struct {
 	begin func(ctx *actor.Context) error
 	ended chan string
@@ -199,7 +199,7 @@ type family struct {
 // PreStart starts the children.
 func (f family) PreStart(ctx *actor.Context) error { return f.begin(ctx) }
 
-// Receive gets the message that WatchWith was given.
+// Receive handles the message that was passed to WatchWith, which arrives when a child stops.
 func (f family) Receive(ctx *actor.Context) { f.ended <- ctx.Message().(string) }
 
 func ExampleContext_Forward() {
@@ -208,7 +208,7 @@ func ExampleContext_Forward() {
 
 	shouter, _ := sys.Spawn("shouter", shout)
 	desk, _ := sys.Spawn("desk", func() actor.Actor {
-		return actor.Func(func(ctx *actor.Context) { ctx.Forward(shouter) }) // with the sender: it gets the answer
+		return actor.Func(func(ctx *actor.Context) { ctx.Forward(shouter) }) // the reply goes to the asker
 	})
 	fmt.Println(actor.AskAs[string](context.Background(), desk, any("hello")))
 	// Output: HELLO <nil>

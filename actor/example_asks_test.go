@@ -22,7 +22,7 @@ func newShop() *actor.System {
 	return sys
 }
 
-// shout is an actor made of a function.
+// shout returns an actor that replies to a string with its upper-case form.
 func shout() actor.Actor {
 	return actor.Func(func(ctx *actor.Context) {
 		if s, ok := ctx.Message().(string); ok {
@@ -35,10 +35,11 @@ func ExampleAsk() {
 	sys := newShop()
 	defer sys.Stop(context.Background())
 
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // the longest wait
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // the ask's timeout
 	defer cancel()
 	account, _ := actor.SpawnTyped(sys, "account", NewAccount)
-	balance, err := actor.Ask(ctx, account, GetBalance{}) // an int, because GetBalance says so
+	// GetBalance embeds Returns[int], so balance is an int.
+	balance, err := actor.Ask(ctx, account, GetBalance{})
 	fmt.Println(balance+1, err)
 	// Output: 1 <nil>
 }
@@ -64,7 +65,7 @@ func ExampleWithAskTimeout() {
 	defer sys.Stop(context.Background())
 
 	silent, _ := sys.Spawn("silent", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
-	ctx := actor.WithAskTimeout(context.Background(), 10*time.Millisecond) // for any number of asks
+	ctx := actor.WithAskTimeout(context.Background(), 10*time.Millisecond) // reusable for many asks
 	_, err := actor.AskAs[string](ctx, silent, any("hello"))
 	fmt.Println(errors.Is(err, actor.ErrTimeout))
 	// Output: true
@@ -78,7 +79,7 @@ func ExampleAskAsThen() {
 	clerk, _ := sys.Spawn("clerk", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			actor.AskAsThen(ctx, shouter, ctx.Message(), func(answer string, err error) {
-				ctx.Reply(answer + "!") // a turn of the clerk, which answers its own asker
+				ctx.Reply(answer + "!") // runs inside the clerk, and replies to the clerk's asker
 			})
 		})
 	})
@@ -126,12 +127,12 @@ func ExampleAwait() {
 		opened := 0
 		return actor.Func(func(ctx *actor.Context) {
 			if ctx.Message() == "how often?" {
-				ctx.Reply(opened) // waited in the mailbox until opened was known
+				ctx.Reply(opened) // this message waited in the mailbox until Await finished
 				return
 			}
 			actor.Await(ctx,
-				func(context.Context) (int, error) { return 3, nil }, // may block: it runs elsewhere
-				func(n int, _ error) { opened = n })                  // a turn of the till
+				func(context.Context) (int, error) { return 3, nil }, // runs outside the actor; may block
+				func(n int, _ error) { opened = n })                  // runs inside the actor
 		})
 	})
 	till.Tell("look it up")
@@ -147,14 +148,15 @@ func ExampleAwaitCall() {
 		opened := false
 		return actor.Func(func(ctx *actor.Context) {
 			if ctx.Message() == "open?" {
-				ctx.Reply(opened) // waited in the mailbox until the time had come
+				ctx.Reply(opened) // this message waited in the mailbox until AwaitCall finished
 				return
 			}
 			actor.AwaitCall(ctx,
 				func(_ context.Context, done func(bool, error)) {
-					time.AfterFunc(time.Millisecond, func() { done(true, nil) }) // calls back: no goroutine waits
+					// A callback delivers the result, so no goroutine has to wait.
+					time.AfterFunc(time.Millisecond, func() { done(true, nil) })
 				},
-				func(b bool, _ error) { opened = b }) // a turn of the till
+				func(b bool, _ error) { opened = b }) // runs inside the actor
 		})
 	})
 	till.Tell("open in a moment")
@@ -169,7 +171,8 @@ func ExampleContext_SpawnTemporary() {
 	desk, _ := sys.Spawn("desk", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			customer := ctx.Sender()
-			pid, err := ctx.SpawnTemporary(time.Minute, func() actor.Actor { // ends after a minute at the latest
+			// The temporary actor is stopped after a minute at the latest.
+			pid, err := ctx.SpawnTemporary(time.Minute, func() actor.Actor {
 				return actor.Func(func(ctx *actor.Context) {
 					ctx.Tell(customer, "served")
 					ctx.Stop(ctx.Self())

@@ -32,7 +32,7 @@ func ExampleTellOrRetry() {
 		if retry == nil {
 			break
 		}
-		_ = sys.Wait(context.Background(), retry) // the connection is full
+		_ = sys.Wait(context.Background(), retry) // wait until the connection has free capacity
 	}
 	// Output: hello
 }
@@ -40,13 +40,13 @@ func ExampleTellOrRetry() {
 func ExampleReceipt() {
 	_, printer, stop := startPrinter()
 	defer stop()
-	fmt.Println(actor.Receipt(printer).IsOpen()) // nothing is on its way to an actor of this node
+	fmt.Println(actor.Receipt(printer).IsOpen()) // open at once, because the actor is local
 	// Output: true
 }
 
 func ExampleArrivals() {
 	_, printer, stop := startPrinter()
 	defer stop()
-	fmt.Println(actor.Arrivals(printer)) // an actor of this node needs no connection
+	fmt.Println(actor.Arrivals(printer)) // 0, because a local actor needs no connection
 	// Output: 0
 }

@@ -15,7 +15,7 @@ func ExampleContext_Spawn() {
 
 	boss, _ := sys.Spawn("boss", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
-			worker, err := ctx.Spawn("worker", shout) // a child: it ends before its parent does
+			worker, err := ctx.Spawn("worker", shout) // a child always stops before its parent
 			if err != nil {
 				ctx.Reply(actor.Failure{Err: err})
 				return
@@ -40,7 +40,7 @@ func ExampleContext_Tell() {
 	listener, _ := sys.Spawn("listener", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			if ctx.Message() == "begin" {
-				ctx.Tell(shouter, "hello") // with this actor as the sender, which gets the answer
+				ctx.Tell(shouter, "hello") // this actor is the sender, so it receives the reply
 				return
 			}
 			heard <- fmt.Sprint(ctx.Sender().Path(), " says ", ctx.Message())
@@ -80,7 +80,7 @@ func ExampleContext_Stop() {
 
 	clerk, _ := sys.Spawn("clerk", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
-			ctx.Stop(ctx.Self()) // after this message
+			ctx.Stop(ctx.Self()) // takes effect when the handler returns
 			ctx.Reply("good night")
 		})
 	})
@@ -103,7 +103,7 @@ func ExampleContext_Every() {
 					ctx.System().BeginStop("the piece is over")
 				}
 			})
-			ctx.Every(time.Millisecond, "beat") // until the actor stops
+			ctx.Every(time.Millisecond, "beat") // repeats until the actor stops
 			return nil
 		}}
 	})
@@ -122,7 +122,7 @@ func ExampleContext_AfterKey() {
 			switch ctx.Message() {
 			case "set":
 				ctx.AfterKey("alarm", time.Hour, "late")
-				ctx.AfterKey("alarm", time.Millisecond, "early") // the same key: it replaces the first
+				ctx.AfterKey("alarm", time.Millisecond, "early") // replaces the timer with the same key
 				fmt.Println(ctx.HasTimer("alarm"))
 			default:
 				alarm <- fmt.Sprint(ctx.Message(), " ", ctx.CancelKey("alarm"))
@@ -150,7 +150,7 @@ func ExampleContext_Unhandled() {
 	})
 	actor.Subscribe[actor.Unhandled](sys, office)
 	account, _ := actor.SpawnTyped(sys, "account", NewAccount)
-	account.PID().Tell("what?") // a typed actor calls ctx.Unhandled by itself
+	account.PID().Tell("what?") // a typed actor calls ctx.Unhandled for messages of other types
 	fmt.Println(<-noticed)
 	// Output: /user/account has no use for what?
 }
@@ -161,7 +161,7 @@ func ExampleContext_Abort() {
 
 	printer, _ := sys.Spawn("printer", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
-			ctx.Abort(errors.New("paper jam")) // like ctx.Fail, but the handler ends here
+			ctx.Abort(errors.New("paper jam")) // like ctx.Fail, but doesn't return
 			fmt.Println("never printed")
 		})
 	}, actor.Supervise{Decide: func(err error) actor.Directive {
@@ -187,7 +187,7 @@ func ExampleContext_Select() {
 	}
 	boss, _ := sys.Spawn("boss", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
-			tills, err := ctx.Select("../till-*") // siblings, by their paths
+			tills, err := ctx.Select("../till-*") // selects sibling actors by a relative path
 			if err == nil {
 				tills.Tell("closing time")
 			}
@@ -224,7 +224,7 @@ func ExampleContext_Unbecome() {
 // billboard shows the messages sent to it.
 type billboard struct{ shows chan any }
 
-// Deliver takes a message on the goroutine of its sender.
+// Deliver is called on the sender's goroutine for each message.
 func (b billboard) Deliver(msg any, _ actor.PID) error {
 	b.shows <- msg
 	return nil
@@ -235,7 +235,7 @@ func ExampleSystem_NewRef() {
 	defer sys.Stop(context.Background())
 
 	board := billboard{make(chan any, 1)}
-	ref := sys.NewRef("/user/billboard", board) // takes messages, but isn't an actor
+	ref := sys.NewRef("/user/billboard", board) // accepts messages, but isn't an actor
 	ref.Tell("fresh bread")
 	fmt.Println(<-board.shows)
 	// Output: fresh bread

@@ -20,7 +20,7 @@ func (p *poller) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-func (look) BackgroundMessage() {} // looks don't reset the receive timeout
+func (look) BackgroundMessage() {} // look messages don't reset the receive timeout
 
 func (p *poller) Receive(ctx *actor.Context) {
 	switch ctx.Message().(type) {
@@ -68,7 +68,7 @@ func ExampleContext_Stash() {
 	// Output: knight <nil>
 }
 
-// teller is a parent that learns why its worker ended.
+// teller is a parent actor that learns why its worker stopped.
 type teller struct{}
 
 func (t *teller) Receive(ctx *actor.Context) {
@@ -116,7 +116,7 @@ func ExampleMailbox() {
 	latest := actor.Mailbox{Max: 10, Overflow: actor.DropOldest}
 	urgent := actor.Mailbox{Priority: func(msg any) int {
 		if msg == "alarm" {
-			return 0 // before all others
+			return 0 // lower numbers are handled first
 		}
 		return 1
 	}}
@@ -161,7 +161,7 @@ func ExampleAskThen() {
 	clerk, _ := sys.Spawn("clerk", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			actor.AskThen(ctx, account, GetBalance{}, func(balance int, err error) {
-				ctx.Reply(fmt.Sprint("balance ", balance)) // a turn of the clerk, which answers its own asker
+				ctx.Reply(fmt.Sprint("balance ", balance)) // runs inside the clerk; replies to its asker
 			})
 		})
 	})

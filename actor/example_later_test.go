@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// FindOpponent is answered with the opponent's name.
+// FindOpponent asks for an opponent for Player. The reply is the opponent's name.
 type FindOpponent struct {
 	actor.Returns[string]
 	Player string

@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// A gateway asks for others. It waits for no answer, so it starts no goroutine for each request.
+// A promise delivers the reply to a callback. Code that asks on behalf of others, such as a
+// gateway, therefore needs no goroutine for each request.
 func ExampleSystem_Promise() {
 	sys := newShop()
 	defer sys.Stop(context.Background())
@@ -23,7 +24,8 @@ func ExampleSystem_Promise() {
 	// Output: Hello, Ada!
 }
 
-// outside is a ref that leads out of the process. It tells the other side how long the asker waits.
+// outside handles a ref that represents an external service. It passes the asker's deadline on to
+// that service.
 type outside struct{}
 
 func (outside) Deliver(msg any, from actor.PID) error {

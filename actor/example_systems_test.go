@@ -9,7 +9,7 @@ import (
 )
 
 func ExampleNewSystem() {
-	sys, err := actor.NewSystem("shop", actor.Config{}) // the zero Config is for production
+	sys, err := actor.NewSystem("shop", actor.Config{}) // the defaults suit production
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -111,7 +111,7 @@ func ExampleSystem_BeginStop() {
 
 func ExampleSystem_StopOnSignal() {
 	sys := newShop()
-	cancel := sys.StopOnSignal() // an interrupt or SIGTERM stops the system in order
+	cancel := sys.StopOnSignal() // SIGINT or SIGTERM starts a graceful shutdown
 	defer cancel()
 	// … start actors, then wait:
 	sys.BeginStop("instead of a signal")
@@ -120,7 +120,7 @@ func ExampleSystem_StopOnSignal() {
 	// Output: <nil> instead of a signal
 }
 
-// Code that stores options for actors that it spawns later can check them at once.
+// Code that spawns actors later can validate their options in advance.
 func ExampleSystem_CheckOptions() {
 	sys := newShop()
 	defer sys.Stop(context.Background())

@@ -92,8 +92,9 @@ func ExampleGo() {
 		return actor.Func(func(ctx *actor.Context) {
 			n := ctx.Message().(int)
 			actor.Go(ctx,
-				func(context.Context) (int, error) { return n * n, nil }, // elsewhere: may block
-				func(r int, err error) { ctx.Reply(r) })                  // here, as a turn
+				// Runs outside the actor; may block.
+				func(context.Context) (int, error) { return n * n, nil },
+				func(r int, err error) { ctx.Reply(r) }) // runs inside the actor
 		})
 	})
 	fmt.Println(actor.AskAs[int](context.Background(), square, any(12)))
@@ -108,7 +109,7 @@ func ExampleSystem_Select() {
 		sys.Spawn(name, actor.Of[Greeter])
 	}
 	tills, _ := sys.Select("/user/till-*")
-	tills.Tell(Hello{"everybody"}) // to both
+	tills.Tell(Hello{"everybody"}) // sent to till-1 and till-2
 	for _, till := range tills.Matches() {
 		fmt.Println(till.Path())
 	}
@@ -122,7 +123,7 @@ func ExampleGracefulStop() {
 	defer sys.Stop(context.Background())
 
 	greeter, _ := sys.Spawn("greeter", actor.Of[Greeter])
-	greeter.Tell(Hello{"Ada"}) // is still handled
+	greeter.Tell(Hello{"Ada"}) // handled before the actor stops
 	fmt.Println(actor.GracefulStop(context.Background(), greeter))
 	// Output: <nil>
 }
@@ -135,7 +136,7 @@ func ExampleAdapt() {
 	account, _ := sys.Spawn("account", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			switch m := ctx.Message().(type) {
-			case Hello: // deposits come as text from elsewhere
+			case Hello: // create a ref that converts strings to Deposit messages
 				refs <- actor.Adapt(ctx, func(s string) Deposit { return Deposit{len(s)} })
 			case Deposit:
 				ctx.Reply(m.Amount)

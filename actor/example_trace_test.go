@@ -15,7 +15,8 @@ func ExampleWithTrace() {
 	}
 	tracing := actor.Intercept(func(ctx *actor.Context, msg any, next func(any)) {
 		if t := ctx.Trace(); t != "" {
-			ctx.SetTrace(t + "/" + actor.Trace(ctx.Name())) // begin a span here, and end it below
+			// A real tracer would start a span here, and end it after next returns.
+			ctx.SetTrace(t + "/" + actor.Trace(ctx.Name()))
 		}
 		next(msg)
 	})

@@ -25,7 +25,8 @@ func (c ChargeCard) RequestTraits() actor.RequestTraits {
 	return actor.RequestTraits{Class: c.Provider, OpenMax: 200}
 }
 
-// Each node has at most 200 open charges for a provider, so a provider that hangs takes nothing from the other providers.
+// Each node allows at most 200 outstanding charges per provider, so a provider that hangs can't use
+// up the capacity for the others.
 func ExampleRequestTraits_class() {
 	traits := actor.TraitsOf(ChargeCard{Provider: "north"})
 	fmt.Println(traits.Class, traits.OpenMax)

@@ -16,8 +16,8 @@ type greeter struct{}
 
 func (greeter) Receive(ctx *actor.Context, name string) { ctx.Reply("hello, " + name) }
 
-// A process that is no member asks an actor of the cluster. Here both are the same process,
-// and the cluster is a single system.
+// A client, which is not a cluster member, asks an actor in the cluster. To keep the example short,
+// both run in one process, and a single actor system represents the cluster.
 func Example() {
 	quiet := zerolog.Nop()
 	ctx := context.Background()
@@ -41,7 +41,7 @@ func Example() {
 		return
 	}
 
-	// In the process outside:
+	// In the client process:
 	outside, err := actor.NewSystem("phone", actor.Config{Logger: &quiet})
 	if err != nil {
 		fmt.Println(err)

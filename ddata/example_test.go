@@ -15,7 +15,8 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 )
 
-// A cart that every node can change. With more nodes nothing else is different.
+// This example replicates a shopping cart that every node can change. The code is the same for any
+// number of nodes.
 func Example() {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("shop", actor.Config{Logger: &quiet})
@@ -53,7 +54,8 @@ func Example() {
 	// Output: [ink pen] <nil>
 }
 
-// Settings that survive the end of all nodes, in a database that the nodes share.
+// Durable keys are stored in a database that the nodes share, so they survive a restart of the
+// whole cluster.
 func ExampleSQL() {
 	var cl *cluster.Cluster // from cluster.Start
 	var db *sql.DB          // from sql.Open, with the driver of PostgreSQL or SQLite
@@ -72,7 +74,8 @@ type bid struct {
 	Bidder string
 }
 
-// Merge implements ddata.Merger: the higher bid wins, or the first name in the alphabet.
+// Merge implements ddata.Merger. The higher bid wins, and a tie goes to the alphabetically first
+// bidder.
 func (b bid) Merge(o bid) bid {
 	if o.Amount > b.Amount || o.Amount == b.Amount && o.Bidder < b.Bidder {
 		return o
@@ -80,8 +83,8 @@ func (b bid) Merge(o bid) bid {
 	return b
 }
 
-// An auction in which every node takes bids. No set or counter can keep the highest one, but a type
-// that says how two bids merge can.
+// In this auction every node accepts bids. The built-in sets and counters can't keep just the
+// highest bid, so the example defines a type with its own Merge method.
 func ExampleCustom() {
 	ctx, quiet := context.Background(), zerolog.Nop()
 	sys, err := actor.NewSystem("auction", actor.Config{Logger: &quiet})
@@ -122,8 +125,8 @@ func ExampleCustom() {
 	// {80 bert} <nil>
 }
 
-// A cache that every node has in memory. It forgets pages after ten minutes, and those set first
-// if there are more than ten thousand.
+// This example keeps a cache in the memory of every node. Pages expire after ten minutes, and the
+// oldest are evicted when there are more than 10,000.
 func Example_cache() {
 	ctx, quiet := context.Background(), zerolog.Nop()
 	sys, err := actor.NewSystem("site", actor.Config{Logger: &quiet})

@@ -15,11 +15,11 @@ import (
 )
 
 type (
-	// Payment is a message.
+	// Payment is the message that the producer sends to a shop.
 	Payment struct{ Cents int }
-	// Paid is the event that is stored for it.
+	// Paid is the event that a shop stores for each payment.
 	Paid struct{ Cents int }
-	// Ledger is the state.
+	// Ledger is the state of a shop.
 	Ledger struct{ Cents int }
 )
 
@@ -37,8 +37,8 @@ type Shop struct {
 	persistence.Effects[Ledger, Paid]
 }
 
-// Decide stores a payment, and confirms it when it is stored. It doesn't see a payment that comes
-// again.
+// Decide stores a payment and then confirms its delivery. Redelivered payments are filtered out
+// before they reach Decide.
 func (s Shop) Decide(_ Ledger, msg Command) persistence.Effect[Ledger, Paid] {
 	d, ok := msg.(Pay)
 	if !ok {
@@ -50,11 +50,12 @@ func (s Shop) Decide(_ Ledger, msg Command) persistence.Effect[Ledger, Paid] {
 // Evolve adds a payment.
 func (Shop) Evolve(l Ledger, e Paid) Ledger { return Ledger{l.Cents + e.Cents} }
 
-// Payments are stored until their shop has stored them, too.
+// A durable producer keeps each payment in its store until the receiving shop has stored and
+// confirmed it.
 func ExampleEntityProducer() {
 	quiet := zerolog.Nop()
 	registry := codec.NewRegistry()
-	_ = codec.Register[Payment](registry, "shop.Payment.v1") // the names are valid
+	_ = codec.Register[Payment](registry, "shop.Payment.v1") // the names are valid, so no error
 	_ = codec.Register[Paid](registry, "shop.Paid.v1")
 	sys, err := actor.NewSystem("shops", actor.Config{Logger: &quiet, Registry: registry})
 	if err != nil {
@@ -96,7 +97,7 @@ func ExampleEntityProducer() {
 		fmt.Println(err)
 		return
 	}
-	fmt.Println(payments.Send(ctx, "bakery", Payment{Cents: 250})) // it is stored
+	fmt.Println(payments.Send(ctx, "bakery", Payment{Cents: 250})) // returns once it is stored
 	fmt.Println(payments.SendConfirmed(ctx, "bakery", Payment{Cents: 120}))
 	fmt.Println(payments.Close(ctx))
 	// Output:

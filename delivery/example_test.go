@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/delivery"
 )
 
-// printer prints pages of a producer.
+// printer consumes pages from a producer and prints them.
 type printer struct{ pages actor.PID }
 
 func (p *printer) PreStart(ctx *actor.Context) error {
@@ -26,7 +26,8 @@ func (p *printer) Receive(ctx *actor.Context) {
 	}
 }
 
-// A goroutine produces as fast as an actor consumes. The actor could be on another node.
+// A goroutine sends messages to an actor, and flow control limits it to the actor's pace. The actor
+// could be on another node.
 func Example() {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("office", actor.Config{Logger: &quiet})

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Wallet is an entity that confirms each amount with its balance.
+// Wallet is an entity that acknowledges each payment by replying with its new balance.
 type Wallet struct {
 	balance  int
 	balances chan<- int

@@ -49,10 +49,10 @@ func (d *Display) put(text string) error {
 	return fencing.CheckResponse(resp)
 }
 
-// An entity writes to a service outside of the cluster. The service refuses an instance that
-// was replaced.
+// An entity sends its epoch with each write to a service outside the cluster. The service refuses
+// writes from an instance of the entity that has been replaced.
 func Example() {
-	// The service. It needs no cluster.
+	// Start the external service, which needs no cluster.
 	var guard fencing.Memory
 	displays := http.NewServeMux()
 	displays.Handle("POST /display/{id}", guard.Handler(
@@ -64,7 +64,7 @@ func Example() {
 	server := httptest.NewServer(displays)
 	defer server.Close()
 
-	// The cluster.
+	// Start the cluster.
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("station", actor.Config{Logger: &quiet})
 	if err != nil {
@@ -97,7 +97,7 @@ func Example() {
 	}
 	fmt.Println(actor.Ask(ctx, entities.Ref("hall"), Show{Text: "9:15 Zurich"}))
 
-	// An instance of an earlier cluster wakes up.
+	// Simulate a stale instance from an earlier cluster. Its write is refused.
 	old := &Display{url: server.URL + "/display/hall", client: &http.Client{Transport: fencing.Transport{Epoch: actor.Epoch{Cluster: 1}}}}
 	fmt.Println(errors.Is(old.put("8:15 Zurich"), persistence.ErrFenced), guard.Refusals())
 	// Output:

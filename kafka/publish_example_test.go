@@ -43,7 +43,7 @@ func ExamplePublisherConfig() {
 		Encode: func(e projection.Event) (*kgo.Record, error) {
 			noted, ok := e.Value.(Noted)
 			if !ok {
-				return nil, nil // other events stay private
+				return nil, nil // don't publish other events
 			}
 			value, err := json.Marshal(map[string]string{"text": noted.Text})
 			return &kgo.Record{Value: value}, err
@@ -57,7 +57,7 @@ type AddNote struct {
 	Text string
 }
 
-// Notebooks count their notes.
+// Notebooks is the behaviour of a notebook, whose state is its number of notes.
 type Notebooks struct {
 	persistence.Effects[int, Noted]
 }

@@ -32,7 +32,8 @@ func Example() {
 		return
 	}
 
-	server, err := management.Start(cl, management.Config{Listen: "127.0.0.1:0"}) // 8558 by default
+	// Port 0 selects a free port. The default is 8558.
+	server, err := management.Start(cl, management.Config{Listen: "127.0.0.1:0"})
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -64,8 +65,8 @@ func ExampleConfig_metrics() {
 	// Output: <nil> 3
 }
 
-// In Kubernetes, the pods with a label are the contact points for forming the cluster. They answer
-// on their management port.
+// In Kubernetes, a node forms its cluster by finding the pods that match a label selector, and
+// contacting their management ports.
 func Example_kubernetes() {
 	sys, err := actor.NewSystem("shop", actor.Config{})
 	if err != nil {
@@ -76,7 +77,7 @@ func Example_kubernetes() {
 		Listen: os.Getenv("POD_IP") + ":2551",
 		Bootstrap: bootstrap.Config{
 			Discovery: bootstrap.Kubernetes{Selector: "app=shop"},
-			Required:  2, // of 3 replicas
+			Required:  2, // a majority of 3 replicas
 		},
 	})
 	if err != nil {

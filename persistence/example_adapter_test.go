@@ -8,14 +8,15 @@ import (
 )
 
 type (
-	// Paid is today's event.
+	// Paid is the current form of the event.
 	Paid struct{ Cents int64 }
-	// paidV1 is how the last release stored it.
+	// paidV1 is the form in which the previous release stored the event.
 	paidV1 struct{ Euros, Cents int }
 )
 
-// During an upgrade from node to node, the new release still stores what the old one can
-// read. ToJournal goes away once all nodes are new; FromJournal stays.
+// During a rolling update, the new release keeps storing events in the form that the old release
+// can read. Remove ToJournal once all nodes are updated. Keep FromJournal, to read the events that
+// are already stored.
 func ExampleNewAdapters() {
 	registry := codec.NewRegistry()
 	if err := codec.Register[paidV1](registry, "shop.Paid.v1"); err != nil {
@@ -35,7 +36,7 @@ func ExampleNewAdapters() {
 		return
 	}
 
-	// Actors and projections do this with the Adapters in their Config.
+	// Actors and projections make these calls themselves, using the Adapters in their Config.
 	scope := codec.Scope{Registry: registry}
 	name, payload, err := adapters.Encode(scope, Paid{Cents: 1299})
 	fmt.Println(name, err)

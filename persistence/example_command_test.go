@@ -12,8 +12,8 @@ import (
 )
 
 type (
-	// Buy is a command. Its sender repeats it until there is an answer: the number of tickets that
-	// were sold.
+	// Buy is a command that its sender retries until it receives a reply. The reply is the number
+	// of tickets sold.
 	Buy struct {
 		actor.Returns[int]
 		Key string
@@ -35,7 +35,7 @@ func (t Tickets) Decide(_ int, b Buy) persistence.Effect[int, Sold] {
 // Evolve counts the tickets.
 func (Tickets) Evolve(sold int, _ Sold) int { return sold + 1 }
 
-// A command that comes again has no second effect, and gets the same answer.
+// A retried command takes effect only once, and receives the same reply as the first attempt.
 func ExampleIdentified() {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("box-office", actor.Config{Logger: &quiet})
@@ -45,7 +45,7 @@ func ExampleIdentified() {
 	}
 	ctx := context.Background()
 	defer func() { _ = sys.Stop(ctx) }()
-	_ = codec.Register[Sold](sys.Registry(), "tickets.Sold.v1") // the name is valid
+	_ = codec.Register[Sold](sys.Registry(), "tickets.Sold.v1") // the name is valid, so no error
 	tickets, err := actor.SpawnTyped(sys, "tickets", func() actor.Receiver[Buy] {
 		return persistence.New(Tickets{}, persistence.Config[int]{
 			ID: "tickets/1", Journal: persistence.NewMemory(), RememberCommands: 1000,

@@ -11,7 +11,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Contact is an element of a list, so it declares its key.
+// Contact is stored in a list. The key tag marks the field that identifies a contact when the list
+// changes.
 type Contact struct {
 	Email string `troupe:"key"`
 	City  string
@@ -31,12 +32,13 @@ type (
 	AddressBook[S any] struct{ persistence.StateEffects[S] }
 )
 
-// Decide says what a command leads to.
+// Decide stores next as the new state, and replies with the previous state.
 func (b AddressBook[S]) Decide(former, next S) persistence.Effect[S, S] {
 	return b.Persist(next).Reply(former)
 }
 
-// replaceContacts runs one command in the release whose contacts have the type C.
+// replaceContacts simulates a release of the program whose contact type is C. It stores next, and
+// returns the previous contacts.
 func replaceContacts[C any](journal persistence.Journal, next ...C) (former Contacts[C], err error) {
 	ctx, quiet, registry := context.Background(), zerolog.Nop(), codec.NewRegistry()
 	if err := codec.Register[Contacts[C]](registry, "shop.Contacts.v1"); err != nil {
@@ -56,7 +58,9 @@ func replaceContacts[C any](journal persistence.Journal, next ...C) (former Cont
 	return actor.AskAs[Contacts[C]](ctx, book, Contacts[C]{next})
 }
 
-// After a rollback, a release without the field Phone edits and moves a contact. The key keeps the number with its contact.
+// After a rollback, a release that lacks the field Phone edits a contact and changes its position
+// in the list. Because Email is tagged as the key, the stored phone number stays with the right
+// contact.
 func ExampleNewState_keys() {
 	journal := persistence.NewMemory()
 	fmt.Println(replaceContacts(journal, NewerContact{"ada@example.com", "Leeds", "555-0100"}))

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Look is a question to a [Jar].
+// Look asks a [Jar] for its savings.
 type Look struct{ actor.Returns[Savings] }
 
 // Jar is a [Piggy] that can also be asked what is in it.
@@ -20,7 +20,7 @@ type Jar struct {
 	persistence.Effects[Savings, Saved]
 }
 
-// Decide says what a command leads to.
+// Decide handles Save as [Piggy] does, and replies to any other request with the savings.
 func (j Jar) Decide(s Savings, c actor.Request[Savings]) persistence.Effect[Savings, Saved] {
 	if c, ok := c.(Save); ok {
 		return Piggy{}.Decide(s, c)
@@ -28,11 +28,11 @@ func (j Jar) Decide(s Savings, c actor.Request[Savings]) persistence.Effect[Savi
 	return persistence.Reply(j.None(), c, s)
 }
 
-// Evolve says what an event changes.
+// Evolve adds the saved amount to the savings.
 func (Jar) Evolve(s Savings, e Saved) Savings { return Piggy{}.Evolve(s, e) }
 
-// An actor that shows what was in the jar after the second event. It runs beside the one that owns
-// the jar, and writes nothing.
+// RecoverTo starts a read-only actor with a past state, here the jar's state after its second
+// event. It can run at the same time as the actor that owns the jar.
 func ExampleConfig_past() {
 	quiet, registry, ctx := zerolog.Nop(), codec.NewRegistry(), context.Background()
 	if err := codec.Register[Saved](registry, "piggy.Saved.v1"); err != nil {

@@ -24,12 +24,12 @@ type (
 	}
 )
 
-// Customer needs only the latest preferences, not how they came about.
+// Customer is a durable state, because only the latest preferences matter, not their history.
 type Customer struct {
 	persistence.StateEffects[Preferences]
 }
 
-// Decide says what a command leads to.
+// Decide stores the preferences if they have changed, and replies with them.
 func (c Customer) Decide(now Preferences, m Choose) persistence.Effect[Preferences, Preferences] {
 	if m.Wanted == now {
 		return persistence.Reply(c.None(), m, now)
@@ -37,7 +37,8 @@ func (c Customer) Decide(now Preferences, m Choose) persistence.Effect[Preferenc
 	return persistence.Reply(c.Persist(m.Wanted), m, m.Wanted)
 }
 
-// Each change has a number, its revision. Others can follow the changes.
+// Each change of a durable state is stored with a revision number. Other components can read the
+// changes from the journal.
 func ExampleNewState() {
 	quiet := zerolog.Nop()
 	registry := codec.NewRegistry()

@@ -7,7 +7,7 @@ import (
 )
 
 type (
-	// Buyer is the state: who has ordered, and how often.
+	// Buyer is the entity's state: the customer's country and number of orders.
 	Buyer struct {
 		Country string
 		Orders  int
@@ -18,12 +18,12 @@ type (
 	Ordered struct{ Article string }
 )
 
-// Orders are those of one customer.
+// Orders is the behaviour that records one customer's orders.
 type Orders struct {
 	persistence.Effects[Buyer, Ordered]
 }
 
-// Decide tags an event with what only the state knows.
+// Decide tags the event with the customer's country, which is in the state but not in the event.
 func (o Orders) Decide(c Buyer, m Order) persistence.Effect[Buyer, Ordered] {
 	return o.Persist(Ordered(m)).Tag("country:" + c.Country)
 }

@@ -18,18 +18,19 @@ type (
 		actor.Returns[Savings]
 		Amount int
 	}
-	// Saved is what is stored.
+	// Saved is the event that is stored for a Save command.
 	Saved struct{ Amount int }
 	// Savings is the state.
 	Savings int
 )
 
-// Piggy is a bank.
+// Piggy is the event-sourced behaviour of a piggy bank.
 type Piggy struct {
 	persistence.Effects[Savings, Saved]
 }
 
-// Decide says what a command leads to.
+// Decide stores a Saved event and replies with the new savings. It refuses amounts that aren't
+// positive.
 func (p Piggy) Decide(s Savings, c Save) persistence.Effect[Savings, Saved] {
 	if c.Amount <= 0 {
 		return p.Refuse(errors.New("nothing to save"))
@@ -37,10 +38,11 @@ func (p Piggy) Decide(s Savings, c Save) persistence.Effect[Savings, Saved] {
 	return persistence.ReplyWith(p.Persist(Saved{c.Amount}), c, func(s Savings) Savings { return s })
 }
 
-// Evolve says what an event changes.
+// Evolve adds the saved amount to the savings.
 func (Piggy) Evolve(s Savings, e Saved) Savings { return s + Savings(e.Amount) }
 
-// The second actor has nothing but the events of the first.
+// One actor stores events. A second actor with the same persistence id then recovers its state from
+// those events.
 func Example() {
 	quiet := zerolog.Nop()
 	registry := codec.NewRegistry()
@@ -76,7 +78,7 @@ func Example() {
 	// 16 <nil>
 }
 
-// A journal numbers the events of an id and refuses former owners.
+// Once a new owner has claimed a persistence id, the journal refuses appends from the former owner.
 func ExampleJournal() {
 	var journal persistence.Journal = persistence.NewMemory()
 	ctx := context.Background()

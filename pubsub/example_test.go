@@ -33,7 +33,8 @@ func Example() {
 	// Output: {tea 300}
 }
 
-// Two printers share the messages of a topic, which others hear, too.
+// Two printers subscribe as a group, so each message goes to only one of them. Ordinary subscribers
+// still receive every message.
 func ExampleTopic_SubscribeGroup() {
 	sys, _ := actor.NewSystem("shop", actor.Config{})
 	defer sys.Stop(context.Background())
@@ -57,11 +58,12 @@ func ExampleTopic_SubscribeGroup() {
 	// 3 <nil>
 }
 
-// A handler of server-sent events subscribes first, and then sends the current state.
+// A handler for server-sent events subscribes before it sends the current state, so that it misses
+// no change in between.
 func ExampleTopic_Stream() {
 	sys, _ := actor.NewSystem("shop", actor.Config{})
 	defer sys.Stop(context.Background())
-	ctx := context.Background() // in a handler, that of the request
+	ctx := context.Background() // in an HTTP handler, use the request's context
 
 	const prices = pubsub.Topic[Price]("prices")
 	stream, err := prices.Stream(ctx, sys, pubsub.StreamConfig{})

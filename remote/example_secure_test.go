@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// secured is the configuration of a node that strangers can reach.
+// secured returns a TLS configuration, for a node on an untrusted network.
 func secured(listen, dir string) (remote.Config, *transport.Keys, error) {
 	keys, err := transport.LoadKeys(filepath.Join(dir, "node.pem"), filepath.Join(dir, "node.key"), filepath.Join(dir, "ca.pem"))
 	if err != nil {
@@ -18,7 +18,8 @@ func secured(listen, dir string) (remote.Config, *transport.Keys, error) {
 	return remote.Config{Listen: listen, Transport: &transport.TCP{TLS: keys.TLS("*.shop.internal")}}, keys, nil
 }
 
-// secretOnly is the configuration of a node in a network that only its cluster uses.
+// secretOnly returns a configuration with a shared secret but no encryption, for a network that
+// only the cluster uses.
 func secretOnly(listen, file string) (remote.Config, error) {
 	secret, err := remote.ReadSecret(file)
 	if err != nil {

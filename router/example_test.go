@@ -24,7 +24,7 @@ func (g *Greeter) Receive(ctx *actor.Context) {
 	}
 }
 
-// TypedGreeter is a Greeter that takes only Who.
+// TypedGreeter is like Greeter, but accepts only Who messages.
 type TypedGreeter struct{}
 
 func (g *TypedGreeter) Receive(ctx *actor.Context, m Who) { actor.Reply(ctx, m, ctx.Name()) }
@@ -102,7 +102,7 @@ func ExamplePaths() {
 	sys := newSystem()
 	defer sys.Stop(context.Background())
 	web, _ := router.Group(sys, "web", router.Paths(sys, "/user/front"), router.RoundRobin{})
-	_, _ = sys.Spawn("front", actor.Of[Greeter]) // the actor that has the path when a message is sent
+	_, _ = sys.Spawn("front", actor.Of[Greeter]) // the path is resolved for each message
 	name, err := actor.Ask(context.Background(), web, Who{})
 	fmt.Println(name, err)
 	// Output: front <nil>
@@ -169,7 +169,7 @@ func ExampleBalancing() {
 	sys := newSystem()
 	defer sys.Stop(context.Background())
 	pool, _ := router.Pool(sys, "workers", 4, actor.Of[Greeter], router.Balancing{QueueMax: 10_000})
-	_, err := actor.Ask(context.Background(), pool, Who{}) // the first that is free
+	_, err := actor.Ask(context.Background(), pool, Who{}) // goes to the first idle routee
 	fmt.Println(err)
 	// Output: <nil>
 }
@@ -217,7 +217,7 @@ func ExampleBroadcast() {
 	sys := newSystem()
 	defer sys.Stop(context.Background())
 	pool, _ := router.Pool(sys, "workers", 3, actor.Of[Greeter], router.RoundRobin{})
-	pool.Tell(router.Broadcast{Message: actor.PoisonPill{}}) // finish what you have, then stop
+	pool.Tell(router.Broadcast{Message: actor.PoisonPill{}}) // each routee finishes its mailbox first
 	fmt.Println(len(pool.Path()) > 0)
 	// Output: true
 }
@@ -272,7 +272,7 @@ func ExamplePool_watch() {
 }
 
 func ExampleRegister() {
-	reg := codec.NewRegistry() // of a node that has no routers, but sends to some
+	reg := codec.NewRegistry() // on a node that only sends to routers on other nodes
 	fmt.Println(router.Register(reg))
 	// Output: <nil>
 }

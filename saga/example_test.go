@@ -22,7 +22,7 @@ type Order struct {
 	Approver string
 }
 
-// Approval is the signal with the name of who has approved an order.
+// Approval is the signal that approves an order. Its value is the approver's name.
 const Approval saga.Signal[string] = "approval"
 
 func reserve(_ context.Context, call saga.Call, o *Order) error {

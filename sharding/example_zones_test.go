@@ -21,7 +21,7 @@ func ExampleSharding_RefIn() {
 	cl, err := cluster.Start(ctx, sys, cluster.Config{
 		Listen: "10.1.0.1:2551",
 		Zone:   "eu",
-		Seeds:  []string{"10.1.0.1:2551", "10.1.0.2:2551"}, // of this zone
+		Seeds:  []string{"10.1.0.1:2551", "10.1.0.2:2551"}, // seed nodes of this zone
 		// Any node of another zone will do, but one with a fixed address is best.
 		OtherZones: []string{"10.2.0.1:2551", "10.3.0.1:2551"},
 	})

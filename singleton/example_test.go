@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// Clerk gives out numbers: there must be one of it.
+// Clerk issues consecutive numbers, so the cluster must run only one instance.
 type Clerk struct{ last int }
 
 type Next struct{ actor.Returns[int] }

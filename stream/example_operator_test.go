@@ -56,7 +56,7 @@ func ExampleAskEachByKey() {
 	// [6]
 }
 
-// keep stands for the filter of any iterator library.
+// keep is an ordinary iterator filter, such as a third-party library would provide.
 func keep[T any](in iter.Seq2[T, error], wanted func(T) bool) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		for v, err := range in {

@@ -33,7 +33,8 @@ func (c *courier) Receive(ctx *actor.Context) {
 	}
 }
 
-// TestCourier tests an actor alone: the harness returns what it does as a list of values.
+// TestCourier tests an actor in isolation. The harness records the actor's effects, such as spawns
+// and sends, as values that the test compares.
 func TestCourier(t *testing.T) {
 	s := testkit.NewHarness(t, func() actor.Actor { return &courier{} })
 	did := s.Run(parcel{"Ada"})

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor/receptionist"
 )
 
-// Deposit is an amount that an account takes.
+// Deposit adds an amount to an account.
 type Deposit struct{ Amount int }
 
 type account struct{ balance int }

@@ -15,7 +15,7 @@ import (
 
 const prices = pubsub.Topic[int]("prices")
 
-// account is an entity that answers with what was paid in.
+// account is an entity that replies to each payment with the total so far.
 type account struct{ sum int }
 
 func (a *account) Receive(ctx *actor.Context, amount int) {
@@ -23,7 +23,8 @@ func (a *account) Receive(ctx *actor.Context, amount int) {
 	ctx.Reply(a.sum)
 }
 
-// A node of a cluster lets clients pay into accounts and hear prices, and nothing else.
+// This gateway allows clients to send messages to accounts and to subscribe to prices, and nothing
+// else.
 func Example() {
 	quiet := zerolog.Nop()
 	ctx := context.Background()

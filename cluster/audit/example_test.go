@@ -11,7 +11,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// An actor on each node calls for help when something runs twice. The alarm here is only a test.
+// An actor subscribes to ClaimedTwice in order to alert an operator when a singleton or shard runs
+// on two nodes. The example publishes a fake event to trigger the alert.
 func Example() {
 	log := zerolog.Nop()
 	sys, err := actor.NewSystem("shop", actor.Config{Logger: &log})

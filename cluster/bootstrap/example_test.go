@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 )
 
-// A program that has an HTTP server already serves the Bootstrap itself.
+// A program that already has an HTTP server can serve the bootstrap endpoint from that server.
 func Example() {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("shop", actor.Config{Logger: &quiet})
@@ -33,7 +33,7 @@ func Example() {
 	cl, err := cluster.Open(sys, cluster.Config{Listen: "127.0.0.1:0", Bootstrap: bootstrap.Config{
 		Discovery: bootstrap.Static{l.Addr().String()}, // all contact points; here there is one
 		Required:  1,
-		// The default times would take this example six seconds.
+		// With the default timings, this example would take six seconds.
 		StableMargin: 400 * time.Millisecond, LookupEvery: 100 * time.Millisecond, LookupTimeout: 100 * time.Millisecond,
 		ProbeEvery: 90 * time.Millisecond, ProbeTimeout: 90 * time.Millisecond,
 	}})
@@ -55,7 +55,7 @@ func Example() {
 	// Output: members: 1
 }
 
-// Where there is etcd, nodes register with it, and find the others there.
+// Each node registers its address in etcd, and discovers the other nodes there.
 func ExampleEtcd() {
 	sys, err := actor.NewSystem("shop", actor.Config{})
 	if err != nil {

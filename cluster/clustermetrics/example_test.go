@@ -29,7 +29,7 @@ func (Squarer) Receive(ctx *actor.Context) {
 	}
 }
 
-// join starts a node that forms a cluster alone, with a worker.
+// join starts a single-node cluster with one worker actor.
 func join() *cluster.Cluster {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("squares", actor.Config{Logger: &quiet})
@@ -56,7 +56,7 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	// Where the router is:
+	// On the node that runs the router:
 	squares, err := clusterrouter.Group(cl.System(), "squares", clusterrouter.GroupConfig{
 		Cluster: cl, Paths: []string{"/user/squarer"},
 	}, router.Weighted{Weights: metrics})
@@ -75,7 +75,7 @@ func ExampleMetrics_By() {
 		log.Fatal(err)
 	}
 
-	// Work that needs much memory and little else:
+	// For memory-intensive work, weight the nodes by their free memory alone.
 	byMemory := metrics.By(clustermetrics.Load.FreeMemory)
 	squares, err := clusterrouter.Group(cl.System(), "squares", clusterrouter.GroupConfig{
 		Cluster: cl, Paths: []string{"/user/squarer"},

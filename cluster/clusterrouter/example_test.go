@@ -29,7 +29,7 @@ func (Squarer) Receive(ctx *actor.Context) {
 	}
 }
 
-// join starts a node that forms a cluster alone.
+// join starts a single-node cluster.
 func join() *cluster.Cluster {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("squares", actor.Config{Logger: &quiet})
@@ -56,7 +56,7 @@ func ExamplePool() {
 		log.Fatal(err)
 	}
 
-	// Where the router is:
+	// On the node that runs the router:
 	squares, err := clusterrouter.Pool(cl.System(), "squares", clusterrouter.PoolConfig{
 		Cluster: cl, Kind: "squarer", Roles: []string{"compute"}, PerNode: 2, Total: 20,
 	}, router.RoundRobin{})
@@ -76,7 +76,7 @@ func ExampleGroup() {
 		log.Fatal(err)
 	}
 
-	// Where the router is:
+	// On the node that runs the router:
 	squares, err := clusterrouter.Group(cl.System(), "squares", clusterrouter.GroupConfig{
 		Cluster: cl, Paths: []string{"/user/squarer"}, Roles: []string{"compute"},
 	}, router.Weighted{Weights: router.NodeWeights{"10.0.0.7:2551": 4}})

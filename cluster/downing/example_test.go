@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Two of three members can't reach the third.
+// Two of three members can't reach the third. After a wait, KeepMajority decides to down it.
 func Example() {
 	var members []membership.Member
 	for i, addr := range []string{"a:1", "b:1", "c:1"} {

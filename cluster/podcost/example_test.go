@@ -15,7 +15,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/podcost"
 )
 
-// The cost is the number of shards. In a real pod, only Pod and Cost have to be set.
+// This example uses the number of shards on the node as the pod's deletion cost. In a real pod,
+// only Pod and Cost have to be set.
 func Example() {
 	written := make(chan string)
 	kubernetes := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +42,7 @@ func Example() {
 		return
 	}
 	defer func() { _ = sys.Stop(context.Background()) }()
-	shards := func() int { return 43 } // len(carts.Shards())
+	shards := func() int { return 43 } // in a real program: len(carts.Shards())
 	err = podcost.Start(sys, podcost.Config{Pod: "shop-1", Cost: shards, Every: 10 * time.Millisecond, API: kubernetes.URL, Account: account})
 	if err != nil {
 		fmt.Println(err)

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/ddata/cache"
 )
 
-// With more nodes, all of them have the page.
+// This example caches a page on a single node. In a larger cluster, the page is replicated to every
+// node.
 func Example() {
 	ctx, quiet := context.Background(), zerolog.Nop()
 	sys, err := actor.NewSystem("site", actor.Config{Logger: &quiet})

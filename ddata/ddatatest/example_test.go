@@ -14,7 +14,8 @@ import (
 // readings has the highest temperature that was measured in each room.
 type readings struct{ Highest map[string]int }
 
-// with returns the readings with another one, and that one alone.
+// with adds a measurement. It returns the updated readings, and a delta that contains only the new
+// measurement.
 func (r readings) with(room string, degrees int) (next, delta readings) {
 	delta = readings{map[string]int{room: degrees}}
 	return r.Merge(delta), delta
@@ -46,7 +47,7 @@ func TestReadings(t *testing.T) {
 	})
 }
 
-// The test of a type that a program shares as a ddata.Custom.
+// This test checks that a type merges correctly, so that it can be replicated as a ddata.Custom.
 func ExampleLaws() {
 	_ = func(t *testing.T) {
 		reg := codec.NewRegistry()

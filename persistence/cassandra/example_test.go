@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra"
 )
 
-// A service lists the driver, and starts with -data cassandra://host1,host2/shop.
+// Add the driver to Options.Drivers, and start the service with -data cassandra://host1,host2/shop.
 func Example() {
 	troupe.Main("shop", troupe.Options{Drivers: []persistence.Driver{cassandra.Driver{}}}, func(*troupe.Node) error { return nil })
 }
@@ -29,14 +29,15 @@ func ExampleOpen() {
 	}
 	defer store.Close()
 
-	owner := actor.Epoch{Cluster: 1, Node: 1, Count: 1} // comes from sharding
+	owner := actor.Epoch{Cluster: 1, Node: 1, Count: 1} // normally provided by sharding
 	err = store.Append(ctx, "cart/ada", owner, []persistence.Event{{Seq: 1, Name: "shop.Added.v1", Payload: []byte("apples")}})
 	if err != nil {
 		fmt.Println(err)
 	}
 }
 
-// The servers announce private addresses, and the service reaches each of them at its own port of a gateway.
+// Here the Cassandra servers advertise private addresses. An address translator maps each of them
+// to a separate port on a network gateway that the service can reach.
 func ExampleConfig_cluster() {
 	gateway := net.ParseIP(os.Getenv("GATEWAY"))
 	driver := cassandra.Driver{Config: cassandra.Config{Cluster: func(c *gocql.ClusterConfig) {

@@ -11,16 +11,16 @@ import (
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 )
 
-// The test of a plug-in is one call.
+// One call runs the whole conformance suite against a journal implementation.
 func ExampleJournal() {
-	var t *testing.T // a test has its own
+	var t *testing.T // in a real test, use the test's t
 	test := func() {
 		persistencetest.Journal(t, func(testing.TB) persistence.Journal { return persistence.NewMemory() })
 	}
 	_ = test
 }
 
-// The second append of this store is carried out and reported as in doubt.
+// This store performs the second append, but returns ErrInDoubt for it.
 func ExampleFaulty() {
 	store := persistencetest.NewFaulty(persistence.NewMemory(), func(op persistencetest.Op, _ string, n int) persistencetest.Fault {
 		if op == persistencetest.OpAppend && n == 1 {
@@ -45,7 +45,7 @@ type light struct {
 	persistence.Effects[bool, bool]
 }
 
-// turn is its command, which is answered with a text.
+// turn is the command that switches a light on or off. The reply describes the outcome.
 type turn struct {
 	actor.Returns[string]
 	On bool
@@ -60,9 +60,9 @@ func (l light) Decide(on bool, c turn) persistence.Effect[bool, bool] {
 
 func (light) Evolve(_ bool, event bool) bool { return event }
 
-// A behaviour is tested without any actor.
+// Play tests a behaviour without starting an actor.
 func ExamplePlay() {
-	t := &testing.T{} // a test has its own
+	t := &testing.T{} // in a real test, use the test's t
 	played := persistencetest.Play(t, light{}, turn{On: true}, turn{On: true}, turn{On: false})
 	for _, step := range played.Steps {
 		fmt.Println(step.Events, step.Replies)

@@ -15,7 +15,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/postgres"
 )
 
-// Nodes that share nothing but a database keep their entities' events there.
+// This example opens a journal in PostgreSQL, which all nodes of a cluster can share, and appends
+// an event.
 func Example() {
 	ctx := context.Background()
 	store, err := postgres.Open(ctx, os.Getenv("DATABASE_URL"), postgres.Config{Owner: "shop@10.0.0.1:2551"})
@@ -25,7 +26,7 @@ func Example() {
 	}
 	defer store.Close()
 
-	owner := actor.Epoch{Cluster: 1, Node: 1, Count: 1} // comes from sharding
+	owner := actor.Epoch{Cluster: 1, Node: 1, Count: 1} // normally provided by sharding
 	err = store.Append(ctx, "cart/ada", owner, []persistence.Event{{Seq: 1, Name: "shop.Added.v1", Payload: []byte("apples")}})
 	if err != nil {
 		fmt.Println(err)

@@ -13,30 +13,30 @@ import (
 )
 
 type (
-	// Add is a command, which is answered with where its event is.
+	// Add is the command that adds an article. The reply is the position of the stored event.
 	Add struct {
 		actor.Returns[persistence.Position]
 		Article string
 	}
-	// Added is what is stored.
+	// Added is the event that is stored for an Add command.
 	Added struct{ Article string }
 )
 
-// Cart is one cart as commands and events.
+// Cart is the event-sourced behaviour of a shopping cart.
 type Cart struct {
 	persistence.Effects[int, Added]
 }
 
-// Decide says what a command leads to.
+// Decide stores an Added event, and replies with the event's position in the journal.
 func (c Cart) Decide(_ int, m Add) persistence.Effect[int, Added] {
 	return persistence.ReplyAt(c.Persist(Added{m.Article}), m, func(_ int, at persistence.Position) persistence.Position { return at })
 }
 
-// Evolve says what an event changes.
+// Evolve counts the articles in the cart.
 func (Cart) Evolve(articles int, _ Added) int { return articles + 1 }
 
-// A projection counts how often each article was added to any cart. A program that has
-// changed a cart waits until the counts show it.
+// A projection counts how often each article was added to any cart. After changing a cart, the
+// program uses WaitFor to wait until the counts include that change.
 func Example() {
 	quiet, registry := zerolog.Nop(), codec.NewRegistry()
 	if err := codec.Register[Added](registry, "shop.Added.v1"); err != nil {

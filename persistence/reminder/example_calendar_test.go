@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// A statement is due at half past eleven on the last evening of each month, in Berlin.
+// This reminder fires at 23:30 Berlin time on the last day of each month.
 func ExampleReminder_calendar() {
 	ctx, log := context.Background(), zerolog.Nop()
 	sys, err := actor.NewSystem("bank", actor.Config{Logger: &log})

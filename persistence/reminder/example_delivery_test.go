@@ -10,11 +10,11 @@ import (
 )
 
 type (
-	// Renew reminds a subscription each month.
+	// Renew is the monthly reminder that a subscription receives.
 	Renew struct{ reminder.Delivery }
 	// Renewed is the event that is stored.
 	Renewed struct{ Delivery string }
-	// Months is the state: how many were paid for, and the last delivery.
+	// Months is the state: the number of paid months, and the ID of the last reminder delivery.
 	Months struct {
 		Paid int
 		Last string
@@ -28,7 +28,7 @@ type Subscription struct {
 
 // Decide confirms a delivery when its event is stored.
 func (s Subscription) Decide(months Months, m Renew) persistence.Effect[Months, Renewed] {
-	if m.ID == months.Last { // it comes again
+	if m.ID == months.Last { // a duplicate delivery
 		return persistence.Reply(s.None(), m, reminder.Done{})
 	}
 	return persistence.Reply(s.Persist(Renewed{m.ID}), m, reminder.Done{})
@@ -39,9 +39,10 @@ func (Subscription) Evolve(months Months, e Renewed) Months {
 	return Months{Paid: months.Paid + 1, Last: e.Delivery}
 }
 
-// A delivery that comes twice is confirmed twice, but has its effect once.
+// The entity stores the ID of each delivery, so it can confirm a duplicate without applying it
+// again.
 func ExampleDelivery() {
-	var t testing.T // a test has its own
+	var t testing.T // in a real test, use the test's t
 	march, april := Renew{reminder.Delivery{ID: "a.1"}}, Renew{reminder.Delivery{ID: "a.2"}}
 	played := persistencetest.Play(&t, Subscription{}, march, march, april)
 	fmt.Println(played.State.Paid, played.Steps[1].Replies)

@@ -15,7 +15,8 @@ type Pay struct{}
 
 func (Pay) isCommand() {}
 
-// Billing is an event-sourced invoice. Its state and its events are its status.
+// Billing is an event-sourced invoice. Its state is a status string, and each event is the new
+// status.
 type Billing struct {
 	persistence.Effects[string, string]
 }
@@ -45,7 +46,8 @@ func billing(journal persistence.Journal, reminders *reminder.Service[Command]) 
 	}
 }
 
-// An effect is a value, so a test sees its reminders without an actor.
+// An effect is a plain value, so a test can inspect the reminders that it sets or cancels without
+// starting an actor.
 func ExampleService_Of() {
 	set, _ := Billing{}.Decide("", Send{PayUntil: time.Date(2030, 1, 31, 0, 0, 0, 0, time.UTC)}).Reminders()
 	_, cancelled := Billing{}.Decide("sent", Pay{}).Reminders()

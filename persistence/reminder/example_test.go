@@ -22,7 +22,7 @@ type (
 		actor.Returns[bool]
 		PayUntil time.Time
 	}
-	// Overdue arrives when the time to pay is over.
+	// Overdue is the reminder that an invoice receives when its payment deadline has passed.
 	Overdue struct{ reminder.Delivery }
 )
 

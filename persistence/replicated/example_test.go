@@ -23,7 +23,7 @@ type (
 	}
 	// Show asks for the best bid.
 	Show struct{ actor.Returns[Best] }
-	// Replication is what the replicas tell each other.
+	// Replication wraps the messages that replicas exchange, so that they are Commands.
 	Replication struct{ replicated.Message }
 	// Offered is the event.
 	Offered struct {
@@ -58,7 +58,8 @@ type Auction struct {
 	persistence.Effects[Best, Offered]
 }
 
-// Decide stores every bid: another replica may know a higher one, and each may be the best.
+// Decide stores every bid without comparing it, because this replica may not yet know the bids that
+// other replicas have accepted.
 func (a Auction) Decide(best Best, c Command) persistence.Effect[Best, Offered] {
 	switch c := c.(type) {
 	case Bid:
@@ -69,8 +70,8 @@ func (a Auction) Decide(best Best, c Command) persistence.Effect[Best, Offered] 
 	return a.Unhandled()
 }
 
-// Evolve keeps the best bid. Of equal ones the same must win everywhere, so it compares the
-// names, and not which came first.
+// Evolve keeps the best bid. It breaks ties by the bidder's name, because replicas may receive
+// events in different orders and must still agree on the winner.
 func (Auction) Evolve(best Best, e Offered, _ replicated.Origin) Best {
 	if e.Amount > best.Amount || e.Amount == best.Amount && e.Bidder < best.Bidder {
 		best.Bidder, best.Amount = e.Bidder, e.Amount
@@ -79,8 +80,8 @@ func (Auction) Evolve(best Best, e Offered, _ replicated.Origin) Best {
 	return best
 }
 
-// An auction has a replica in two places. Here both are in one process, and the first takes a
-// bid before the second exists.
+// An auction has two replicas, which here run in one process. The first accepts a bid before the
+// second has started, and the second then catches up.
 func Example() {
 	ctx, registry := context.Background(), codec.NewRegistry()
 	if err := register(registry); err != nil {
@@ -94,7 +95,7 @@ func Example() {
 	}
 	defer func() { _ = sys.Stop(ctx) }()
 	start := func(replica, other string) (actor.Ref[Command], error) {
-		journal := persistence.NewMemory() // each place has its own
+		journal := persistence.NewMemory() // each replica has its own journal
 		return actor.SpawnTyped(sys, replica, func() actor.Receiver[Command] {
 			return replicated.New(Auction{}, replicated.Config[Best, Command]{
 				Replica: replica, Others: []string{other},

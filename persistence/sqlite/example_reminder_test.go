@@ -11,7 +11,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// Reminders need a file beside that of the journal. Tables that projections fill can be in it, too.
+// Reminders need an SQLite file that is separate from the journal's. That file can also hold the
+// tables of projections.
 func Example_reminders() {
 	dir, err := os.MkdirTemp("", "troupe")
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// A node with TLS: the same keys go into remote.Config.Keys, so that changed files are loaded.
+// This example sets up a transport with TLS. Also pass the keys as remote.Config.Keys, so that the
+// node reloads the files when they change.
 func Example() {
 	dir, err := os.MkdirTemp("", "keys")
 	if err != nil {

@@ -60,8 +60,8 @@ func Example() {
 	// GET /hello
 }
 
-// A service that sends a hundredth of its traces to a collector, whose address is in the
-// environment (OTEL_EXPORTER_OTLP_ENDPOINT).
+// This service samples 1 % of its traces, and sends them to the collector named by the environment
+// variable OTEL_EXPORTER_OTLP_ENDPOINT.
 func ExampleNewTracer() {
 	serve := func(ctx context.Context) error {
 		exporter, err := otlptracehttp.New(ctx)
@@ -96,7 +96,7 @@ func ExampleNewTracer() {
 	_ = serve
 }
 
-// A Tell has no context, so the message carries the trace.
+// Tell takes no context, so attach the trace to the message with actor.WithTrace.
 func ExampleTrace() {
 	var audit actor.PID
 	_ = func(w http.ResponseWriter, r *http.Request) {
@@ -134,8 +134,8 @@ func ExampleMetrics() {
 	// Output: troupe.cluster_ready 1
 }
 
-// A node that sends its metrics to a collector every minute. The address is in the environment
-// (OTEL_EXPORTER_OTLP_ENDPOINT).
+// This node sends its metrics every minute to the collector named by the environment variable
+// OTEL_EXPORTER_OTLP_ENDPOINT.
 func ExampleMetrics_collector() {
 	serve := func(ctx context.Context, cl *cluster.Cluster) error {
 		exporter, err := otlpmetrichttp.New(ctx)
@@ -144,7 +144,7 @@ func ExampleMetrics_collector() {
 		}
 		reader := metric.NewPeriodicReader(exporter, metric.WithProducer(oteltroupe.Metrics(cl)))
 		provider := metric.NewMeterProvider(metric.WithReader(reader))
-		defer provider.Shutdown(context.Background()) // sends the last figures
+		defer provider.Shutdown(context.Background()) // flushes the remaining metrics
 		<-ctx.Done()
 		return nil
 	}

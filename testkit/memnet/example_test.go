@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// end is one end of a connection: it writes what is put into say.
+// end handles one end of a connection. It sends the strings from the channel say, and puts received
+// data into heard.
 type end struct {
 	say   chan string
 	heard chan string
@@ -30,8 +31,8 @@ func (e end) Outgoing() [][]byte {
 	}
 }
 
-// This is what package remote does with the transports. A test of nodes gives each its own, as
-// remote.Config.Transport.
+// This example uses the transports directly, as package remote does internally. A cluster test
+// instead sets each node's remote.Config.Transport to the result of Network.Node.
 func Example() {
 	net := memnet.New()
 	a, b := newEnd(), newEnd()

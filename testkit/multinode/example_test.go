@@ -25,7 +25,8 @@ func TestALeavingNodeIsRemoved(t *testing.T) {
 	})
 }
 
-// One body runs on three processes, of which one is cut off.
+// The same test function runs in three processes. The test partitions one of them from the others,
+// and waits for its removal.
 func ExampleRun() {
 	_ = func(t *testing.T) { // a test function
 		cfg := multinode.Config{
@@ -49,7 +50,8 @@ func ExampleRun() {
 	// Output:
 }
 
-// A test drives two versions of a service from outside, and cuts one node from its database.
+// This test runs a service as external processes, performs a rolling update, and then disconnects
+// one node from its database.
 func ExampleNew() {
 	_ = func(t *testing.T, database url.URL) { // a test function
 		previous := multinode.Build(t, "./cmd/shop", "-C", "../shop-1.4")

@@ -18,16 +18,16 @@ func (c *counter) Receive(ctx *actor.Context) {
 	ctx.Reply(c.n)
 }
 
-// A test runs its script for many seeds; here one is enough.
+// A real test runs its scenario with many random seeds. This example uses only one.
 func Example() {
-	t := new(testing.T) // in a test: the test's own
+	t := new(testing.T) // in a real test, use the test's t
 	simtest.Run(t, 1, func(w *simtest.World) {
 		a := w.Node("a")
 		pid, err := a.System().Spawn("counter", actor.Of[counter])
 		if err != nil {
 			w.Failf("spawn: %v", err)
 		}
-		w.Pause(a, time.Hour) // virtual time costs nothing
+		w.Pause(a, time.Hour) // an hour of virtual time needs no real waiting
 		count, err := actor.AskAs[int](context.Background(), pid, "hello")
 		fmt.Println(count, err, w.Elapsed().Round(time.Minute))
 	})

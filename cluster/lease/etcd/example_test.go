@@ -14,7 +14,7 @@ import (
 
 // Only one of two owners gets the lease.
 func Example() {
-	server := httptest.NewServer(newMember()) // stands for a member of etcd
+	server := httptest.NewServer(newMember()) // a fake etcd server
 	defer server.Close()
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("office", actor.Config{Logger: &quiet})

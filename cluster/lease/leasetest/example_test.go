@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease/leasetest"
 )
 
-// Testing a store takes one call.
+// One call runs the whole conformance suite against a lease store.
 func Example() {
-	var t *testing.T // a real test gets its own
+	var t *testing.T // in a real test, use the test's t
 	test := func() {
 		leasetest.Run(t, func(*testing.T) lease.Store { return lease.NewMemory() })
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/loadgen"
 )
 
-// forgetful is a service that confirms every set and stores nothing.
+// forgetful is a faulty service that acknowledges every write but stores nothing.
 type forgetful struct{}
 
 func (forgetful) Ask(context.Context, artifact.Pair, artifact.Command) (httpapi.Answer, error) {

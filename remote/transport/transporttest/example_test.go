@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// In a file of tests this is the body of a test function.
+// Call Run from a test function to check a transport implementation.
 func Example() {
 	_ = func(t *testing.T) {
 		transporttest.Run(t, func(*testing.T) (dialer, listener transport.Transport, addr string) {

@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/telemetry/otel/otlp"
 )
 
-// settings are all settings of the program. Its file may say
+// settings holds the program's configuration. To enable tracing, add this to the configuration
+// file:
 //
 //	traces: {endpoint: http://collector:4318, sample: 0.01}
 type settings struct {
