@@ -94,7 +94,7 @@ var injected = []implementation{
 	{"testkit/probe.go", clock, "a probe waits on the test's goroutine, in real time"},
 	{"testkit/probe.go", choice, "a probe waits for a message or for its timeout"},
 	{"testkit/stepper.go", goroutine, "a turn of an actor alone may end its goroutine, which must not be the test's"},
-	{"testkit/troupetest/doze.go", clock, "it serves only a node that has the machine's clock"},
+	{"testkit/troupetest/idle_polls.go", clock, "it serves only a node that has the machine's clock"},
 	{"testkit/simtest/run.go", clock, "reports seeds per minute; nothing inside the world sees it"},
 	{"testkit/simtest/progress.go", clock, "prints a line every few seconds; nothing inside the world sees it"},
 	{"testkit/simtest/shrink.go", clock, "shrinking has a budget of real time; nothing inside the world sees it"},

@@ -235,6 +235,8 @@ func TestSizes(t *testing.T) {
 	requireFindings(t, checkSizes([]*source{long}, nil), "split by concept", "Cell.f has 71 lines")
 	requireFindings(t, checkSizes([]*source{long}, map[string]string{"actor/x.go": "a table", "actor/x.go:Cell.f": "a table"}))
 	requireFindings(t, checkSizes(nil, map[string]string{"actor/y.go": "a table"}), "not too long any more")
+	explained := sourceOf(t, "actor/x.go", "func f() {\n"+strings.Repeat("\t// A reason.\n", maxFileLines)+"}")
+	requireFindings(t, checkSizes([]*source{explained}, nil))
 }
 
 func TestState(t *testing.T) {

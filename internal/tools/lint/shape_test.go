@@ -28,14 +28,14 @@ func checkSizes(all []*source, long map[string]string) []finding {
 	used := map[string]bool{}
 	excused := func(name string) bool { used[name] = true; return long[name] != "" }
 	for _, s := range all {
-		if lines := bytes.Count(s.text, []byte("\n")); lines > maxFileLines && !excused(s.path) {
+		if lines := s.linesWithoutComments(1, bytes.Count(s.text, []byte("\n"))); lines > maxFileLines && !excused(s.path) {
 			out = append(out, finding{s.path, maxFileLines, fmt.Sprintf("%d lines, at most %d are allowed: split by concept", lines, maxFileLines)})
 		}
 		if s.isTest() {
 			continue // the body of a table test is data
 		}
 		s.functions(func(f *ast.FuncDecl) {
-			lines := s.fset.Position(f.End()).Line - s.line(f) + 1
+			lines := s.linesWithoutComments(s.line(f), s.fset.Position(f.End()).Line)
 			if lines > maxFunctionLines && !excused(s.path+":"+functionName(f)) {
 				out = append(out, s.found(f, "%s has %d lines, at most %d are allowed: split it", functionName(f), lines, maxFunctionLines))
 			}
@@ -47,6 +47,18 @@ func checkSizes(all []*source, long map[string]string) []finding {
 		}
 	}
 	return out
+}
+
+// linesWithoutComments counts the lines from first to last, except those that hold only a comment.
+// The size limits ignore comments, so that nobody shortens an explanation to stay within a limit.
+func (s *source) linesWithoutComments(first, last int) int {
+	count := 0
+	for _, line := range bytes.Split(s.text, []byte("\n"))[first-1 : last] {
+		if !bytes.HasPrefix(bytes.TrimSpace(line), []byte("//")) {
+			count++
+		}
+	}
+	return count
 }
 
 func functionName(f *ast.FuncDecl) string {
@@ -130,7 +142,7 @@ func checkPackage(dir string, files []*source) []finding {
 	case command && documented == "":
 		out = append(out, finding{dir, 0, "no package comment: say what the command does"})
 	case !command && documented != "doc.go":
-		out = append(out, finding{dir, 0, "no package comment in doc.go: guarantees first, then duties, then the tour"})
+		out = append(out, finding{dir, 0, "no package comment in doc.go: describe the package's purpose, its use and its guarantees"})
 	}
 	kit := strings.HasSuffix(path.Base(dir), "test") // needs a *testing.T, which examples don't have
 	if current && !command && !kit && !example && !strings.Contains(dir, "internal") && dir != "." {

@@ -29,7 +29,7 @@ func TestTree(t *testing.T) {
 		{"the world is injected", checkCalls(all, injected)},
 		{"no order from maps", checkOrder(all)},
 		{"files form layers", checkFileLayers(all, layeredPackages)},
-		{"reading orders are complete", checkReading(all)},
+		{"large packages have design notes", checkDesignNotes(all)},
 		{"no variables of packages that change", checkState(all, stateful)},
 		{"tests don't wait for luck", checkTests(all)},
 		{"libraries neither exit nor print", checkExits(all)},
