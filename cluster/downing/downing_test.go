@@ -158,9 +158,9 @@ func TestStrategies(t *testing.T) {
 		{KeepMajority{Role: "3"}, "{a b} | {d cd ed} => {a b}", "", ""}, // without the role they don't count there either
 		// Links that are broken within a side.
 		{majority, "{a b} => {a}", "", "ab"},
-		{majority, "{a b c} => {a c}", "", "ab"}, // Akka keeps c alone: see docs/reference/akka-differences.md
+		{majority, "{a b c} => {a c}", "", "ab"}, // Akka keeps c alone: see docs/start/from-akka.md
 		{majority, "{a b c d e} => {c d e}", "", "ab ac bc ae bd"},
-		{majority, "{a b c} | {d e} => {}", "", "bc"}, // no three can all talk; Akka keeps a alone: see docs/reference/akka-differences.md
+		{majority, "{a b c} | {d e} => {}", "", "bc"}, // no three can all talk; Akka keeps a alone: see docs/start/from-akka.md
 		{majority, "{a b c d} | {e} => {a b c}", "", "ad"},
 		{majority, "{a b c d e} => {a b c}", "", "ad ae bd be"}, // F-10: c is the bridge
 		{majority, "{a b c} => {}", "", "ab ac bc"},

@@ -24,12 +24,12 @@ var postgres = area{
 		new:    `return len(answer) == 1, nil`,
 		breaks: "the events of a revoked writer are acknowledged but not stored",
 	}, {
-		name: "newer-epoch-is-no-fence", file: "persistence/postgres/claims.go",
+		name: "newer-epoch-is-no-fence", file: "persistence/postgres/headcache.go",
 		old:    `head.fence == w.epoch`,
 		new:    `!w.epoch.Older(head.fence)`,
 		breaks: "an append with a newer epoch doesn't fence the older epoch",
 	}, {
-		name: "gap-behind-a-claim", file: "persistence/postgres/claims.go",
+		name: "gap-behind-a-claim", file: "persistence/postgres/headcache.go",
 		old:    `head.highest+1 == w.events[0].Seq`,
 		new:    `head.highest < w.events[0].Seq`,
 		breaks: "events are stored after a gap in the sequence numbers",

@@ -11,7 +11,7 @@
 //
 // The codec ignores both tags. The declared key determines which struct of the new payload receives
 // the owner's unknown fields. Without one, the struct's key in a map does. Other structs are
-// matched by their values, using the fallback heuristics that docs/operate/earlier-releases.md
+// matched by their values, using the fallback heuristics that docs/guides/schema-evolution.md
 // describes.
 package fields
 
