@@ -134,7 +134,7 @@ const streamGrace = time.Second
 // other requests; see [HTTPSettings].RequestsMax.
 func (n *Node) Stream(handler http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !httpserver.AdmitStream(w, r) {
+		if !httpserver.BeginStream(w, r) {
 			return
 		}
 		ctx, cancel := context.WithCancelCause(r.Context())

@@ -71,7 +71,8 @@ func (n *Node) declareOutbox(o declaredOutbox, optional []OutboxConfig) error {
 	return nil
 }
 
-// startCouriers checks the declared outboxes against the types that setup has started, and starts the courier of each type involved.
+// startCouriers checks the declared outboxes against the types that setup has started, and starts
+// the courier of each type involved.
 func (n *Node) startCouriers() error {
 	bySender := map[string][]declaredOutbox{}
 	for _, o := range n.outboxes {

@@ -55,8 +55,8 @@ type StoreSettings struct {
 	// available when they start. Setting SQL is an error if the store supports SQL. Default: none,
 	// so that a component that needs SQL refuses to start.
 	SQL string
-	// Schema is the schema of a journal in PostgreSQL. Default "troupe". Clusters that share a database need a
-	// schema each.
+	// Schema is the schema of a journal in PostgreSQL. Default "troupe". Clusters that share a
+	// database need a schema each.
 	Schema string
 	// Owner identifies the cluster that the store belongs to. A node with a different Owner can't
 	// open the store. Default: the cluster's name, "@" and the first seed, which is the only node
@@ -75,7 +75,8 @@ type StoreSettings struct {
 	ConnectionsMax int
 }
 
-// HTTPSettings configure the server of [Node.Serve]. Drain, Grace and RequestsMax also apply to the servers of [Node.Adopt].
+// HTTPSettings configure the server of [Node.Serve]. Drain, Grace and RequestsMax also apply to the
+// servers of [Node.Adopt].
 type HTTPSettings struct {
 	// Listen is the address of the application's HTTP server. Default "127.0.0.1:8080". With
 	// [None], this node doesn't start the server.

@@ -91,7 +91,8 @@ func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err
 
 const textRepeated = "an earlier attempt of the request has had its effect; the result of that attempt isn't stored"
 
-// statusClientClosedRequest is the customary status in logs and metrics for a request whose client has gone.
+// statusClientClosedRequest is the customary status in logs and metrics for a request whose client
+// has gone.
 const statusClientClosedRequest = 499
 
 // NotDone reports whether err, the error of an ask, proves that the request had no effect, so that

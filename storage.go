@@ -43,7 +43,8 @@ type storage struct {
 	sys       atomic.Pointer[actor.System] // system that logs the store's health; nil until it exists
 }
 
-// locateStore returns the driver and the location of a node's store. The driver is nil if the node has no store.
+// locateStore returns the driver and the location of a node's store. The driver is nil if the node
+// has no store.
 func locateStore(name string, s *Settings, drivers []persistence.Driver) (persistence.Driver, persistence.Location, error) {
 	url := setting.Trim(s.Store.URL)
 	if url == None || url == "" && len(drivers) == 0 {

@@ -21,8 +21,8 @@ type WorkersConfig struct {
 	// PerNode is the number of workers on this node, and may differ between nodes. Default 4. A
 	// higher value lets the node handle more messages in parallel.
 	PerNode int
-	// Logic chooses the node for a message, and then the worker on that node. By default, a job goes to a
-	// free worker on any node, and the key of a [router.Keyed] chooses the worker.
+	// Logic chooses the node for a message, and then the worker on that node. By default, a job
+	// goes to a free worker on any node, and the key of a [router.Keyed] chooses the worker.
 	Logic router.Logic
 	// Options configures each node's pool of workers; see [router.PoolTyped]. By default, a worker
 	// that fails or can't start is restarted individually and keeps its mailbox, after a backoff

@@ -226,7 +226,7 @@ func (s *workersStop) awaitRouters() {
 	transit.AwaitCall(sys, transit.Transfer{What: s.transferName(), Progress: arrivals}, func(ctx context.Context) {
 		// Limit the number of pauses instead of the total time, because a router's reply may be
 		// queued behind many jobs.
-		pauses := transit.Patience(sys, actor.PhaseClusterExiting) / workersCheckEvery
+		pauses := transit.DefaultStall(sys, actor.PhaseClusterExiting) / workersCheckEvery
 		for _, at := range routers {
 			for ; pauses >= 0 && sendsHere(ctx, at); pauses-- {
 				_ = await.Sleep(ctx, sys, workersCheckEvery) // if ctx is done, the next ask fails too

@@ -7,10 +7,11 @@ import (
 	"github.com/troupe-go/troupe/internal/base/carry"
 )
 
-// WithAskTimeout returns a context with which each [Ask] or [Call] waits for at most d, in place of the system's ask
-// timeout. An earlier deadline of parent still applies. The context has no timer and needs no cancelling, so it costs
-// much less than context.WithTimeout, and one context can serve any number of asks.
-// The timeout also applies to [Inspect], [GracefulStop] and [AwaitTermination], but never ends the context.
+// WithAskTimeout returns a context with which each [Ask] or [Call] waits for at most d, in place of
+// the system's ask timeout. An earlier deadline of parent still applies. The context has no timer
+// and needs no cancelling, so it costs much less than context.WithTimeout, and one context can
+// serve any number of asks. The timeout also applies to [Inspect], [GracefulStop] and
+// [AwaitTermination], but never ends the context.
 func WithAskTimeout(parent context.Context, d time.Duration) context.Context {
 	if outer, ok := parent.(*askTimeoutContext); ok {
 		parent = outer.Context

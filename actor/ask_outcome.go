@@ -52,7 +52,8 @@ func looksRefused(err error) bool {
 // proof that the request had no effect.
 func (p *Port) AskHandled(asker PID) bool { return askRecordOf(asker.p).state().IsHandled() }
 
-// SetAskHandled records that an actor of another node has handled the request of an ask. It does nothing for other refs.
+// SetAskHandled records that an actor of another node has handled the request of an ask. It does
+// nothing for other refs.
 func (p *Port) SetAskHandled(asker PID) { askRecordOf(asker.p).note(askstate.HandleRemotely) }
 
 // IsHandled implements handle.Asks.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/internal/base/ending"
-	gates "github.com/troupe-go/troupe/internal/base/loadshed"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/base/permit"
 )
 
@@ -21,8 +21,8 @@ func (a *askScope) permit() *permit.Permit {
 // takePermit counts the ask in env against the limit traits.OpenMax, and returns its permit. It
 // returns an error if the limit has been reached. After a success, the caller must call the
 // permit's EndWork.
-func (s *System) takePermit(g *gates.Gate, env envelope, traits RequestTraits) (*permit.Permit, error) {
-	class := permit.Class{Name: gates.BoundedName(traits.Class)}
+func (s *System) takePermit(g *loadshed.Gate, env envelope, traits RequestTraits) (*permit.Permit, error) {
+	class := permit.Class{Name: loadshed.BoundedName(traits.Class)}
 	if class.Name == "" {
 		class.Request = reflect.TypeOf(untraced(env.msg))
 	}

@@ -5,8 +5,8 @@ import (
 	"runtime"
 )
 
-// The tables that every ask uses are divided into stripes with a lock each, so that asks on different processors
-// rarely wait for each other.
+// The tables that every ask uses are divided into stripes with a lock each, so that asks on
+// different processors rarely wait for each other.
 
 const (
 	stripesPerProcessor = 2
@@ -16,8 +16,9 @@ const (
 // cacheLine is padding that prevents false sharing between adjacent stripes.
 type cacheLine [64]byte
 
-// stripesFor returns the number of stripes, which is a power of two. A system whose runs must be repeatable has one stripe:
-// the number of processors must not affect the names of its asks, or the order in which they end.
+// stripesFor returns the number of stripes, which is a power of two. A system whose runs must be
+// repeatable has one stripe: the number of processors must not affect the names of its asks, or the
+// order in which they end.
 func stripesFor(cfg Config) int {
 	if cfg.Seed != 0 || cfg.Executor != nil {
 		return 1

@@ -23,13 +23,15 @@ type RequestTraits struct {
 	// for each actor type, and accepts the asks of any further classes.
 	Class string
 
-	// OpenMax, if positive, is a fixed limit on the open asks of the class, which replaces the limit that load shedding would
-	// derive from latencies. A further ask fails at once with [ErrOverloaded]. Without a Class, the request's Go type is the class.
+	// OpenMax, if positive, is a fixed limit on the open asks of the class, which replaces the
+	// limit that load shedding would derive from latencies. A further ask fails at once with
+	// [ErrOverloaded]. Without a Class, the request's Go type is the class.
 	//
-	// The limit applies to each receiving node, for all its entities, singletons, workers and other actors with [ShedAsks]
-	// together. Tells don't count. An ask is open from the start of its handler or its entity until its answer. If the asker
-	// has given up, the ask counts only while its handler, its work in [Go] or [Await], or a callback runs. A nested ask of
-	// the same class counts too. A refused job of workers isn't offered to another node.
+	// The limit applies to each receiving node, for all its entities, singletons, workers and other
+	// actors with [ShedAsks] together. Tells don't count. An ask is open from the start of its
+	// handler or its entity until its answer. If the asker has given up, the ask counts only while
+	// its handler, its work in [Go] or [Await], or a callback runs. A nested ask of the same class
+	// counts too. A refused job of workers isn't offered to another node.
 	OpenMax int
 }
 

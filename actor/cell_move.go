@@ -108,7 +108,8 @@ func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool)
 	return true
 }
 
-// undoUnstash returns the unhandled messages of [Context.Unstash] to the front of the stash, whose other messages are newer.
+// undoUnstash returns the unhandled messages of [Context.Unstash] to the front of the stash, whose
+// other messages are newer.
 func (c *cell) undoUnstash() {
 	l := c.x.load
 	if l == nil || !l.partly {

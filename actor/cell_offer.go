@@ -54,15 +54,15 @@ func (c *cell) blocksSenders() bool {
 	return c.mailbox.special != nil && c.mailbox.special.Overflow == BlockSender
 }
 
-func (t hostedTurn) Room() lifecycle.Room {
+func (t hostedTurn) MailboxCapacity() lifecycle.MailboxCapacity {
 	if !t.c.blocksSenders() {
 		return nil
 	}
 	return mailboxRoom(t)
 }
 
-// mailboxRoom implements lifecycle.Room, with which a proxy waits for free capacity in a mailbox
-// that has [BlockSender].
+// mailboxRoom implements lifecycle.MailboxCapacity, with which a proxy waits for free capacity in a
+// mailbox that has [BlockSender].
 type mailboxRoom struct{ c *cell }
 
 func (r mailboxRoom) IsFull() bool {

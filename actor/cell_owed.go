@@ -53,7 +53,8 @@ func (x *rareExtras) trimOwed() {
 	}
 }
 
-// isOwed reports whether p is an ask whose asker still waits for an answer from this node. p may be nil.
+// isOwed reports whether p is an ask whose asker still waits for an answer from this node. p may be
+// nil.
 func isOwed(p *process) bool {
 	a := askScopeOf(p)
 	if a == nil || isAnswered(p) {

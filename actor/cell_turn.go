@@ -3,7 +3,7 @@ package actor
 import (
 	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	gates "github.com/troupe-go/troupe/internal/base/loadshed"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -241,7 +241,8 @@ func (c *cell) consumesOwn(env envelope) bool {
 	return true
 }
 
-// handleAsk passes the request of an ask to the actor, and records what the handler has done about the ask.
+// handleAsk passes the request of an ask to the actor, and records what the handler has done about
+// the ask.
 func (c *cell) handleAsk(a *askScope, env envelope) {
 	a.askRecord.Apply(askstate.Handle, c.asHandler())
 	ctx := c.contextOf(a, env.from)
@@ -252,7 +253,7 @@ func (c *cell) handleAsk(a *askScope, env envelope) {
 		c.behave(ctx)
 	}
 	if a.slot.IsObserved() && c.awaiting == 0 {
-		c.noteWait(gates.InActor)
+		c.noteWait(loadshed.InActor)
 	}
 	if !c.status.hasServed() {
 		c.noteHandled()

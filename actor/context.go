@@ -94,9 +94,10 @@ func (c *Context) TellFrom(to Addressable, msg any, sender Addressable) {
 
 // Forward passes on the message being handled, with its original sender.
 //
-// A forwarded ask stays open if this handler fails afterwards. If the receiver fails on this node, the ask fails once this
-// handler has returned, because this handler may answer too. If the receiver fails on another node, the ask stays open, and
-// the text of its timeout names the failure.
+// A forwarded ask stays open if this handler fails afterwards. If the receiver fails on this node,
+// the ask fails once this handler has returned, because this handler may answer too. If the
+// receiver fails on another node, the ask stays open, and the text of its timeout names the
+// failure.
 func (c *Context) Forward(to Addressable) {
 	c.onTurn()
 	c.cell.beginForward()

@@ -3,7 +3,7 @@ package actor
 import (
 	"github.com/troupe-go/troupe/internal/base/handle"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	gates "github.com/troupe-go/troupe/internal/base/loadshed"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -17,9 +17,9 @@ var _ handle.Turn[PID] = turnHandle{}
 func (t turnHandle) Actor() PID     { return t.ctx.Self() }
 func (t turnHandle) Caller() uint64 { return callerOf(t.ctx.asker()) }
 
-func (t turnHandle) PeekSender() PID       { return t.ctx.peekSender() }
-func (t turnHandle) Release()              { t.ctx.cell.releaseRequest() }
-func (t turnHandle) WaitsIn(p gates.Place) { t.ctx.cell.noteWait(p) }
+func (t turnHandle) PeekSender() PID          { return t.ctx.peekSender() }
+func (t turnHandle) Release()                 { t.ctx.cell.releaseRequest() }
+func (t turnHandle) WaitsIn(p loadshed.Place) { t.ctx.cell.noteWait(p) }
 
 func (t turnHandle) Carried() wire.Carried { return t.ctx.cell.currentCarried() }
 func (t turnHandle) Carry(msg any) any     { return t.Carried().On(msg) }

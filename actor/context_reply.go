@@ -20,8 +20,8 @@ func Reply[R any](ctx *Context, request Request[R], r R) {
 	}
 }
 
-// Reply sends msg to the sender of the message being handled. Prefer the function [Reply] for a [Request],
-// because the compiler checks its answer.
+// Reply sends msg to the sender of the message being handled. Prefer the function [Reply] for a
+// [Request], because the compiler checks its answer.
 func (c *Context) Reply(msg any) {
 	if to, onTurn := c.sender(); onTurn {
 		c.answer(to, msg)
@@ -44,9 +44,10 @@ func (c *Context) answerAfterTurn(to *process, msg any) {
 	Responder[any]{to: to, from: &c.cell.process}.Reply(msg)
 }
 
-// Responder answers one request after the request's turn. It reaches only that request's asker, and may be
-// kept, copied, and used from any goroutine. An ask takes the first answer; a further answer, or an answer after
-// the asker's deadline, is a dead letter. The zero Responder answers nobody.
+// Responder answers one request after the request's turn. It reaches only that request's asker, and
+// may be kept, copied, and used from any goroutine. An ask takes the first answer; a further
+// answer, or an answer after the asker's deadline, is a dead letter. The zero Responder answers
+// nobody.
 type Responder[R any] struct {
 	to, from *process
 	carried  wire.Carried
@@ -140,7 +141,8 @@ func (c *Context) asker() *process {
 	return nil
 }
 
-// insideTurn reports whether the calling goroutine runs a turn of any actor. It takes about a microsecond.
+// insideTurn reports whether the calling goroutine runs a turn of any actor. It takes about a
+// microsecond.
 func insideTurn() bool {
 	var pcs [32]uintptr
 	for skip := 2; ; skip += len(pcs) {

@@ -8,10 +8,10 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Stash puts the message being handled aside until [Context.UnstashAll]. If the stash
-// already holds [StashMax] messages, or its share of Config.MailboxBytes, it returns [ErrStashFull] and
-// the message becomes a dead letter. If the message is already in the stash, it returns [ErrStashed] and does
-// nothing.
+// Stash puts the message being handled aside until [Context.UnstashAll]. If the stash already holds
+// [StashMax] messages, or its share of Config.MailboxBytes, it returns [ErrStashFull] and the
+// message becomes a dead letter. If the message is already in the stash, it returns [ErrStashed]
+// and does nothing.
 //
 // If the handler fails after the call, the message isn't delivered again: it becomes a dead
 // letter with the reason [DropDiscarded]. A stashed tick, [Terminated] or [ReceiveTimeout] stays

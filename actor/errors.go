@@ -56,13 +56,14 @@ var (
 	ErrOverloaded = errors.New("overloaded: the message was not handled")
 	// ErrCancelled: the work of [GoWith] was cancelled. It also matches context.Canceled.
 	ErrCancelled error = &cancellation{"the work was cancelled"}
-	// ErrMoved: the work of [GoWith] was cut off, because its actor moves to another node. It also matches context.Canceled.
+	// ErrMoved: the work of [GoWith] was cut off, because its actor moves to another node. It also
+	// matches context.Canceled.
 	ErrMoved error = &cancellation{"the actor moves to another node"}
 )
 
 // PanicError is the failure of an actor that panicked.
 type PanicError struct {
-	// Value is what the handler panicked with.
+	// Value is the value that the handler passed to panic.
 	Value any
 	// Stack is the stack of the panic.
 	Stack []byte

@@ -78,8 +78,8 @@ func (c *cell) checkTimer(protocol reflect.Type) {
 	}
 }
 
-// noteUnanswered records that the handler of an ask has returned without answering or passing on the request.
-// Troupe's own components are left out, because they keep senders in their buffers.
+// noteUnanswered records that the handler of an ask has returned without answering or passing on
+// the request. Troupe's own components are left out, because they keep senders in their buffers.
 func (c *cell) noteUnanswered(a *askScope, env envelope) {
 	request := reflect.TypeOf(env.msg)
 	if request == nil || sendable.IsOwn(request) || c.sys.mistakes.Seen(mistake.NoAnswer, request) {

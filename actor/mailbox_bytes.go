@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Sizer is implemented by messages that know their size in bytes. See Config.MailboxBytes. Without such a method, a message
-// counts with the lengths of the strings and slices in its own fields. The method is for messages that keep much data elsewhere,
-// such as in a map or behind a pointer.
+// Sizer is implemented by messages that know their size in bytes. See Config.MailboxBytes. Without
+// such a method, a message counts with the lengths of the strings and slices in its own fields. The
+// method is for messages that keep much data elsewhere, such as in a map or behind a pointer.
 type Sizer interface{ MessageSize() int }
 
 // errOverBudget is the error for a message that is refused because of the system's limit on the
@@ -21,8 +21,8 @@ type overBudget struct{ error }
 
 func (e overBudget) Unwrap() []error { return []error{e.error, ErrOverloaded} }
 
-// MailboxBytes returns how many bytes are waiting in all mailboxes, stashes and buffers, as estimated for
-// Config.MailboxBytes, or 0 if there is no limit.
+// MailboxBytes returns how many bytes are waiting in all mailboxes, stashes and buffers, as
+// estimated for Config.MailboxBytes, or 0 if there is no limit.
 func (s *System) MailboxBytes() int64 { return s.account.Used() }
 
 // openAccount creates the account that tracks and limits the bytes of all waiting messages. chosen

@@ -90,7 +90,7 @@ type priorityQueue struct {
 	asking bool
 	closed bool
 
-	admitting bool // whether lifecycle.Room.Admit has suspended the bound Max
+	admitting bool // whether lifecycle.MailboxCapacity.Admit has suspended the bound Max
 	// markerRank is the priority value of the least urgent message that was waiting when the last
 	// move marker (a lifecycle.Drain with Marker set) arrived.
 	markerRank int
@@ -485,7 +485,8 @@ func (c *cell) awaitRoom(deadline time.Time, ask bool, w *worker) bool {
 	return true
 }
 
-// visit calls fn for the users' messages until fn returns false. The order is that of the heap, and so only approximate.
+// visit calls fn for the users' messages until fn returns false. The order is that of the heap, and
+// so only approximate.
 func (q *priorityQueue) visit(fn func(envelope) bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -21,9 +21,11 @@ import (
 // keys that their gateway allows. Nodes before release 0.5 neither see metadata nor pass it on.
 type Metadata struct{ text wire.Metadata }
 
-// WithMetadata returns a context whose [Metadata] has the value under the key, in addition to the other keys of parent. Keys and
-// values follow W3C Baggage, as in OpenTelemetry: a key is a case-sensitive token, such as "tenant" or "user.id", and a value
-// is any text. If the key is invalid, or the encoded metadata would exceed 512 bytes, WithMetadata returns parent and an error.
+// WithMetadata returns a context whose [Metadata] has the value under the key, in addition to the
+// other keys of parent. Keys and values follow W3C Baggage, as in OpenTelemetry: a key is a
+// case-sensitive token, such as "tenant" or "user.id", and a value is any text. If the key is
+// invalid, or the encoded metadata would exceed 512 bytes, WithMetadata returns parent and an
+// error.
 func WithMetadata(parent context.Context, key, value string) (context.Context, error) {
 	carried := carry.In(parent)
 	metadata, err := carried.Metadata.With(key, value)
@@ -34,8 +36,8 @@ func WithMetadata(parent context.Context, key, value string) (context.Context, e
 	return &carry.Context{Context: parent, Carried: carried}, nil
 }
 
-// MetadataOf returns the metadata of a context: of a handler's [Context], of the context of its work, or of a result of
-// [WithMetadata]. It is safe on every goroutine.
+// MetadataOf returns the metadata of a context: of a handler's [Context], of the context of its
+// work, or of a result of [WithMetadata]. It is safe on every goroutine.
 func MetadataOf(ctx context.Context) Metadata { return Metadata{carry.In(ctx).Metadata} }
 
 // Get returns the value of a key, or "" if there is none.

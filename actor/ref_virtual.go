@@ -16,9 +16,9 @@ type (
 
 // Handler receives the messages that are sent to a ref made by [System.NewRef].
 type Handler interface {
-	// Deliver handles or forwards one message. It runs on the sender's goroutine, so it
-	// must not block and must be safe for concurrent use. An error only informs the
-	// sender; a message that isn't forwarded must be passed to [System.Drop]. A Handler gets no [Metadata].
+	// Deliver handles or forwards one message. It runs on the sender's goroutine, so it must not
+	// block and must be safe for concurrent use. An error only informs the sender; a message that
+	// isn't forwarded must be passed to [System.Drop]. A Handler gets no [Metadata].
 	Deliver(msg any, from PID) error
 }
 

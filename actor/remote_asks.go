@@ -88,7 +88,8 @@ func (h *heldAsks) at(loc *Location) **remoteTarget {
 	}
 	first, mask := id/askStripes, uint64(len(places)-1)
 	for k := range uint64(asksNearby) {
-		// Another node may claim the same UID and ID, so compare all of loc, unless it is the ask's own.
+		// Another node may claim the same UID and ID, so compare all of loc, unless it is the ask's
+		// own.
 		if p := &places[(first+k)&mask]; *p != nil && (*p).loc.ID == id && (&(*p).loc == loc || (*p).loc == *loc) {
 			return p
 		}

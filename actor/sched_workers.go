@@ -116,8 +116,9 @@ type worker struct {
 
 	requested bool // whether the worker is counted in monitor.requested
 
-	// current is the cell of the worker's latest turn, or nil while the worker sleeps. The queue can't keep that cell,
-	// because the worker may lose its queue between taking a cell and running the cell.
+	// current is the cell of the worker's latest turn, or nil while the worker sleeps. The queue
+	// can't keep that cell, because the worker may lose its queue between taking a cell and running
+	// the cell.
 	current atomic.Pointer[cell]
 
 	goroutine atomic.Uint64   // id of the worker's goroutine, as shown in stack traces

@@ -94,8 +94,8 @@ type Config struct {
 	Executor Executor
 	// Seed determines the system's random choices. 0 means an unpredictable seed.
 	Seed uint64
-	// UID is the number that identifies this run (incarnation) of the system. 0 means a random number. Set it only if runs
-	// have to be repeatable.
+	// UID is the number that identifies this run (incarnation) of the system. 0 means a random
+	// number. Set it only if runs have to be repeatable.
 	UID uint64
 }
 

@@ -63,7 +63,8 @@ func (e *extension) finish() {
 	e.ready.Open()
 }
 
-// await waits until another goroutine has made the extension, and reports whether that happened in time.
+// await waits until another goroutine has made the extension, and reports whether that happened in
+// time.
 func (e *extension) await(s *System) bool {
 	var over Latch
 	e.ready.Notify(func() { over.Open() })

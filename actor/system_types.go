@@ -64,8 +64,9 @@ func (t *actorTypes) typeOf(number uint32) reflect.Type {
 	return nil
 }
 
-// uniqueName returns the short name of a type. If another type has that name already, the result has the
-// import path instead of the package's name and, if even that is taken, a number. The caller holds the lock.
+// uniqueName returns the short name of a type. If another type has that name already, the result
+// has the import path instead of the package's name and, if even that is taken, a number. The
+// caller holds the lock.
 func (t *actorTypes) uniqueName(of reflect.Type) string {
 	name := of.String()
 	if !slices.Contains(t.names, name) {
@@ -139,7 +140,8 @@ func (f *status) setWorking(works bool) {
 // typeNumber returns the number of the actor's type; 0 if it has never started.
 func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working | served | instrumented) }
 
-// countType notes the type of an actor that starts for the first time. inside is the actor without its wrappers.
+// countType notes the type of an actor that starts for the first time. inside is the actor without
+// its wrappers.
 func (c *cell) countType(inside any) {
 	if c.status.typeNumber() == 0 {
 		typ := reflect.TypeOf(inside)

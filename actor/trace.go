@@ -12,11 +12,12 @@ import (
 // doesn't interpret it; the value of the traceparent header of W3C Trace Context is a
 // good choice. Empty means no trace, and so does a trace of more than 255 bytes.
 //
-// Whatever an actor sends while it handles a message carries the trace of that message,
-// on this node and on others. This covers [Context.Tell], [Context.Reply],
-// [Context.Forward], [Ref.TellContext], asks, stashed messages, some timers (see [Context.Schedule]), the function of [AskThen],
-// and the work of [Go] with its callback. [Ref.Tell] has no context, and carries nothing. Outside of actors, start a trace
-// with [WithTrace]. Messages without a trace cost nothing extra.
+// Whatever an actor sends while it handles a message carries the trace of that message, on this
+// node and on others. This covers [Context.Tell], [Context.Reply], [Context.Forward],
+// [Ref.TellContext], asks, stashed messages, some timers (see [Context.Schedule]), the function of
+// [AskThen], and the work of [Go] with its callback. [Ref.Tell] has no context, and carries
+// nothing. Outside of actors, start a trace with [WithTrace]. Messages without a trace cost nothing
+// extra.
 type Trace string
 
 // traced wraps a message in transit together with its trace and metadata.
@@ -75,7 +76,8 @@ func (c *Context) carry(msg any) any {
 	return msg
 }
 
-// arrive unwraps a message that is about to be handled, and makes its trace and metadata the current ones.
+// arrive unwraps a message that is about to be handled, and makes its trace and metadata the
+// current ones.
 func (c *cell) arrive(msg any) any {
 	m, ok := msg.(*traced)
 	if ok {

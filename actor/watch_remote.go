@@ -143,7 +143,8 @@ func comparePairs(a, b pair) int {
 	return compareProcesses(a.watched, b.watched)
 }
 
-// numberedPair is a pair with the IDs of its actors, which are much cheaper to compare than their paths.
+// numberedPair is a pair with the IDs of its actors, which are much cheaper to compare than their
+// paths.
 type numberedPair struct {
 	pair
 	watcherID, watchedID uint64

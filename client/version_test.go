@@ -26,7 +26,7 @@ type futureGateway struct{ conn *framing.Conn }
 func (g *futureGateway) Closed(error) {}
 func (g *futureGateway) Frame([]byte) error {
 	g.conn.Send(core.Frame{Kind: core.Refused, Number: 2, Text: otherVersion}.Append(nil))
-	g.conn.CloseWritten()
+	g.conn.CloseAfterFlush()
 	return nil
 }
 

@@ -63,7 +63,8 @@ type Config struct {
 	// Downing decides which nodes survive when some can't reach each other. It must be
 	// the same on all nodes. Default: [downing.KeepMajority] with its defaults.
 	Downing downing.Strategy
-	// Lease is the lease that [downing.LeaseMajority] needs; it also keeps a duplicate cluster from becoming ready.
+	// Lease is the lease that [downing.LeaseMajority] needs; it also keeps a duplicate cluster from
+	// becoming ready.
 	Lease Lease
 	// ProofOfDeath lets the cluster replace a member as soon as its process has exited, without
 	// waiting for the failure detector, StableAfter and the removal margin. The proof is that the

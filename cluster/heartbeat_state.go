@@ -143,8 +143,8 @@ func (p *heartbeatState) heard(now time.Time, n membership.Node, seq uint64) tim
 	return p.fd.Heartbeat(n, now)
 }
 
-// reap consults each node's failure detector (phi accrual by default), and returns the nodes to report as unreachable and the nodes to
-// report as reachable again.
+// reap consults each node's failure detector (phi accrual by default), and returns the nodes to
+// report as unreachable and the nodes to report as reachable again.
 func (p *heartbeatState) reap(now time.Time) membership.Observed {
 	mayReport := p.mayReport(now)
 	var out membership.Observed

@@ -213,8 +213,8 @@ func offers(typ reflect.Type, name string) bool {
 	return ok
 }
 
-// methodByName finds a method of one of the formats. Each call of MethodByName has a constant name: with
-// a variable name, the linker would keep every exported method of the program.
+// methodByName finds a method of one of the formats. Each call of MethodByName has a constant name:
+// with a variable name, the linker would keep every exported method of the program.
 func methodByName(typ reflect.Type, name string) (reflect.Method, bool) {
 	switch name {
 	case "AppendWire":

@@ -131,7 +131,8 @@ func culprit(leaves []leaf, wrong []string, validate func() error) (*leaf, strin
 			for _, other := range substitutes(l.field) {
 				l.field.Set(other)
 				now := messages(validate())
-				// Many checks stop at their first error, so a substitute that is itself wrong can hide w.
+				// Many checks stop at their first error, so a substitute that is itself wrong can
+				// hide w.
 				hides := !strings.Contains(w, l.name) &&
 					slices.ContainsFunc(now, func(m string) bool { return strings.HasPrefix(m, l.name) && !slices.Contains(wrong, m) })
 				fixed := !hides && !slices.Contains(now, w)

@@ -11,11 +11,12 @@ system:
   # stopTimeout is how long System.Stop waits for actors to stop. Default 10 s. It bounds the
   # shutdown if a Receive or PostStop blocks.
   stopTimeout: 10s
-  # stopBudget is the time that the process has for a stop, such as its grace period. Phases and
-  # transfers of messages end early enough for the node to leave its cluster and close its stores
-  # within that time, and System.Stop reports the work that was cut off. Default 0: each phase has
-  # its full timeout, and a transfer extends its phase by about two minutes at most. The workers of
-  # troupe.Workers may spend half of the budget on a backlog, or about 20 s without a budget.
+  # stopBudget is the total time that a graceful shutdown may take, such as the process's grace
+  # period. Shutdown phases and message transfers are cut short so that the node can leave its
+  # cluster and close its stores within that time, and System.Stop reports the work that was cut
+  # off. Default 0: each phase has its full timeout, and a transfer extends its phase by about two
+  # minutes at most. The workers of troupe.Workers may spend half of the budget on a backlog, or
+  # about 20 s without a budget.
   stopBudget: 0s
   # shutdown changes phases of the coordinated shutdown or adds new ones.
   shutdown:
@@ -27,9 +28,9 @@ system:
   #    timeout:
   #    # disabled skips the tasks of the phase.
   #    disabled: false
-  #    # strict ends the phases when a task fails or takes too long: the tasks of later phases don't
-  #    # run, the actors stop, and System.Stop returns the error. Without strict the failure is only
-  #    # logged.
+  #    # strict aborts the remaining phases if a task of this phase fails or times out. The tasks of
+  #    # later phases then don't run, the actors stop, and System.Stop returns the error. Without
+  #    # strict the failure is only logged.
   #    strict: false
   #    # after names phases that must run before this one, in addition to the built-in order. It
   #    # determines the place of a phase that you add.
@@ -42,17 +43,18 @@ system:
   # block, but also report those that are just busy. It only works with the system's own executor.
   slowTurn: 1s
   # mailboxBytes is the limit for the total size of the messages that wait in mailboxes, stashes and
-  # the buffers of Troupe's components, in bytes. No queue may hold more than is left for the
-  # others, so a single queue gets half. A further message for that queue becomes a dead letter with
-  # the reason DropOverBudget; the runtime's own messages are never refused. Sizes are shallow; see
-  # Sizer. By default the live heap decides instead: nothing is refused below a third of the limit
-  # of memory (GOMEMLIMIT), and beyond that the queues that have filled the heap are refused first.
-  # Without a limit of memory, or with a negative value, there is no limit. A higher value lets slow
-  # actors fall further behind before messages are lost.
+  # the buffers of Troupe's components, in bytes. No queue may hold more bytes than remain free for
+  # the others, so a single queue can use at most half of the limit. Further messages for that queue
+  # become dead letters with the reason DropOverBudget; the runtime's own messages are never
+  # refused. Size estimates don't follow pointers; see Sizer. A higher value lets slow actors fall
+  # further behind before messages are lost. By default the size of the live heap is used instead.
+  # Nothing is refused below a third of the memory limit (GOMEMLIMIT; see memory). Above that,
+  # messages for the queues that have filled the heap are refused first. If the process has no
+  # memory limit either, or if mailboxBytes is negative, there is no limit.
   mailboxBytes:
   # tenantKey is the key of the Metadata that names the tenant of a request. Under overload, the
   # asks of the tenants that send the most are then refused first, and a tenant within its fair
-  # share keeps its answers. Requests without the key count as one tenant. Default empty: refusals
+  # share is still served. Requests without the key count as one tenant. Default empty: refusals
   # don't depend on the sender.
   tenantKey:
   # messageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns a message.
@@ -92,7 +94,7 @@ cluster:
   # bootstrap finds the other nodes where no address is known in advance, such as in Kubernetes. It
   # replaces seeds. Default: none.
   #bootstrap:
-  #  # discovery finds the contact points.
+  #  # discovery finds the contact points: the HTTP addresses at which nodes answer bootstrap probes.
   #  discovery:
   #    # One of the following.
   #    # static is a list of contact points that never changes.
@@ -102,21 +104,22 @@ cluster:
   #      # name is the name to look up, such as "shop.default.svc.cluster.local", or for SRV records
   #      # "_bootstrap._tcp.shop.default.svc.cluster.local".
   #      name:
-  #      # port is the port of the contact points. Default 0: Name has SRV records, which say the
-  #      # port.
+  #      # port is the port of the contact points. Default 0: the ports are taken from the SRV
+  #      # records of name.
   #      port:
-  #      # network is "ip4" or "ip6" to use addresses of that kind only. Default: both. Set it if
-  #      # nodes have addresses on which they don't listen.
+  #      # network is "ip4" or "ip6" to use only the addresses of that family. Default: both. Set it
+  #      # if nodes have addresses on which they don't listen.
   #      network:
-  #    # kubernetes finds contact points by asking the Kubernetes API, either for the pods with some
-  #    # labels or for the pods of a service. Both include pods that aren't ready yet.
+  #    # kubernetes finds contact points through the Kubernetes API. It lists either the pods that
+  #    # match a label selector, or the pods of a service. Both lists include pods that aren't ready
+  #    # yet.
   #    kubernetes:
-  #      # selector chooses pods by their labels, such as "app=shop". The pod's service account needs
-  #      # the right to list pods.
+  #      # selector selects pods by their labels, such as "app=shop". The pod's service account needs
+  #      # permission to list pods.
   #      selector:
-  #      # service chooses the pods of a service, instead of selector. They are found through its
-  #      # EndpointSlices, which the service account needs the right to list. They show less than the
-  #      # pods themselves, only addresses.
+  #      # service selects the pods of the named Kubernetes service, as an alternative to selector.
+  #      # The service account needs permission to list EndpointSlices. That permission exposes only
+  #      # addresses, and so is narrower than the permission to list pods.
   #      service:
   #      # port is the port of the contact points. Default 8558.
   #      port: 8558
@@ -129,14 +132,14 @@ cluster:
   #      # They are read for each lookup, because tokens expire. Default: where Kubernetes mounts
   #      # them.
   #      account:
-  #    # consul finds contact points in the catalog of Consul: all instances of a service, healthy or
-  #    # not, because nodes must find each other before they are ready. Something else registers
-  #    # them, such as the agent's configuration or Nomad. Instances that have died must be taken
-  #    # out, for which Consul has DeregisterCriticalServiceAfter.
+  #    # consul finds contact points in Consul's catalog. It returns all instances of a service,
+  #    # healthy or not, because nodes must find each other before they are ready. The instances have
+  #    # to be registered externally, for example by the agent's configuration or by Nomad. Dead
+  #    # instances must be removed; use Consul's DeregisterCriticalServiceAfter for that.
   #    consul:
-  #      # service is the name of the service. It is required.
+  #      # service is the name of the service in Consul. It is required.
   #      service:
-  #      # tag chooses only the instances with this tag. Default: all.
+  #      # tag restricts the lookup to the service instances with this tag. Default: all.
   #      tag:
   #      # port is the port of the contact points. Default: the port with which each instance is
   #      # registered.
@@ -159,14 +162,15 @@ cluster:
   #        # serverName is the name that the server's certificate must have. Default: the host that
   #        # is called.
   #        serverName:
-  #        # clientCertificates makes this server refuse clients without a certificate of one of the
-  #        # authorities.
+  #        # clientCertificates makes this server refuse clients that have no certificate issued by
+  #        # one of the authorities.
   #        clientCertificates: false
-  #    # etcd finds contact points in etcd, version 3.4 or later. Each value below a prefix is one,
-  #    # such as "10.0.0.4:8558". Nodes write theirs with Etcd.Register. The fields can't be changed
-  #    # after the first use.
+  #    # etcd finds contact points in etcd, version 3.4 or later. The value of each key below Prefix
+  #    # is one contact point, such as "10.0.0.4:8558". Each node adds its own with Etcd.Register.
+  #    # Don't change the fields after the first use.
   #    etcd:
-  #      # prefix is the prefix of the keys, such as "/shop/contact-points/". It is required.
+  #      # prefix is the prefix of the etcd keys that hold the contact points, such as
+  #      # "/shop/contact-points/". It is required.
   #      prefix:
   #      # endpoints are the addresses of etcd's members. If one doesn't answer, the next is asked.
   #      # Default "http://127.0.0.1:2379".
@@ -187,35 +191,37 @@ cluster:
   #        # serverName is the name that the server's certificate must have. Default: the host that
   #        # is called.
   #        serverName:
-  #        # clientCertificates makes this server refuse clients without a certificate of one of the
-  #        # authorities.
+  #        # clientCertificates makes this server refuse clients that have no certificate issued by
+  #        # one of the authorities.
   #        clientCertificates: false
   #    # firstOf: a list of discoveries; the first non-empty result is used.
   #    firstOf:
   #  # listen is the address on which this node answers other nodes' bootstrap probes, such as
-  #  # ":8558". Default: none; package management then answers, or a server of the program that has
-  #  # the Bootstrap at Path.
+  #  # ":8558". Default: none; the probes are then answered by package management, or by the
+  #  # program's own server if it serves the Bootstrap at Path.
   #  listen:
   #  # required is how many nodes must answer, this one included, before one of them forms a cluster.
   #  # Default 2. Choose more than half of the nodes that start together: with fewer, two groups that
   #  # don't find each other form two clusters. A higher value makes a new cluster wait for more
-  #  # nodes. While a cluster has fewer members, they go on asking the contact points.
+  #  # nodes. While a cluster has fewer members than this, its members keep probing the contact
+  #  # points.
   #  required: 2
   #  # joinOnly forbids this node to form a cluster. Set it on all nodes once there is a cluster that
   #  # must never be replaced by a new one. Default false.
   #  joinOnly: false
-  #  # ignoreSilent lets this node form a cluster although some contact points don't answer. Default
-  #  # false: they may belong to a cluster on the other side of a partition.
+  #  # ignoreSilent lets this node form a cluster even if some contact points don't answer. Default
+  #  # false: silent contact points may belong to a cluster on the other side of a partition.
   #  ignoreSilent: false
   #  # stableMargin is how long the contact points must have stayed the same before a node forms a
   #  # cluster. Default 5 s. A higher value delays the first start; a lower one leaves less time for
-  #  # nodes to hear of each other.
+  #  # nodes to learn of each other.
   #  stableMargin: 5s
-  #  # lookupEvery is the time between two lookups. Default 1 s. After failures it grows, up to
-  #  # stableMargin. A higher value delays the start; a lower one loads the directory.
+  #  # lookupEvery is the interval between lookups of the contact points. Default 1 s. After failures
+  #  # the interval grows, up to stableMargin. A higher value delays the start; a lower one puts more
+  #  # load on the discovery service.
   #  lookupEvery: 1s
-  #  # lookupTimeout limits a lookup. Default 3 s. Together with lookupEvery it must not exceed
-  #  # stableMargin.
+  #  # lookupTimeout is the timeout for one lookup of the contact points. Default 3 s. The sum of
+  #  # lookupTimeout and lookupEvery must not exceed stableMargin.
   #  lookupTimeout: 3s
   #  # probeEvery is the time between two probes of a contact point, plus a random jitter of up to a
   #  # fifth. Default 1 s. A higher value delays joining.
@@ -224,15 +230,17 @@ cluster:
   #  # With a lower value, slow nodes count as silent.
   #  probeTimeout: 1s
   #  # token is a secret that nodes send with their probes, as "Authorization: Bearer …". It must
-  #  # have at least 16 bytes. Default: none; everybody gets an answer.
+  #  # have at least 16 bytes. Default: none; probes aren't authenticated.
   #  token:
-  #    # file is a file with the secret. White space at its ends doesn't count.
+  #    # file is the path of a file that contains the secret. Leading and trailing white space is
+  #    # ignored.
   #    file:
   #    # variable is the name of an environment variable with the secret, instead of file.
   #    variable:
-  #  # tls encrypts probes and their answers. All nodes need it, or none. It has the certificate of
-  #  # the node that answers, and the authorities that the node that asks trusts. Set its ServerName
-  #  # if certificates don't name the addresses of the contact points. Default: none.
+  #  # tls encrypts probes and their answers. Set it on all nodes or on none. It supplies both the
+  #  # certificate with which this node answers, and the authorities that this node trusts when it
+  #  # probes. Set its ServerName if the certificates don't name the addresses of the contact points.
+  #  # Default: none.
   #  tls:
   #    # certificate and key name the files with the certificate to present and its private key. Both
   #    # are read for each connection, so they can be replaced at any time.
@@ -244,16 +252,16 @@ cluster:
   #    # serverName is the name that the server's certificate must have. Default: the host that is
   #    # called.
   #    serverName:
-  #    # clientCertificates makes this server refuse clients without a certificate of one of the
-  #    # authorities.
+  #    # clientCertificates makes this server refuse clients that have no certificate issued by one
+  #    # of the authorities.
   #    clientCertificates: false
-  # zone is the region or data centre of this node: at most 63 letters, digits, - and _. The nodes
-  # of a zone have seeds, a leader and a downing decision of their own, and run their own singletons
-  # and shards; a zone that is cut off from the others goes on by itself. Seeds lists nodes of this
-  # zone only. Default: all nodes are in one zone.
+  # zone is the region or data centre of this node: at most 63 letters, digits, - and _. Each zone
+  # has its own seeds, leader, downing decisions, singletons and shards, and keeps running if it is
+  # cut off from the other zones. Seeds must list only nodes of this zone. Default: all nodes are in
+  # one zone.
   zone:
-  # otherZones are addresses of nodes in other zones, written as these nodes advertise them: at most
-  # 64. One that answers is enough to find all zones. Default: none.
+  # otherZones are up to 64 addresses of nodes in other zones, written as these nodes advertise
+  # them. One reachable address is enough to discover all zones. Default: none.
   otherZones:
   # roles are the roles of this node: at most 32 roles of at most 64 bytes each.
   roles:
@@ -273,7 +281,8 @@ cluster:
   #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
-  #    # role, if not empty, means that only members with this role count.
+  #    # role, if not empty, restricts the members that count towards the majority to those with this
+  #    # role.
   #    role:
   #  # staticQuorum keeps a side that has a quorum: at least Size members. It is for clusters with a
   #  # fixed number of nodes: with more than 2·Size−1 members, two sides could both have a quorum,
@@ -282,9 +291,10 @@ cluster:
   #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
-  #    # size is the quorum, at least 1.
+  #    # size is the number of members that a side needs in order to survive, at least 1.
   #    size:
-  #    # role, if not empty, means that only members with this role count.
+  #    # role, if not empty, restricts the members that count towards the quorum to those with this
+  #    # role.
   #    role:
   #  # keepOldest keeps the side of the oldest member, which hosts the singletons and coordinators,
   #  # so they don't have to move. Everything depends on that one node.
@@ -292,22 +302,23 @@ cluster:
   #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
-  #    # evenIfAlone keeps the oldest member even if it is cut off from all others and there are at
-  #    # least two of them. By default it goes down in that case: otherwise a crash of the oldest
-  #    # member would take down all others.
+  #    # evenIfAlone keeps the oldest member even if it is cut off from all other members. By
+  #    # default, an isolated oldest member is downed if there are at least two others, because its
+  #    # crash would otherwise take down the whole cluster.
   #    evenIfAlone: false
-  #    # role, if not empty, means that only members with this role count, and the oldest of them
-  #    # decides.
+  #    # role, if not empty, restricts the strategy to members with this role, so that the side with
+  #    # the oldest of them survives.
   #    role:
-  #  # leaseMajority keeps the side that gets the cluster's lease, which at most one side can. The
-  #  # side with the majority asks first and usually wins, but if all of it is dead, the rest carries
-  #  # on. The strategy needs a store that all nodes can reach, even during a partition: a side that
-  #  # can't reach it goes down.
+  #  # leaseMajority keeps the side of a partition that acquires the cluster's lease, which at most
+  #  # one side can do. The majority requests the lease first and usually wins, but a minority
+  #  # survives if the whole majority has crashed. All nodes must be able to reach the lease store
+  #  # even during a partition, because a side that can't reach it downs itself.
   #  leaseMajority:
   #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
-  #    # role, if not empty, means that only members with this role count.
+  #    # role, if not empty, restricts the members that count towards the size of a side to those
+  #    # with this role.
   #    role:
   #    # minorityDelay is how much later than the majority a smaller side asks for the lease. Default
   #    # MinorityDelay. With a lower value, a minority is more likely to overtake a majority whose
@@ -318,8 +329,8 @@ cluster:
   #    # decisions of two sides. With a higher value, another partition soon afterwards may find the
   #    # lease still held by a node on one side.
   #    releaseAfter: 40s
-  #  # all downs all members as soon as any of them is cut off. It is for small clusters that restart
-  #  # quickly and must never split in two.
+  #  # all downs all members if any of them stays unreachable for StableAfter. It is for small
+  #  # clusters that restart quickly and must never split in two.
   #  all:
   #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
@@ -330,15 +341,16 @@ cluster:
   # lease is the lease that downing.LeaseMajority needs; it also keeps a duplicate cluster from
   # becoming ready.
   lease:
-    # store holds the lease. All nodes must use the same store, and reach it even when they can't
-    # reach each other. With any strategy, the store also keeps a second cluster of this name
-    # unready while the first is running.
+    # store is the external store that keeps the lease. All nodes must use the same store, and must
+    # be able to reach it even when they can't reach each other. With any downing strategy, setting
+    # store also keeps a second cluster of the same name from becoming ready while the first is
+    # running.
     #store:
     #  # One of the following.
     #  # etcd: keys in etcd.
     #  etcd:
-    #    # endpoints are the addresses of etcd's members. Name all of them: a member that fails is
-    #    # then replaced by the next. Default "http://127.0.0.1:2379".
+    #    # endpoints are the addresses of etcd's members. List all members, so that the store can
+    #    # switch to another one after a failure. Default "http://127.0.0.1:2379".
     #    endpoints:
     #    # prefix is the prefix of the keys. Default "troupe/lease/".
     #    prefix: troupe/lease/
@@ -360,8 +372,8 @@ cluster:
     #      # serverName is the name that the server's certificate must have. Default: the host that
     #      # is called.
     #      serverName:
-    #      # clientCertificates makes this server refuse clients without a certificate of one of the
-    #      # authorities.
+    #      # clientCertificates makes this server refuse clients that have no certificate issued by
+    #      # one of the authorities.
     #      clientCertificates: false
     #  # kubernetes: leases of the Kubernetes API.
     #  kubernetes:
@@ -381,21 +393,21 @@ cluster:
     #  files:
     # name is the name of the lease. Default: the name of the cluster and "-downing".
     name:
-    # ttl is how long the lease stays taken after its owner has died. Default 30 s.
+    # ttl is how long the lease remains held after its holder has died. Default 30 s.
     ttl:
-  # proofOfDeath replaces a member as soon as its process has ended, instead of after the failure
-  # detector, StableAfter and the removal margin. The proof is that the operating system has closed
-  # an idle connection whose two ends see the same addresses and ports. Set proofOfDeath only if no
-  # proxy between the nodes preserves both addresses and ports: the end of such a proxy would look
-  # like the end of the node. The setting takes effect among the nodes that have it, so it can be
-  # changed node by node. Default false.
+  # proofOfDeath lets the cluster replace a member as soon as its process has exited, without
+  # waiting for the failure detector, StableAfter and the removal margin. The proof is that the
+  # operating system has closed an idle connection whose two ends see the same addresses and ports.
+  # Don't set proofOfDeath if a proxy between the nodes preserves both addresses and ports, because
+  # the proxy's exit would be mistaken for the node's. The setting takes effect among the nodes that
+  # have it, so it can be changed node by node. Default false.
   proofOfDeath: false
   # crashLoopDelay keeps one item of work, such as a durable message or a saga's step, from crashing
-  # one host after another. If a host crashes while it repeats an item after an earlier crash, the
-  # next attempt waits this long, plus up to half. The delay doubles with each further crash, up to
-  # 16 times this value. Default 20 s; at most 1 h. Raise it if crashed nodes take longer to come
-  # back. A lower value lets harmless work that was in progress at such a crash continue sooner.
-  # With a negative value, this node delays nothing.
+  # one host after another. If a host crashes while it retries an item after an earlier crash, the
+  # next attempt is delayed by 1 to 1.5 times this value. The delay doubles with each further crash,
+  # up to 16 times this value. Default 20 s; at most 1 h. Raise it if crashed nodes take longer to
+  # restart. With a lower value, harmless work that happened to be in progress during the crashes
+  # resumes sooner. A negative value disables the delay on this node.
   crashLoopDelay: 20s
   # logGossip logs every message of the membership protocol that this node sends or receives, at the
   # level info. Default false. It writes several lines a second.
@@ -409,9 +421,9 @@ cluster:
     # crashes later, a lower one costs more traffic.
     every: 500ms
     # acceptablePause is how much longer than usual a node may be silent before it counts as
-    # unreachable. Default 3 s. A higher value delays the detection of crashes by as much; a lower
-    # one mistakes pauses of a process or the network for crashes. A node whose own timers run late
-    # allows up to four times as much.
+    # unreachable. Default 3 s. Raising it delays the detection of crashes by the same amount;
+    # lowering it risks mistaking a pause of a process or the network for a crash. A monitor whose
+    # own timers run late tolerates up to four times this pause.
     acceptablePause: 3s
     # threshold is the level of suspicion (phi) at which a node counts as unreachable. Default 8:
     # one false alarm in a hundred million, judging by the heartbeat intervals so far. 12 suits
@@ -430,7 +442,8 @@ cluster:
     # monitoredBy is how many members monitor each member. Default 9. A higher value costs more
     # traffic; with a lower one, fewer members notice a partition.
     monitoredBy: 9
-  # membership has the advanced settings of the membership protocol.
+  # membership holds the advanced settings of the membership protocol. Its fields Self, Cluster,
+  # roles, appVersion, seeds and Rand are overwritten by this package.
   membership:
     # settings are key-value pairs that are compared with the cluster's when this node joins. By
     # default, a key that both sides have must have the same value. At most 128 settings, each of at
@@ -439,32 +452,34 @@ cluster:
     #  -
     #    key:
     #    value:
-    # compatibility says what happens if this node's settings conflict with the cluster's. Default:
-    # Enforce.
+    # compatibility specifies what happens if this node's settings conflict with the cluster's.
+    # Default: Enforce.
     compatibility: enforce
     # minimum is how many members must be present before any becomes Up.
     minimum:
-      # members is the number of members, whatever their role and status. It includes the node
-      # itself.
+      # members is the required total number of members, whatever their role and status. It includes
+      # the node itself.
       members: 0
-      # roles is the number required for each role.
+      # roles maps a role to the required number of members with that role.
       roles:
-    # listenFor is how long the first seed waits after its start before it forms a cluster. Members
-    # of a cluster that has lost its seeds look for them several times in that period, and invite
-    # those they find. Default 300 ms; negative: no wait. A higher value delays the first start of a
-    # cluster. With a lower value, or on a slow network, a second cluster may form: see yieldFor.
+    # listenFor is how long the first seed waits after its start before it forms a cluster. If a
+    # cluster already exists, its members probe the seed's address several times in that period, and
+    # invite the seed to join. Default 300 ms; negative: no wait. A higher value delays the first
+    # start of a cluster. With a lower value, or on a slow network, a second cluster may form: see
+    # yieldFor.
     listenFor:
     # yieldFor is the age below which a cluster stops at once when it meets an older cluster with
-    # the same name, unless that cluster is fenced or much smaller. All its nodes end with
-    # Superseded, and join the other cluster when they restart. Above that age, a cluster gives way
-    # after 30 s of contact, which a node that has only woken from a pause doesn't last. A cluster
-    # that the journal has fenced ends at once. Default 10 s; negative: a cluster never gives way,
-    # and never ends as a whole; see Always. The value must be the same on all nodes.
+    # the same name, unless that cluster is fenced or much smaller. All its nodes stop with the
+    # reason Superseded, and join the other cluster when they restart. A cluster above this age
+    # stops only after 30 s of contact. That delay protects it from an outdated node that has woken
+    # from a pause, because such a node downs itself sooner. A cluster that the journal has fenced
+    # stops at once. Default 10 s; negative: a cluster never stops for any of these reasons. See
+    # also Always. The value must be the same on all nodes.
     yieldFor: 10s
     # seedTimeout is how long the first seed delays forming a cluster after enough seeds (see
-    # formQuorum) have said that they are in no cluster. Default 2 s. It doesn't wait if every other
-    # seed has said so or refused the connection. A higher value delays a start with dead seeds;
-    # with a lower one, a slow seed may be overlooked.
+    # formQuorum) have answered that they are in no cluster. Default 2 s. There is no delay if every
+    # other seed has given that answer or refused the connection. A higher value delays a start with
+    # dead seeds; with a lower one, a slow seed may be overlooked.
     seedTimeout: 2s
     # formQuorum is how many seeds, including the first, must say that they are in no cluster before
     # the first seed forms one without an answer from the rest. Default 0 means all of them: a
@@ -506,22 +521,25 @@ cluster:
     # higher value delays the exit while the cluster has problems; with a lower one, the removal
     # more often depends on the failure detector.
     exitTimeout: 3s
-  # remote has the advanced settings of remoting, such as its transport.
+  # remote holds the advanced settings of remoting, such as its transport. Its fields Cluster and
+  # IgnoreFailures are overwritten by this package.
   remote:
-    # listen is the "host:port" to accept connections at. An empty host means the loopback
-    # interface; anything wider needs TLS, or secrets with plaintext. Port 0 means a free one.
-    # Default "127.0.0.1:0".
+    # listen is the "host:port" at which this node accepts connections. An empty host means the
+    # loopback interface; any other interface requires TLS, or secrets with plaintext. Port 0
+    # selects a free port. Default "127.0.0.1:0".
     listen:
     # advertise is the "host:port" by which other nodes know and reach this one. It is required if
     # listen names all interfaces. Default: the address bound, with the host name if listen has one.
     advertise:
-    # secrets are the secrets that all nodes share. Both ends of a connection prove to each other
-    # that they know one before they read anything else. A node proves itself with the first and
-    # accepts the second as well; see Remote.SetSecrets. At most two. A secret keeps untrusted peers
-    # out but encrypts nothing. Default none: every node that reaches the port is let in.
+    # secrets are the shared secrets with which nodes authenticate each other. Both ends of a
+    # connection must prove that they know a secret before any message is read. There are at most
+    # two: a node authenticates itself with the first, and accepts either from its peers; see
+    # Remote.SetSecrets. Secrets don't encrypt the traffic. Default none: every node that reaches
+    # the port is accepted.
     secrets:
     #  -
-    #    # file is a file with the secret. White space at its ends doesn't count.
+    #    # file is the path of a file that contains the secret. Leading and trailing white space is
+    #    # ignored.
     #    file:
     #    # variable is the name of an environment variable with the secret, instead of file.
     #    variable:
@@ -534,33 +552,36 @@ cluster:
     keysEvery: 10s
     # rotateEvery is how often this node replaces its outbound connections and revalidates all
     # certificates. Every peer then has to authenticate again, as after Remote.RotateConnections. It
-    # applies where there are certificates or secrets. Default 24 h; negative: only when keys
-    # change. Shorter limits how long a leaked key is of use.
+    # only applies if certificates or secrets are in use. Default 24 h; negative: only when keys
+    # change. A shorter interval limits how long a leaked key can be used.
     rotateEvery:
-    # access says which nodes are members, clients or observers, and what each of them may do here.
-    # Default: every node that is let in is a member.
+    # access specifies which peers are members, clients or observers, and what each class may do on
+    # this node. Default: every node that is accepted is a member.
     access:
-      # default is the class of nodes that no certificate or secret assigns to one. Default Member.
+      # default is the class of peers whose class isn't determined by a certificate or a secret.
+      # Default Member.
       default: member
-      # certificates assign classes by the names in certificates; the first match counts. If
-      # TLS.Allow is set, it has to allow these nodes too.
+      # certificates assign classes to peers by the names in their certificates. The first match
+      # applies. If TLS.Allow is set, it has to allow these peers too.
       certificates:
       #  -
-      #    # name is a pattern as in TLS.Allow.
+      #    # name is a pattern for a name in the peer's certificate, with the syntax of TLS.Allow.
       #    name:
       #    class: member
-      # clientSecrets and observerSecrets are the secrets of clients and observers, as
-      # Config.Secrets are the secrets of members. A client sets its secret as Config.Secrets on its
-      # own node. At most two each, and only together with Config.Secrets. See Remote.SetSecretsOf.
+      # clientSecrets and observerSecrets are the secrets that authenticate a peer as a Client or an
+      # Observer. That peer sets the secret as its own Config.Secrets. Each list holds at most two
+      # secrets, and requires that Config.Secrets is set on this node. See Remote.SetSecretsOf.
       clientSecrets:
       #  -
-      #    # file is a file with the secret. White space at its ends doesn't count.
+      #    # file is the path of a file that contains the secret. Leading and trailing white space is
+      #    # ignored.
       #    file:
       #    # variable is the name of an environment variable with the secret, instead of file.
       #    variable:
       observerSecrets:
       #  -
-      #    # file is a file with the secret. White space at its ends doesn't count.
+      #    # file is the path of a file that contains the secret. Leading and trailing white space is
+      #    # ignored.
       #    file:
       #    # variable is the name of an environment variable with the secret, instead of file.
       #    variable:
@@ -571,8 +592,8 @@ cluster:
       # stop lists the classes that may stop the actors that they may send to: by PoisonPill, Kill
       # or StopActor, or by messages of a type registered with codec.PermissionStop. Default none.
       stop:
-      # select lists the classes that may send to selections (actor.System.Select). These reach
-      # every actor here, whatever exported says. Default none.
+      # select lists the classes that may send to selections (actor.System.Select). A selection can
+      # reach every actor on this node, regardless of exported. Default none.
       select:
       # spawn lists the classes that may start the actors offered by Remote.Offer. Default none.
       spawn:
@@ -581,17 +602,18 @@ cluster:
     #transport:
     #  # dialTimeout bounds one attempt to connect. Default 5 s.
     #  dialTimeout: 5s
-    #  # writeTimeout is how long the other end may accept none of the written bytes before the
-    #  # connection is given up. Default 10 s.
+    #  # writeTimeout is how long a write may be blocked, because the peer accepts no data, before
+    #  # the connection is closed. Default 10 s.
     #  writeTimeout: 10s
-    #  # poll is how long a connection keeps polling after data has arrived, before its thread
-    #  # sleeps. Messages that follow each other that closely arrive sooner, because no thread has to
-    #  # be woken. Default 0: up to 100 µs, while that mostly finds something and no other
-    #  # connection is receiving. A positive time is always spent: each connection with traffic keeps
-    #  # a processor busy for that long, which slows everything down on machines with few processors.
-    #  # Negative: don't poll. It takes effect on Linux, and without TLS.
+    #  # poll is how long a connection busy-polls for more input after data has arrived, before its
+    #  # thread sleeps. Polling lowers the latency of closely spaced messages, because no thread has
+    #  # to be woken. Default 0: up to 100 µs, as long as polls mostly succeed and no other
+    #  # connection is receiving. A positive value polls unconditionally: each connection with
+    #  # traffic keeps a processor busy for that long, which slows down machines with few processors.
+    #  # A negative value disables polling. Poll only has an effect on Linux, and without TLS.
     #  poll:
-    #  # tls encrypts all connections and makes both ends prove who they are. Default nil: neither.
+    #  # tls encrypts all connections, and authenticates both ends. Default nil: the transport
+    #  # neither encrypts nor authenticates.
     #  tls:
     #    # certificate and key name the files with this node's certificate and private key.
     #    certificate:
@@ -600,127 +622,138 @@ cluster:
     #    authorities:
     #    # revocations is a file with the lists of revoked certificates. Default: none.
     #    revocations:
-    #    # allow are patterns, one of which must match a name in the other end's certificate, such as
-    #    # "*.shop.internal". Default empty: every certificate that an authority has issued.
+    #    # allow lists name patterns such as "*.shop.internal", one of which must match a name in the
+    #    # peer's certificate. Default empty: every certificate that an authority has issued.
     #    allow:
-    # frameMax is the largest message that travels on the ordinary connections. Both nodes must
-    # allow its size. Larger frames delay the messages behind them and let a peer claim more memory.
-    # At least 4 KiB. Default 256 KiB.
+    # frameMax is the size of the largest message that is sent in one piece, on the ordinary
+    # connections. The smaller of the two nodes' limits applies. Larger frames delay the messages
+    # behind them, and let a peer occupy more memory. At least 4 KiB. Default 256 KiB.
     frameMax: 256KiB
-    # largeMax is the largest message that is sent or accepted at all. Both nodes must allow its
-    # size. Messages larger than frameMax travel in parts on a separate connection. They keep their
-    # order with the other messages for their receiver, and don't delay other receivers. A node
-    # grants all its peers together room for four such messages at a time. Types have their own
-    # limits, see codec.MaxSize. Default 64 MiB; negative: none are sent or accepted.
+    # largeMax is the size of the largest message that this node sends or accepts. The smaller of
+    # the two nodes' limits applies. Messages larger than frameMax are sent in parts on a separate
+    # connection. They stay in order with the other messages for their receiver, and don't delay
+    # other receivers. A node reserves at most four times largeMax for incoming large messages from
+    # all peers together. Message types have their own limits; see codec.MaxSize. Default 64 MiB;
+    # negative: no large messages are sent or accepted.
     largeMax: 64MiB
-    # largeBufferMax is how many bytes of large messages may wait for one node; 256 messages at
-    # most. Default largeMax.
+    # largeBufferMax is the size of the outbound buffer for large messages to one node. The buffer
+    # holds at most 256 messages. Default largeMax.
     largeBufferMax:
-    # largeTo are paths of actors whose messages all travel on the connection for large messages,
-    # whatever their size. That saves round trips if sizes alternate. "/user/images/*" means all
-    # children, "/user/images/**" everything below. At most 64. Default none.
+    # largeTo lists the paths of remote actors to which all messages are sent on the connection for
+    # large messages, regardless of size. If an actor receives both small and large messages, this
+    # saves the round trips that keep the two connections in order. "/user/images/*" matches all
+    # children, and "/user/images/**" all descendants. At most 64. Default none.
     largeTo:
     # connections is how many connections carry ordinary messages to one node. A receiver always
     # uses the same one, so its messages keep their order; all entities of a type count as one
     # receiver. More connections let a node with many processors decode in parallel; they share
     # bufferMax. From 1 to 16. Default 1.
     connections:
-    # compressFrom is the minimum size of bodies to compress (s2), if that makes them smaller and
-    # the other node accepts it. Lower saves network and costs processor time. Default 1 KiB;
-    # negative: never, and nothing compressed is accepted.
+    # compressFrom is the minimum size of a message body that is compressed with S2. A body is only
+    # sent compressed if that makes it smaller and the peer accepts compression. A lower value saves
+    # bandwidth and costs processor time. Default 1 KiB; negative: never, and nothing compressed is
+    # accepted.
     compressFrom: 1KiB
-    # backpressureTimeout is how long Tell waits when the buffer for a node is full and the node
-    # takes no messages. While the node takes messages, however slowly, Tell waits as long as it has
-    # to, so nothing is lost by sending too fast. Once a node has taken none for this long, Tell
-    # doesn't wait for it again until it does. TryTell and Ask never wait. Default 500 ms; negative:
+    # backpressureTimeout is how long Tell waits when the buffer for a peer is full and the peer
+    # reads no messages. As long as the peer keeps reading, however slowly, Tell waits without a
+    # limit, so sending too fast loses nothing. After the timeout, Tell doesn't wait for that peer
+    # again until the peer resumes reading. TryTell and Ask never wait. Default 500 ms; negative:
     # Tell doesn't wait either.
     backpressureTimeout:
     # bufferMax is the size of the outbound buffer for ordinary messages to one node. When the
     # buffer is full, Tell waits (see backpressureTimeout) and TryTell returns
-    # actor.ErrBackpressure. Asks and their answers may exceed a full buffer by a quarter. Larger
-    # hides slow nodes for longer, and costs up to twice as much memory for each of them. Default 4
-    # MiB.
+    # actor.ErrBackpressure. Asks and their answers may exceed the limit by a quarter. A larger
+    # buffer shields senders from a slow peer for longer, and each slow peer costs up to twice
+    # bufferMax in memory. Default 4 MiB.
     bufferMax: 4MiB
     # controlBufferMax is the size of the outbound buffer for control messages to one node. Default
     # 8 MiB.
     controlBufferMax: 8MiB
-    # memoryMax is the memory budget of this process. While a garbage collection would leave less
-    # than a tenth of it free, user messages from other nodes become dead letters here, with the
-    # reason DropOverloaded, and their askers get actor.ErrOverloaded. Control and system messages,
-    # types registered with codec.HighPriority and answers to asks of this node still pass. Other
-    # messages pass again once 15 % are free, after a second at least; see Overloaded. Lower leaves
-    # more to other processes, and refuses sooner. Default: the limit that the system's Memory has
-    # (GOMEMLIMIT) when remoting starts. If there is none, or memoryMax is negative, nothing is
-    # refused.
+    # memoryMax is the memory budget of this process. While live memory (the memory that a garbage
+    # collection can't free) exceeds 90 % of the budget, user messages from other nodes become dead
+    # letters with the reason DropOverloaded, and their askers receive actor.ErrOverloaded. Control
+    # and system messages, types registered with codec.HighPriority, and answers to this node's asks
+    # are still accepted. The refusal lasts at least a second, and until 15 % of the budget is free;
+    # see Overloaded. A lower value leaves more memory to other processes, and refuses messages
+    # sooner. Default: the limit of the system's Memory (GOMEMLIMIT) when remoting starts. If there
+    # is no such limit, or memoryMax is negative, nothing is refused.
     memoryMax:
-    # handshakeTimeout bounds connecting and the handshake. Default 5 s.
+    # handshakeTimeout is the time limit for opening a connection and completing its handshake.
+    # Default 5 s.
     handshakeTimeout: 5s
-    # frameTimeout is how long a frame may take from its first byte to its last. A connection that
-    # exceeds it is closed after once to twice that time. Shorter ends slow attackers sooner, and
-    # slow networks too. Default 10 s.
+    # frameTimeout is how long an incoming frame may take from its first byte to its last. A
+    # connection that exceeds the limit is closed within twice that time. A shorter timeout
+    # disconnects deliberately slow attackers sooner, but also peers on slow networks. Default 10 s.
     frameTimeout: 10s
-    # acceptRate is how many connections are accepted each second, half as many from one host.
-    # Connections beyond that are closed at once, and their nodes try again. Lower spares the
-    # processor, higher lets more nodes start at the same moment. Default 200; negative: no limit.
+    # acceptRate is the maximum number of connections that this node accepts per second. A single
+    # host may use half of that rate. Excess connections are closed immediately, and their dialers
+    # retry. A lower rate saves processor time, and a higher rate lets more nodes start
+    # simultaneously. Default 200; negative: no limit.
     acceptRate: 200
-    # deliverBy is how long messages wait for a connection before they become dead letters. Longer
-    # survives longer outages, and delivers older messages after them. Default 20 s.
+    # deliverBy is how long messages wait for a connection before they become dead letters. With a
+    # larger value, messages survive longer outages, but may be older when they arrive. Default 20
+    # s.
     deliverBy: 20s
     # giveUpAfter is how long system messages (watch, terminated, stop) may stay unacknowledged
     # before the peer is quarantined. Default 10 min, or 24 h in a cluster with zones.
     giveUpAfter:
-    # reconnectMax is the longest pause between attempts to connect. The first pause is 50 ms, each
-    # further one twice as long, less a random part of up to half. Shorter finds a node that is back
-    # sooner, and bothers one that isn't more often. Default 1 s.
+    # reconnectMax is the longest pause between attempts to connect. The pause starts at 50 ms and
+    # doubles after each attempt; random jitter shortens it by up to half. A smaller value
+    # reconnects sooner to a node that has recovered, but dials a node that is down more often.
+    # Default 1 s.
     reconnectMax: 1s
-    # streamTimeout detects connections that stay open but deliver nothing, as behind a faulty
-    # proxy. The kernel doesn't notice such a fault. streamTimeout is the time between pings on
-    # connections in use; a connection whose ping stays unanswered for as long is replaced. Shorter
-    # loses less, but must leave enough time for bufferMax bytes to get through the slowest line.
-    # Default 1 min.
+    # streamTimeout is the interval between pings on connections that are in use, and also the time
+    # limit for the answer. A connection whose ping isn't answered in time is replaced. This detects
+    # connections that stay open but deliver nothing, for example through a faulty proxy, which the
+    # kernel doesn't notice. A shorter timeout loses fewer messages, but must leave enough time to
+    # send bufferMax bytes over the slowest link. Default 1 min.
     streamTimeout: 1m
     # idleAfter is how long a connection without traffic stays open. It is closed within twice that
-    # time. Shorter frees sockets sooner, and the next message waits for a handshake. Default 5 min.
+    # time. A smaller value frees sockets sooner, but the next message has to wait for a new
+    # handshake. Default 5 min.
     idleAfter: 5m
     # forgetAfter is how long a peer may be idle before this node checks that the peer still exists.
-    # A peer that doesn't answer is declared gone. After twice that time its address is forgotten,
-    # together with the incarnations there that were declared gone: if one of them were still alive,
-    # it would be let in again. Connected nodes and members of a cluster are not probed. Shorter
-    # frees the memory of nodes that come and go sooner. Once 10 000 addresses are known, nodes idle
-    # for twice idleAfter are probed at once. Default 6 h.
+    # A peer that doesn't answer is declared gone. After twice that time, this node forgets the
+    # address, including which of its incarnations were declared gone; if one of them were still
+    # running, it could connect again. Connected peers and members of a cluster are not checked. A
+    # smaller value frees the memory for short-lived peers sooner. Once 10 000 addresses are known,
+    # peers that have been idle for twice idleAfter are checked immediately. Default 6 h.
     forgetAfter: 6h
-    # heartbeat is the time between heartbeats to nodes with watched actors. Shorter finds deaths
-    # sooner and costs traffic. Default 1 s.
+    # heartbeat is the interval between heartbeats to the nodes of watched actors. A shorter
+    # interval detects failures sooner, and causes more traffic. Default 1 s.
     heartbeat: 1s
     # acceptablePause is how much longer than usual a node's heartbeats may be missing before it is
-    # declared dead. Longer tolerates longer stalls, and finds deaths later by as much. Default 10
-    # s.
+    # declared dead. A larger value tolerates longer stalls, and delays the detection of failures by
+    # the same amount. Default 10 s.
     acceptablePause: 10s
     # flushTimeout is how long Remote.Flush and Remote.Close wait while no peer accepts any
-    # messages. Then it bounds, at 1 s or more, the end of connections. Longer tolerates longer
-    # pauses of other nodes, and delays the stop if one is dead. Default 1 s. With the default,
-    # Flush on a member of a cluster waits as long as the failure detector does.
+    # messages. Close then waits up to the same time again, but with a limit of at least 1 s, for
+    # the connections to close. A larger value tolerates longer pauses of peers, but delays the
+    # shutdown if a peer is dead. Default 1 s. With the default, Flush on a member of a cluster
+    # waits as long as the failure detector does.
     flushTimeout: 1s
 
-# management configures access over HTTP, for management.Start.
+# management configures the HTTP management API, for management.Start.
 management:
   # listen is the address to serve on. Default "127.0.0.1:8558".
   listen: 127.0.0.1:8558
-  # advertise is the address by which others reach the management, such as
-  # "shop-1.example.com:8558", if that isn't listen: behind a proxy, in a container, or if listen
-  # names no host. Requests for its host are accepted, and Server.Advertised returns it, for
-  # directories. Default: the address that listen has led to.
+  # advertise is the address at which clients and other nodes reach the management server, such as
+  # "shop-1.example.com:8558". Set it if that address differs from listen: behind a proxy, in a
+  # container, or if listen names no host. The server accepts requests for this host name, and
+  # Server.Advertised returns the address for use in service discovery. Default: the address on
+  # which the server listens.
   advertise:
-  # socket is the path of a Unix socket to serve on as well. Only the user of this process, and
-  # root, can connect to it, and they send no token. It works only if token is set, and only with
-  # Start, not with Handler. Default: none.
+  # socket is the path of a Unix socket to serve on as well. Only the user of this process and root
+  # can connect to it, and they don't need to send the token. It works only if token is set, and
+  # only with Start, not with Handler. Default: none.
   socket:
   # token is the secret that authenticates clients. A client sends it as "Authorization: Bearer
-  # …", or as the password of basic authentication with any user name. It must have at least 16
-  # bytes. Without one, only health, metrics and an empty dashboard are served, and other nodes get
-  # no answers either.
+  # …", or as the password of basic authentication with any user name. It must be at least 16
+  # bytes long. Without a token, the server provides only the health probes, the metrics and an
+  # empty dashboard, and doesn't answer management requests from other nodes.
   #token:
-  #  # file is a file with the secret. White space at its ends doesn't count.
+  #  # file is the path of a file that contains the secret. Leading and trailing white space is
+  #  # ignored.
   #  file:
   #  # variable is the name of an environment variable with the secret, instead of file.
   #  variable:
@@ -731,9 +764,9 @@ management:
   # feeds, outboxes, sagas and shard placement, and can stop actors and send messages to actors.
   # Default false.
   writes: false
-  # hosts are the names by which clients reach the node, besides its addresses and "localhost".
-  # Requests for other hosts are refused, because another site may have tricked a browser into
-  # sending them.
+  # hosts are the DNS names that clients may use to reach the node, in addition to IP addresses and
+  # "localhost". Requests with any other Host header are refused, because another website may have
+  # tricked a browser into sending them (DNS rebinding).
   hosts:
   # tls configures encryption. Default nil: none.
   #tls:
@@ -747,32 +780,35 @@ management:
   #  # serverName is the name that the server's certificate must have. Default: the host that is
   #  # called.
   #  serverName:
-  #  # clientCertificates makes this server refuse clients without a certificate of one of the
-  #  # authorities.
+  #  # clientCertificates makes this server refuse clients that have no certificate issued by one of
+  #  # the authorities.
   #  clientCertificates: false
-  # certificates are the names in client certificates that give access without a token. TLS has to
-  # ask for certificates and verify them. Default: every client needs the token.
+  # certificates lists the names of the client certificates that grant access without a token. The
+  # TLS field must be configured to request and verify client certificates. Default: every client
+  # needs the token.
   certificates:
   # accepted are the doctor's rules to silence on this node, such as "one-seed". See package
   # management/doctor. Default: none.
   accepted:
-  # reportsIn is a folder to which the node writes a diagnostics archive if it ends without leaving,
-  # as when it is downed. It needs token. Default: none is written.
+  # reportsIn is a folder to which the node writes a diagnostics archive if it stops without leaving
+  # the cluster gracefully, for example because it was downed. It needs token. Default: none is
+  # written.
   reportsIn:
-  # reportOn is a signal, such as SIGUSR1, that makes the node write to reportsIn. SIGQUIT is
-  # refused, because it makes Go print all stacks and end the process, and so are those that stop a
-  # node. It needs reportsIn. Default: none.
+  # reportOn is a signal, such as SIGUSR1, that makes the node write a diagnostics archive to the
+  # folder reportsIn. SIGQUIT, SIGINT, SIGTERM and SIGKILL aren't allowed, because they terminate
+  # the process. It needs reportsIn. Default: none.
   #reportOn:
   # checkTimeout limits the total time of a request's health checks. Default 1 s.
   checkTimeout: 1s
-  # eventsMax is how many clients may listen to events at the same time. Default 100.
+  # eventsMax is the maximum number of clients that may stream cluster events or the live log at the
+  # same time. Default 100.
   eventsMax: 100
 
-# sharding has what all types of entities have in common.
+# sharding holds the sharding settings that apply to all entity types.
 sharding:
   # role is the role of the nodes that host entities; "" means all nodes. A node without the role
-  # only sends. Start sharding under this name on every node of the role: a node that omits this
-  # call hosts no shards, and no entity runs while that node is the oldest.
+  # can only send messages to entities. Call Start for this entity type on every node of the role: a
+  # node that omits the call hosts no shards, and no entity runs while that node is the oldest.
   role:
   # shards is the number of shards that the entities are divided into. Default 128. Ten times the
   # largest number of hosts is a good value: with fewer, hosts get unequal shares; with many more,
@@ -781,15 +817,16 @@ sharding:
   shards: 128
   # proxyOnly makes this node send to entities without hosting any, whatever its roles.
   proxyOnly: false
-  # passivateAfter is how long an entity may be idle before it is stopped; the stop may come up to
+  # passivateAfter is how long an entity may be idle before it is stopped; the stop may happen up to
   # 50 % later. Default 2 minutes; negative means never. A higher value keeps more entities in
   # memory; with a lower one, entities are started more often. Unless the value is negative, idle
-  # persistent entities also stop when three quarters of the memory are in use.
+  # persistent entities also stop when three quarters of the memory limit are in use.
   passivateAfter: 2m
-  # workMax is how long after its last message running work keeps an entity from being idle: calls
-  # of actor.Go, actor.GoWith and actor.AskThen that its messages have caused. After that time the
-  # work has handOffTimeout to end. Default 1 hour. A higher value suits longer jobs, but an entity
-  # with an endless loop stays for as long.
+  # workMax is how long background work can prevent an entity's passivation, counted from the
+  # entity's last message. Background work means the calls of actor.Go, actor.GoWith and
+  # actor.AskThen that the entity's messages have caused. After workMax, the work has handOffTimeout
+  # to finish. Default 1 hour. A higher value suits longer jobs, but also keeps an entity with an
+  # endless loop in memory for longer.
   workMax: 1h
   # entitiesMax is how many entities may run on this node. Default 0: any number. At the limit, the
   # node stops an entity, chosen by passivation, before it starts another entity. The limit is
@@ -799,17 +836,18 @@ sharding:
   # passivation chooses the entity to stop when entitiesMax is reached. Default lru.
   #passivation:
   #  # One of the following.
-  #  # lru stops the entity that has had no message for the longest time. It suits most loads, but
-  #  # fails if more entities than may run get messages in turn.
+  #  # lru stops the least recently used entity. It suits most workloads, but performs badly if
+  #  # messages cycle through more entities than may run.
   #  lru:
   #  # segmentedLRU is LRU in two parts. An entity begins in the first part, and its second message
   #  # moves it to the protected part, where entities that were used only once can't displace it.
   #  segmentedLRU:
-  #    # protected is the share of the protected part, above 0 and below 1. Default 0.8. A higher
-  #    # value favours frequently used entities, and a lower value favours new entities.
+  #    # protected is the fraction of the capacity that is reserved for entities that were used more
+  #    # than once, above 0 and below 1. Default 0.8. A higher value favours frequently used
+  #    # entities, and a lower value favours new entities.
   #    protected: 0.8
-  #  # mru stops the entity that had the most recent message before the new one. It suits loads that
-  #  # cycle through more entities than may run, and hardly any others.
+  #  # mru stops the most recently used entity when a new entity has to start. It suits workloads
+  #  # that cycle through more entities than may run, and hardly any others.
   #  mru:
   #  # lfu stops the entity that has had the fewest messages; in case of a tie, the entity idle
   #  # longest. New entities start with the message count of the last stopped entity, so formerly
@@ -824,54 +862,59 @@ sharding:
   #  # the window adapts to the load. (Einziger, Friedman and Manes, "TinyLFU: A Highly Efficient
   #  # Cache Admission Policy", 2017; and "Adaptive Software Cache Management", 2018.)
   #  tinyLFU:
-  #    # window is the initial share of the window, above 0 and up to 1. Default 0.01.
+  #    # window is the fraction of the capacity that is initially reserved for new entities, above 0
+  #    # and up to 1. Default 0.01.
   #    window: 0.01
   # bufferMax is how many messages may wait on this node, in total, for a shard's host to be known
-  # or an entity to start. Default 100 000. A single entity gets at most half of the buffer, and a
-  # single shard without a known host at most three quarters. The excess becomes dead letters with
-  # the reason "buffer full". Unhandled messages that move with their shard don't count. A higher
-  # value bridges longer outages, but takes more memory.
+  # or an entity to start. Default 100 000. A single entity may use at most half of the buffer, and
+  # a single shard without a known host at most three quarters. Further messages become dead letters
+  # with the reason "buffer full". Unhandled messages that move with their shard don't count. A
+  # higher value covers longer outages, but uses more memory.
   bufferMax: 100000
-  # handOffTimeout is how long the entities of a host that leaves or drains may take to finish their
-  # mailboxes, their stashes and the work of actor.Go and actor.AskThen; the timeout also limits
-  # those two calls when an entity is passivated. Default 8 s, or less if the node's shutdown allows
-  # less. After the timeout an entity is stopped, and its remaining messages follow it. If an entity
-  # still doesn't return from Receive, it starts nowhere else, and a node that is leaving stays in
-  # the cluster until the entity has returned or the process has ended. Start fails if a hand-off
-  # doesn't fit into the timeout of actor.PhaseClusterShardingRegion.
+  # handOffTimeout is how long entities may take to finish their work when their host leaves or
+  # drains. The work includes their mailboxes, their stashes and their calls of actor.Go and
+  # actor.AskThen. The timeout also limits those calls when an entity is passivated. Default 8 s, or
+  # less if the node's shutdown allows less. After the timeout an entity is stopped, and its
+  # remaining messages are sent to its next host. If an entity still doesn't return from Receive, it
+  # isn't started elsewhere, and a leaving node stays in the cluster until the entity returns or the
+  # process exits. Start fails if a hand-off doesn't fit into the timeout of
+  # actor.PhaseClusterShardingRegion.
   handOffTimeout:
-  # lingerTimeout is how long a busy entity may go on at its former host, when its shard has moved
-  # for balance or by Sharding.Move. Its work is then cancelled, as soon as its newest work has had
-  # handOffTimeout. Default 0: no limit, so the entity stays until it is at rest. A lower value
-  # relieves a busy host sooner, but interrupts more work; a value below handOffTimeout counts as
-  # handOffTimeout.
+  # lingerTimeout is how long a busy entity may keep running on its former host after a rebalance or
+  # Sharding.Move has moved its shard. After that time its work is cancelled, but not before its
+  # most recently started work has run for handOffTimeout. Default 0: no limit, so the entity stays
+  # until it is idle. A lower value relieves a busy host sooner, but interrupts more work; a value
+  # below handOffTimeout counts as handOffTimeout.
   lingerTimeout:
-  # wholeShards makes a shard move only when all its entities have stopped, so that they never run
-  # on two nodes. Use it if entities share state or a fence by shard. Idle entities then wait for
-  # their busy neighbours, and a rebalance leaves a shard where it is if the shard hasn't stopped
-  # within 30 % of handOffTimeout. leasePerShard implies wholeShards.
+  # wholeShards makes a shard move only when all its entities have stopped, so that they are never
+  # split between two nodes. Use it if the entities of a shard share state, or if a store checks
+  # epochs per shard instead of per entity. Idle entities then wait for the busy entities of their
+  # shard, and a rebalance leaves a shard where it is if the shard hasn't stopped within 30 % of
+  # handOffTimeout. leasePerShard implies wholeShards.
   wholeShards: false
-  # splitShards lets busy entities stay behind when their shard moves, even if the entities have
-  # called Entity.Shard and know their epoch. Set it if they share neither state nor a fence by
-  # shard. wholeShards and leasePerShard take precedence.
+  # splitShards lets busy entities stay behind when their shard moves, even if they have read both
+  # Entity.Shard and their epoch. Without it, Troupe assumes that such entities fence their writes
+  # per shard, and moves their shards as with wholeShards. Set it if the entities neither share
+  # state nor fence per shard. wholeShards and leasePerShard take precedence.
   splitShards: false
-  # backoff is how long an entity stays stopped after a failure; its messages wait, including those
-  # that were in its mailbox and stash. The pause doubles with every failure. An answered ask resets
-  # the default for panics in asks. Default 200 ms to 10 s, but 10 ms to at most 1 s after a panic
-  # in the handling of an ask. A Max below 200 ms also lowers the default Min.
+  # backoff is how long an entity stays stopped after a failure. Its messages wait, including those
+  # that were in its mailbox and stash. The delay doubles with each consecutive failure. Default 200
+  # ms to 10 s, but 10 ms to at most 1 s after a panic in the handling of an ask. That shorter delay
+  # is reset when the entity answers an ask. A Max below 200 ms also lowers the default Min.
   backoff:
     # min and max are the first and the longest delay.
     min:
     max:
-  # placement decides which hosts have which shards. Default leastShards. It should be the same on
-  # all nodes, because the coordinator uses its own node's placement.
+  # placement is the strategy that assigns shards to hosts. Default leastShards. It should be the
+  # same on all nodes, because the coordinator uses its own node's placement.
   #placement:
   #  # One of the following.
-  #  # leastShards gives a shard to the host with the fewest shards for its weight, and moves shards
-  #  # until the hosts' shares are in proportion to their weights. Among hosts with equal shares it
-  #  # prefers the host with the fewest shards of other types, so the sums are even too. When hosts
-  #  # have come or gone, it moves the shards whose entities have long work last. While some hosts
-  #  # are outdated, unassigned shards go to the other hosts, and assigned shards don't move.
+  #  # leastShards assigns a shard to the host with the fewest shards relative to its weight, and
+  #  # moves shards until the hosts' shares are proportional to their weights. Among hosts with equal
+  #  # shares, it prefers the host with the fewest shards of other entity types, so that the totals
+  #  # are balanced too. After hosts have joined or left, shards whose entities have long-running
+  #  # work are the last to be moved. While a rolling update is about to replace some hosts,
+  #  # unassigned shards go to the other hosts, and assigned shards don't move.
   #  leastShards:
   #    # absolute is the maximum number of shards that move at a time. 0 means that only relative
   #    # applies.
@@ -889,17 +932,17 @@ sharding:
   #    # limit is the maximum number of shards that move at a time. Default 10.
   #    limit: 10
   #  # leastLoad moves shards by their measured load, until no host has much more or much less load
-  #  # for its weight than the others. It is for types whose entities differ widely, so that equal
-  #  # numbers of shards aren't equal work. While there is hardly any load, or a host doesn't measure
-  #  # its load, the numbers of shards decide as with LeastShards. Set it on all hosts.
+  #  # than the others, relative to its weight. Use it if entities differ widely, so that equal
+  #  # numbers of shards don't mean equal work. While there is hardly any load, or a host doesn't
+  #  # measure its load, it balances the numbers of shards as LeastShards does. Set it on all hosts.
   #  leastLoad:
-  #    # memory makes the load of a shard the number of its running entities, which stands for their
-  #    # memory. By default the load is the time that the entities spend in Receive, which costs two
-  #    # readings of the clock for each message.
+  #    # memory makes the load of a shard the number of its running entities, as an estimate of their
+  #    # memory use. By default the load is the time that the entities spend in Receive, which costs
+  #    # two clock reads per message.
   #    memory: false
-  #    # churn is the fraction of all shards that may move for their load in a minute, above 0 and up
-  #    # to 1. Default 0.25. With a higher value, the hosts follow a change of the load sooner, but
-  #    # more entities have to recover.
+  #    # churn is the fraction of all shards that may be moved per minute to balance the load, above
+  #    # 0 and up to 1. Default 0.25. With a higher value, placement adapts to a change of the load
+  #    # sooner, but more entities have to recover.
   #    churn: 0.25
   # weight is the capacity of this node relative to the other hosts, 1 to 1 048 576, such as its
   # number of processors. Default 1. A node with twice the weight of another gets twice as many
@@ -916,19 +959,19 @@ sharding:
   # value, a paused process may run an entity for a moment beside its successor, whose epoch is
   # newer. With leases, the margin applies only if leasePerShard is set.
   removalMargin:
-  # leases is a store of leases, one for each node. A node hosts shards only while it has its lease,
-  # and the shards of a dead node start elsewhere when its lease has run out, instead of after
+  # leases is an optional lease store; if it is set, a node hosts shards only while it holds a
+  # lease. The shards of a dead node then start elsewhere when its lease expires, instead of after
   # removalMargin. The lease is checked before each message. So if all nodes use the same store, an
-  # entity begins no message after its successor has started, even if the old process was paused for
-  # long or has formed its own cluster. The price is that sharding depends on the store: a node
-  # stops its shards if its lease expires while the store is unreachable. Set leases on all nodes or
-  # on none, unless leaseFailover is set with it.
+  # entity doesn't begin to handle a message after its successor has started, even if the old
+  # process was paused for a long time or has formed its own cluster. The drawback is that sharding
+  # depends on the store: a node stops its shards if its lease expires while the store is
+  # unreachable. Set leases on all nodes or on none, unless leaseFailover is also set.
   #leases:
   #  # One of the following.
   #  # etcd: keys in etcd.
   #  etcd:
-  #    # endpoints are the addresses of etcd's members. Name all of them: a member that fails is then
-  #    # replaced by the next. Default "http://127.0.0.1:2379".
+  #    # endpoints are the addresses of etcd's members. List all members, so that the store can
+  #    # switch to another one after a failure. Default "http://127.0.0.1:2379".
   #    endpoints:
   #    # prefix is the prefix of the keys. Default "troupe/lease/".
   #    prefix: troupe/lease/
@@ -950,8 +993,8 @@ sharding:
   #      # serverName is the name that the server's certificate must have. Default: the host that is
   #      # called.
   #      serverName:
-  #      # clientCertificates makes this server refuse clients without a certificate of one of the
-  #      # authorities.
+  #      # clientCertificates makes this server refuse clients that have no certificate issued by one
+  #      # of the authorities.
   #      clientCertificates: false
   #  # kubernetes: leases of the Kubernetes API.
   #  kubernetes:
@@ -969,13 +1012,13 @@ sharding:
   #    account:
   #  # files: a folder on the machine that all nodes share.
   #  files:
-  # leaseFailover gives the shards of a silent host new homes as soon as its lease has run out,
-  # without waiting for downing: after 3.3 s, unless the host runs the coordinator. Use it for
-  # persistent entities. It needs leases, whose TTL is then 3 s unless lease.WithTTL sets another;
-  # package troupe gives persistent entities and sagas the leases of their journal's database. The
-  # price is that a pause of a process or an outage of the store of about 2.5 s restarts the
-  # entities, and loses the messages on their way to them. It may be turned on and off node by node,
-  # and takes effect for a host when the coordinator's node has it too. Default false.
+  # leaseFailover reassigns the shards of an unresponsive host as soon as its lease expires, without
+  # waiting for downing. Failover then takes 3.3 s, unless the host runs the coordinator. Use it for
+  # persistent entities. It requires leases, whose TTL is then 3 s unless lease.WithTTL sets
+  # another; for persistent entities and sagas, package troupe uses the journal's database as the
+  # lease store. The drawback is that a process pause or a store outage of about 2.5 s restarts the
+  # entities, and loses the messages in flight to them. The setting may be changed node by node, and
+  # takes effect for a host when the coordinator's node has it too. Default false.
   leaseFailover: false
   # leasePerShard gives each shard a lease of its own, in place of one for each node. Use it if two
   # clusters share the store, and each is to host the shards that the other doesn't. Each shard then
@@ -987,7 +1030,7 @@ sharding:
   # recovers from lost messages sooner.
   retryEvery: 2s
 
-# entityTypes has a section for each type of entities that differs from sharding, by the type's
-# name. A section has the keys of sharding, and takes from sharding what it doesn't mention. The
-# program applies it with config.Entities.
+# entityTypes overrides sharding for individual entity types, by the type's name. Each section
+# accepts the same keys as sharding, and inherits the values that it doesn't set. The program
+# applies a section by calling config.Entities.
 entityTypes:

@@ -126,7 +126,8 @@ func (d *Data) run(by driver, f func(c *core.Core, now time.Time) core.Output) {
 	}
 }
 
-// isIdle reports whether the replicator needs no tick before the next round of gossip. The caller must hold mu.
+// isIdle reports whether the replicator needs no tick before the next round of gossip. The caller
+// must hold mu.
 func (d *Data) isIdle() bool { return d.core.Idle() && d.replicas.Settled() }
 
 // finish wakes the goroutines that are waiting for the completed operations or the changed keys

@@ -27,13 +27,13 @@ func (d *Data) planLeave() error {
 	err := errors.Join(
 		d.sys.OnStop(actor.PhaseClusterLeave, "hand over "+title, func(ctx context.Context) error {
 			// The second hand-over reports failures.
-			_ = d.handOver(ctx, transit.Patience(d.sys, actor.PhaseClusterLeave))
+			_ = d.handOver(ctx, transit.DefaultStall(d.sys, actor.PhaseClusterLeave))
 			return nil
 		}),
 		d.sys.OnStop(actor.PhaseClusterExitingDone, "hand over the last changes of "+title, func(ctx context.Context) error {
 			defer handedOver.Open()
 			last.Store(d.seal())
-			return d.handOver(ctx, transit.Patience(d.sys, actor.PhaseClusterExitingDone))
+			return d.handOver(ctx, transit.DefaultStall(d.sys, actor.PhaseClusterExitingDone))
 		}),
 		d.sys.OnStop(actor.PhaseBeforeSystemTerminate, "store "+title, func(ctx context.Context) error {
 			return d.finishStoring(ctx, last.Load())

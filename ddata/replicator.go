@@ -90,8 +90,9 @@ func (r *replicator) Receive(ctx *actor.Context) {
 	}
 }
 
-// scheduleTick sets the timer for the next tick. An idle replicator skips the ticks before the next round of gossip,
-// because waking the process costs more than the gossip does. [Data.run] ends that pause when work arrives.
+// scheduleTick sets the timer for the next tick. An idle replicator skips the ticks before the next
+// round of gossip, because waking the process costs more than the gossip does. [Data.run] ends that
+// pause when work arrives.
 func (r *replicator) scheduleTick(ctx *actor.Context) {
 	d, wait := r.d, tickEvery
 	d.mu.Lock()

@@ -184,7 +184,7 @@ func (c controllerActor) queueFailed(ctx *actor.Context, cause error) {
 func (c controllerActor) update(ctx *actor.Context, change func()) {
 	c.mu.Lock()
 	change()
-	c.limitDemand(c.core.Open())
+	c.limitDemand(c.core.UnconfirmedCount())
 	out := c.core.Take()
 	// Accept after Take. An unblocked sender probably has more to send, and wakes the actor itself,
 	// so that its messages go out in one batch.

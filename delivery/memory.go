@@ -29,7 +29,7 @@ func (c *controller) sendItem(item core.Item, size int64) (id uint64, ok bool) {
 	if id, ok = c.core.Send(item); ok && size > 0 {
 		c.bytes.messages++
 		c.bytes.account.Force(&c.bytes.queue, size)
-		c.limitDemand(c.core.Open())
+		c.limitDemand(c.core.UnconfirmedCount())
 	}
 	return id, ok
 }

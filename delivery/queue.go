@@ -62,7 +62,7 @@ func (q storedQueue) Decide(b core.Backlog, command any) persistence.Effect[core
 			return persistence.Reply(q.None(), m, written{number: m.number, conflict: true})
 		}
 		effect := q.None()
-		if news := b.News(m.change); !news.IsEmpty() {
+		if news := b.Unapplied(m.change); !news.IsEmpty() {
 			effect = q.Persist(news)
 		}
 		return persistence.Reply(effect.Then(func(*actor.Context, core.Backlog) { q.conflict.Store(false) }), m, written{number: m.number})

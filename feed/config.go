@@ -79,8 +79,8 @@ type Config[M any] struct {
 	// BufferBytes is the total size of buffered records at which a partition is paused. Default
 	// 16 MiB.
 	BufferBytes int
-	// Parallelism is how many entities handle records of one partition at a time. Default 256. Lower it to
-	// protect a store that the entities share.
+	// Parallelism is how many entities handle records of one partition at a time. Default 256.
+	// Lower it to protect a store that the entities share.
 	Parallelism int
 	// Timeout is how long the feed waits for an entity to confirm a record, for a commit, or for
 	// DeadLetter, before it retries. Default 10 s, at least 1 s. With a lower value, records that

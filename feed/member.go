@@ -242,7 +242,8 @@ func (m *member) isolated(f func() error) error {
 	return err
 }
 
-// keepCommitting commits at intervals. A single failure is usual during a rebalance, and isn't reported.
+// keepCommitting commits at intervals. A single failure is usual during a rebalance, and isn't
+// reported.
 func (m *member) keepCommitting() {
 	for failures := 0; m.sleep(m.life, m.commitEvery); {
 		err := m.commit(m.life)

@@ -199,7 +199,8 @@ func (p *partition) add(ctx *actor.Context, f Fetch) {
 	p.window.add(f.Records)
 }
 
-// logID returns the name under which entities store their position in a partition. It must never change.
+// logID returns the name under which entities store their position in a partition. It must never
+// change.
 func logID(feed string, p Partition, topicID string) string {
 	b := wire.AppendString(wire.AppendString(wire.AppendString(nil, feed), p.Topic), topicID)
 	sum := sha256.Sum256(wire.AppendVarint(b, int64(p.Number)))

@@ -28,8 +28,9 @@ type SQL struct {
 	// block its successor. Default 10 s. SQLite has no such limit: a frozen process that holds the
 	// file's lock blocks all other processes.
 	IdleTimeout time.Duration
-	// Schema is the schema of the table in PostgreSQL, such as that of the journal. Applications that share a
-	// database need different schemas. Default: the search path, or "troupe" for a user who may not create tables there.
+	// Schema is the schema of the table in PostgreSQL, such as that of the journal. Applications
+	// that share a database need different schemas. Default: the search path, or "troupe" for a
+	// user who may not create tables there.
 	Schema string
 
 	refused atomic.Uint64

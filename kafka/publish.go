@@ -70,8 +70,8 @@ type Publisher struct {
 	idle []*producer // pool of unused producers; each concurrent call borrows one
 }
 
-// NewPublisher checks the config and returns a publisher. The publisher connects when it has events, and
-// disconnects when the system has stopped.
+// NewPublisher checks the config and returns a publisher. The publisher connects when it has
+// events, and disconnects when the system has stopped.
 func NewPublisher(sys *actor.System, cfg PublisherConfig) (*Publisher, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("kafka publisher: %w", err)

@@ -170,7 +170,8 @@ func (p *producer) flush(ctx context.Context, run []*kgo.Record) (rest []*kgo.Re
 	return rest, err
 }
 
-// lastConnect remembers why the last connection of a client has failed, because the client retries silently.
+// lastConnect remembers why the last connection of a client has failed, because the client retries
+// silently.
 type lastConnect struct{ err atomic.Pointer[error] }
 
 func (l *lastConnect) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {

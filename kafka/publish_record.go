@@ -30,7 +30,8 @@ const (
 	HeaderPart = "troupe-part"
 	// HeaderEventType is the wire name of the event's type.
 	HeaderEventType = "troupe-event-type"
-	// HeaderEventTime is when the event happened, in RFC 3339. The record's timestamp is when it was published.
+	// HeaderEventTime is when the event happened, in RFC 3339. The record's timestamp is when it
+	// was published.
 	HeaderEventTime = "troupe-event-time"
 )
 
@@ -77,7 +78,8 @@ func eventHeaders(e persistence.Envelope, part int, typeName string, extra []kgo
 
 var traceparentPattern = regexp.MustCompile(`^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$`)
 
-// appendTrace adds the headers of W3C Trace Context, or the header troupe-trace for another kind of trace.
+// appendTrace adds the headers of W3C Trace Context, or the header troupe-trace for another kind of
+// trace.
 func appendTrace(headers []kgo.RecordHeader, trace actor.Trace) []kgo.RecordHeader {
 	switch parent, state, _ := strings.Cut(string(trace), " "); {
 	case trace == "":

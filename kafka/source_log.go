@@ -111,7 +111,8 @@ func isolationLevel(client *kgo.Client) int8 {
 	return level
 }
 
-// readableEnd returns the offset after the last record that an isolation level lets a client read, or 0 if that is unknown.
+// readableEnd returns the offset after the last record that an isolation level lets a client read,
+// or 0 if that is unknown.
 func readableEnd(p *kgo.FetchPartition, isolation int8) int64 {
 	if isolation == readUncommitted {
 		return max(0, p.HighWatermark)
@@ -206,7 +207,8 @@ func (l topicLog) lookBack(ctx context.Context, duration string) (listing, error
 	return found, err
 }
 
-// list returns the first readable offset of each partition at or after a timestamp, and the version of the response.
+// list returns the first readable offset of each partition at or after a timestamp, and the version
+// of the response.
 func (l topicLog) list(ctx context.Context, timestamp func(n int32) int64) (listing, int16, error) {
 	asked := kmsg.ListOffsetsRequestTopic{Topic: l.topic}
 	for _, n := range l.partitions {

@@ -44,8 +44,9 @@ type Config struct {
 	// Values lets clients with the token read the values of distributed data, which may include
 	// user data. Default false: only keys with types and sizes are shown. It needs Token.
 	Values bool
-	// Writes enables the API routes that make changes. They cover membership, log levels, projections, feeds, outboxes, sagas and
-	// shard placement, and can stop actors and send messages to actors. Default false.
+	// Writes enables the API routes that make changes. They cover membership, log levels,
+	// projections, feeds, outboxes, sagas and shard placement, and can stop actors and send
+	// messages to actors. Default false.
 	Writes bool
 	// Hosts are the DNS names that clients may use to reach the node, in addition to IP addresses
 	// and "localhost". Requests with any other Host header are refused, because another website may

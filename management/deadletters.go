@@ -65,7 +65,8 @@ func (l *deadLetterLog) Deliver(event any, _ actor.PID) error {
 	return nil
 }
 
-// allowNext counts one dead letter against the per-second limit, and reports whether it may be recorded.
+// allowNext counts one dead letter against the per-second limit, and reports whether it may be
+// recorded.
 func (l *deadLetterLog) allowNext(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -63,7 +63,8 @@ type entityQuery struct {
 	isImplied bool
 }
 
-// name returns the persistence id of the entity, which is also its name as a receiver of durable messages.
+// name returns the persistence id of the entity, which is also its name as a receiver of durable
+// messages.
 func (q entityQuery) name() string { return q.typ + "/" + q.id }
 
 func (q entityQuery) timeout() time.Duration {

@@ -64,7 +64,7 @@ func (h feedsHandler) describe(s feed.Stats) adminapi.Feed {
 // rolling update, rather than because of a bad record.
 func (h feedsHandler) blameless(p feed.PartitionStats) bool {
 	switch {
-	case health.Of(h.cl).Latest().Unsettled(h.cl.Members()):
+	case health.Of(h.cl).Latest().InOutageOrRollout(h.cl.Members()):
 		return true
 	// If all members are reachable, the record may be the cause.
 	case errors.Is(p.Stalled, actor.ErrTimeout):

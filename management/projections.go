@@ -62,7 +62,7 @@ func (h projectionsHandler) statusOf(p projection.Instance, s projection.Status,
 		BehindSeconds: s.Behind.Seconds(), Handled: s.Handled, Skipped: s.Skipped, Trouble: s.Trouble,
 		Stopped: s.Stopped, Missed: s.Missed, FailingID: s.Failing.ID, FailingSeq: s.Failing.Seq,
 	}
-	b.Temporary = s.Failing.ID != "" && (s.Temporary || health.Of(h.cl).Latest().Unsettled(h.cl.Members()))
+	b.Temporary = s.Failing.ID != "" && (s.Temporary || health.Of(h.cl).Latest().InOutageOrRollout(h.cl.Members()))
 	if err != nil {
 		b.Trouble = err.Error()
 	}

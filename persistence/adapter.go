@@ -72,8 +72,9 @@ func ToJournal[New, Stored any](f func(New) Stored) Adapter {
 	return a
 }
 
-// Drop returns an adapter that leaves out the events stored under name. They aren't decoded,
-// so their type needn't exist any more. If name is a type's registered name, its aliases are dropped too.
+// Drop returns an adapter that leaves out the events stored under name. They aren't decoded, so
+// their type needn't exist any more. If name is a type's registered name, its aliases are dropped
+// too.
 func Drop(name string) Adapter { return Adapter{name: name} }
 
 // NewAdapters validates and combines adapters for a system with the registry reg. Register the

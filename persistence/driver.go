@@ -27,8 +27,8 @@ type DurableStore interface {
 	Close() error
 }
 
-// Diagnoser is an optional interface of a store: it reports dangerous settings of its database. A node calls it after its
-// start and at long intervals, and its doctor shows the results.
+// Diagnoser is an optional interface of a store: it reports dangerous settings of its database. A
+// node calls it after its start and at long intervals, and its doctor shows the results.
 type Diagnoser interface {
 	// Diagnose returns the database's current problems, if any. An error means that the check could
 	// not be made.
@@ -48,8 +48,8 @@ type Diagnosis struct {
 }
 
 // Driver opens the stores of one kind of database, so that a program can choose the database by
-// URL. The packages persistence/sqlite and persistence/postgres each have one. If a driver also has the method
-// DefaultURL() string, and the result isn't empty, a node without a URL opens that one.
+// URL. The packages persistence/sqlite and persistence/postgres each have one. If a driver also has
+// the method DefaultURL() string, and the result isn't empty, a node without a URL opens that one.
 type Driver interface {
 	// Accepts reports whether a URL or a path belongs to this kind of database.
 	Accepts(url string) bool

@@ -58,7 +58,7 @@ func (r *recovery) reset(deletion uint64) {
 // because of later writes by Troupe 0.3.
 func (r *recovery) completeErasure() error {
 	if gate, err := retention.Of(r.store.sys); err == nil {
-		r.erase = max(r.erase, gate.Owed(r.store.cfg.ID))
+		r.erase = max(r.erase, gate.PendingErasure(r.store.cfg.ID))
 	}
 	if r.erase == 0 || r.store.readOnly() {
 		return nil

@@ -36,7 +36,8 @@ func New[S, C, E any](behaviour Behaviour[S, C, E], cfg Config[S]) actor.Receive
 	return a
 }
 
-// statePointer is a *S, where S is the state of a behaviour. Unlike an S, a pointer fits an interface without an allocation.
+// statePointer is a *S, where S is the state of a behaviour. Unlike an S, a pointer fits an
+// interface without an allocation.
 type statePointer any
 
 // typedBehaviour gives the non-generic [entity] the operations that depend on a behaviour's state,
@@ -78,8 +79,9 @@ type signature struct {
 	snapshotter  bool // the behaviour is a Snapshotter
 }
 
-// eventSourced adapts a behaviour to an [entity], which does the work. A program compiles these methods for each of its
-// behaviours, so they only convert between types. They allocate nothing but new states.
+// eventSourced adapts a behaviour to an [entity], which does the work. A program compiles these
+// methods for each of its behaviours, so they only convert between types. They allocate nothing but
+// new states.
 type eventSourced[S, C, E any] struct {
 	entity    entity
 	behaviour Behaviour[S, C, E]

@@ -64,7 +64,8 @@ func (m *Memory) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint6
 	return head.Highest, nil
 }
 
-// release undoes the claim that created a head, unless something was stored or another claim has followed.
+// release undoes the claim that created a head, unless something was stored or another claim has
+// followed.
 func (m *Memory) release(id string, entry *memoryID, claims uint64, epoch actor.Epoch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -118,7 +118,8 @@ func (s *storage) logFault(ctx *actor.Context, err *Error) {
 	line.Msg("command refused, because its effect can't be stored")
 }
 
-// checkReplies warns if the effect of the current command answers another request, or leaves an ask without an answer.
+// checkReplies warns if the effect of the current command answers another request, or leaves an ask
+// without an answer.
 func checkReplies(ctx *actor.Context, p *plan) {
 	command := ctx.Message()
 	for _, s := range p.then {

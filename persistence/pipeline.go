@@ -435,8 +435,9 @@ func (e *entity) replyToRecord(ctx *actor.Context, c *command) {
 	}
 }
 
-// replyToDelivery stores the position of the delivery, and then replies. The entity can't see when a delivery is
-// confirmed, so the delivery counts as handled once it is decided, like a delivery that leads to events.
+// replyToDelivery stores the position of the delivery, and then replies. The entity can't see when
+// a delivery is confirmed, so the delivery counts as handled once it is decided, like a delivery
+// that leads to events.
 func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 	e.feeds.noteDelivery(c.id)
 	e.feeds.save(ctx, func() { e.reply(ctx, &c) })

@@ -48,7 +48,8 @@ func (e *entity) admitMessage(ctx *actor.Context, c *command, m *outbox.Posted) 
 	return true
 }
 
-// admitWithoutCommand stores the rejection of a message by an operator, or fails a message that can't be decoded.
+// admitWithoutCommand stores the rejection of a message by an operator, or fails a message that
+// can't be decoded.
 func (e *entity) admitWithoutCommand(ctx *actor.Context, c *command, absent relay.NoCommand) {
 	if absent.Err != nil {
 		c.record.Fail(absent.Err)

@@ -259,11 +259,12 @@ func (r *reminderSet) erasureEnded(ctx *actor.Context, err error) {
 	}
 }
 
-// maxOutdated is how many outdated reminders may wait for their removal. Further rows are dropped when they are due.
+// maxOutdated is how many outdated reminders may wait for their removal. Further rows are dropped
+// when they are due.
 const maxOutdated = 4096
 
-// removeRows removes reminders that aren't current, in the background. One removal runs at a time, so a slow
-// store doesn't cost a goroutine for each command.
+// removeRows removes reminders that aren't current, in the background. One removal runs at a time,
+// so a slow store doesn't cost a goroutine for each command.
 func (r *reminderSet) removeRows(ctx *actor.Context, outdated []string) {
 	store := r.store.reminderStore()
 	if store == nil || len(outdated) == 0 {

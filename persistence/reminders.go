@@ -10,8 +10,8 @@ import (
 // assign it to [Config].Reminders.
 type Reminders = remind.Handle
 
-// Reminder is a message from an entity to itself in the future; see [Effect.Remind]. Its fields have the
-// limits of those of reminder.Reminder.
+// Reminder is a message from an entity to itself in the future; see [Effect.Remind]. Its fields
+// have the limits of those of reminder.Reminder.
 type Reminder struct {
 	// Name identifies the reminder among those of its entity.
 	Name string

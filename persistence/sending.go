@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/outbox"
 )
 
-// An entity sends a durable message by adding a record to its append. The courier of its type reads the record from the journal, so the
-// entity neither tracks nor confirms the message.
+// An entity sends a durable message by adding a record to its append. The courier of its type reads
+// the record from the journal, so the entity neither tracks nor confirms the message.
 
 // prepareMessages runs before a command stores durable messages, and then continues with carryOut.
 // If necessary, it stores the marker from which the courier starts reading, and a key to encrypt an

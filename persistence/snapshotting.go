@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// snapshotter is the part of an [entity] that saves snapshots in the background, one at a time. A snapshot that falls
-// due in between is skipped.
+// snapshotter is the part of an [entity] that saves snapshots in the background, one at a time. A
+// snapshot that falls due in between is skipped.
 type snapshotter struct {
 	store  *storage
 	kept   []uint64 // sequence numbers of the snapshots known to be stored, oldest first

@@ -102,8 +102,8 @@ type wholeStates struct {
 	dropping bool // whether a background deletion of outdated states is running
 }
 
-// keepUnknown returns the payload of the next durable state, with the unknown fields of the stored state. A state
-// of another registered type starts without them.
+// keepUnknown returns the payload of the next durable state, with the unknown fields of the stored
+// state. A state of another registered type starts without them.
 func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byte) ([]byte, error) {
 	if w.original == nil {
 		return payload, nil
@@ -112,7 +112,7 @@ func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byt
 	if t, err := sys.Registry().Named(w.original.Name); err != nil || t.Name() != name {
 		return payload, nil
 	}
-	payload, report, err := w.store.counts.layouts.Keep(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
+	payload, report, err := w.store.counts.layouts.KeepUnknown(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
 	if errors.Is(err, fields.ErrAmbiguous) {
 		err = fmt.Errorf("%w; %s", err, keyHelp)
 	}

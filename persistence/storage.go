@@ -56,8 +56,8 @@ func (s *storage) check() error {
 	return nil
 }
 
-// checkRegistered returns an error for a type that isn't registered. The implementations of an interface are checked
-// when they first appear.
+// checkRegistered returns an error for a type that isn't registered. The implementations of an
+// interface are checked when they first appear.
 func (s *storage) checkRegistered(t reflect.Type) error {
 	if t.Kind() == reflect.Interface {
 		return nil

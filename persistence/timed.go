@@ -14,10 +14,12 @@ import (
 //		persistence.Timed
 //	}
 //
-// The actor sets Now just before each call of Decide, so Decide stays a pure function. A test that calls Decide, or
-// persistencetest.Play, sets Now itself. Now is never encoded, so a command may gain Timed in a rolling update.
+// The actor sets Now just before each call of Decide, so Decide stays a pure function. A test that
+// calls Decide, or persistencetest.Play, sets Now itself. Now is never encoded, so a command may
+// gain Timed in a rolling update.
 type Timed struct {
-	// Now is the time by the clock of the actor's system, in UTC. The clocks of an entity's successive hosts may differ.
+	// Now is the time by the clock of the actor's system, in UTC. The clocks of an entity's
+	// successive hosts may differ.
 	Now time.Time `msgpack:"-" json:"-"`
 }
 
@@ -25,7 +27,8 @@ func (Timed) isTimed() {}
 
 func (t *Timed) timed() *Timed { return t }
 
-// stampCommand sets the time in the current command, if the command embeds [Timed]. The sender's value doesn't change.
+// stampCommand sets the time in the current command, if the command embeds [Timed]. The sender's
+// value doesn't change.
 func (e *entity) stampCommand(ctx *actor.Context) {
 	if _, ok := ctx.Message().(interface{ isTimed() }); ok {
 		setTime(e.currentCommand(), ctx.Now().UTC())

@@ -22,7 +22,8 @@ import (
 // removed it. Snapshots list obsolete fields separately. A release that knows an obsolete field
 // skips snapshots only as far back as the events can still be replayed.
 
-// ignoredFields lists the stored fields that had no effect on a state, because this release or an earlier one lacks them.
+// ignoredFields lists the stored fields that had no effect on a state, because this release or an
+// earlier one lacks them.
 type ignoredFields []fields.Path
 
 // omissions lists the stored fields that were ignored when a state was built, because the program's
@@ -86,8 +87,8 @@ func cutIgnored(outcomes []outcome, number uint64) (f ignoredFields, others []ou
 	return f, outcomes[1:]
 }
 
-// stillIgnored divides the fields that a snapshot lists into those that this release lacks and those that it knows. It omits
-// the fields that were removed on purpose since.
+// stillIgnored divides the fields that a snapshot lists into those that this release lacks and
+// those that it knows. It omits the fields that were removed on purpose since.
 func (a archive) stillIgnored(listed ignoredFields) (still, known ignoredFields) {
 	for _, path := range listed {
 		switch status := a.counts.layouts.Status(a.sys.Registry(), path); {
@@ -114,7 +115,8 @@ func (s *storage) addUnknown(paths []fields.Path, name string, payload []byte) [
 	return s.counts.layouts.Unknown(s.sys.Registry(), paths, name, payload)
 }
 
-// ifUnknownFields returns the name and the payload of a stored state if it has unknown fields, and otherwise nil.
+// ifUnknownFields returns the name and the payload of a stored state if it has unknown fields, and
+// otherwise nil.
 func (s *storage) ifUnknownFields(stored *Event) *Event {
 	if len(s.addUnknown(nil, stored.Name, stored.Payload)) == 0 {
 		return nil

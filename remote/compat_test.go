@@ -84,7 +84,7 @@ func TestANodeOfTheNextVersion(t *testing.T) {
 				net := memnet.New()
 				present, stopPresent := startNode(t, net, "present:1", 7)
 				next, stopNext := startNode(t, net, "next:1", 8)
-				next.self.Can.Version = nextVersion
+				next.self.Capabilities.Version = nextVersion
 				from, to := present, next
 				if newDials {
 					from, to = next, present
@@ -94,7 +94,7 @@ func TestANodeOfTheNextVersion(t *testing.T) {
 				synctest.Wait()
 				require.Equal(t, []any{"hello"}, *heard)
 				p, _ := from.peer(to.Addr(), Member)
-				require.EqualValues(t, proto.Version, p.known.Load().present.Can.Version)
+				require.EqualValues(t, proto.Version, p.known.Load().present.Capabilities.Version)
 				stopNext()
 				stopPresent()
 			})

@@ -53,7 +53,8 @@ type Config struct {
 	// Access specifies which peers are members, clients or observers, and what each class may do on
 	// this node. Default: every node that is accepted is a member.
 	Access Access
-	// Transport is the network transport between nodes. Default [transport.TCP], which encrypts if its TLS is set.
+	// Transport is the network transport between nodes. Default [transport.TCP], which encrypts if
+	// its TLS is set.
 	Transport transport.Transport
 
 	// FrameMax is the size of the largest message that is sent in one piece, on the ordinary
@@ -75,10 +76,10 @@ type Config struct {
 	// saves the round trips that keep the two connections in order. "/user/images/*" matches all
 	// children, and "/user/images/**" all descendants. At most 64. Default none.
 	LargeTo []string
-	// Connections is how many connections carry ordinary messages to one node. A receiver
-	// always uses the same one, so its messages keep their order; all entities of a type count as one receiver.
-	// More connections let a
-	// node with many processors decode in parallel; they share BufferMax. From 1 to 16. Default 1.
+	// Connections is how many connections carry ordinary messages to one node. A receiver always
+	// uses the same one, so its messages keep their order; all entities of a type count as one
+	// receiver. More connections let a node with many processors decode in parallel; they share
+	// BufferMax. From 1 to 16. Default 1.
 	Connections int
 	// CompressFrom is the minimum size of a message body that is compressed with S2. A body is only
 	// sent compressed if that makes it smaller and the peer accepts compression. A lower value
@@ -97,7 +98,8 @@ type Config struct {
 	// buffer shields senders from a slow peer for longer, and each slow peer costs up to twice
 	// BufferMax in memory. Default 4 MiB.
 	BufferMax int
-	// ControlBufferMax is the size of the outbound buffer for control messages to one node. Default 8 MiB.
+	// ControlBufferMax is the size of the outbound buffer for control messages to one node. Default
+	// 8 MiB.
 	ControlBufferMax int
 
 	// MemoryMax is the memory budget of this process. While live memory (the memory that a garbage

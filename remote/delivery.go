@@ -91,10 +91,10 @@ func (d *delivery) message(body []byte) error {
 }
 
 func (d *delivery) unpack(body []byte) ([]byte, error) {
-	if d.who.Can.Features&proto.FeatureS2 == 0 {
+	if d.who.Capabilities.Features&proto.FeatureS2 == 0 {
 		return nil, fmt.Errorf("%w: a compressed body, which was not agreed on", proto.ErrMalformed)
 	}
-	return proto.Unpack(body, max(d.node.self.FrameMax, d.node.self.Can.LargeMax))
+	return proto.Unpack(body, max(d.node.self.FrameMax, d.node.self.Capabilities.LargeMax))
 }
 
 // deliver decodes m and passes it to its receiver, or reports it as a dead letter. It only returns

@@ -94,8 +94,8 @@ type KeysLoaded struct {
 	Ended int
 }
 
-// ConnectionRotated is published when a connection that this node had dialed was replaced by a new one; see
-// [Remote.RotateConnections].
+// ConnectionRotated is published when a connection that this node had dialed was replaced by a new
+// one; see [Remote.RotateConnections].
 type ConnectionRotated struct {
 	Addr string
 	// Control is true if the replaced connection was the one for control messages.

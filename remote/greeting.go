@@ -67,14 +67,14 @@ func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, chall
 	if !ok {
 		return nil, nil, &dialerRefusal{who: h.From, why: no}
 	}
-	h.From.Can = g.node.self.Can.Common(h.Capabilities())
+	h.From.Capabilities = g.node.self.Capabilities.Common(h.Capabilities())
 	if len(g.node.currentSecrets()) == 0 {
 		return &h, nil, nil
 	}
 	if h.Features&proto.FeatureSecret == 0 {
 		return nil, nil, &dialerRefusal{who: h.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "this node demands a shared secret; give that one a Config.Secrets"}}
 	}
-	c := proto.AppendChallenge(nil, proto.Challenge{Version: h.From.Can.Version, Nonce: newNonce()})
+	c := proto.AppendChallenge(nil, proto.Challenge{Version: h.From.Capabilities.Version, Nonce: newNonce()})
 	g.asked = &unproved{hello: h, said: proto.NewTranscript(body, c[proto.HeaderSize+1:], channelBinding(g.conn))}
 	return nil, c, nil
 }

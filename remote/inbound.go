@@ -471,7 +471,7 @@ func (i *inbound) welcome() {
 	i.timer.Stop()
 	i.open.Store(true)
 	i.reply(proto.Seal(proto.AppendWelcome(nil, proto.Welcome{
-		Version: i.who.Can.Version, From: i.node.self, Features: i.who.Can.Features, LargeMax: i.node.self.Can.LargeMax,
+		Version: i.who.Capabilities.Version, From: i.node.self, Features: i.who.Capabilities.Features, LargeMax: i.node.self.Capabilities.LargeMax,
 	}), i.greeting.session.Load()))
 }
 

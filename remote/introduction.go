@@ -32,7 +32,7 @@ func (r *acceptorRefusal) Error() string { return r.why.Text }
 // introduce starts a handshake as the dialer. It adds the identity and capabilities of n to the
 // hello h, and returns the handshake state and the first bytes to write.
 func introduce(n *node, secret Secret, h proto.Hello) (introduction, []byte) {
-	can := n.self.Can
+	can := n.self.Capabilities
 	h.Version, h.Oldest, h.From, h.Features, h.LargeMax = can.Version, proto.OldestVersion, n.self, can.Features, can.LargeMax
 	if !secret.IsZero() {
 		h.Features |= proto.FeatureSecret
@@ -66,7 +66,7 @@ func (g *introduction) welcomed(body []byte) (*proto.Identity, error) {
 			return nil, otherSecret("does not prove that it knows the shared secret: give both nodes the same secret")
 		}
 	}
-	w, err := proto.ReadWelcome(body, g.self.Can.Version)
+	w, err := proto.ReadWelcome(body, g.self.Capabilities.Version)
 	if _, ok := errors.AsType[*proto.VersionError](err); ok {
 		return nil, preRelease()
 	}
@@ -76,7 +76,7 @@ func (g *introduction) welcomed(body []byte) (*proto.Identity, error) {
 	if no, ok := proto.CheckWelcome(*g.self, g.addr, w); !ok {
 		return nil, &acceptorRefusal{no}
 	}
-	w.From.Can = g.self.Can.Common(w.Capabilities())
+	w.From.Capabilities = g.self.Capabilities.Common(w.Capabilities())
 	return &w.From, nil
 }
 
@@ -89,7 +89,7 @@ func (g *introduction) challenged(conn transport.Conn, body []byte) ([]byte, err
 	if g.session != nil {
 		return nil, fmt.Errorf("%w: a second challenge", proto.ErrMalformed)
 	}
-	if _, err := proto.ReadChallenge(body, g.self.Can.Version); err != nil {
+	if _, err := proto.ReadChallenge(body, g.self.Capabilities.Version); err != nil {
 		return nil, err
 	}
 	g.session = proto.NewSession(g.secret.material(), proto.NewTranscript(g.hello, body, channelBinding(conn)))

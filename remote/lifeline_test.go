@@ -102,7 +102,7 @@ func TestLifelineIsDeclinedQuietly(t *testing.T) {
 		dials   uint64
 	}{
 		"by a node without the setting": {func(*endpoint) {}, 10},
-		"by an older release":           {func(b *endpoint) { b.self.Can.Features &^= proto.FeatureLifelines }, 0},
+		"by an older release":           {func(b *endpoint) { b.self.Capabilities.Features &^= proto.FeatureLifelines }, 0},
 	} {
 		t.Run(title, func(t *testing.T) {
 			monitoring(t, c.prepare, func(t *testing.T, _ *memnet.Network, a, b *endpoint) {

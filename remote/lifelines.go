@@ -213,7 +213,7 @@ func supportOf(p *peer, uid uint64) assoc.Support {
 	switch present := p.known.Load().present; {
 	case present.UID != uid:
 		return assoc.SupportUnknown
-	case present.Can.Features&proto.FeatureLifelines == 0:
+	case present.Capabilities.Features&proto.FeatureLifelines == 0:
 		return assoc.Unsupported
 	}
 	return assoc.Supported

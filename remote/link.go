@@ -214,7 +214,7 @@ func (l *link) encodeLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, 
 // and the results for Send. Otherwise it returns false, and leaves the frame in s unchanged.
 func (l *link) follow(s *scratchBuffer, d *draft, msg any, from actor.PID, mode queue.Mode, known *incarnations) (bool, *actor.Latch, error) {
 	to := d.receiver(msg)
-	if !l.peer.large.Leads(to) {
+	if !l.peer.large.HasUnconfirmed(to) {
 		return false, nil, nil
 	}
 	large, own := *d, l.peer.node.scratch()
@@ -246,7 +246,7 @@ func (l *link) IsReady() bool {
 func (l *link) TakesNotices() (takes, known bool) {
 	present := &l.peer.known.Load().present
 	known = present.UID != 0 && (l.to.UID == 0 || l.to.UID == present.UID)
-	return known && present.Can.Features&proto.FeatureNotices != 0, known
+	return known && present.Capabilities.Features&proto.FeatureNotices != 0, known
 }
 
 // SendCause notifies the remote ask that the handler of its request has failed, if the peer
@@ -274,7 +274,7 @@ func (l *link) SendCause(notice any) {
 // support it. An older release would fail the ask on receiving the notice.
 func (l *link) offerCause(notice any) {
 	takes, _ := l.TakesNotices()
-	if takes && l.peer.known.Load().present.Can.Features&proto.FeatureCauses != 0 {
+	if takes && l.peer.known.Load().present.Capabilities.Features&proto.FeatureCauses != 0 {
 		_, _ = l.Send(notice, actor.PID{}, false) // a lost notice isn't reported as a dead letter
 	}
 }

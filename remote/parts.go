@@ -39,7 +39,7 @@ type parts struct {
 func (p *parts) add(body []byte, isRefused func(head []byte) bool) (message []byte, whole bool, err error) {
 	p.mu.Lock()
 	if p.assembly == nil {
-		p.assembly = proto.NewAssembly(p.node.self.Can.LargeMax)
+		p.assembly = proto.NewAssembly(p.node.self.Capabilities.LargeMax)
 	}
 	discarded := p.assembly.Discarded()
 	message, err = p.assembly.Add(body)
@@ -65,8 +65,8 @@ func (p *parts) next() {
 	p.grant()
 }
 
-// requestMemory requests total bytes from the memory budget for a message whose first part has arrived, and
-// starts the timer that detects a stall.
+// requestMemory requests total bytes from the memory budget for a message whose first part has
+// arrived, and starts the timer that detects a stall.
 func (p *parts) requestMemory(total int) {
 	p.mu.Lock()
 	if p.over {

@@ -48,7 +48,7 @@ func TestAFailureReachesAnAskerThatHasNotBeenMet(t *testing.T) {
 				asker, stopAsker := startNode(t, net, "asker:1", 1)
 				defer stopAsker()
 				if c.lacksCauses {
-					asker.self.Can.Features &^= proto.FeatureCauses
+					asker.self.Capabilities.Features &^= proto.FeatureCauses
 				}
 
 				_, err := actor.AskAs[string](context.Background(), asker.sys.RefAt("middle:1", "/user/forwarder"), "work")

@@ -20,7 +20,8 @@ func (p *peer) receipt(lane proto.LaneID, broken bool) *actor.Latch {
 	return read
 }
 
-// receipts returns a latch that opens when all user messages sent to the peer so far were read, or are lost.
+// receipts returns a latch that opens when all user messages sent to the peer so far were read, or
+// are lost.
 func (p *peer) receipts() *actor.Latch {
 	var each []*actor.Latch
 	for k := range p.lanes {
@@ -31,8 +32,8 @@ func (p *peer) receipts() *actor.Latch {
 	return allOf(each)
 }
 
-// controlReceipt returns a latch that opens when the control messages sent to the peer so far were read, or the
-// current control connection has ended. The latch doesn't wait for another connection.
+// controlReceipt returns a latch that opens when the control messages sent to the peer so far were
+// read, or the current control connection has ended. The latch doesn't wait for another connection.
 func (p *peer) controlReceipt() *actor.Latch {
 	settled := &actor.Latch{}
 	p.post(func(*assoc.Association, time.Time) {

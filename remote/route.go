@@ -38,7 +38,7 @@ func (b *sendQueues) largeForm(known *incarnations) *proto.Form {
 // compression if both nodes support it.
 func (b *sendQueues) formFor(peer proto.Identity) *proto.Form {
 	f := &proto.Form{}
-	if peer.Can.Features&proto.FeatureS2 != 0 {
+	if peer.Capabilities.Features&proto.FeatureS2 != 0 {
 		f.S2 = b.node.cfg.CompressFrom
 	}
 	return f
@@ -69,7 +69,7 @@ func (b *sendQueues) frameMaxOf(known *incarnations) int {
 // returns this node's own limit.
 func (b *sendQueues) largeMaxOf(known *incarnations) int {
 	if known.present.UID == 0 {
-		return b.node.self.Can.LargeMax
+		return b.node.self.Capabilities.LargeMax
 	}
-	return known.present.Can.LargeMax
+	return known.present.Capabilities.LargeMax
 }

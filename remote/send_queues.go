@@ -134,7 +134,7 @@ func (b *sendQueues) dropFrames(frames [][]byte, reason actor.DropReason, cause 
 func (b *sendQueues) sendInParts(peer proto.Identity, lane proto.LaneID, frames [][]byte) (demand bool) {
 	for _, f := range frames {
 		reason, cause := actor.DropTooLarge, error(tooLarge{size: len(f), most: peer.FrameMax, node: b.addr})
-		if lane.Stream() == proto.StreamOrdinary && proto.Kind(f[0]) == proto.KindMessage && len(f) <= peer.Can.LargeMax {
+		if lane.Stream() == proto.StreamOrdinary && proto.Kind(f[0]) == proto.KindMessage && len(f) <= peer.Capabilities.LargeMax {
 			result := b.large.Put(withLength(f), 0)
 			demand = demand || result.Demand
 			if result.Status == queue.Queued {

@@ -242,7 +242,7 @@ func stopOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error 
 // acknowledged the actor's last messages; see [lastMessages]. The number of rounds is limited,
 // because an owner may never stop sending. The caller ends ctx if the owners' nodes fall silent.
 func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID, last *lastMessages, arrivals func() uint64) {
-	for round := range int(transit.Patience(sys, actor.PhaseClusterExiting) / lastMessagesWait) {
+	for round := range int(transit.DefaultStall(sys, actor.PhaseClusterExiting) / lastMessagesWait) {
 		owned, err := actor.Ask(ctx, spawner, listOwned{})
 		if err != nil || len(owned) == 0 {
 			return

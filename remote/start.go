@@ -51,7 +51,7 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 		releaseKeys, err = cfg.Keys.RequireAddr(addr)
 	}
 	if err == nil {
-		r.self = proto.Identity{System: sys.Name(), Addr: addr, UID: sys.UID(), Cluster: cfg.Cluster, Fingerprint: sys.Registry().Fingerprint(), FrameMax: cfg.FrameMax, Can: cfg.capabilities(), Release: release.Current()}
+		r.self = proto.Identity{System: sys.Name(), Addr: addr, UID: sys.UID(), Cluster: cfg.Cluster, Fingerprint: sys.Registry().Fingerprint(), FrameMax: cfg.FrameMax, Capabilities: cfg.capabilities(), Release: release.Current()}
 		r.port, err = sys.Attach(addr, r.linkTo)
 	}
 	if err != nil {

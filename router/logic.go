@@ -154,7 +154,8 @@ func (p smallest) Pick(any) int {
 	return p.random.IntN(p.n)
 }
 
-// leastLoaded returns the first of n routees that has the fewest messages, or 0 and false if no load is known.
+// leastLoaded returns the first of n routees that has the fewest messages, or 0 and false if no
+// load is known.
 func leastLoaded(n int, load func(i int) Load) (best int, known bool) {
 	least := math.MaxInt
 	for i := 0; i < n && least > 0; i++ {

@@ -231,7 +231,8 @@ func (e *entity) failedByStop(r result) bool {
 	return !r.final || clusterclass.Of(r.err).Temporary()
 }
 
-// outcome returns the events for the result of an attempt. After a failure, it sets the delay (backoff) before the step is retried.
+// outcome returns the events for the result of an attempt. After a failure, it sets the delay
+// (backoff) before the step is retried.
 func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 	retry, step := a.retry, e.step().Name
 	switch {

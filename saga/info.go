@@ -75,8 +75,8 @@ type Details struct {
 type Event struct {
 	// Time is when the event happened.
 	Time time.Time
-	// Kind is started, waiting, signalled, done, failed, aborted, reversed, compensated, parked, incompatible,
-	// resumed or skipped; in a branching saga also entered, timed-out or ended.
+	// Kind is started, waiting, signalled, done, failed, aborted, reversed, compensated, parked,
+	// incompatible, resumed or skipped; in a branching saga also entered, timed-out or ended.
 	Kind string
 	// Step is the name of the step concerned, if there is one.
 	Step string
@@ -86,7 +86,8 @@ type Event struct {
 
 const historyMax = 200
 
-// Inspect returns the details of a saga, or [ErrNotFound]. It reads the journal, and doesn't wake the saga.
+// Inspect returns the details of a saga, or [ErrNotFound]. It reads the journal, and doesn't wake
+// the saga.
 func (t *Type) Inspect(ctx context.Context, id string) (Details, error) {
 	var history []Event
 	p, err := t.read(ctx, id, func(e event) {

@@ -74,7 +74,8 @@ func (e *entity) logStoreFailure(ctx *actor.Context, err error) {
 		message: "the store of reminders fails; the saga stays in memory, and tries again"})
 }
 
-// logFailures logs the failures among the events that the saga has just stored. before is the progress without these events.
+// logFailures logs the failures among the events that the saga has just stored. before is the
+// progress without these events.
 func (e *entity) logFailures(ctx *actor.Context, before progress, events []event) {
 	failureKind := e.failureKind
 	e.failureKind = notFailed

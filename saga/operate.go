@@ -64,8 +64,9 @@ func (t *Type) unpark(ctx context.Context, id string, op operation, step string)
 	return t.wrap(string(op), id, err)
 }
 
-// Delete deletes the events of a saga that is completed or compensated; for others the error is [ErrStatus].
-// The journal keeps the id and the fact of the deletion, so the id never starts another saga.
+// Delete deletes the events of a saga that is completed or compensated; for others the error is
+// [ErrStatus]. The journal keeps the id and the fact of the deletion, so the id never starts
+// another saga.
 func (t *Type) Delete(ctx context.Context, id string) error {
 	_, err := t.ask(ctx, id, request{Op: opDelete})
 	return t.wrap("delete", id, err)

@@ -81,7 +81,8 @@ func (t *Type) await(ctx context.Context, id string, r request, into any) error 
 	return err
 }
 
-// Get returns the stored state and the status of a saga. It reads the journal, and doesn't wake the saga.
+// Get returns the stored state and the status of a saga. It reads the journal, and doesn't wake the
+// saga.
 func (s *Sagas[S]) Get(ctx context.Context, id string) (state S, status Status, err error) {
 	status, err = s.get(ctx, id, &state)
 	return state, status, err

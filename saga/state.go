@@ -64,7 +64,8 @@ type loaded struct {
 	foreign map[string]json.RawMessage
 }
 
-// omittableFields returns the names of the top-level fields that JSON leaves out of a state when they are zero.
+// omittableFields returns the names of the top-level fields that JSON leaves out of a state when
+// they are zero.
 func omittableFields(typ reflect.Type) (names []string) {
 	for typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()

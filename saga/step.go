@@ -179,8 +179,8 @@ func sleeping(d time.Duration) waiting {
 	return w
 }
 
-// SleepUntil returns a step that sleeps until a time that depends on the state. A time in the past, such
-// as the zero time, means no sleep.
+// SleepUntil returns a step that sleeps until a time that depends on the state. A time in the past,
+// such as the zero time, means no sleep.
 func SleepUntil[S any](name string, until func(state S) time.Time) Step[S] {
 	w := waiting{kind: kindSleep, until: func(_ time.Time, state any) time.Time { return until(*state.(*S)) }}
 	if until == nil {

@@ -14,7 +14,7 @@ import (
 func (r *region) reviewHeld(ctx *actor.Context, now time.Time) {
 	r.askWhoDeduplicates(ctx)
 	if !r.host.IsCalm(now) {
-		r.core.Doubt(now, r.host.Review())
+		r.core.RefreshHomes(now, r.host.Review())
 	}
 }
 

@@ -52,7 +52,8 @@ func startEngine[M any](cl *cluster.Cluster, workerCount int, cfg Config[M]) (*e
 var errFailoverWithoutLeases = errors.New("LeaseFailover: there is no store of leases: set Leases, too. " +
 	"Only the persistent entities and sagas of package troupe have a default, so in a file, set leaseFailover in the sections of their types")
 
-// startUntyped is the part of startEngine that doesn't depend on the type of the messages. factory is nil if the config has none.
+// startUntyped is the part of startEngine that doesn't depend on the type of the messages. factory
+// is nil if the config has none.
 func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, messages reflect.Type, factory func(*host.Entity) actor.Actor) (*engine, error) {
 	cfg := given.withFallbacks()
 	fail := func(err error) (*engine, error) {

@@ -53,7 +53,7 @@ type State struct {
 }
 
 func (e *engine) hostedShards() []ShardState {
-	e.need.NoteLook()
+	e.need.NoteQuery()
 	var shards []ShardState
 	for shard := range e.config.Shards {
 		if route := e.host.Route(uint32(shard)); route.Hosted {
@@ -64,7 +64,7 @@ func (e *engine) hostedShards() []ShardState {
 }
 
 func (e *engine) entityIDs(shard int) []string {
-	e.need.NoteLook()
+	e.need.NoteQuery()
 	if shard < 0 || shard >= e.config.Shards {
 		return nil
 	}
@@ -82,7 +82,7 @@ type Place struct {
 }
 
 func (e *engine) locate(id string) Place {
-	e.need.NoteLook()
+	e.need.NoteQuery()
 	p := Place{Shard: e.shardOf(id)}
 	if p.Shard < 0 {
 		_, err := e.host.ShardOf(id)
@@ -125,7 +125,7 @@ func (e *engine) coordinatorNode() (membership.Node, bool) {
 }
 
 func (e *engine) clusterState(ctx context.Context) (State, error) {
-	e.need.NoteLook()
+	e.need.NoteQuery()
 	node, registered := e.coordinatorNode()
 	if !registered {
 		return State{}, fmt.Errorf("state of sharding %q: no coordinator has been found yet", e.name)
@@ -215,6 +215,6 @@ type Stats struct {
 }
 
 func (e *engine) stats() Stats {
-	e.need.NoteLook()
+	e.need.NoteQuery()
 	return Stats(e.host.Stats())
 }

@@ -198,7 +198,7 @@ func (z *zoneRouter) newQueue(blockThreshold int, stall *backpressure.Stall) *me
 		z.flush()
 	}
 	return forward.New(forward.Config[host.Message]{
-		System: z.sys, Room: z.host.NewRoom(), Drop: z.host.Drop, BlockThreshold: blockThreshold, Stall: stall, Resume: resume,
+		System: z.sys, Capacity: z.host.NewRoom(), Drop: z.host.Drop, BlockThreshold: blockThreshold, Stall: stall, Resume: resume,
 	})
 }
 

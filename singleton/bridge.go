@@ -24,7 +24,7 @@ type bridge struct {
 	replaced bool
 	// portions are the capacity reservations of the messages that were held back for a suspected
 	// host. They are released together when the buffer is empty.
-	portions []failover.Portion
+	portions []failover.Reservation
 	// full is set when the capacity for holding back a suspected host's messages is used up.
 	// Further messages count towards Config.BufferMax.
 	full bool

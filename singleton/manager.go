@@ -238,7 +238,7 @@ func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	m.core.Tick(now)
 	m.balancer.tick(ctx)
 	m.proxy.reviewHost(ctx, m.proxy.bridge.peers.Review)
-	if !m.proxy.bridge.peers.IsCalm(now) && m.proxy.bridge.kept.IsWaiting() {
+	if !m.proxy.bridge.peers.IsStable(now) && m.proxy.bridge.kept.IsWaiting() {
 		m.proxy.flush(ctx)
 	}
 	if m.review(now, m.core) {

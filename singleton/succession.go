@@ -47,7 +47,7 @@ type (
 func newUnsent(ctx *actor.Context) *forward.Queue[envelope] {
 	sys, self := ctx.System(), ctx.Self()
 	return forward.New(forward.Config[envelope]{
-		System: sys, Max: math.MaxInt, Admitted: true,
+		System: sys, Max: math.MaxInt, Accepted: true,
 		Drop: func(e envelope, reason actor.DropReason) error {
 			sys.Drop(self, e.msg, e.from, reason)
 			return &actor.DeadLetterError{Reason: reason}

@@ -195,7 +195,7 @@ func (e *endpoint) arrive(ctx *actor.Context, f flow.Frame) {
 func (e *endpoint) step(ctx *actor.Context, in flow.Input) {
 	out := e.side.step(in)
 	switch {
-	case out.Rest:
+	case out.Dormant:
 		e.becomeDormant(ctx)
 	case e.dormant && in.Kind != flow.Tick && !out.Stop:
 		e.dormant = false

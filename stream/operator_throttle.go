@@ -16,8 +16,8 @@ type ThrottleConfig struct {
 	// Per is the period to which the limit Elements applies. Default 1 s.
 	Per time.Duration
 	// Burst is the number of elements that may pass without delay, at the start and after a pause.
-	// Default 1, which spaces all elements evenly. Timers are about a millisecond late, so for more than a
-	// few hundred elements a second, set Burst to the number of elements in 10 ms.
+	// Default 1, which spaces all elements evenly. Timers are about a millisecond late, so for more
+	// than a few hundred elements a second, set Burst to the number of elements in 10 ms.
 	Burst int
 }
 

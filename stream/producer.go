@@ -48,14 +48,14 @@ func From[T any](open func(ctx context.Context) iter.Seq2[T, error]) Producer[T]
 	}
 }
 
-// Reply answers the request that the actor is handling with a stream. It returns at once; produce runs
-// outside of the actor's turns, and must not use the actor's state or its Context. If the actor restarts
-// or stops before produce has returned, the stream ends with [ErrInterrupted].
+// Reply answers the request that the actor is handling with a stream. It returns at once; produce
+// runs outside of the actor's turns, and must not use the actor's state or its Context. If the
+// actor restarts or stops before produce has returned, the stream ends with [ErrInterrupted].
 //
 // An event-sourced actor calls Reply in the function of an effect's Then.
 //
-// An element that is unregistered, too large or undecodable ends the stream with the codec's error. If the
-// request has already timed out, the first send waits for 30 s, and returns [ErrExpired].
+// An element that is unregistered, too large or undecodable ends the stream with the codec's error.
+// If the request has already timed out, the first send waits for 30 s, and returns [ErrExpired].
 func Reply[T any](ctx *actor.Context, _ Request[T], produce Producer[T]) {
 	o, pid, err := startProducer(owner{ctx, ctx.System()}, expiryDefault, produce)
 	if err != nil {

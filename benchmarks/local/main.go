@@ -1,5 +1,6 @@
-// Command local measures message passing inside one process, compared with raw goroutines. With the build tag
-// protoactor, the workloads also run on Proto.Actor. The README of the benchmarks explains the method.
+// Command local measures message passing inside one process, compared with raw goroutines. With the
+// build tag protoactor, the workloads also run on Proto.Actor. The README of the benchmarks
+// explains the method.
 package main
 
 import (

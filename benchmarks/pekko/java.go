@@ -11,7 +11,8 @@ import (
 //go:embed pom.xml Workloads.java
 var sources embed.FS
 
-// buildPekko fetches Pekko from Maven Central, and compiles its workloads in dir. heap is the size of each process's heap, such as "3g".
+// buildPekko fetches Pekko from Maven Central, and compiles its workloads in dir. heap is the size
+// of each process's heap, such as "3g".
 func buildPekko(java, dir, heap string) (contender, error) {
 	if err := os.CopyFS(dir, sources); err != nil {
 		return contender{}, err

@@ -9,8 +9,9 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// openLoop begins n calls at a fixed rate, each on its own goroutine, and returns percentiles of their latency. A call is timed from
-// when it was due, so a stall counts for every call that it delays.
+// openLoop begins n calls at a fixed rate, each on its own goroutine, and returns percentiles of
+// their latency. A call is timed from when it was due, so a stall counts for every call that it
+// delays.
 func openLoop(n, rate int, sleep func(time.Duration), call func(i int) error) (compare.Figures, error) {
 	latencies, errs := make([]time.Duration, n), make([]error, n)
 	var calls sync.WaitGroup

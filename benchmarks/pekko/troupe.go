@@ -256,8 +256,9 @@ func firstAnswer(entity actor.Ref[any]) total {
 	}
 }
 
-// askContext returns the context of one ask. It is an ordinary context with a timer, which the caller cancels
-// afterwards, because most programs ask that way. actor.WithAskTimeout would be cheaper.
+// askContext returns the context of one ask. It is an ordinary context with a timer, which the
+// caller cancels afterwards, because most programs ask that way. actor.WithAskTimeout would be
+// cheaper.
 func askContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), time.Minute)
 }

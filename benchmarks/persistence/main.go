@@ -1,6 +1,6 @@
-// Command persistence measures the appends of event-sourced entities on SQLite, and on PostgreSQL where it
-// is installed, compared with the bare database driver on the same tables. The README of the benchmarks
-// explains the method. Each run has a new database.
+// Command persistence measures the appends of event-sourced entities on SQLite, and on PostgreSQL
+// where it is installed, compared with the bare database driver on the same tables. The README of
+// the benchmarks explains the method. Each run has a new database.
 package main
 
 import (

@@ -54,7 +54,8 @@ type node struct {
 	sharding *sharding.Sharding[any]
 }
 
-// startNode starts a node and waits until it is Up. It forms a cluster of its own if there are no seeds.
+// startNode starts a node and waits until it is Up. It forms a cluster of its own if there are no
+// seeds.
 func startNode(members cluster.Config, entities sharding.Config[any]) (*node, error) {
 	reg := codec.NewRegistry()
 	if err := codec.RegisterAll(reg, codec.Named[question]("question"), codec.Named[answer]("answer")); err != nil {

@@ -58,7 +58,7 @@ func (g *Gateway) bufferMax() int {
 // that opens when the caller should check again. If the client has stopped reading, it closes the
 // connection and returns nil.
 func (s *session) capacityLatch() *actor.Latch {
-	ok, retry := s.conn.Room(s.gateway.bufferMax(), s.stall)
+	ok, retry := s.conn.HasCapacity(s.gateway.bufferMax(), s.stall)
 	if !ok && retry == nil {
 		s.conn.Close(errSlow)
 	}

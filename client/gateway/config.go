@@ -31,8 +31,8 @@ type Config struct {
 	// Allow lists the targets that clients may reach. Default: nothing. All clients of a gateway
 	// have the same permissions; start a separate gateway for clients that need more.
 	Allow []Target
-	// Metadata lists the keys of actor.Metadata that clients may set; other keys are ignored. A client can claim any value, so
-	// don't list a key that grants access. Default: none.
+	// Metadata lists the keys of actor.Metadata that clients may set; other keys are ignored. A
+	// client can claim any value, so don't list a key that grants access. Default: none.
 	Metadata []string
 	// ClientsMax is the maximum number of connected clients. Further clients are refused, and try
 	// another gateway. Default 1000. The buffers of each client use at most BufferMax plus 7 MiB.

@@ -255,7 +255,7 @@ func (s *session) handshake(f core.Frame) error {
 	}
 	if err := s.gateway.admit(s); err != nil {
 		s.send(core.Frame{Kind: core.Refused, Text: err.Error()})
-		s.conn.CloseWritten()
+		s.conn.CloseAfterFlush()
 		return nil
 	}
 	if len(f.Actor) > 0 {
@@ -293,7 +293,7 @@ func (s *session) finish(change func()) {
 	done := s.saidGoodbye && len(s.asks) == 0
 	s.mu.Unlock()
 	if done {
-		afterFlush(s.replyTunnels(), s.conn.CloseWritten)
+		afterFlush(s.replyTunnels(), s.conn.CloseAfterFlush)
 	}
 }
 

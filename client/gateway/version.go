@@ -23,7 +23,7 @@ func (s *session) refuseVersion(hello core.Frame) {
 		g.sys.Log().Warn().Str("client", s.addr).Msg("client refused: " + text)
 	}
 	s.send(core.Frame{Kind: core.Refused, Number: core.Version, Text: text})
-	s.conn.CloseWritten()
+	s.conn.CloseAfterFlush()
 }
 
 func (g *Gateway) versionWarningDue() bool {

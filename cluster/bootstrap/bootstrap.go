@@ -48,7 +48,8 @@ func slotOf(cl *cluster.Cluster) (*ofNode, error) {
 	return actor.Extension(cl.System(), func(*actor.System) (*ofNode, error) { return new(ofNode), nil })
 }
 
-// Of returns the Bootstrap of a node, or nil if its cluster.Config has none or the search hasn't started.
+// Of returns the Bootstrap of a node, or nil if its cluster.Config has none or the search hasn't
+// started.
 func Of(cl *cluster.Cluster) *Bootstrap {
 	n, err := slotOf(cl)
 	if err != nil {
@@ -75,7 +76,7 @@ func (c Config) Bootstrap(cl *cluster.Cluster) (pending func() string, err error
 
 func start(cl *cluster.Cluster, cfg Config) (*Bootstrap, error) {
 	cfg = cfg.withDefaults()
-	b := &Bootstrap{cl: cl, cfg: cfg, client: &http.Client{Transport: cfg.Transport, CheckRedirect: platform.Stay}}
+	b := &Bootstrap{cl: cl, cfg: cfg, client: &http.Client{Transport: cfg.Transport, CheckRedirect: platform.NoRedirects}}
 	b.known.Store(new([]string))
 	b.pending.Store(&pending{"it has just started", "no contact points"})
 	certificate.Watch(cl.System(), "bootstrap", cfg.TLS)
@@ -194,6 +195,6 @@ func (b *Bootstrap) discovering() bool {
 func (b *Bootstrap) core() *core.Core {
 	return core.New(core.Config{
 		Self: b.cl.Self(), Cluster: b.cl.Scope(), Required: b.cfg.Required, Margin: b.cfg.StableMargin, Fresh: b.cfg.fresh(),
-		JoinOnly: b.cfg.JoinOnly, Partial: b.cfg.IgnoreSilent,
+		JoinOnly: b.cfg.JoinOnly, IgnoreSilent: b.cfg.IgnoreSilent,
 	})
 }

@@ -87,7 +87,7 @@ func (s *discoverer) lookUp(ctx *actor.Context) {
 	}, func(found []string, err error) {
 		if err != nil {
 			s.failed++
-			s.core.NotListed(err.Error())
+			s.core.LookupFailed(err.Error())
 		} else {
 			s.failed = 0
 			s.core.Listed(ctx.Now(), found)

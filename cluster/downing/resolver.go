@@ -30,8 +30,8 @@ type Resolver struct {
 	due        bool      // a downing decision is due, but this node isn't the one to make it
 	lease      leasing
 	askedFor   []membership.Node // members with proof of death for which the lease was last requested
-	// cutOffJoiners maps each Joining or WeaklyUp member that has a broken link to the time since which it
-	// has had one.
+	// cutOffJoiners maps each Joining or WeaklyUp member that has a broken link to the time since
+	// which it has had one.
 	cutOffJoiners map[membership.Node]time.Time
 }
 

@@ -22,8 +22,8 @@ type Store interface {
 	Swap(ctx context.Context, name string, old, next Record) error
 }
 
-// StoreProvider is an optional interface of a journal whose database also stores leases. Package troupe uses that store for
-// persistent entities with LeaseFailover.
+// StoreProvider is an optional interface of a journal whose database also stores leases. Package
+// troupe uses that store for persistent entities with LeaseFailover.
 type StoreProvider interface {
 	// Leases returns the lease store in the journal's database. The store can be used until the
 	// journal is closed.

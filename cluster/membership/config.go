@@ -33,9 +33,9 @@ type Config struct {
 	// Only the node at the first address ever forms a cluster on its own, so every node
 	// must list the same one first. More seeds make joining and restarting safer.
 	Seeds []string
-	// Settings are key-value pairs that are compared with the cluster's when this node joins. By default, a key that both
-	// sides have must have the same value. At most 128 settings, each of at most
-	// 1024 bytes.
+	// Settings are key-value pairs that are compared with the cluster's when this node joins. By
+	// default, a key that both sides have must have the same value. At most 128 settings, each of
+	// at most 1024 bytes.
 	Settings []Setting
 	// Checks maps keys of Settings to custom compatibility checks, which replace the default test
 	// for equal values.
@@ -72,9 +72,9 @@ type Config struct {
 	// while the machine of a seed is dead, but a second one can form if that machine is
 	// only cut off. With 1, the first seed goes ahead alone.
 	FormQuorum int
-	// CreatedAfter is the latest cluster formation time (State.Created) that a journal has seen. A cluster formed
-	// by this node gets a later one, which makes its epochs newer than all earlier ones,
-	// even if this node's clock is behind. Default 0: the clock alone decides.
+	// CreatedAfter is the latest cluster formation time (State.Created) that a journal has seen. A
+	// cluster formed by this node gets a later one, which makes its epochs newer than all earlier
+	// ones, even if this node's clock is behind. Default 0: the clock alone decides.
 	CreatedAfter int64
 	// AskEvery is the time between two attempts to contact the seeds. Default 500 ms. A higher
 	// value delays joining; a lower one causes more traffic while the seeds don't answer.

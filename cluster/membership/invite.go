@@ -21,7 +21,8 @@ type Invite struct {
 	// Size is the number of active, reachable members in the sender's cluster. Release 0.4 sends
 	// neither Size nor Stamp.
 	Size int
-	// Stamp is the creation stamp of the newest cluster that the sender's journal has seen; 0 without a journal.
+	// Stamp is the creation stamp of the newest cluster that the sender's journal has seen; 0
+	// without a journal.
 	Stamp int64
 }
 

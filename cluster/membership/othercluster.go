@@ -58,7 +58,8 @@ func (m *MetOtherCluster) DecodeWire(_ codec.Scope, b []byte) error {
 const (
 	otherClusterEvery = time.Minute // the minimum time between two reports about the same cluster
 	maxOtherClusters  = 8
-	// maxContacts limits the members of another cluster that are asked whether they would admit this node.
+	// maxContacts limits the members of another cluster that are asked whether they would admit
+	// this node.
 	maxContacts = 8
 	// maxRivalGap is the longest gap in the contact with another cluster of the same name that
 	// still counts as continuous contact. A longer gap restarts the rivalFor delay.

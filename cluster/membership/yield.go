@@ -75,7 +75,8 @@ func (c *Core) size() (n int) {
 	return max(n, 1)
 }
 
-// isMuchSmaller reports whether a cluster has at most half the members of another, and at least two fewer.
+// isMuchSmaller reports whether a cluster has at most half the members of another, and at least two
+// fewer.
 func isMuchSmaller(size, other int) bool { return 2*size <= other && size+2 <= other }
 
 // compare decides whether this cluster should shut down in favour of the cluster that sent m, and
@@ -218,7 +219,8 @@ func (c *Core) giveWay(p *poll) {
 	if v == stays || at < 0 || len(p.theirs) == 0 {
 		return
 	}
-	// A cluster with other settings may have another journal, whose stamp says nothing about this cluster.
+	// A cluster with other settings may have another journal, whose stamp says nothing about this
+	// cluster.
 	if why := c.refusal(p); why != "" && (c.cfg.Compatibility == Enforce || v == fenced) {
 		c.otherClusters[at].refusedUntil = c.now.Add(refusedFor)
 		c.warn("this cluster doesn't give way to the cluster of %v, which would refuse its nodes: %s; "+
@@ -255,7 +257,8 @@ func (c *Core) refusal(p *poll) string {
 	return ""
 }
 
-// conflict describes the first conflict between the settings of a cluster and those of any of the nodes, or returns "".
+// conflict describes the first conflict between the settings of a cluster and those of any of the
+// nodes, or returns "".
 func (c *Core) conflict(cluster []Setting, nodes [][]Setting) string {
 	for _, settings := range nodes {
 		if why := c.cfg.settingConflict(cluster, settings); why != "" {

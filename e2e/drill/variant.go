@@ -24,7 +24,8 @@ type Variant struct {
 	// Edits maps file paths within the example to pairs of old and new text. Each old text must
 	// occur exactly once in its file.
 	Edits map[string][][2]string
-	// Main is the path of a file whose function main replaces that of the example's main.go. It may be empty.
+	// Main is the path of a file whose function main replaces that of the example's main.go. It may
+	// be empty.
 	Main string
 }
 

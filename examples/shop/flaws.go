@@ -1,6 +1,7 @@
 package main
 
-// Everything in this file is wrong on purpose. Each flaw passes the unit tests, and the simulator finds it.
+// Everything in this file is wrong on purpose. Each flaw passes the unit tests, and the simulator
+// finds it.
 
 import (
 	"context"
@@ -44,7 +45,8 @@ func changeCharge(change func(*saga.Step[Order])) func(checkout) []saga.Step[Ord
 	}
 }
 
-// useNewKeys gives each retry an idempotency key of its own, so a retry after a lost answer charges again.
+// useNewKeys gives each retry an idempotency key of its own, so a retry after a lost answer charges
+// again.
 func useNewKeys(step *saga.Step[Order]) {
 	charge := step.Do
 	step.Do = func(ctx context.Context, call saga.Call, o *Order) error {

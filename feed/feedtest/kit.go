@@ -25,7 +25,8 @@ type Broker struct {
 	// NewSource returns a new member of the consumer group. When two members are running, the
 	// broker must assign one partition to each.
 	NewSource func() feed.Source
-	// Append adds a record to a partition, and returns when the broker has stored it. Keys and values may be nil.
+	// Append adds a record to a partition, and returns when the broker has stored it. Keys and
+	// values may be nil.
 	Append func(partition int32, key, value []byte, headers ...feed.Header)
 	// Timeout limits each wait in the conformance tests. Default 2 minutes; only a failing test
 	// waits that long.

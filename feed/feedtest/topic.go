@@ -122,7 +122,8 @@ func (t *Topic) Recreate() {
 	}
 }
 
-// SetDown begins or ends an outage, during which members can neither fetch nor commit. Append still works.
+// SetDown begins or ends an outage, during which members can neither fetch nor commit. Append still
+// works.
 func (t *Topic) SetDown(down bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -19,8 +19,9 @@ const inFailedTransaction = "25P02"
 // sqliteConstraint is SQLite's primary result code for a violated constraint.
 const sqliteConstraint = 19
 
-// SerializationFailure reports whether PostgreSQL has refused a statement because a concurrent transaction
-// changed its rows. That happens only with [Options.KeepIsolation]; a new transaction may succeed.
+// SerializationFailure reports whether PostgreSQL has refused a statement because a concurrent
+// transaction changed its rows. That happens only with [Options.KeepIsolation]; a new transaction
+// may succeed.
 func SerializationFailure(err error) bool { return outage.SQLState(err) == outage.SerializationFailure }
 
 // Interrupted reports whether err, returned by user code that ran in tx, was caused by a database

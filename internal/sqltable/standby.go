@@ -15,7 +15,8 @@ const (
 	// serverSQL returns the server's start time, which identifies the running instance. The result
 	// doesn't depend on the session's time zone.
 	serverSQL = `extract(epoch FROM pg_postmaster_start_time())::text`
-	// durableSQL makes the commit of the current transaction wait for the disk, as the journal's commits do.
+	// durableSQL makes the commit of the current transaction wait for the disk, as the journal's
+	// commits do.
 	durableSQL = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
 	// replicatedSQL is true if commits with durableSQL wait for a standby.
 	replicatedSQL = `(current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local')`

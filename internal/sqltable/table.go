@@ -97,8 +97,8 @@ func (t *Table) Find(ctx context.Context, db *sql.DB, schema, name string, state
 // insufficientPrivilege is an error code of PostgreSQL.
 const insufficientPrivilege = "42501"
 
-// placeSQL is true if the table $1 belongs in the schema $2 and not on the search path: the table is only there, or
-// is missing and can't be created on the search path.
+// placeSQL is true if the table $1 belongs in the schema $2 and not on the search path: the table
+// is only there, or is missing and can't be created on the search path.
 const placeSQL = `SELECT to_regclass($1) IS NULL AND EXISTS (SELECT FROM pg_namespace s WHERE nspname = $2 AND has_schema_privilege(s.oid, 'USAGE')
 	AND (EXISTS (SELECT FROM pg_class WHERE relnamespace = s.oid AND relname = $1)
 		OR NOT coalesce(has_schema_privilege(current_schema(), 'CREATE'), false)))`
@@ -129,7 +129,8 @@ func (t *Table) Place(ctx context.Context, w *Writer, db *sql.DB, schema, name, 
 	return found, nil
 }
 
-// Transact is [Writer.Transact] with the default options, for a caller that writes too rarely to keep a Writer.
+// Transact is [Writer.Transact] with the default options, for a caller that writes too rarely to
+// keep a Writer.
 func Transact(ctx context.Context, db *sql.DB, work func(tx *sql.Tx) error) error {
 	return new(Writer).Transact(ctx, db, Options{}, work)
 }

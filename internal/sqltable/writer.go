@@ -93,7 +93,8 @@ const beginSQL = `SELECT set_config('idle_in_transaction_session_timeout', $1, t
 
 var errReadOnly = errors.New("the server is read-only: name all servers in the URL and add target_session_attrs=read-write, so that new connections find the primary")
 
-// transactOn runs a transaction in PostgreSQL, and releases conn. began reports whether work was called.
+// transactOn runs a transaction in PostgreSQL, and releases conn. began reports whether work was
+// called.
 func transactOn(ctx context.Context, conn *sql.Conn, opt Options, work func(tx *sql.Tx) error) (began bool, err error) {
 	defer func() { release(conn, err != nil && !began) }()
 	level := sql.LevelReadCommitted

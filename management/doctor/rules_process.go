@@ -52,7 +52,7 @@ var processRules = []rule{
 		}
 		return ""
 	}},
-	{"receptionist-missing", false, directory.UnreplicatedCure, func(f *facts) string {
+	{"receptionist-missing", false, directory.UnreplicatedAdvice, func(f *facts) string {
 		if f.work.unreplicated == "" {
 			return ""
 		}

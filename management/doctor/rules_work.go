@@ -130,11 +130,11 @@ var workRules = []rule{
 	{"work-refused", false, "make the handler or its store faster, spread the work over more entities or nodes, or slow the senders down",
 		func(f *facts) string {
 			r := f.work.refusals
-			if r.Asks+r.Bytes == 0 {
+			if r.Asks+r.ForMemory == 0 {
 				return ""
 			}
 			return fmt.Sprintf("overload: %d asks were refused for lack of time, and %d messages for lack of memory; the hottest receiver is %s",
-				r.Asks, r.Bytes, r.Target)
+				r.Asks, r.ForMemory, r.Target)
 		}},
 	{"nodes-too-few", false, "add nodes, unless the work waits for something that all nodes share, such as a database" + declareClass,
 		bottlenecks("types are limited by what this node can do", true)},
@@ -221,7 +221,7 @@ func skipAdvice(rule string, f *facts) string {
 		return s.Stopped == stopped && s.Trouble != "" && (s.Failing.ID == "" || s.Temporary)
 	}
 	switch {
-	case f.checks.Unsettled(f.members) || f.work.journalErr != "":
+	case f.checks.InOutageOrRollout(f.members) || f.work.journalErr != "":
 	case rule == "feed-stopped":
 		return ", also to skip the record"
 	case (stopped || rule == "projection-stuck") && !slices.ContainsFunc(f.work.projections, blameless):

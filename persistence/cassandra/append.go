@@ -25,7 +25,8 @@ const (
 // for every permitBytes of its size.
 const permitBytes = 128 << 10
 
-// CheckAppendLimits implements [persistence.AppendChecker]: it refuses an append beyond [Config].AppendBytesMax.
+// CheckAppendLimits implements [persistence.AppendChecker]: it refuses an append beyond
+// [Config].AppendBytesMax.
 func (s *Store) CheckAppendLimits(id string, events []persistence.Event) error {
 	if size := appendSize(id, events); size > s.cfg.appendBytesMax() {
 		return fmt.Errorf("%w: the append of %d events to %q takes %d bytes, and Cassandra gets at most %d at once; store fewer or smaller events with one "+

@@ -51,16 +51,17 @@ type Config struct {
 	// ManualSchema prevents Open from creating the keyspace or tables. An operator must create the
 	// tables with the script that [Schema] returns. Default false.
 	ManualSchema bool
-	// TLS encrypts the connections. The URL's parameters for TLS take precedence over its fields. Default nil: the URL decides.
+	// TLS encrypts the connections. The URL's parameters for TLS take precedence over its fields.
+	// Default nil: the URL decides.
 	TLS *tls.Config
 	// Cluster is a function that adjusts the gocql driver's settings, for example its
 	// AddressTranslator, Authenticator, Dialer or Logger. Open then overrides the consistency
 	// levels, the statement timeouts, and the policies for retries and server selection. Default
 	// nil: no changes.
 	Cluster func(*gocql.ClusterConfig)
-	// OnChange is called with the error when the journal becomes unavailable, and with nil when it is available again. It may be nil.
-	// It is called again if an outage turns out to need an operator, as after a refused login.
-	// It must be quick and must not use the store.
+	// OnChange is called with the error when the journal becomes unavailable, and with nil when it
+	// is available again. It may be nil. It is called again if an outage turns out to need an
+	// operator, as after a refused login. It must be quick and must not use the store.
 	OnChange func(err error)
 	// Now returns the starting time of the clock from which event offsets are derived. It is called
 	// once, by Open. The store's guarantees hold even if the time is wrong. Default time.Now.

@@ -107,7 +107,8 @@ func (s *Store) planImport(events []persistence.Event) (appends map[string]*appe
 		}
 		a := appends[id]
 		if a == nil {
-			// Unlike an entity, a copy doesn't claim an id before its first event. A wrong guess costs a retry.
+			// Unlike an entity, a copy doesn't claim an id before its first event. A wrong guess
+			// costs a retry.
 			a = &appending{s: s, id: id, isNew: p.events[0].Seq == 1}
 			appends[id] = a
 		} else if _, err := a.headAfter().Append(id, epoch, p.events); err != nil { // the server checks only the first part

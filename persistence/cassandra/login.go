@@ -45,7 +45,8 @@ func (e fileError) Unwrap() error { return e.error }
 // fileMax is the maximum size in bytes of a password, key or certificate file.
 const fileMax = 4 << 20
 
-// readParameterFile reads the file that a parameter of the URL names. Errors omit the path, because it may be a misplaced secret.
+// readParameterFile reads the file that a parameter of the URL names. Errors omit the path, because
+// it may be a misplaced secret.
 func readParameterFile(parameter, path string) ([]byte, error) {
 	file, err := os.Open(path)
 	var content []byte

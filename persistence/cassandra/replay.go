@@ -49,7 +49,8 @@ func (s *Store) readHistory(ctx context.Context, id string, from, to uint64, mos
 		if missing == 0 || failure != nil {
 			return h, events, failure
 		}
-		// The head may stem from a write that only some replicas have, or the events may have been deleted meanwhile.
+		// The head may stem from a write that only some replicas have, or the events may have been
+		// deleted meanwhile.
 		h, err = s.readHeadSerially(ctx, id)
 		if err == nil && serial && h.DeletedTo < missing {
 			lost := persistence.Envelope{Event: persistence.Event{PersistenceID: id, Seq: missing}}

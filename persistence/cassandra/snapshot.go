@@ -22,8 +22,8 @@ const (
 	reviseNewCQL       = `UPDATE @history SET revision = 1, highest = 0, fence = ?, settled = 0 WHERE id = ? IF fence = null`
 )
 
-// SaveSnapshot implements [persistence.SnapshotStore]. If a snapshot of more than 256 KiB is deleted while it is being saved, its row may stay
-// without its payload; a load skips that row.
+// SaveSnapshot implements [persistence.SnapshotStore]. If a snapshot of more than 256 KiB is
+// deleted while it is being saved, its row may stay without its payload; a load skips that row.
 func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
 	return annotate("save snapshot", s.saveSnapshot(ctx, snap))
 }

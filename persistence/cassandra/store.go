@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// Store is a [persistence.DurableStore] in a keyspace of Cassandra. It is safe for concurrent use, and many processes may open
-// the same keyspace.
+// Store is a [persistence.DurableStore] in a keyspace of Cassandra. It is safe for concurrent use,
+// and many processes may open the same keyspace.
 type Store struct {
 	cfg     Config
 	db      *cql.Session

@@ -156,7 +156,7 @@ func (v *survey) visit(p tickets.Page) bool {
 // append that may match the filter. It reports whether the scan should continue.
 func (v *survey) visitHeld(p tickets.Page) bool {
 	v.beyond++
-	v.stranded = v.stranded || v.horizon.Strands(p)
+	v.stranded = v.stranded || v.horizon.IsOrphaned(p)
 	for _, t := range p.Tickets {
 		if v.Held.IsZero() && t.MaySelect(v.filter, time.Time{}) {
 			v.Held = t.Since()

@@ -112,14 +112,14 @@ type deletion struct {
 // dependsOnTags reports whether t, although its events are deleted, may be needed by a reader with
 // a tag filter to notice that it has missed them; see [fetching.reportDeletion].
 func (d *deletion) dependsOnTags(t tickets.Ticket) bool {
-	return len(t.Tags) > 0 && d.head.Outdates(t) && t.At.Before(d.head.DeletedAt)
+	return len(t.Tags) > 0 && d.head.CanTrim(t) && t.At.Before(d.head.DeletedAt)
 }
 
 func (t *trimming) removable(one tickets.Ticket, d *deletion) bool {
 	if t.keepTags && d.dependsOnTags(one) {
 		return d.newest.HasTagsOf(one)
 	}
-	return d.head.Outdates(one)
+	return d.head.CanTrim(one)
 }
 
 // readDeletions looks up which events are deleted for each persistence id in the current batch.

@@ -6,8 +6,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// useArrayCodecs makes a connection encode the store's array parameters with [appendArray]. The driver's own
-// codec allocates memory for each element. Further calls do nothing.
+// useArrayCodecs makes a connection encode the store's array parameters with [appendArray]. The
+// driver's own codec allocates memory for each element. Further calls do nothing.
 func useArrayCodecs(types *pgtype.Map) {
 	for _, oid := range [...]uint32{pgtype.TextArrayOID, pgtype.ByteaArrayOID, pgtype.Int8ArrayOID, pgtype.Int2ArrayOID} {
 		t, ok := types.TypeForOID(oid)

@@ -58,8 +58,8 @@ func queueBegin(b *pgx.Batch, cfg Config) {
 	b.Queue(limitsSQL, strconv.FormatInt(cfg.timeout().Milliseconds(), 10))
 }
 
-// commitBatch runs the statements that queue adds as one transaction, in one round trip. If the server has
-// become read-only, commitBatch reconnects and tries once more.
+// commitBatch runs the statements that queue adds as one transaction, in one round trip. If the
+// server has become read-only, commitBatch reconnects and tries once more.
 func commitBatch(ctx context.Context, pool *connPool, cfg Config, queue func(b *pgx.Batch)) error {
 	send := func(conn *pgxpool.Conn) error {
 		b := &pgx.Batch{}

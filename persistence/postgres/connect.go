@@ -126,7 +126,8 @@ func limitConnecting(conn *pgx.ConnConfig, cfg Config) {
 	conn.ConnectTimeout = min(cmp.Or(conn.ConnectTimeout, cfg.timeout()/time.Duration(countHosts(conn))), cfg.timeout())
 }
 
-// countHosts returns how many servers a configuration names. A server may have two entries, with and without TLS.
+// countHosts returns how many servers a configuration names. A server may have two entries, with
+// and without TLS.
 func countHosts(conn *pgx.ConnConfig) int {
 	type address struct {
 		host string
@@ -152,7 +153,8 @@ func rereadCredentials(url string, conn *pgx.ConnConfig) error {
 	if err != nil {
 		return fmt.Errorf("read the credentials again: %v", malformed(err))
 	}
-	// The TLS settings can't be copied alone: the driver keeps the client certificates in unexported fields.
+	// The TLS settings can't be copied alone: the driver keeps the client certificates in
+	// unexported fields.
 	was := conn.Config
 	conn.Config = *now
 	conn.RuntimeParams, conn.ConnectTimeout = was.RuntimeParams, was.ConnectTimeout

@@ -15,9 +15,9 @@ import (
 )
 
 // Driver is the [persistence.Driver] for PostgreSQL. It accepts URLs that begin with postgres:// or
-// postgresql://, and connection strings with the keyword host or dbname. Its *sql.DB connects as the
-// journal does: it follows a failover, rereads credentials, and works behind a pooler. Closing the *sql.DB waits
-// [Config.Timeout] for connections in use, and then disconnects them.
+// postgresql://, and connection strings with the keyword host or dbname. Its *sql.DB connects as
+// the journal does: it follows a failover, rereads credentials, and works behind a pooler. Closing
+// the *sql.DB waits [Config.Timeout] for connections in use, and then disconnects them.
 type Driver struct {
 	// Config configures the stores that the driver opens.
 	Config Config
@@ -143,8 +143,9 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	return openDB(at, cfg, applicationPriority, cfg.shares().application, 0)
 }
 
-// OpenRuntimeDB returns a second pool for the database of [Driver.OpenDB]. A node uses it for reminders and the
-// progress of projections, so that the application's queries can't take their connections.
+// OpenRuntimeDB returns a second pool for the database of [Driver.OpenDB]. A node uses it for
+// reminders and the progress of projections, so that the application's queries can't take their
+// connections.
 func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
 	cfg, err := d.config(at)
 	if err != nil {

@@ -7,7 +7,8 @@ const (
 	// to several writers, or back to one. Switches should be rare, because each costs every active
 	// id a transaction with two round trips.
 	splitAfter, mergeAfter = 500 * time.Millisecond, 10 * time.Second
-	// stallAfter is how long a write waits for the shared writer before the dedicated writers take over.
+	// stallAfter is how long a write waits for the shared writer before the dedicated writers take
+	// over.
 	stallAfter = 250 * time.Millisecond
 	// slowCommit is the commit latency from which parallel writers help. If even the fastest commit
 	// takes this long, the writer is waiting for the disk or the network.

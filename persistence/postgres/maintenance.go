@@ -89,8 +89,8 @@ func mayLoseSessionLocks(cfg Config, pool *pgxpool.Config) bool {
 	return closesEarly || cfg.custom != nil && hasReuseHooks(cfg.custom)
 }
 
-// ifUsed returns a function that calls f if the store was used since the last call. So an idle store lets a serverless
-// database sleep.
+// ifUsed returns a function that calls f if the store was used since the last call. So an idle
+// store lets a serverless database sleep.
 func (u *maintenance) ifUsed(f func(ctx context.Context)) func(ctx context.Context) {
 	used := u.uses()
 	return func(ctx context.Context) {
@@ -101,7 +101,8 @@ func (u *maintenance) ifUsed(f func(ctx context.Context)) func(ctx context.Conte
 	}
 }
 
-// uses returns a number that grows whenever the store uses the database for other work than maintenance.
+// uses returns a number that grows whenever the store uses the database for other work than
+// maintenance.
 func (u *maintenance) uses() int64 {
 	u.working.Lock()
 	defer u.working.Unlock()

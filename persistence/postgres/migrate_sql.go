@@ -32,7 +32,8 @@ func Migrations(schema string, from int) (string, error) {
 }
 
 // Finalization returns the SQL that [Store.Finalize] runs, in one transaction, for deployments with
-// [Config.ManualMigration]. The SQL is idempotent. It fails unless the SQL of [Migrations] has been run.
+// [Config.ManualMigration]. The SQL is idempotent. It fails unless the SQL of [Migrations] has been
+// run.
 func Finalization(schema string) (string, error) {
 	m, err := newMigrator(Config{Schema: schema}, migrations)
 	if err != nil {
@@ -85,8 +86,8 @@ func recordSQL(s migration.Script) string {
 		s.Version, s.Name, s.Checksum)
 }
 
-// recordTablesSQL creates the version table and the checksum table. Everybody who may use the schema may
-// read the checksums: grants that were made before the table existed don't cover it.
+// recordTablesSQL creates the version table and the checksum table. Everybody who may use the
+// schema may read the checksums: grants that were made before the table existed don't cover it.
 const recordTablesSQL = `CREATE TABLE IF NOT EXISTS @migration (version integer PRIMARY KEY, applied_at timestamptz NOT NULL DEFAULT now());
 CREATE TABLE @migration_checksum (version integer PRIMARY KEY, name text NOT NULL, checksum text NOT NULL,
 	recorded_at timestamptz NOT NULL DEFAULT now());
@@ -168,8 +169,8 @@ func (m migrator) transactionSQL(steps []step, lockWait, limit time.Duration) st
 	if limit > 0 {
 		fmt.Fprintf(&b, "SET LOCAL statement_timeout = '%dms';\n", limit.Milliseconds())
 	}
-	// Only one process migrates at a time, of whichever release. A transaction's lock also works through
-	// a proxy that pools transactions. Waiting for this lock delays no running process.
+	// Only one process migrates at a time, of whichever release. A transaction's lock also works
+	// through a proxy that pools transactions. Waiting for this lock delays no running process.
 	fmt.Fprintf(&b, "SELECT pg_advisory_xact_lock(hashtext('troupe:%s'));\n", m.cfg.schema())
 	fmt.Fprintf(&b, "SET LOCAL lock_timeout = '%dms';\n", lockWait.Milliseconds())
 	for _, s := range steps {

@@ -49,7 +49,8 @@ func (w *writer) drainParked() {
 	}
 }
 
-// unpark retries the parked requests, except those for blocked ids, and gives up those that have waited too long.
+// unpark retries the parked requests, except those for blocked ids, and gives up those that have
+// waited too long.
 func (w *writer) unpark(blocked map[string]bool) {
 	was := w.parked
 	w.parked = nil

@@ -36,7 +36,8 @@ type poolArbiter interface {
 	refused(p *connPool)
 }
 
-// connPool is a pool whose size can be capped temporarily. A connection above the cap is closed between two uses.
+// connPool is a pool whose size can be capped temporarily. A connection above the cap is closed
+// between two uses.
 type connPool struct {
 	*pgxpool.Pool
 	group    poolArbiter

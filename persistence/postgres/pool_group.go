@@ -108,7 +108,8 @@ func (g *poolGroup) members() []*connPool {
 	return slices.Clone(g.pools)
 }
 
-// reserve waits until each of Troupe's pools has a connection, or has failed to connect. Concurrent calls share one attempt.
+// reserve waits until each of Troupe's pools has a connection, or has failed to connect. Concurrent
+// calls share one attempt.
 func (g *poolGroup) reserve(ctx context.Context) {
 	select {
 	case <-g.startReservation():

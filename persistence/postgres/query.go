@@ -62,7 +62,8 @@ const (
 			THEN set_config('troupe.horizon', (issued + 1)::text, true) END
 		FROM @history($1)`
 
-	// In the following statements, $1 and $2 are the offset after which to read, and $3 to $7 the filter.
+	// In the following statements, $1 and $2 are the offset after which to read, and $3 to $7 the
+	// filter.
 	afterSQL    = `(tx, nr) > ($1::bigint, $2::bigint)`
 	ofIDsSQL    = `($3::text = '' OR id = $3) AND ($4::text = '' OR kind = $4) AND slice BETWEEN $5::int AND $6::int`
 	selectedSQL = ofIDsSQL + ` AND ($7::text = '' OR $7 = ANY(tags))`

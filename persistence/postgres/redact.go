@@ -49,7 +49,8 @@ var (
 // undefinedObject is the server's code for an unknown parameter.
 const undefinedObject = "42704"
 
-// withoutPassword removes the details from a failure to connect if they may show a part of the password.
+// withoutPassword removes the details from a failure to connect if they may show a part of the
+// password.
 func withoutPassword(url string, err error) error {
 	connect, ok := errors.AsType[*pgconn.ConnectError](err)
 	if !ok {

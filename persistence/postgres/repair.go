@@ -99,11 +99,13 @@ func (s *Store) ReadHead(ctx context.Context, id string) (h persistence.Head, er
 	return h, nil
 }
 
-// setHeadTimeout replaces Config.Timeout for the statements of SetHead, whose time grows with the number of events.
+// setHeadTimeout replaces Config.Timeout for the statements of SetHead, whose time grows with the
+// number of events.
 const setHeadTimeout = time.Hour
 
-// SetHead implements [persistence.Repairer]. It is one transaction, so an interrupted repair changes nothing.
-// Config.Timeout limits its waits for connections and locks; the deletion may take up to an hour.
+// SetHead implements [persistence.Repairer]. It is one transaction, so an interrupted repair
+// changes nothing. Config.Timeout limits its waits for connections and locks; the deletion may take
+// up to an hour.
 func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) error {
 	err := persistence.CheckID(id)
 	switch {

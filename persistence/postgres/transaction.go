@@ -342,9 +342,9 @@ func (c *headColumns) add(id string, h persistence.Head) {
 
 func (c *headColumns) args() []any { return []any{c.ids, c.highest, c.deletedTo, c.fences} }
 
-// stored reports whether the events of a write are stored already, by an earlier
-// transaction whose answer got lost. No other writer uses the same epoch, so checking the
-// last event is enough. The events are durable only once tx, which has locked their head, has committed.
+// stored reports whether the events of a write are stored already, by an earlier transaction whose
+// answer got lost. No other writer uses the same epoch, so checking the last event is enough. The
+// events are durable only once tx, which has locked their head, has committed.
 func (tx *transaction) stored(ctx context.Context, w *write) (bool, error) {
 	if len(w.events) == 0 {
 		return false, nil // everything else a write does can safely be repeated

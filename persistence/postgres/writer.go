@@ -121,8 +121,8 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 	}
 	tx, err := w.open(ctx, conn.Conn(), ids)
 	if err == nil && !tx.metadata.started.Equal(w.metadata.started) {
-		// This is the first write, or the server has restarted, perhaps with another copy of the data, or
-		// another server has taken its place. Readers must not stay with the former one.
+		// This is the first write, or the server has restarted, perhaps with another copy of the
+		// data, or another server has taken its place. Readers must not stay with the former one.
 		tx.rollback()
 		if !w.metadata.started.IsZero() {
 			w.readers.Reset()

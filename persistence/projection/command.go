@@ -61,9 +61,9 @@ type WaitFor struct {
 	At persistence.Position
 }
 
-// CatchUp is answered when the projection has handled all events that were committed before the command
-// arrived: for instance, when a rebuilt table is ready to replace the old one. The context of the ask limits
-// the wait.
+// CatchUp is answered when the projection has handled all events that were committed before the
+// command arrived: for instance, when a rebuilt table is ready to replace the old one. The context
+// of the ask limits the wait.
 type CatchUp struct{ actor.Returns[Status] }
 
 // Status describes a projection's progress, its lag and any current failure.

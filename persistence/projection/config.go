@@ -19,9 +19,9 @@ type Config struct {
 	Name string
 	// Journal is the source of the events.
 	Journal persistence.ReadJournal
-	// Filter selects the events; the zero Filter selects all events of the application, without the records that
-	// sagas, durable producers and remembered entities store for themselves. To split the work among
-	// several actors, see persistence.Filter.Part.
+	// Filter selects the events; the zero Filter selects all events of the application, without the
+	// records that sagas, durable producers and remembered entities store for themselves. To split
+	// the work among several actors, see persistence.Filter.Part.
 	Filter persistence.Filter
 	// Adapters convert stored events of older types to the current types. Use the same adapters as
 	// the entities whose events the projection reads. Default nil: nothing is translated.
@@ -48,8 +48,9 @@ type Config struct {
 	// [Skipped]. Default 0: never skip; the projection stays at the event until handling it
 	// works.
 	//
-	// An outage doesn't count as a try: a network error, a timeout, an open circuit breaker, or a temporary error of a
-	// database or of Troupe's own components. [Outage] and [Permanent] overrule this rule.
+	// An outage doesn't count as a try: a network error, a timeout, an open circuit breaker, or a
+	// temporary error of a database or of Troupe's own components. [Outage] and [Permanent]
+	// overrule this rule.
 	SkipAfter int
 	// StopAfter is how many times an event is tried before the projection stops at that event. The
 	// projection stays stopped until it receives a [Resume] or is restarted on any node, and
@@ -71,8 +72,9 @@ type Config struct {
 	// actor.Config.StopTimeout. With [AtMostOnce], a hand-over first waits for the batch until the
 	// hand-over's own timeout expires.
 	StopTimeout time.Duration
-	// StartAt makes a new projection begin with the first selected event whose time is StartAt or later.
-	// It has no effect once progress is stored. Default zero: it begins with the first event.
+	// StartAt makes a new projection begin with the first selected event whose time is StartAt or
+	// later. It has no effect once progress is stored. Default zero: it begins with the first
+	// event.
 	StartAt time.Time
 	// StartAtEnd makes a new projection ignore the events that are already in the journal at its
 	// first read. [CatchUp] is answered only after that read. StartAtEnd has no effect once

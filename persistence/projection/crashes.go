@@ -25,7 +25,8 @@ func (p *projection) isGuarded() bool {
 	return p.guard.Active() && !p.claimed.atMostOnce && p.cfg.Filter.Tag != outbox.Tag
 }
 
-// isReplaying reports whether the next events may have been attempted before, here or by a former instance.
+// isReplaying reports whether the next events may have been attempted before, here or by a former
+// instance.
 func (p *projection) isReplaying(now time.Time) bool {
 	if p.failures.count > 0 || p.failures.singles > 0 {
 		return true
@@ -73,7 +74,8 @@ func (p *projection) postponed(ctx *actor.Context, b batch, err error) bool {
 		return false
 	}
 	p.failures.text, p.since, p.unsure, p.mayHaveEvents = delay.Error(), b.first, false, true
-	// An operator can skip the event only if it was blamed alone. The first event of a batch is probably harmless.
+	// An operator can skip the event only if it was blamed alone. The first event of a batch is
+	// probably harmless.
 	if delay.Blamed.First == delay.Blamed.Last {
 		p.failures.event = &attempt{batch: b, err: delay}
 	}

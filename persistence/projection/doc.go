@@ -17,18 +17,18 @@
 //   - If the journal never issued a projection's offset, as after a restore, the projection stops
 //     until an operator intervenes. With [SQLOffsets] and [Memory], a projection also stops if its
 //     progress belongs to another journal, filter or number of parts.
-//   - Events that were deleted before the projection read them are logged and counted in [Status.Missed].
-//     With [HoldDeletions], deletions wait for the projection.
+//   - Events that were deleted before the projection read them are logged and counted in
+//     [Status.Missed]. With [HoldDeletions], deletions wait for the projection.
 //   - Calls of the handler never overlap. A graceful stop waits for the current call, for up to
 //     [Config.StopTimeout]. A handler's error is never mistaken for an error of the projection
 //     itself.
 //   - An event that can't be handled is retried with backoff. Without AtMostOnce, no event is
 //     skipped unless [Config.SkipAfter] is set. With [Config.StopAfter] the projection stops at
 //     that event until an operator resumes it or skips the event.
-//   - Events are handled in the order of the journal. An outage, such as a network error that the handler hasn't
-//     marked with [Permanent], never counts towards SkipAfter or StopAfter.
-//   - The projections of a system that have caught up with one journal share their reads. A projection that
-//     lags or fails reads on its own, and holds up no other.
+//   - Events are handled in the order of the journal. An outage, such as a network error that the
+//     handler hasn't marked with [Permanent], never counts towards SkipAfter or StopAfter.
+//   - The projections of a system that have caught up with one journal share their reads. A
+//     projection that lags or fails reads on its own, and holds up no other.
 //   - In a cluster, an event that crashes two hosts in a row is retried with a growing delay, and the
 //     log names it; see CrashLoopDelay in cluster.Config.
 //
@@ -52,31 +52,34 @@
 //
 // # Reading
 //
-// A projection is notified of commits made in its own process, and PostgreSQL also notifies it of other
-// processes' commits. The projection also polls: every 250 ms, or every second while it is idle and listens
-// for PostgreSQL's notifications. If a WaitFor fails with persistence.ErrUnavailable, as during a
-// hand-off, ask again.
+// A projection is notified of commits made in its own process, and PostgreSQL also notifies it of
+// other processes' commits. The projection also polls: every 250 ms, or every second while it is
+// idle and listens for PostgreSQL's notifications. If a WaitFor fails with
+// persistence.ErrUnavailable, as during a hand-off, ask again.
 //
-// The projections of a node that have caught up with one journal share one read of the new events, which the
-// node keeps for up to 5 s and 8 MiB. Each projection still stores its own progress. While most new events
-// are of interest to none of the projections, each reads on its own with its filter.
+// The projections of a node that have caught up with one journal share one read of the new events,
+// which the node keeps for up to 5 s and 8 MiB. Each projection still stores its own progress.
+// While most new events are of interest to none of the projections, each reads on its own with its
+// filter.
 //
 // # When only one destination is down
 //
-// A refused connection may mean that the whole target is down, or that one customer's webhook is dead. Only the
-// handler can know, so the projection waits at the event. To continue without the event, mark the error with [Permanent]
-// and set [Config.SkipAfter], or send [Skip]. [Status.Trouble] and the log describe both options.
+// A refused connection may mean that the whole target is down, or that one customer's webhook is
+// dead. Only the handler can know, so the projection waits at the event. To continue without the
+// event, mark the error with [Permanent] and set [Config.SkipAfter], or send [Skip].
+// [Status.Trouble] and the log describe both options.
 //
 // # Limits
 //
-//   - In PostgreSQL, an open transaction on the journal's events holds back later events. [Status.Trouble]
-//     reports the delay after 10 s.
-//   - A projection can't read from a PostgreSQL standby, which can't tell which transactions may still commit.
-//   - Status.Missed and Status.Trouble work only with Troupe's own journals. A wrapper of such a journal must
-//     pass on the context and all events unchanged.
+//   - In PostgreSQL, an open transaction on the journal's events holds back later events.
+//     [Status.Trouble] reports the delay after 10 s.
+//   - A projection can't read from a PostgreSQL standby, which can't tell which transactions may
+//     still commit.
+//   - Status.Missed and Status.Trouble work only with Troupe's own journals. A wrapper of such a
+//     journal must pass on the context and all events unchanged.
 //   - A SQLite database for InTransaction must be a file other than the journal's. Open it with
-//     _pragma=busy_timeout(5000)&_txlock=immediate, and run PRAGMA journal_mode = WAL once, or readers block the
-//     projection's commits. The database of troupe.Node.DB is set up in that way.
+//     _pragma=busy_timeout(5000)&_txlock=immediate, and run PRAGMA journal_mode = WAL once, or
+//     readers block the projection's commits. The database of troupe.Node.DB is set up in that way.
 package projection
 
 // # Design

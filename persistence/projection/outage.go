@@ -36,7 +36,8 @@ func isUnreachable(err error) bool {
 	return open || timeout || outage.Network(err) || outage.NoResponse(err)
 }
 
-// isKnownOutage reports whether the handler, a database or a component of Troupe has stated that an error is an outage.
+// isKnownOutage reports whether the handler, a database or a component of Troupe has stated that an
+// error is an outage.
 func isKnownOutage(err error) bool {
 	ofJournal := errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrInDoubt)
 	ofActor := errors.Is(err, actor.ErrTimeout) || errors.Is(err, actor.ErrDeadLetter)

@@ -19,14 +19,16 @@ type Record struct {
 	// Fence is the epoch of the newest instance of the projection. Instances with an older epoch
 	// may not write.
 	Fence actor.Epoch
-	// Source describes the journal, the filter and the parts that Progress belongs to. It is UTF-8, and opaque to the store.
+	// Source describes the journal, the filter and the parts that Progress belongs to. It is UTF-8,
+	// and opaque to the store.
 	Source string
 }
 
 // RecordStore keeps one [Record] for each projection name, in a database that supports
 // compare-and-swap. Implementations must be safe for concurrent use.
 type RecordStore interface {
-	// Get returns the record of a name, or the zero Record. It reflects every Swap that has returned without an error.
+	// Get returns the record of a name, or the zero Record. It reflects every Swap that has
+	// returned without an error.
 	Get(ctx context.Context, name string) (Record, error)
 	// List returns the records whose names begin with prefix. It is called only when a projection
 	// claims a record that has no offset or no Source yet.

@@ -131,7 +131,8 @@ func (t *tail) drop() {
 	t.generation++
 }
 
-// serve returns the events after the reader's cursor. It reports false if the reader must read the journal itself.
+// serve returns the events after the reader's cursor. It reports false if the reader must read the
+// journal itself.
 func (t *tail) serve(ctx context.Context, r reader) (excerpt, bool) {
 	now := r.sys.Clock().Now()
 	switch f, own := t.prepare(r.from, now); {

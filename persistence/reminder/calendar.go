@@ -132,7 +132,8 @@ func (c calendar) offset(at time.Time) time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-// calendars caches parsed calendars, because loading a time zone reads a file. The zero value is ready for use.
+// calendars caches parsed calendars, because loading a time zone reads a file. The zero value is
+// ready for use.
 type calendars struct {
 	mu     sync.Mutex
 	parsed calendarCache

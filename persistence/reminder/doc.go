@@ -50,9 +50,9 @@
 // schedules, set the next reminder when a delivery arrives. If [Delivery].Missed would exceed 999,998,
 // or 20,000 with Cron, another delivery reports the remainder. Times after the year 2261 are refused.
 //
-// Entities with a durable state or SkipRecovery can't set reminders in effects. If only the journal is restored
-// from a backup, the reminders that effects have set since the backup are dropped, and reminders that were
-// delivered or cancelled don't come back.
+// Entities with a durable state or SkipRecovery can't set reminders in effects. If only the journal
+// is restored from a backup, the reminders that effects have set since the backup are dropped, and
+// reminders that were delivered or cancelled don't come back.
 //
 // # Calendars
 //
@@ -70,12 +70,13 @@
 //	0 9 13 * FRI                  on each 13th and on each Friday
 //	CRON_TZ=Asia/Tokyo 0 9 * * *  the same as setting Zone
 //
-// Zone defaults to UTC; import time/tzdata if your image lacks the zone rules. Setting the same calendar
-// reminder without At is idempotent, so an entity may do so at every start.
+// Zone defaults to UTC; import time/tzdata if your image lacks the zone rules. Setting the same
+// calendar reminder without At is idempotent, so an entity may do so at every start.
 //
-// When daylight saving skips an hour, a fixed time in that hour ("30 2 * * *") is due at the end of the gap. When
-// an hour repeats, a fixed time is due only in the first pass. An hourly expression runs in every hour that exists.
-// The next occurrence is stored in advance, so it keeps its UTC time if the zone's rules change.
+// When daylight saving skips an hour, a fixed time in that hour ("30 2 * * *") is due at the end of
+// the gap. When an hour repeats, a fixed time is due only in the first pass. An hourly expression
+// runs in every hour that exists. The next occurrence is stored in advance, so it keeps its UTC
+// time if the zone's rules change.
 //
 // # Tour
 //

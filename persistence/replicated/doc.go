@@ -7,7 +7,8 @@
 //   - Every event that a replica has stored reaches every other replica exactly once, as soon as
 //     the replicas can exchange messages, directly or through further replicas. Messages may be
 //     lost or duplicated, and replicas may crash.
-//   - A replica stores and forwards an event in its original encoding, including fields that its release lacks.
+//   - A replica stores and forwards an event in its original encoding, including fields that its
+//     release lacks.
 //   - Delivery is causal: a replica sees an event only after all events that the event's originator
 //     had seen.
 //   - Evolve is told where an event comes from, and whether the replica has seen events that the

@@ -83,7 +83,8 @@ func newWriter(sys *actor.System) (uint64, error) {
 // numbers, but Troupe 0.3 assumes that [Log.Length] equals the last sequence number.
 func (*replica[S, C, E]) StoresNoFeedPositions() {}
 
-// RewritePayload implements [fields.Rewriter]: the event of another replica is stored in its original encoding.
+// RewritePayload implements [fields.Rewriter]: the event of another replica is stored in its
+// original encoding.
 func (*replica[S, C, E]) RewritePayload(payload []byte) []byte {
 	return fields.Unwrapped(payload, "Encoded", "Event")
 }

@@ -48,7 +48,8 @@ type backupSet struct {
 	omitted     []omission
 }
 
-// forSecondaries runs a step for each secondary journal, and omits the journals for which the step fails.
+// forSecondaries runs a step for each secondary journal, and omits the journals for which the step
+// fails.
 func (b *backupSet) forSecondaries(step func(*source) error) {
 	b.secondaries = slices.DeleteFunc(b.secondaries, func(s *source) bool {
 		err := step(s)

@@ -25,7 +25,8 @@ type idleGate struct {
 	inUse int
 }
 
-// driverConn has all methods of the driver's connections, which an application can reach through [sql.Conn.Raw].
+// driverConn has all methods of the driver's connections, which an application can reach through
+// [sql.Conn.Raw].
 type driverConn interface {
 	fullConn
 	modernc.HookRegisterer

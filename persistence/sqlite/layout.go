@@ -50,7 +50,8 @@ func (s survey) chooseLayout() (layout, error) {
 	case s.needs(runtimeFile()), s.layout == layoutRuntime && s.runtime.exists:
 		return layoutRuntime, s.check(runtimeFile(), s.runtime)
 	case s.layout == layoutRuntime && !s.tables.reminders && !s.tables.offsets:
-		// Without the runtime file, earlier releases use the application's file, so rows there must stay in use.
+		// Without the runtime file, earlier releases use the application's file, so rows there must
+		// stay in use.
 		return layoutRuntime, nil
 	case s.runtime.exists && s.prepared():
 		return layoutRuntime, nil

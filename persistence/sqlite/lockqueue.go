@@ -141,7 +141,8 @@ func (c *queuedConn) ExecContext(ctx context.Context, query string, args []drive
 	return result, err
 }
 
-// isSingleWrite reports whether a query is one statement that changes rows, and so can be repeated if the file was locked.
+// isSingleWrite reports whether a query is one statement that changes rows, and so can be repeated
+// if the file was locked.
 func isSingleWrite(query string) bool {
 	verb, _, _ := strings.Cut(strings.TrimSpace(query), " ")
 	return (verb == "INSERT" || verb == "UPDATE" || verb == "DELETE") && !strings.Contains(query, ";")

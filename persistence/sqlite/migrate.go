@@ -56,7 +56,8 @@ func (s *Store) finalize(ctx context.Context) error {
 	return errors.Join(explain(s.path, lockedBy(s.path, err)), db.Close())
 }
 
-// minMigrationLimit is how long migrations may keep other processes from writing if BusyTimeout is shorter.
+// minMigrationLimit is how long migrations may keep other processes from writing if BusyTimeout is
+// shorter.
 const minMigrationLimit = 2 * time.Second
 
 type migrator struct {
@@ -69,7 +70,8 @@ func newMigrator(cfg Config, files fs.FS) (migrator, error) {
 	return migrator{cfg, scripts}, err
 }
 
-// transact runs work in a transaction that has the write lock, and retries while another process has it.
+// transact runs work in a transaction that has the write lock, and retries while another process
+// has it.
 func (m migrator) transact(ctx context.Context, db *sql.DB, work func(*sql.Conn) error) error {
 	return retryWhileBusy(m.cfg.busyTimeout(), func() bool { return ctx.Err() == nil }, func() error {
 		conn, err := db.Conn(ctx)

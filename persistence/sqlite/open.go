@@ -69,8 +69,9 @@ func (c Config) waiting() string {
 	return fmt.Sprintf("busy_timeout(%d)", c.busyTimeout().Milliseconds())
 }
 
-// secureDelete makes SQLite overwrite deleted rows, which would otherwise stay readable in the file and its backups.
-// It doesn't reach the copies that a row may have left when it moved between pages.
+// secureDelete makes SQLite overwrite deleted rows, which would otherwise stay readable in the file
+// and its backups. It doesn't reach the copies that a row may have left when it moved between
+// pages.
 const secureDelete = "secure_delete(ON)"
 
 // Pragmas of all connections that write to a journal.

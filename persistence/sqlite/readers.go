@@ -9,7 +9,8 @@ import (
 // readers is the pool of connections that read. Each connection prepares a query once, because parsing
 // and planning a query takes as long as reading a few hundred events.
 //
-// SQLite plans a query again whenever a bare parameter of LIMIT is bound, so queries cast that parameter.
+// SQLite plans a query again whenever a bare parameter of LIMIT is bound, so queries cast that
+// parameter.
 type readers struct {
 	db *sql.DB
 

@@ -83,8 +83,8 @@ func (s *Store) recordSecondaries(ctx context.Context, scope string, used []seco
 	})
 }
 
-// isObsolete reports whether a recorded journal was replaced, moved or removed. A journal that is merely unused stays,
-// because the nodes of another release may still write to it.
+// isObsolete reports whether a recorded journal was replaced, moved or removed. A journal that is
+// merely unused stays, because the nodes of another release may still write to it.
 func (s *Store) isObsolete(r secondary, scope string, used []secondary) bool {
 	if i := slices.IndexFunc(used, func(u secondary) bool { return u.path == r.path }); i >= 0 {
 		return used[i].id != r.id

@@ -20,7 +20,8 @@ func OnRelease(ctx context.Context, remove func()) { provisional.OnRelease(ctx, 
 // a durable state. Such events must not be reported to readers as missed.
 func Superseded(ctx context.Context) bool { return scan.IsSuperseded(ctx) }
 
-// Listeners implements persistence.Notifier. The zero value is ready for use, and must not be copied. It is safe for concurrent use.
+// Listeners implements persistence.Notifier. The zero value is ready for use, and must not be
+// copied. It is safe for concurrent use.
 type Listeners struct{ list notify.List }
 
 // Notify registers f to be called by [Listeners.Tell]. stop removes f, and waits for any running

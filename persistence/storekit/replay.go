@@ -16,7 +16,8 @@ const PageBytes = paging.BytesMax
 type History struct {
 	// Head is the id's head, read at the same instant as the events. Its Fence may be left zero.
 	Head persistence.Head
-	// Events are in the order of their numbers. They begin at the requested number, unless that event was deleted.
+	// Events are in the order of their numbers. They begin at the requested number, unless that
+	// event was deleted.
 	Events []persistence.Event
 }
 

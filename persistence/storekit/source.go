@@ -15,7 +15,8 @@ import (
 // of [Source.Events] never calls the functions concurrently, and calls Fetch only within the range
 // that Survey returned last.
 type Source struct {
-	// Journal is the id of the journal. Projections record the id with their progress. It must not be empty.
+	// Journal is the id of the journal. Projections record the id with their progress. It must not
+	// be empty.
 	Journal string
 	// Survey returns the next readable range following the offset after. The range spans about
 	// window events, whether or not they match f. If window is 0, it extends to the end of the
@@ -32,7 +33,8 @@ type Source struct {
 
 // Range is a part of a journal to which no append can add events any more.
 type Range struct {
-	// End is the last offset of the range, which the journal has issued. An empty range ends where it starts.
+	// End is the last offset of the range, which the journal has issued. An empty range ends where
+	// it starts.
 	End persistence.Offset
 	// More reports whether another readable range follows.
 	More bool
@@ -71,7 +73,8 @@ type Page struct{ page *paging.EventPage }
 // Limits returns the number of events and the size of payloads at which the page is full.
 func (p Page) Limits() (events, bytes int) { return p.page.Most, p.page.Bytes }
 
-// Since returns the time before which the reader wants no events; zero for none. [Page.Add] drops such events.
+// Since returns the time before which the reader wants no events; zero for none. [Page.Add] drops
+// such events.
 func (p Page) Since() time.Time { return p.page.Since }
 
 // Add adds e to the page, and reports whether the page can hold another event.

@@ -188,7 +188,8 @@ func without(a, b map[string]bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(a)), func(id string) bool { return b[id] })
 }
 
-// write appends the events for a change, and applies it to the cache. Without ids it only checks the epoch.
+// write appends the events for a change, and applies it to the cache. Without ids it only checks
+// the epoch.
 func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, started, stopped []string) error {
 	var events []persistence.Event
 	add := func(name string, ids []string) {

@@ -12,11 +12,12 @@ import (
 // errorLogEvery is the minimum interval between two warnings that an [ErrorHandler] logs.
 const errorLogEvery = time.Minute
 
-// ErrorHandler returns a handler that writes OpenTelemetry's errors, such as those of an unavailable collector, to the system's log.
-// It writes at most one warning a minute, with the number of errors that it has left out.
+// ErrorHandler returns a handler that writes OpenTelemetry's errors, such as those of an
+// unavailable collector, to the system's log. It writes at most one warning a minute, with the
+// number of errors that it has left out.
 //
-// OpenTelemetry has one handler for the whole process, which by default uses package log. Troupe doesn't replace that handler;
-// the program does:
+// OpenTelemetry has one handler for the whole process, which by default uses package log. Troupe
+// doesn't replace that handler; the program does:
 //
 //	otel.SetErrorHandler(oteltroupe.ErrorHandler(sys))
 func ErrorHandler(sys *actor.System) otel.ErrorHandler { return &errorHandler{sys: sys} }

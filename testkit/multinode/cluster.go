@@ -112,11 +112,11 @@ func (c *Cluster) Setenv(key, value string, names ...string) {
 // Start starts a process, and doesn't wait until it is ready. The name may be used again after the
 // process has ended, for another program too.
 //
-// If the name is a role, the process is on the role's host, and gets its addresses in the variables that
-// packages troupe and config read: TROUPE_CLUSTER_LISTEN, TROUPE_CLUSTER_ADVERTISE, TROUPE_CLUSTER_SEEDS,
-// TROUPE_HTTP_LISTEN (the [Control.Port] "http") and TROUPE_MANAGEMENT_LISTEN (the port "management").
-// A process with any other name is outside of the network, like the test itself.
-// An empty TROUPE_CLUSTER_SEEDS in Program.Env removes the seeds.
+// If the name is a role, the process is on the role's host, and gets its addresses in the variables
+// that packages troupe and config read: TROUPE_CLUSTER_LISTEN, TROUPE_CLUSTER_ADVERTISE,
+// TROUPE_CLUSTER_SEEDS, TROUPE_HTTP_LISTEN (the [Control.Port] "http") and TROUPE_MANAGEMENT_LISTEN
+// (the port "management"). A process with any other name is outside of the network, like the test
+// itself. An empty TROUPE_CLUSTER_SEEDS in Program.Env removes the seeds.
 func (c *Cluster) Start(name string, program Program) *Process {
 	c.t.Helper()
 	p := c.start(name, program, func(p *Process, text string) { p.stdout.add(text) })

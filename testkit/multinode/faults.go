@@ -23,9 +23,9 @@ func (r *relay) close() {
 	r.proxy.Close()
 }
 
-// AddService names a TCP server outside of the cluster, such as a database, at "host:port". A role that
-// dials [Control.ServiceAddr] can then be cut from it. Calling AddService again with the same name sends
-// new connections to another address, as a failover does.
+// AddService names a TCP server outside of the cluster, such as a database, at "host:port". A role
+// that dials [Control.ServiceAddr] can then be cut from it. Calling AddService again with the same
+// name sends new connections to another address, as a failover does.
 func (c *Cluster) AddService(name, addr string) {
 	c.t.Helper()
 	if c.isRole(name) {

@@ -38,7 +38,8 @@ func (s shapes) faults(r route) netfault.Faults {
 type network interface {
 	// addrs returns the address on which a role listens, and the address that others dial.
 	addrs(role string) (listen, advertise string)
-	// expose returns the address at which a role can listen on a reserved port, and the test can dial it.
+	// expose returns the address at which a role can listen on a reserved port, and the test can
+	// dial it.
 	expose(role string, port int) (string, error)
 	// within calls f such that the sockets and child processes that f creates belong to the host of
 	// role, for example to its network namespace.

@@ -108,7 +108,8 @@ func (p *Process) Name() string { return p.name }
 // PID returns the id of the process.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Stdin returns the standard input of the process. It stays open until it is closed or the process ends.
+// Stdin returns the standard input of the process. It stays open until it is closed or the process
+// ends.
 func (p *Process) Stdin() io.WriteCloser { return p.stdin }
 
 // Done returns a channel that is closed when the process has ended and its output has been read.
@@ -165,8 +166,8 @@ func (p *Process) await(s *stream, kind, pattern string) string {
 	}
 }
 
-// Signal sends a signal to the process, but not to its children. It does nothing if the process has ended.
-// On Windows every signal except [os.Kill] skips the test.
+// Signal sends a signal to the process, but not to its children. It does nothing if the process has
+// ended. On Windows every signal except [os.Kill] skips the test.
 func (p *Process) Signal(sig os.Signal) {
 	p.t.Helper()
 	if sig != os.Kill {

@@ -143,8 +143,9 @@ func (c *conductor) startNode(role string, restarted bool) {
 	}()
 }
 
-// post passes a message to the test's goroutine. It doesn't block, because that goroutine may be waiting
-// for the end of the sender's output. A node has only one request at a time, so requests keep their order.
+// post passes a message to the test's goroutine. It doesn't block, because that goroutine may be
+// waiting for the end of the sender's output. A node has only one request at a time, so requests
+// keep their order.
 func (c *conductor) post(m message) {
 	go func() {
 		select {
@@ -191,8 +192,8 @@ func (c *conductor) reportFailed(p *Process) {
 	c.t.Fatalf("multinode: %s has failed%s:\n%s", p.label, c.missedBarrier(p.name), lastLines(p.stdout))
 }
 
-// checkStatus fails the test if a node has failed or crashed since its last request. A fault that ends or
-// freezes the node would hide that.
+// checkStatus fails the test if a node has failed or crashed since its last request. A fault that
+// ends or freezes the node would hide that.
 func (c *conductor) checkStatus(role string) {
 	c.t.Helper()
 	if c.barriers.absent[role] || c.barriers.finished(role) {

@@ -7,7 +7,8 @@ import (
 	"unsafe"
 )
 
-// openTUN creates a TUN device in the namespace of the calling thread. It lasts until the file is closed.
+// openTUN creates a TUN device in the namespace of the calling thread. It lasts until the file is
+// closed.
 func openTUN(name string) (*os.File, error) {
 	const path = "/dev/net/tun"
 	fd, err := syscall.Open(path, syscall.O_RDWR|syscall.O_CLOEXEC|syscall.O_NONBLOCK, 0)

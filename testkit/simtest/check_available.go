@@ -43,7 +43,8 @@ func (w *World) Availability() Availability { return w.availability }
 //	SB-6  no process downs all members while a majority of its cluster has been
 //	      fully connected, and free of faults, for 30 s
 //
-// The invariant holds for [downing.KeepMajority] without a role, with the default timing and failure detector.
+// The invariant holds for [downing.KeepMajority] without a role, with the default timing and
+// failure detector.
 func (w *World) RequireMajority() {
 	w.majority = &majority{}
 	w.Watch(w.majority)

@@ -37,8 +37,8 @@ type Membership struct {
 	err      error
 }
 
-// upNumberKey is a map key that identifies an up-number within one cluster. The cluster is identified by
-// its creation stamp.
+// upNumberKey is a map key that identifies an up-number within one cluster. The cluster is
+// identified by its creation stamp.
 type upNumberKey struct {
 	created int64
 	number  uint64

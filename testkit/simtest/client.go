@@ -69,13 +69,15 @@ func (c *Client) Sleep(d time.Duration) {
 	c.w.wait(c.w.caller(), &over)
 }
 
-// Call sends a request to a random node that is ready, as a load balancer would, and waits for the answer. A
-// node is ready once its program has returned. handle runs in that node's process, like the handler of an HTTP
-// request: it may block, its context ends with the client's timeout, and it dies with the process. Requests are
-// subject to RequestLost, AnswerLost and RequestLate of the world's [Swarm].
+// Call sends a request to a random node that is ready, as a load balancer would, and waits for the
+// answer. A node is ready once its program has returned. handle runs in that node's process, like
+// the handler of an HTTP request: it may block, its context ends with the client's timeout, and it
+// dies with the process. Requests are subject to RequestLost, AnswerLost and RequestLate of the
+// world's [Swarm].
 //
-// Call repeats an attempt that fails, so handle may run several times for one request. It returns the error of the
-// last attempt: that of handle, [ErrNoAnswer] or [ErrRefused]. An earlier attempt may have taken effect.
+// Call repeats an attempt that fails, so handle may run several times for one request. It returns
+// the error of the last attempt: that of handle, [ErrNoAnswer] or [ErrRefused]. An earlier attempt
+// may have taken effect.
 func Call[Req, Resp any](c *Client, request Req, handle func(ctx context.Context, n *Node, request Req) (Resp, error)) (Resp, error) {
 	for n := 1; ; n++ {
 		answer, err := attempt(c, n, request, handle)

@@ -133,8 +133,9 @@ func (m *Membership) follow(n *Node, cl *cluster.Cluster) error {
 	return err
 }
 
-// Fleet adds size nodes with the program c, named a, b, c and so on. Unless c names its seeds, all of the nodes are
-// seeds. Fleet doesn't wait; see [World.AllUp]. While a failure is being shrunk, it may add fewer nodes.
+// Fleet adds size nodes with the program c, named a, b, c and so on. Unless c names its seeds, all
+// of the nodes are seeds. Fleet doesn't wait; see [World.AllUp]. While a failure is being shrunk,
+// it may add fewer nodes.
 func (w *World) Fleet(size int, c Clustered) []*Node {
 	w.t.Helper()
 	if size < 1 {

@@ -16,8 +16,8 @@ type Model[State, Req, Resp any] struct {
 	Init State
 	// Step returns the state after a request, and the answer. It must not modify what state refers to.
 	Step func(state State, request Req) (State, Resp)
-	// Key returns the object that a request is for, such as the id of an entity. Each object begins with
-	// Init and is checked alone, which is much faster. Default: there is one object.
+	// Key returns the object that a request is for, such as the id of an entity. Each object begins
+	// with Init and is checked alone, which is much faster. Default: there is one object.
 	Key func(request Req) string
 }
 
@@ -104,9 +104,10 @@ func (h *History[Req, Resp]) Call(c *Client, request Req, handle func(ctx contex
 // machine.
 const maxSearch = 300_000
 
-// Check fails the seed unless the history so far is linearizable. The search for an order is bounded. An object
-// for which it finds no result is logged, and [Run] fails if that happens for more than a tenth of the objects.
-// Run also fails if no request in any seed has an answer, because such histories are always linearizable.
+// Check fails the seed unless the history so far is linearizable. The search for an order is
+// bounded. An object for which it finds no result is logged, and [Run] fails if that happens for
+// more than a tenth of the objects. Run also fails if no request in any seed has an answer, because
+// such histories are always linearizable.
 func (h *History[Req, Resp]) Check() {
 	w := h.w
 	w.t.Helper()

@@ -20,21 +20,23 @@ func (s Swarm) WithFailover(r *rand.Rand) Swarm {
 	return s
 }
 
-// BehindProxy is an option of [World.Node]: all connections of the node pass through a proxy, such as a sidecar.
-// The proxy preserves addresses but not ports, and passes a reset on as an orderly close.
+// BehindProxy is an option of [World.Node]: all connections of the node pass through a proxy, such
+// as a sidecar. The proxy preserves addresses but not ports, and passes a reset on as an orderly
+// close.
 type BehindProxy struct{}
 
 func (BehindProxy) applyNode(n *Node) { n.proxied = true }
 
-// Reject makes a firewall reject the traffic between n and all other nodes for d; 0 means until [World.Heal].
-// Connections break as with [World.Sever], and dials in both directions are refused.
+// Reject makes a firewall reject the traffic between n and all other nodes for d; 0 means until
+// [World.Heal]. Connections break as with [World.Sever], and dials in both directions are refused.
 func (w *World) Reject(n *Node, d time.Duration) {
 	w.fault(n.name, "a firewall rejects the traffic of %v %s", n, lasting(d))
 	w.isolate(n, d, (*conn).sever)
 }
 
-// KillProxy kills the proxy of a node that is [BehindProxy], and starts another after d; 0 means at [World.Heal].
-// Both ends of each connection read an orderly close, and dials in both directions are refused.
+// KillProxy kills the proxy of a node that is [BehindProxy], and starts another after d; 0 means at
+// [World.Heal]. Both ends of each connection read an orderly close, and dials in both directions
+// are refused.
 func (w *World) KillProxy(n *Node, d time.Duration) {
 	w.t.Helper()
 	if !n.proxied {

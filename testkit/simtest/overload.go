@@ -9,9 +9,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// WithOverload returns s with limits and bursts that are drawn from r: Rate, Connections, MemoryLimit, Burst,
-// MailboxMax and MessageMax. Set the swarm before you add nodes, because a process keeps the limits with which it
-// has started. The program then has to cope with refusals, such as [actor.ErrOverloaded].
+// WithOverload returns s with limits and bursts that are drawn from r: Rate, Connections,
+// MemoryLimit, Burst, MailboxMax and MessageMax. Set the swarm before you add nodes, because a
+// process keeps the limits with which it has started. The program then has to cope with refusals,
+// such as [actor.ErrOverloaded].
 func (s Swarm) WithOverload(r *rand.Rand) Swarm {
 	draw := func(oneIn int, lo, hi float64) int {
 		if off, n := r.IntN(oneIn) == 0, logUniformF(r, lo, hi); !off {
@@ -33,8 +34,9 @@ func (s Swarm) WithOverload(r *rand.Rand) Swarm {
 // message's other fields.
 const messageMax = 1<<20 - 1<<10
 
-// MessageSize draws the size in bytes for the payload of a message. Most payloads are empty, so that a seed stays
-// cheap. One in 32 has up to MessageMax bytes, and a quarter of those have exactly MessageMax.
+// MessageSize draws the size in bytes for the payload of a message. Most payloads are empty, so
+// that a seed stays cheap. One in 32 has up to MessageMax bytes, and a quarter of those have
+// exactly MessageMax.
 func (s Swarm) MessageSize(r *rand.Rand) int {
 	switch {
 	case s.MessageMax <= 0 || r.IntN(32) > 0:

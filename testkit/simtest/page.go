@@ -22,8 +22,8 @@ const (
 	laneWidth  = 88 // width of a diagram column, in pixels
 )
 
-// page is the HTML form of a report: a space-time diagram in which time runs downwards, with one row for each
-// entry. It needs no script and no other file.
+// page is the HTML form of a report: a space-time diagram in which time runs downwards, with one
+// row for each entry. It needs no script and no other file.
 type page struct {
 	Test, Headline, Replay, Failure, Title string
 	Remarks                                []string

@@ -117,9 +117,9 @@ func (w *World) decide(key uint64, drawn fate) fate {
 	return m.fate
 }
 
-// Size returns n, or a number from 1 to n while a failure is being shrunk. Use it for quantities that
-// make a report longer, such as the number of nodes or accounts. The name identifies the quantity in the
-// command that replays the shrunk run.
+// Size returns n, or a number from 1 to n while a failure is being shrunk. Use it for quantities
+// that make a report longer, such as the number of nodes or accounts. The name identifies the
+// quantity in the command that replays the shrunk run.
 func (w *World) Size(name string, n int) int {
 	if limit, ok := w.plan.sizes[name]; ok {
 		n = min(n, limit)

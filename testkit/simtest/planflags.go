@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// flags returns the flags that select the plan, each after a space. The value of -sim.keep has these parts, with
-// semicolons between them:
+// flags returns the flags that select the plan, each after a space. The value of -sim.keep has
+// these parts, with semicolons between them:
 //
 //	size.NAME=N
 //	from=TIME and until=TIME

@@ -28,8 +28,8 @@ type report struct {
 	replay   string
 }
 
-// explain shrinks a failure, runs the result again for the details, and returns the text of the report. others are
-// seeds that failed at the same time.
+// explain shrinks a failure, runs the result again for the details, and returns the text of the
+// report. others are seeds that failed at the same time.
 func (s *scenario) explain(failed *outcome, others []*outcome) (text string) {
 	best := failed
 	defer func() {

@@ -139,11 +139,12 @@ func (s *scenario) single(seed uint64) {
 	s.conclude([]*outcome{s.verify(seed, !*flagQuiet && !*flagShrink)})
 }
 
-// maxHangs is the number of hanging seeds after which no more are started. Each leaves its goroutines behind.
+// maxHangs is the number of hanging seeds after which no more are started. Each leaves its
+// goroutines behind.
 const maxHangs = 3
 
-// all runs seeds on several goroutines. After a failure it starts no more seeds, but those that have begun
-// finish, so the first failure in the list is always found.
+// all runs seeds on several goroutines. After a failure it starts no more seeds, but those that
+// have begun finish, so the first failure in the list is always found.
 func (s *scenario) all(seeds []uint64, lanes int) {
 	s.t.Helper()
 	var (
@@ -224,7 +225,8 @@ func (s *scenario) verify(seed uint64, echo bool) *outcome {
 	return o
 }
 
-// conclude reports the seeds that didn't pass, in the order in which they ended: one failure in full, and all hangs.
+// conclude reports the seeds that didn't pass, in the order in which they ended: one failure in
+// full, and all hangs.
 func (s *scenario) conclude(ended []*outcome) {
 	s.t.Helper()
 	var failed []*outcome
@@ -284,7 +286,8 @@ func (s *scenario) replay(r take) string {
 	return fmt.Sprintf("go test %s -run '%s' -sim.seed=%d%s%s", s.where, pattern, r.seed, r.plan.flags(), ownFlags(flag.CommandLine))
 }
 
-// ownFlags returns the flags that the test has defined and the command line has set, because a replay needs them too.
+// ownFlags returns the flags that the test has defined and the command line has set, because a
+// replay needs them too.
 func ownFlags(flags *flag.FlagSet) (text string) {
 	flags.Visit(func(f *flag.Flag) {
 		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "sim.") {
@@ -294,8 +297,8 @@ func ownFlags(flags *flag.FlagSet) (text string) {
 	return text
 }
 
-// testPackage returns the import path of the package whose tests are running. The caller of [Run] may be a
-// helper in another package.
+// testPackage returns the import path of the package whose tests are running. The caller of [Run]
+// may be a helper in another package.
 func testPackage() string {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Path != "" {
 		return strings.TrimSuffix(info.Path, ".test")

@@ -19,8 +19,8 @@ type search[Req, Resp any] struct {
 	stack    string // stack trace of a panic in Model.Step
 }
 
-// modelFailed is the panic that replaces runtime.Goexit when an assertion in Model.Step fails. Porcupine would wait
-// forever for a goroutine that has exited.
+// modelFailed is the panic that replaces runtime.Goexit when an assertion in Model.Step fails.
+// Porcupine would wait forever for a goroutine that has exited.
 type modelFailed struct{}
 
 // position is the state of a linearizability search after it has put some of the operations in

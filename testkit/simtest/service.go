@@ -48,8 +48,9 @@ func NewService[Req, Resp any](w *World, name string, handle func(Req) (Resp, er
 	return s
 }
 
-// Call sends a request and waits for the answer. Code on any node, clients and the script may call it, wherever
-// they may block. Besides the errors of the service's function, it returns [ErrNoAnswer] and [ErrRefused].
+// Call sends a request and waits for the answer. Code on any node, clients and the script may call
+// it, wherever they may block. Besides the errors of the service's function, it returns
+// [ErrNoAnswer] and [ErrRefused].
 func (s *Service[Req, Resp]) Call(ctx context.Context, request Req) (Resp, error) {
 	var none Resp
 	w, name, caller := s.w, s.state.name, s.w.caller()

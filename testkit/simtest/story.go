@@ -258,8 +258,8 @@ func mentionsAny(text string, words []string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return mentions(text, word) })
 }
 
-// mentions reports whether word occurs in text, other than within a longer word or number: order-1 doesn't
-// occur in order-17.
+// mentions reports whether word occurs in text, other than within a longer word or number: order-1
+// doesn't occur in order-17.
 func mentions(text, word string) bool {
 	first, _ := utf8.DecodeRuneInString(word)
 	last, _ := utf8.DecodeLastRuneInString(word)

@@ -22,7 +22,8 @@ func (s *Store) Projection(apply func(events []projection.Event) error) projecti
 	return &table{offsets{s}, apply}
 }
 
-// Leases returns a store of leases in the world's database. It is subject to the same faults as the journal.
+// Leases returns a store of leases in the world's database. It is subject to the same faults as the
+// journal.
 func (s *Store) Leases() lease.Store { return leases{s} }
 
 type leases struct{ s *Store }

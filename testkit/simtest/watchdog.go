@@ -141,8 +141,8 @@ func descendants(all []goroutine, root string) (found []goroutine) {
 
 func (g goroutine) runs() bool { return g.state == "running" || g.state == "runnable" }
 
-// blocked reports whether only another goroutine can wake g. A sync.Once doesn't count: another world may be
-// running its function.
+// blocked reports whether only another goroutine can wake g. A sync.Once doesn't count: another
+// world may be running its function.
 func (g goroutine) blocked() bool {
 	return !g.calls("sync.(*Once)") && slices.ContainsFunc([]string{"coroutine", "sync.", "chan ", "select"},
 		func(prefix string) bool { return strings.HasPrefix(g.state, prefix) })

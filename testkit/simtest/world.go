@@ -242,7 +242,8 @@ func (w *World) Until(why string, bound time.Duration, cond Cond) {
 	w.t.Helper()
 	w.onlyScript("Until")
 	limit := w.now + int64(bound)
-	// A condition may inspect whole nodes, so it is checked only once a millisecond, and before a long time without events.
+	// A condition may inspect whole nodes, so it is checked only once a millisecond, and before a
+	// long time without events.
 	const pace, lull = int64(time.Millisecond), int64(100 * time.Millisecond)
 	next := w.now
 	for {

@@ -18,9 +18,9 @@ const (
 	idlePollRatio = 10
 )
 
-// pollDelayer implements [Config.SkipIdlePolls]: it postpones Troupe's internal polling timers while the
-// node is idle. About a hundred of them fire each second, which makes a virtual day slow to run,
-// and a single node with in-memory stores doesn't need them.
+// pollDelayer implements [Config.SkipIdlePolls]: it postpones Troupe's internal polling timers
+// while the node is idle. About a hundred of them fire each second, which makes a virtual day slow
+// to run, and a single node with in-memory stores doesn't need them.
 type pollDelayer struct {
 	mu        sync.Mutex
 	active    time.Time // when the node last did anything but poll
@@ -48,9 +48,9 @@ const (
 	echo                     // a message caused by polling; doesn't count as activity
 )
 
-// classifyMessage classifies msg as real work, a poll, or a by-product of a poll. Unlisted types count as
-// work, so a poll that is missing from the list makes tests slow, but not incorrect.
-func classifyMessage(msg any) role {
+// classifyMessage classifies msg as real work, a poll, or a by-product of a poll. Unlisted types
+// count as work, so a poll that is missing from the list makes tests slow, but not incorrect.
+func classifyMessage(msg any) messageClass {
 	typ := reflect.TypeOf(msg)
 	if typ == nil {
 		return work

@@ -49,8 +49,8 @@ func (s *Simulation) Add(name string, roles ...string) *simtest.Node {
 	return node
 }
 
-// Fleet adds size nodes with the given roles, named node1, node2 and so on. While a failure is being shrunk, it
-// may add fewer nodes.
+// Fleet adds size nodes with the given roles, named node1, node2 and so on. While a failure is
+// being shrunk, it may add fewer nodes.
 func (s *Simulation) Fleet(size int, roles ...string) (nodes []*simtest.Node) {
 	s.world.T().Helper()
 	for range s.world.Size(strings.Join(append([]string{"nodes"}, roles...), "-"), size) {
@@ -106,8 +106,9 @@ func (s *Simulation) Request(node *simtest.Node, method, target, body string) (r
 	return r
 }
 
-// Call sends an HTTP request as a simulated client, with its timeout and its retries; see [simtest.Call]. A status
-// of 500 or more is returned with an error, so the client repeats the request.
+// Call sends an HTTP request as a simulated client, with its timeout and its retries; see
+// [simtest.Call]. A status of 500 or more is returned with an error, so the client repeats the
+// request.
 func (s *Simulation) Call(c *simtest.Client, method, target, body string) (Response, error) {
 	line := strings.TrimSpace(method + " " + target + " " + body) // as the report of a failure shows it
 	return simtest.Call(c, line, func(ctx context.Context, node *simtest.Node, _ string) (Response, error) {

@@ -14,7 +14,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/postgres"
 )
 
-// Postgres starts a server that commits durably, and returns the URL of a database. Without PostgreSQL, it skips the benchmark.
+// Postgres starts a server that commits durably, and returns the URL of a database. Without
+// PostgreSQL, it skips the benchmark.
 func Postgres(b *testing.B) string {
 	server, err := pgtest.Start(pgtest.Options{Durable: true})
 	if err != nil {
@@ -24,7 +25,8 @@ func Postgres(b *testing.B) string {
 	return server.URL("postgres")
 }
 
-// Start starts a server with [Postgres], and a cluster whose nodes run in this process, each with its own store.
+// Start starts a server with [Postgres], and a cluster whose nodes run in this process, each with
+// its own store.
 func Start(b *testing.B, count int, setup func(*troupe.Node) error) (all []*troupe.Node) {
 	url := Postgres(b)
 	for range count {

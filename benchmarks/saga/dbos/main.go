@@ -1,7 +1,8 @@
-// Command dbos runs the throughput workload of benchmarks/saga on DBOS Transact, and prints its figures as JSON.
+// Command dbos runs the throughput workload of benchmarks/saga on DBOS Transact, and prints its
+// figures as JSON.
 //
-// It is a module of its own outside go.work, because DBOS requires newer versions of dependencies that Troupe's
-// modules share. It uses only PostgreSQL: no DBOS service is configured.
+// It is a module of its own outside go.work, because DBOS requires newer versions of dependencies
+// that Troupe's modules share. It uses only PostgreSQL: no DBOS service is configured.
 package main
 
 import (

@@ -179,10 +179,10 @@ func (c *Conn) Waiting() int {
 
 func (c *Conn) waiting() int { return len(c.out) + len(c.writing) - c.written }
 
-// Room reports whether the send buffer holds at most limit bytes, or the connection is closed. If
-// ok is false, retry opens when the caller should check again. If ok is false and retry is nil, the
-// peer has read nothing for the duration of timeout.
-func (c *Conn) Room(limit int, timeout backpressure.After) (ok bool, retry *actor.Latch) {
+// HasCapacity reports whether the send buffer holds at most limit bytes, or the connection is
+// closed. If ok is false, retry opens when the caller should check again. If ok is false and retry
+// is nil, the peer has read nothing for the duration of timeout.
+func (c *Conn) HasCapacity(limit int, timeout backpressure.After) (ok bool, retry *actor.Latch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waiting() <= limit || c.cause != nil {
@@ -229,9 +229,9 @@ func (c *Conn) Close(cause error) {
 	}
 }
 
-// CloseWritten closes the connection once all queued frames have been written. Frames sent after
+// CloseAfterFlush closes the connection once all queued frames have been written. Frames sent after
 // this call are discarded.
-func (c *Conn) CloseWritten() {
+func (c *Conn) CloseAfterFlush() {
 	c.mu.Lock()
 	c.closeWhenWritten = true
 	stream := c.stream

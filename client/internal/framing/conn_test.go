@@ -99,7 +99,7 @@ func TestCloseWritten(t *testing.T) {
 	connected(t, func(t *testing.T, net *memnet.Network, a, _ *framing.Conn, atA, atB *end) {
 		net.Stall("a:1", "b:1")
 		a.Send([]byte("last words"))
-		a.CloseWritten()
+		a.CloseAfterFlush()
 		a.Send([]byte("too late"))
 		time.Sleep(time.Second)
 		require.Positive(t, a.Waiting())

@@ -49,7 +49,8 @@ func (NotConnected) input() {}
 func (Roster) input()       {}
 func (ProbeAck) input()     {}
 
-// Effect is an action that the owner of an [Applicant] or a [Sponsor] must carry out, in the order returned.
+// Effect is an action that the owner of an [Applicant] or a [Sponsor] must carry out, in the order
+// returned.
 type Effect interface{ effect() }
 
 type (

@@ -56,8 +56,8 @@ func isKnown(v membership.View, applicant membership.Node) bool {
 	return member || v.Buried(applicant)
 }
 
-// required returns the members that an applicant must reach, in the order of [compareGates]. An unreachable
-// member isn't among them, because its silence says nothing about the applicant.
+// required returns the members that an applicant must reach, in the order of [compareGates]. An
+// unreachable member isn't among them, because its silence says nothing about the applicant.
 func required(v membership.View, applicant membership.Node) (nodes []membership.Node) {
 	unreachable := map[membership.Node]bool{}
 	for _, m := range v.Unreachable() {

@@ -16,8 +16,8 @@ type Settings struct {
 	// downing strategy then waits before it decides.
 	Pause  time.Duration
 	Timing downing.Timing
-	// Skew is how much later than the survivors the losing side of a clean partition may decide. Margin is the
-	// default removal margin, which is at least Skew.
+	// Skew is how much later than the survivors the losing side of a clean partition may decide.
+	// Margin is the default removal margin, which is at least Skew.
 	Skew, Margin time.Duration
 	// AnswerWithin is how long the leader waits for the members to report their last contact with a
 	// downed member.

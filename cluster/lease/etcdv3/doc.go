@@ -27,9 +27,9 @@
 //     fencing tokens would decrease, and the protected resources would refuse the new holders. For
 //     the same reason, this package doesn't use etcd's native leases, whose keys vanish with the
 //     holder.
-//   - gRPC's logger is process-wide, so the store doesn't replace it. By default that logger writes only gRPC's
-//     own errors to standard error; grpclog.SetLoggerV2 redirects them. The store logs nothing, and returns
-//     the causes of failed connections in its errors.
+//   - gRPC's logger is process-wide, so the store doesn't replace it. By default that logger writes
+//     only gRPC's own errors to standard error; grpclog.SetLoggerV2 redirects them. The store logs
+//     nothing, and returns the causes of failed connections in its errors.
 package etcdv3
 
 // Each lease is one etcd key, whose version serves as the version of the lease record. Store.retry

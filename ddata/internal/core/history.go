@@ -17,7 +17,8 @@ const (
 // history holds the recent versions and changes of a large value. Other nodes may not have received
 // these changes yet, and sending them is much cheaper than sending the value.
 type history struct {
-	// The value at the last two rounds of gossip. Both share most of their memory with the current value.
+	// The value at the last two rounds of gossip. Both share most of their memory with the current
+	// value.
 	older, newer crdt.Keyed
 
 	rounds  int          // gossip rounds until recording stops; 0 if not recording

@@ -112,7 +112,8 @@ func (e *entry) sum() uint64 {
 	return e.digest
 }
 
-// rehash computes the digest and the size. It encodes the item into a buffer, which it returns for reuse.
+// rehash computes the digest and the size. It encodes the item into a buffer, which it returns for
+// reuse.
 func (e *entry) rehash(buffer []byte) []byte {
 	b := Item{Key: e.Key, Type: e.Type, Value: e.Value}.append(slices.Grow(buffer[:0], e.size))
 	e.digest, e.hashed, e.size = xxhash.Sum64(b), e.version, len(b)
@@ -136,7 +137,8 @@ func (e *entry) fingerprint() uint64 {
 	return e.large.digest
 }
 
-// fingerprintWith returns the incremental digest of an item with a set or a map, and the length of its encoding.
+// fingerprintWith returns the incremental digest of an item with a set or a map, and the length of
+// its encoding.
 func (i Item) fingerprintWith(f *crdt.Fingerprint) (digest uint64, size int) {
 	k, _ := i.Value.(crdt.Keyed)
 	digest, size = f.Update(k)

@@ -84,7 +84,8 @@ func (c *Core) takeTurn(now time.Time, from membership.Node, e *entry, m Reconci
 	if len(turn.Reply.Append(appendItems(nil, items))) > min(max(e.size, pageBytes), c.cfg.ItemBytes) {
 		return false
 	}
-	// These removals aren't forwarded to other zones, whose nodes may lack the entries that replace them.
+	// These removals aren't forwarded to other zones, whose nodes may lack the entries that replace
+	// them.
 	if turn.Own != nil && c.merge(now, e.with(turn.Own), out) != nil {
 		return false
 	}

@@ -49,7 +49,8 @@ func Applies(delta, base, current Value, replica Replica) bool {
 	return false
 }
 
-// Survives reports whether a value, into which a delta was merged, still has a key that the delta removes.
+// Survives reports whether a value, into which a delta was merged, still has a key that the delta
+// removes.
 func Survives(value, delta Value) bool {
 	k, _ := value.(Keyed)
 	if d, ok := delta.(Keyed); ok && d.partial {

@@ -10,9 +10,10 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Two replicas find the entries in which they differ by range-based set reconciliation. They take turns:
-// each compares the sums of the other's ranges of keys with its own, and splits the ranges that differ, until
-// a range is small enough to list. Neither keeps any state, so the values may change between turns.
+// Two replicas find the entries in which they differ by range-based set reconciliation. They take
+// turns: each compares the sums of the other's ranges of keys with its own, and splits the ranges
+// that differ, until a range is small enough to list. Neither keeps any state, so the values may
+// change between turns.
 
 // fanout is the maximum number of subranges into which a differing key range is split. A range with
 // at most fanout entries is listed instead of split.
@@ -143,8 +144,8 @@ func (k Keyed) reconcile(theirs Summary, p *RetiredSets) Turn {
 			}
 		}
 	}
-	// The other replica may have replaced a cell rather than removed it. Dropping the cell without having its
-	// replacement would lose an entry.
+	// The other replica may have replaced a cell rather than removed it. Dropping the cell without
+	// having its replacement would lose an entry.
 	if _, covered := theirs.Seen.minus(k.seen, 0); !covered {
 		return Turn{Theirs: forThem.change(), Reply: reply}
 	}
@@ -240,7 +241,8 @@ func separator(smaller, key string) string {
 	return key[:n+1]
 }
 
-// Append appends the encoded summary to b. A range that begins where the last one ends omits its beginning.
+// Append appends the encoded summary to b. A range that begins where the last one ends omits its
+// beginning.
 func (s Summary) Append(b []byte) []byte {
 	b = wire.AppendUvarint(s.Seen.append(b), uint64(len(s.ranges)))
 	end := ""

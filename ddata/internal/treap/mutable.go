@@ -2,9 +2,9 @@ package treap
 
 import "iter"
 
-// Mutable is a sorted map that changes in place. A [Map] copies a path for each change, and that garbage
-// fragments the heap around the nodes that stay; a Mutable allocates one node for each key. The zero
-// Mutable is empty. Don't copy a Mutable, or change it during an iteration.
+// Mutable is a sorted map that changes in place. A [Map] copies a path for each change, and that
+// garbage fragments the heap around the nodes that stay; a Mutable allocates one node for each key.
+// The zero Mutable is empty. Don't copy a Mutable, or change it during an iteration.
 type Mutable[V any] struct{ m Map[V] }
 
 // Len returns the number of keys.

@@ -25,9 +25,9 @@ type Backlog struct {
 // NewBacklog returns an empty backlog.
 func NewBacklog() Backlog { return Backlog{Open: map[uint64]Item{}} }
 
-// News returns the part of c that hasn't been applied to b yet. The result is empty if c is a
+// Unapplied returns the part of c that hasn't been applied to b yet. The result is empty if c is a
 // duplicate.
-func (b Backlog) News(c Change) Change {
+func (b Backlog) Unapplied(c Change) Change {
 	return Change{
 		Sent:      slices.DeleteFunc(slices.Clone(c.Sent), func(i Item) bool { return i.ID <= b.Last }),
 		Confirmed: slices.DeleteFunc(slices.Clone(c.Confirmed), func(id uint64) bool { return id <= b.Last && b.Open[id].ID == 0 }),

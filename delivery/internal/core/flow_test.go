@@ -131,8 +131,8 @@ func TestBacklog(t *testing.T) {
 					delete(open, id)
 				}
 			}
-			b = b.Apply(b.News(c))
-			require.True(t, b.News(c).IsEmpty(), "a repetition has no effect")
+			b = b.Apply(b.Unapplied(c))
+			require.True(t, b.Unapplied(c).IsEmpty(), "a repetition has no effect")
 		}
 		require.Len(t, b.Open, len(open))
 		items := b.Items()

@@ -140,8 +140,8 @@ func (p *Producer[P]) Demand(entity string) int {
 // memory. An n of 0 removes the limit.
 func (p *Producer[P]) SetOpenMax(n int) { p.openMax = n }
 
-// Open returns how many messages aren't confirmed.
-func (p *Producer[P]) Open() int { return p.open }
+// UnconfirmedCount returns how many messages aren't confirmed.
+func (p *Producer[P]) UnconfirmedCount() int { return p.open }
 
 func (p *Producer[P]) demand(entity string) int {
 	f := p.byName[entity]

@@ -24,7 +24,8 @@ func Working(t *testing.T) Tree {
 	return resolve(t, outputOf(t, ".", nil, "git", "rev-parse", "--show-toplevel"))
 }
 
-// Released copies the newest release, or the release that -baseline.commit names, to a temporary folder.
+// Released copies the newest release, or the release that -baseline.commit names, to a temporary
+// folder.
 func Released(t *testing.T) Tree {
 	t.Helper()
 	root := string(Working(t))
@@ -56,9 +57,10 @@ func (tree Tree) Folder(name string) string {
 	return filepath.Join(string(tree), filepath.FromSlash(name))
 }
 
-// Build compiles the program in a folder of the tree, with version in its variable main.version, and
-// returns the path of the executable. Build fails if one of Troupe's packages comes from outside the tree.
-// With -trimpath in GOFLAGS, all trees share the compiled packages that they have in common.
+// Build compiles the program in a folder of the tree, with version in its variable main.version,
+// and returns the path of the executable. Build fails if one of Troupe's packages comes from
+// outside the tree. With -trimpath in GOFLAGS, all trees share the compiled packages that they have
+// in common.
 func (tree Tree) Build(t *testing.T, folder, version string) string {
 	t.Helper()
 	dir, executable := tree.Folder(folder), filepath.Join(t.TempDir(), filepath.Base(folder))

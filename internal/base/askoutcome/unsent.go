@@ -22,19 +22,19 @@ type unsentError struct{ error }
 func (e unsentError) Unwrap() error      { return e.error }
 func (unsentError) Is(target error) bool { return target == ErrUnsent }
 
-// Beside returns the branches of err's tree that [Unsent] has not marked. For example, for
+// Unmarked returns the branches of err's tree that [Unsent] has not marked. For example, for
 // errors.Join(Unsent(a), b) it returns b. If no part of err is marked, it returns err itself.
-func Beside(err error) (others []error) {
+func Unmarked(err error) (others []error) {
 	if !errors.Is(err, ErrUnsent) {
 		return []error{err}
 	}
 	switch e := err.(type) {
 	case unsentError:
 	case interface{ Unwrap() error }:
-		return Beside(e.Unwrap())
+		return Unmarked(e.Unwrap())
 	case interface{ Unwrap() []error }:
 		for _, inner := range e.Unwrap() {
-			others = append(others, Beside(inner)...)
+			others = append(others, Unmarked(inner)...)
 		}
 	}
 	return others

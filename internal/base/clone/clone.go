@@ -130,7 +130,8 @@ func (w *walk) detachStruct(v reflect.Value) {
 	default:
 		outer := w.inUnexported
 		for i := range v.NumField() {
-			// The fields of an embedded struct are promoted, even if the name of its type is unexported.
+			// The fields of an embedded struct are promoted, even if the name of its type is
+			// unexported.
 			w.inUnexported = outer || !v.Field(i).CanSet() && (v.Field(i).Kind() != reflect.Struct || !t.Field(i).Anonymous)
 			w.detach(fieldOf(v, i))
 		}

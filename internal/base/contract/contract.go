@@ -163,8 +163,8 @@ type Consumer interface {
 	// Failed is called when the actor's handler has failed, or the actor has answered with an
 	// actor.Failure.
 	Failed()
-	// Backlog returns the actor's share of the messages in the queue. Load shedding and metrics count that
-	// share as part of the mailbox.
+	// Backlog returns the actor's share of the messages in the queue. Load shedding and metrics
+	// count that share as part of the mailbox.
 	Backlog() int
 	// VisitAsks calls fn, under a lock, for each ask among the first restart.LookAhead messages of
 	// the queue. fn receives the ask's deadline and, as behind, this actor's share of the messages

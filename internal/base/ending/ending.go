@@ -157,7 +157,8 @@ type notifier interface {
 	AfterFunc(f func()) (stop func() bool)
 }
 
-// WithValue is context.WithValue, but doesn't hide the method AfterFunc of the parent from package context.
+// WithValue is context.WithValue, but doesn't hide the method AfterFunc of the parent from package
+// context.
 func WithValue(parent context.Context, key, value any) context.Context {
 	if n, ok := parent.(notifier); ok {
 		return &valueContext{n, key, value}

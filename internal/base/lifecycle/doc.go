@@ -6,7 +6,7 @@ package lifecycle
 //
 // In this package, a host is the component that manages an actor, not a node. The component
 // implements Host, which the runtime calls. Package actor implements the interfaces for the other
-// direction: Hosted for use during the actor's turn, and Visitor and Room for use from other
+// direction: Hosted for use during the actor's turn, and Visitor and MailboxCapacity for use from other
 // goroutines.
 //
 // To stop an actor, the host sends it a Drain, which waits for the actor's unfinished work. A Drain

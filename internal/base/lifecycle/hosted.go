@@ -6,9 +6,9 @@ import "time"
 // only during that actor's turn. P is actor.PID.
 type Hosted[P any] interface {
 	Activity() Activity
-	// Room returns a handle for waiting until the actor's mailbox has free capacity. It returns nil
-	// unless the mailbox is configured with actor.BlockSender.
-	Room() Room
+	// MailboxCapacity returns a handle for waiting until the actor's mailbox has free capacity. It
+	// returns nil unless the mailbox is configured with actor.BlockSender.
+	MailboxCapacity() MailboxCapacity
 	// MarkDone records that the actor has nothing left to do. The host sees this as [End.Done]
 	// after the actor has stopped.
 	MarkDone()
@@ -65,7 +65,8 @@ type Activity struct {
 // Visitor lets a component inspect the actors that it manages from outside their turns. P is
 // actor.PID.
 type Visitor[P any] interface {
-	// Visit calls f on the turn of a local actor, ahead of the mailbox. It doesn't call f if the actor stops first.
+	// Visit calls f on the turn of a local actor, ahead of the mailbox. It doesn't call f if the
+	// actor stops first.
 	Visit(actor P, f func(Hosted[P]))
 	// IsWorking reports whether a local actor has unfinished asynchronous work that a [Drain] would
 	// wait for. It may be called from any goroutine.

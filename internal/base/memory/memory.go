@@ -39,7 +39,8 @@ func (m *Meter) Needed() (bytes int64, collections uint64) {
 	return m.outsideHeap() + m.at(5), uint64(m.at(6))
 }
 
-// unreleasable returns the bytes of [Meter.Needed] and the gaps between objects, which the runtime also counts against its limit.
+// unreleasable returns the bytes of [Meter.Needed] and the gaps between objects, which the runtime
+// also counts against its limit.
 func (m *Meter) unreleasable() int64 {
 	needed, _ := m.Needed()
 	return needed + m.at(3)
@@ -62,8 +63,9 @@ func (m *Meter) at(i int) int64 {
 	return 0 // a newer runtime may have removed the metric
 }
 
-// AfterCollections calls f on a goroutine of the runtime soon after each garbage collection, until f returns false. If collections
-// follow each other closely, one call may stand for two. f must not block.
+// AfterCollections calls f on a goroutine of the runtime soon after each garbage collection, until
+// f returns false. If collections follow each other closely, one call may stand for two. f must not
+// block.
 func AfterCollections(f func() (again bool)) {
 	runtime.AddCleanup(new(*byte), func(f func() bool) { // an object without pointers might share its memory with a live object
 		if f() {

@@ -20,8 +20,8 @@ const (
 	CommandID    Kind = "command-id"
 )
 
-// Reporter reports each kind of mistake once per type, so its memory is bounded by the program's types. It is
-// safe for concurrent use.
+// Reporter reports each kind of mistake once per type, so its memory is bounded by the program's
+// types. It is safe for concurrent use.
 type Reporter struct {
 	// Warn writes a report to the system's log.
 	Warn func(kind Kind, typ reflect.Type, text string)

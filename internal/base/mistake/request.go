@@ -35,7 +35,8 @@ func isCopy(a, b any) bool {
 	return bytesOf(&a, t.Size()) == bytesOf(&b, t.Size())
 }
 
-// bytesOf returns the memory of a value that is larger than a word. An interface refers to such a value by its second word.
+// bytesOf returns the memory of a value that is larger than a word. An interface refers to such a
+// value by its second word.
 func bytesOf(v *any, size uintptr) string {
 	return unsafe.String((*[2]*byte)(unsafe.Pointer(v))[1], size)
 }
@@ -64,12 +65,14 @@ func contains(v, want reflect.Value, depth int) bool {
 	return false
 }
 
-// isFilledIn reports whether a persistent actor fills in the fields of this type after it has received a command.
+// isFilledIn reports whether a persistent actor fills in the fields of this type after it has
+// received a command.
 func isFilledIn(t reflect.Type) bool {
 	return t.PkgPath() == "github.com/troupe-go/troupe/persistence" && (t.Name() == "Timed" || t.Name() == "Refusal")
 }
 
-// equal compares two values of one type. Unlike reflect.DeepEqual, it doesn't read the contents of maps.
+// equal compares two values of one type. Unlike reflect.DeepEqual, it doesn't read the contents of
+// maps.
 func equal(a, b reflect.Value, depth int) bool {
 	switch kind := a.Kind(); {
 	case depth == 0, a.Type().Size() == 0, kind == reflect.Struct && isFilledIn(a.Type()):
@@ -97,7 +100,8 @@ func equal(a, b reflect.Value, depth int) bool {
 		if a.IsNil() || b.IsNil() {
 			return a.IsNil() == b.IsNil()
 		}
-		// Different pointers aren't followed: other goroutines may change what they point to, as with a ref.
+		// Different pointers aren't followed: other goroutines may change what they point to, as
+		// with a ref.
 		return kind == reflect.Pointer || a.Elem().Type() == b.Elem().Type() && equal(a.Elem(), b.Elem(), depth-1)
 	}
 	return true

@@ -81,8 +81,9 @@ type pgxError interface {
 	SafeToRetry() bool
 }
 
-// isClosedConnection reports whether err is pgconn.ErrConnClosed. With that error, pgx hides the cause when a connection breaks
-// during a statement without arguments, such as BEGIN. This module can't import pgx, so it compares the text.
+// isClosedConnection reports whether err is pgconn.ErrConnClosed. With that error, pgx hides the
+// cause when a connection breaks during a statement without arguments, such as BEGIN. This module
+// can't import pgx, so it compares the text.
 func isClosedConnection(err error) bool {
 	fromDriver, ok := errors.AsType[pgxError](err)
 	return ok && strings.HasSuffix(fromDriver.Error(), "conn closed")

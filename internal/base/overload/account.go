@@ -257,8 +257,9 @@ func (a *Account) Release(q *Queue, n int64) {
 	}
 }
 
-// Allowance returns how many bytes a queue may hold while the other queues stay as they are. It is for a consumer that
-// slows its source down instead of refusing messages. Without a limit, it returns a huge number.
+// Allowance returns how many bytes a queue may hold while the other queues stay as they are. It is
+// for a consumer that slows its source down instead of refusing messages. Without a limit, it
+// returns a huge number.
 func (a *Account) Allowance(q *Queue) int64 {
 	if a.limit == 0 {
 		return sizeMax

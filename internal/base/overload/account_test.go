@@ -50,7 +50,7 @@ func TestAnEpisodeNamesTheHotTargetAndEnds(t *testing.T) {
 		r.Note(now, "hot", false)
 	}
 	episode, _ := r.Current(now.Add(time.Second))
-	require.Equal(t, overload.Episode{Asks: 200, Bytes: 100, Target: "hot"}, episode)
+	require.Equal(t, overload.Episode{Asks: 200, ForMemory: 100, Target: "hot"}, episode)
 	_, lasts := r.Current(now.Add(time.Minute))
 	require.False(t, lasts)
 }

@@ -10,15 +10,16 @@ const episodeEnd = 10 * time.Second
 
 // Episode summarises the messages that have been refused during the current period of overload.
 type Episode struct {
-	// Asks counts the asks refused by load shedding. Bytes counts the messages (not bytes) refused
+	// Asks counts the asks refused by load shedding. ForMemory counts the messages (not bytes) refused
 	// for lack of memory.
-	Asks, Bytes uint64
+	Asks, ForMemory uint64
 	// Target names the receiver of most of the recently refused messages. It is reliable only if
 	// one receiver accounts for more than half of them.
 	Target string
 }
 
-// Refusals records what a system has refused because of overload. The zero value is ready, and safe for concurrent use.
+// Refusals records what a system has refused because of overload. The zero value is ready, and safe
+// for concurrent use.
 type Refusals struct {
 	mu      sync.Mutex
 	episode Episode
@@ -40,7 +41,7 @@ func (r *Refusals) Note(now time.Time, target string, bytes bool) {
 	}
 	r.last = now
 	if bytes {
-		r.episode.Bytes++
+		r.episode.ForMemory++
 	} else {
 		r.episode.Asks++
 	}

@@ -148,7 +148,8 @@ func (s *Sizes) withinStruct(v reflect.Value, depth int) (size int64) {
 	return size
 }
 
-// declaredSize returns the result of a value's MessageSize method, and false if it has no such method that can be called.
+// declaredSize returns the result of a value's MessageSize method, and false if it has no such
+// method that can be called.
 func declaredSize(v reflect.Value, p *plan) (int64, bool) {
 	if !p.sizer || !v.CanInterface() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return 0, false

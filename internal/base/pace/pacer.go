@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Few is the number of units up to which work needs no pacing: it takes a few milliseconds, so callers do it at once.
+// Few is the number of units up to which work needs no pacing: it takes a few milliseconds, so
+// callers do it at once.
 const Few = 1024
 
 // Clock supplies the time and the timers for a [Pacer]. actor.Clock implements it, with actor.Timer
@@ -75,8 +76,8 @@ type progress struct {
 	needed int
 }
 
-// Pacer runs jobs in steps. It is safe for concurrent use, and holds no lock while it calls a job. So callers of Add and
-// Done may hold the locks that their jobs take.
+// Pacer runs jobs in steps. It is safe for concurrent use, and holds no lock while it calls a job.
+// So callers of Add and Done may hold the locks that their jobs take.
 type Pacer struct {
 	now   func() time.Time
 	after func(time.Duration, func()) Timer

@@ -36,7 +36,8 @@ type sample struct {
 // so their longest gap is at most half of the step.
 func (m sample) isSimultaneous() bool { return m.silence >= m.took*3/4 }
 
-// sizer chooses the sizes of steps and pauses from the durations of earlier steps. The zero value has seen no step.
+// sizer chooses the sizes of steps and pauses from the durations of earlier steps. The zero value
+// has seen no step.
 type sizer struct {
 	behind   bool          // whether the latest step was too small to meet the due time
 	cycle    time.Duration // duration of the latest step plus the pause after it
@@ -48,7 +49,8 @@ type sizer struct {
 	straggles bool
 }
 
-// next returns the size of the next step, given the units that remain and the time that is left for them.
+// next returns the size of the next step, given the units that remain and the time that is left for
+// them.
 func (s *sizer) next(units int, left time.Duration, acknowledged bool) int {
 	limit, cycle := maxStep, max(s.cycle, pauseMin)
 	if acknowledged {

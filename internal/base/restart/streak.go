@@ -6,8 +6,9 @@ import (
 )
 
 const (
-	// minAskDelay and maxAskDelay bound the default delay after a panic in an ask. The maximum is a fraction of the default
-	// ask timeout, because other callers may have less time than the caller whose request has failed.
+	// minAskDelay and maxAskDelay bound the default delay after a panic in an ask. The maximum is a
+	// fraction of the default ask timeout, because other callers may have less time than the caller
+	// whose request has failed.
 	minAskDelay, maxAskDelay = 10 * time.Millisecond, time.Second
 	// askTimeDivisor limits the restart delay after a panic in an ask to an eighth of that ask's
 	// remaining time. Otherwise the asks queued behind a series of bad requests would expire, and
@@ -45,8 +46,9 @@ type Panic struct {
 	// InAsk indicates that the actor panicked while handling an ask from a sender other than
 	// itself.
 	InAsk bool
-	// InDurableMessage is set if an entity was handling a durable message. Its courier backs off before
-	// the next attempt, so a growing delay of the restart would only lock out the entity's other callers.
+	// InDurableMessage is set if an entity was handling a durable message. Its courier backs off
+	// before the next attempt, so a growing delay of the restart would only lock out the entity's
+	// other callers.
 	InDurableMessage bool
 	// Remaining is the time that was left until the deadline of the ask that caused the panic.
 	Remaining time.Duration
@@ -90,7 +92,8 @@ func (b Backoff) IsChosen(minForAsks bool) bool { return b.Min != 0 || b.Max != 
 // Policy holds the settings that determine the delay of a restart.
 type Policy struct {
 	Backoff Backoff
-	// IsDefault is set if the program hasn't chosen the Backoff. Panics in asks then have shorter delays.
+	// IsDefault is set if the program hasn't chosen the Backoff. Panics in asks then have shorter
+	// delays.
 	IsDefault bool
 	// MinForAsks specifies that a panic in an ask always has the shortest restart delay. It is set
 	// from actor.Supervise.MinBackoffForAsks.
@@ -110,7 +113,8 @@ type Streak struct {
 	askPanics int
 }
 
-// Add counts a failure. It returns the backoff that applies, and the number of the attempt, counted from 0.
+// Add counts a failure. It returns the backoff that applies, and the number of the attempt, counted
+// from 0.
 func (s *Streak) Add(p Panic, policy Policy) (b Backoff, attempt int) {
 	if !policy.Counts(p) {
 		if policy.IsDefault {

@@ -101,7 +101,8 @@ func (c *Coordinator) Add(phase, name string, run func(context.Context) error) (
 	return t.cancel, true
 }
 
-// Begin runs the phases in the background, and then stops the actors. It returns false if the shutdown has begun before.
+// Begin runs the phases in the background, and then stops the actors. It returns false if the
+// shutdown has begun before.
 func (c *Coordinator) Begin(reason string) bool { return c.BeginAt(c.cfg.Order[0], reason) }
 
 // BeginAt is like [Coordinator.Begin], but skips all phases before the phase named from, which must

@@ -142,7 +142,7 @@ func (d *dispatcher) reportProgress(ctx *actor.Context) {
 // undeleted encryption keys also block new messages, but only while the core has work: keys are
 // deleted during a save, and an idle core would never save.
 func (d *dispatcher) hasCapacity() bool {
-	return d.core.HasRoom() && (!d.keys.isFull() || !d.core.NeedsTick())
+	return d.core.HasCapacity() && (!d.keys.isFull() || !d.core.NeedsTick())
 }
 
 // takeOffered passes the messages that the projection has offered to the core, if there is capacity

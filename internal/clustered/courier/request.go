@@ -28,8 +28,8 @@ type Status struct {
 	// has paused the courier's reading of the journal.
 	LagMax time.Duration
 	Paused bool
-	// StuckReceivers counts the receivers that fail, are slow or have parked messages. StuckMessages counts their messages, and
-	// StuckFor is the age of the oldest.
+	// StuckReceivers counts the receivers that fail, are slow or have parked messages.
+	// StuckMessages counts their messages, and StuckFor is the age of the oldest.
 	StuckReceivers int
 	StuckMessages  uint64
 	StuckFor       time.Duration

@@ -32,7 +32,8 @@ const (
 	// start to wait. queueMax is the hard limit of the queue, for all senders.
 	blockThreshold = 1000
 	queueMax       = 100_000
-	// windowMax is how many bytes a channel sends through a relay before it waits for their arrival at the entrance.
+	// windowMax is how many bytes a channel sends through a relay before it waits for their arrival
+	// at the entrance.
 	windowMax = 1 << 20
 )
 

@@ -89,7 +89,8 @@ func (l *Links) sendingSources(e *relayDrain) (sending []*source) {
 	return sending
 }
 
-// hasArrived reports whether the entrance has read the whole backlog. Call it only after the last message was added.
+// hasArrived reports whether the entrance has read the whole backlog. Call it only after the last
+// message was added.
 func (b *backlog) hasArrived(entrance membership.Node) bool {
 	empty := b.queue.Len() == 0
 	b.relayDrain.mu.Lock()

@@ -69,7 +69,7 @@ func (l *Links) Drain(tellOrigins bool) {
 	defer over.Open()
 	confirmed := make([]actor.Latch, len(senders))
 	for i, n := range senders {
-		l.announce(n, transit.Patience(l.System, actor.PhaseClusterExiting), &over, &confirmed[i])
+		l.announce(n, transit.DefaultStall(l.System, actor.PhaseClusterExiting), &over, &confirmed[i])
 	}
 	unconfirmed := func() (nodes []membership.Node) {
 		for i, n := range senders {

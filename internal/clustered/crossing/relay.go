@@ -46,7 +46,7 @@ type relayed struct {
 
 func newBacklog(o *origin) *backlog {
 	queue := forward.New(forward.Config[relayed]{
-		System: o.System, Max: queueMax, Admitted: true, Gauges: &o.Gauges,
+		System: o.System, Max: queueMax, Accepted: true, Gauges: &o.Gauges,
 		Drop: func(m relayed, reason actor.DropReason) error { return o.drop(m.to, m.Envelope, reason) },
 	})
 	queue.Open(func(m relayed, _ bool) (*actor.Latch, error) { return ref.Pass(m.to, m.Envelope) })

@@ -164,9 +164,9 @@ func (l *Ledger) call(f func(context.Context) error) (err error) {
 	return f(ctx)
 }
 
-// Owed returns the sequence number up to which the data of the persistence id still has to be
+// PendingErasure returns the sequence number up to which the data of the persistence id still has to be
 // erased, according to the last sweep, or 0. It implements retention.Ledger.
-func (l *Ledger) Owed(id string) uint64 {
+func (l *Ledger) PendingErasure(id string) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.owed[id]

@@ -48,7 +48,7 @@ type entity struct {
 
 func (e entity) PreStart(ctx *actor.Context) error {
 	actor.Await(ctx, func(context.Context) (any, error) { time.Sleep(time.Second); return nil, nil }, func(any, error) {
-		if e.ledger.Owed(e.id) == 1 {
+		if e.ledger.PendingErasure(e.id) == 1 {
 			e.recovered.Add(1)
 		}
 	})

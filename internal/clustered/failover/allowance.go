@@ -68,9 +68,9 @@ func (a *Allowance) wake() {
 	}
 }
 
-// Portion is the capacity that one message has reserved in an [Allowance]. The zero value reserves
+// Reservation is the capacity that one message has reserved in an [Allowance]. The zero value reserves
 // nothing.
-type Portion struct {
+type Reservation struct {
 	owner *Allowance
 	of    *atomic.Int64
 	size
@@ -83,7 +83,7 @@ type size struct {
 }
 
 // Release returns the reserved capacity to its [Allowance]. Further calls do nothing.
-func (p *Portion) Release() {
+func (p *Reservation) Release() {
 	if p.of != nil {
 		p.of.Add(-p.frame)
 		p.owner.memory.Add(-p.memory)
@@ -94,15 +94,15 @@ func (p *Portion) Release() {
 
 // Take reserves capacity for msg, and reports whether msg fits. address is the number of bytes that
 // identify the receiver.
-func (a *Allowance) Take(msg any, from actor.PID, address int) (_ Portion, fits bool) {
+func (a *Allowance) Take(msg any, from actor.PID, address int) (_ Reservation, fits bool) {
 	c := a.connection
 	buffered := 2 * int64(c.BufferMax) // a connection can fill one buffer while it writes another
 	if a.memory.Load() > buffered && access.System(a.sys).Account.IsExhausted() {
-		return Portion{}, false
+		return Reservation{}, false
 	}
 	s, known := a.sizeOf(msg, address)
 	if !known {
-		return Portion{}, false
+		return Reservation{}, false
 	}
 	if s.frame > int64(c.FrameMax) {
 		return a.take(&a.large, s, int64(c.LargeBufferMax))
@@ -114,13 +114,13 @@ func (a *Allowance) Take(msg any, from actor.PID, address int) (_ Portion, fits 
 	return p, fits
 }
 
-func (a *Allowance) take(used *atomic.Int64, s size, most int64) (_ Portion, fits bool) {
+func (a *Allowance) take(used *atomic.Int64, s size, most int64) (_ Reservation, fits bool) {
 	if used.Add(s.frame) > most {
 		used.Add(-s.frame)
-		return Portion{}, false
+		return Reservation{}, false
 	}
 	a.memory.Add(s.memory)
-	return Portion{a, used, s}, true
+	return Reservation{a, used, s}, true
 }
 
 // sizeOf measures msg by encoding it. known is false if msg can't be encoded.

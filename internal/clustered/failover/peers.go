@@ -160,15 +160,15 @@ func (ps *Peers) Members(v membership.View) (someGone bool) {
 	return len(ps.all) < before
 }
 
-// IsCalm reports whether no peer has recently been suspected or has failed a request. If so, the
+// IsStable reports whether no peer has recently been suspected or has failed a request. If so, the
 // caller needn't check its keepers for requests to resend.
-func (ps *Peers) IsCalm(now time.Time) bool {
+func (ps *Peers) IsStable(now time.Time) bool {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	return !now.Before(ps.calmAt) && !slices.ContainsFunc(ps.all, func(p *Peer) bool { return p.suspected })
 }
 
-// noteFailure records that a request has to be resent, so that IsCalm returns false for a while.
+// noteFailure records that a request has to be resent, so that IsStable returns false for a while.
 func (ps *Peers) noteFailure() {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

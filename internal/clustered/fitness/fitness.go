@@ -30,7 +30,8 @@ func recordOf(sys *actor.System) *record {
 	return r
 }
 
-// check runs the program's readiness checks, and reports whether the node is ready. Only one call runs at a time.
+// check runs the program's readiness checks, and reports whether the node is ready. Only one call
+// runs at a time.
 func check(cl Node) bool {
 	r := recordOf(cl.System())
 	r.checks.Add(1)

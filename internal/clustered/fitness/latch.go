@@ -6,7 +6,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// The interval between two readiness checks is a fiftieth of the time that the node has been Up, within these bounds.
+// The interval between two readiness checks is a fiftieth of the time that the node has been Up,
+// within these bounds.
 const checkMin, checkMax = 20 * time.Millisecond, time.Second
 
 // announcement is the actor system extension that holds the latch which [Latch] returns.

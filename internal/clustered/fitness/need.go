@@ -25,9 +25,9 @@ type Need struct {
 // NewNeed returns a new [Need] for one component of sys.
 func NewNeed(sys *actor.System) *Need { return &Need{record: recordOf(sys)} }
 
-// NoteLook records that someone has queried which work the component has on this node. The call
+// NoteQuery records that someone has queried which work the component has on this node. The call
 // counts only if the readiness checks are running at that moment.
-func (n *Need) NoteLook() {
+func (n *Need) NoteQuery() {
 	run := n.record.checks.Load()
 	if run%2 == 0 {
 		return

@@ -16,7 +16,8 @@ import (
 // maxQueries is how many queries a node answers at the same time.
 const maxQueries = 512
 
-// server answers the queries of nodes that don't host a type. It is a virtual ref, so an unused server costs nothing.
+// server answers the queries of nodes that don't host a type. It is a virtual ref, so an unused
+// server costs nothing.
 type server struct {
 	sys  *actor.System
 	busy atomic.Int32

@@ -31,7 +31,8 @@ type Config struct {
 	Durable bool
 	// NewActor calls the program's factory with a *sharding.Entity.
 	NewActor func(entity any, cfg persistence.Config[any]) states.Persistent
-	// Hosts returns the addresses of the other nodes that may host the type. It is nil if this node hosts the type.
+	// Hosts returns the addresses of the other nodes that may host the type. It is nil if this node
+	// hosts the type.
 	Hosts func() []string
 }
 

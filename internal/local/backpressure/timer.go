@@ -11,8 +11,9 @@ import (
 // when the blocked senders should give up.
 type After func(func()) actor.Timer
 
-// Idle returns an After that fires once progress has returned the same value for the timeout. It checks once per
-// timeout, so it may take twice as long. progress may be nil. Idle returns nil if the timeout isn't positive.
+// Idle returns an After that fires once progress has returned the same value for the timeout. It
+// checks once per timeout, so it may take twice as long. progress may be nil. Idle returns nil if
+// the timeout isn't positive.
 func Idle(clock actor.Clock, timeout time.Duration, progress func() uint64) After {
 	switch {
 	case timeout <= 0:

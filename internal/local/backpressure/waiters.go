@@ -14,8 +14,9 @@ type Waiters struct {
 	stalled bool
 }
 
-// Wait returns a latch that opens when the sender should try again. It returns nil if the sender should give up:
-// the queue has stalled, or timeout is nil. The caller holds mu, the lock of the queue.
+// Wait returns a latch that opens when the sender should try again. It returns nil if the sender
+// should give up: the queue has stalled, or timeout is nil. The caller holds mu, the lock of the
+// queue.
 func (w *Waiters) Wait(mu *sync.Mutex, timeout After) *actor.Latch {
 	if w.stalled || timeout == nil {
 		return nil

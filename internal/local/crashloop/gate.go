@@ -35,7 +35,8 @@ func (g *Guard) NewGate(next func() (b Batch, repeated bool), wake func()) Gate 
 	return Gate{guard: g, next: next, wake: wake}
 }
 
-// Pass reports whether the next item may be handled now. If so, the caller calls [Gate.Done] afterwards.
+// Pass reports whether the next item may be handled now. If so, the caller calls [Gate.Done]
+// afterwards.
 func (g *Gate) Pass() bool { return !g.guard.Active() || g.admit() }
 
 func (g *Gate) admit() bool {

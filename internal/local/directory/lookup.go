@@ -58,7 +58,8 @@ func (d *Directory) snapshot(key Key) snapshot {
 	return s
 }
 
-// durablesOf returns the entities and singletons under a key in the zones that can be reached, each once.
+// durablesOf returns the entities and singletons under a key in the zones that can be reached, each
+// once.
 func (d *Directory) durablesOf(key Key) (all []Durable) {
 	entries := 0
 	for e := range d.matching(key) {

@@ -207,7 +207,8 @@ func (d *Directory) awaitSynchronized(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", cmp.Or(err, actor.ErrTimeout), why)
 }
 
-// WhyStarting returns why the entries of other nodes are still unknown, or nil if nothing waits for them.
+// WhyStarting returns why the entries of other nodes are still unknown, or nil if nothing waits for
+// them.
 func (d *Directory) WhyStarting() error {
 	d.mu.Lock()
 	active, ended, replicator := d.startup.active, d.startup.ended, d.replication.replicator

@@ -21,8 +21,8 @@ type unreplicated struct {
 // receptionist causes no warning.
 const ownPrefix = "troupe "
 
-// UnreplicatedCure is the advice for operators when [Directory.Unreplicated] reports a key.
-const UnreplicatedCure = "call receptionist.Start on this node before anything subscribes, registers or publishes"
+// UnreplicatedAdvice is the advice for operators when [Directory.Unreplicated] reports a key.
+const UnreplicatedAdvice = "call receptionist.Start on this node before anything subscribes, registers or publishes"
 
 // reportUnreplicated is called whenever a key is used. On the first use, it logs a warning if this
 // node is in a cluster but doesn't replicate its directory.
@@ -68,6 +68,6 @@ func (d *Directory) Unreplicated() string {
 
 func (d *Directory) warnUnreplicated() {
 	if key := d.Unreplicated(); key != "" {
-		d.sys.Log().Warn().Str("key", key).Msg("topics and services of this node don't reach other nodes: " + UnreplicatedCure)
+		d.sys.Log().Warn().Str("key", key).Msg("topics and services of this node don't reach other nodes: " + UnreplicatedAdvice)
 	}
 }

@@ -50,7 +50,8 @@ var ErrCommandKey = codec.NewError("troupe.persistence.CommandKey", "the key of 
 // an empty id. Without the mark, the program's setup or its store may be at fault.
 var ErrBadData = errors.New("the effect contains invalid data")
 
-// Mark returns an error with the text of err that matches both err and mark, also on other nodes. Mark(nil, mark) is nil.
+// Mark returns an error with the text of err that matches both err and mark, also on other nodes.
+// Mark(nil, mark) is nil.
 func Mark(err, mark error) error {
 	if err == nil {
 		return nil
@@ -139,7 +140,7 @@ func ofCause(err error, more []Rule) Class {
 
 // ofUnsent returns the class of an error that wraps the timeout of a request that was never sent.
 func ofUnsent(err error, more []Rule) Class {
-	if slices.ContainsFunc(askoutcome.Beside(err), func(other error) bool { return ofCause(other, more) == InDoubt }) {
+	if slices.ContainsFunc(askoutcome.Unmarked(err), func(other error) bool { return ofCause(other, more) == InDoubt }) {
 		return InDoubt
 	}
 	return NotDone

@@ -17,7 +17,7 @@ type Kind uint8
 const (
 	// Credit is the receiver's acknowledgement. Received is the number of batches that have arrived
 	// without a gap, Consumed is how many of those are consumed, and Window is how much may be sent
-	// beyond the consumed ones. A reply to a probe echoes Probe and Sent. MayBlock is set if the
+	// beyond the consumed ones. A reply to a probe echoes Probe and Sent. NeedsNoProbes is set if the
 	// receiver needs no probes to know that the sender is alive; release 0.3 neither writes nor
 	// reads that field.
 	Credit Kind = 1
@@ -62,9 +62,9 @@ const (
 type Frame struct {
 	Kind              Kind
 	Last, WantsCredit bool
-	// MayBlock is set in a Credit frame if the receiver needs no probes to know that the sender is
+	// NeedsNoProbes is set in a Credit frame if the receiver needs no probes to know that the sender is
 	// alive. It is unrelated to backpressure.
-	MayBlock           bool
+	NeedsNoProbes      bool
 	Seq, Count, Size   uint64
 	Received, Consumed uint64
 	Probe, Sent        uint64
@@ -100,7 +100,7 @@ func (f Frame) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	switch f.Kind {
 	case Credit:
 		b = appendAll(b, f.Received, f.Consumed, f.Window.Elements, f.Window.Bytes, f.Probe, f.Sent)
-		if f.MayBlock {
+		if f.NeedsNoProbes {
 			b = append(b, 1)
 		}
 	case Batch:
@@ -162,7 +162,7 @@ func (f *Frame) DecodeWire(s codec.Scope, b []byte) error {
 		f.Received, f.Consumed = r.Uvarint(), r.Uvarint()
 		f.Window = Window{r.Uvarint(), r.Uvarint()}
 		f.Probe, f.Sent = r.Uvarint(), r.Uvarint()
-		f.MayBlock = bytes.HasPrefix(r.Rest(), []byte{1})
+		f.NeedsNoProbes = bytes.HasPrefix(r.Rest(), []byte{1})
 	case Batch:
 		f.Seq, f.Count, f.Size, f.Last, f.WantsCredit = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Bool(), r.Bool()
 		f.Body, f.Scope, failure = bytes.Clone(r.Bytes()), s, r.Bytes()

@@ -68,7 +68,7 @@ func (r *Receiver) received() uint64 { return r.consumed + uint64(len(r.delivere
 func (r *Receiver) credit(probe *Frame, out *Effects) {
 	out.Send = append(out.Send, Frame{
 		Kind: Credit, Received: r.received(), Consumed: r.consumed, Window: r.window, Probe: probe.Probe, Sent: probe.Sent,
-		MayBlock: r.supervised,
+		NeedsNoProbes: r.supervised,
 	})
 }
 

@@ -94,7 +94,7 @@ func (s *Sender) arrive(f *Frame, out *Effects) error {
 	case f.Window.Elements == 0 || f.Window.Bytes == 0:
 		return violation("has an empty window")
 	}
-	s.needsNoProbes = f.MayBlock
+	s.needsNoProbes = f.NeedsNoProbes
 	s.window = Window{min(f.Window.Elements, ElementsMax), min(f.Window.Bytes, BytesMax)}
 	for ; s.received < f.Received; s.received++ {
 		batch := &s.kept[s.received-s.consumed]

@@ -40,7 +40,7 @@ const (
 	Consume
 	// Supervise declares that the caller detects the peer's failure itself, by watching the peer
 	// and running a [Pulse] for its node. This side may then become dormant while it is idle; see
-	// [Effects.Rest].
+	// [Effects.Dormant].
 	Supervise
 	// Silence reports that the peer's node has been unreachable for SilenceTicks.
 	Silence
@@ -66,10 +66,10 @@ type Effects struct {
 	// Stop is set when the state machine needs no more inputs. That happens once, together with
 	// Ended or later.
 	Stop bool
-	// Rest is set, only after a Tick, when this side of the stream becomes dormant: it needs no
+	// Dormant is set, only after a Tick, when this side of the stream becomes dormant: it needs no
 	// ticks until its next other input. The caller must monitor the peer's node until a frame
 	// arrives.
-	Rest bool
+	Dormant bool
 }
 
 type phase uint8
@@ -128,7 +128,7 @@ func (s *session) step(in *Input, mayRest bool, out *Effects) bool {
 	case s.phase == open && s.supervised && mayRest:
 		s.ticks++
 		if s.ticks >= restTicks {
-			s.ticks, out.Rest = 0, true
+			s.ticks, out.Dormant = 0, true
 		}
 	case s.phase != waiting:
 		s.ticks++

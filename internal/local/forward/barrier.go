@@ -9,8 +9,9 @@ type barrier struct {
 	passed *actor.Latch
 }
 
-// Barrier returns a latch that opens when all messages that wait now have left the queue. Later messages don't delay
-// the latch. Follow it with [AfterReceipt] to learn that the messages have reached another node.
+// Barrier returns a latch that opens when all messages that wait now have left the queue. Later
+// messages don't delay the latch. Follow it with [AfterReceipt] to learn that the messages have
+// reached another node.
 func (q *Queue[T]) Barrier() *actor.Latch {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -44,12 +44,12 @@ type Config[T Message] struct {
 	Max int
 	// Evict makes a full queue drop its oldest message instead of the new message.
 	Evict bool
-	// Admitted specifies that the node has already accepted the queue's messages. They count
+	// Accepted specifies that the node has already accepted the queue's messages. They count
 	// towards the memory budget, but are never refused for exceeding it.
-	Admitted bool
-	// Room enforces limits that this queue shares with other queues. If it is set, Max, Evict and
-	// Admitted are ignored.
-	Room Room[T]
+	Accepted bool
+	// Capacity enforces limits that this queue shares with other queues. If it is set, Max, Evict and
+	// Accepted are ignored.
+	Capacity Capacity[T]
 
 	// BlockThreshold is the queue length from which senders that may block have to wait, even
 	// though the queue isn't full. 0 disables the threshold.
@@ -66,9 +66,9 @@ type Config[T Message] struct {
 	Gauges *Gauges
 }
 
-// Room enforces a capacity limit that several queues share. A queue holds its lock while it calls
+// Capacity enforces a capacity limit that several queues share. A queue holds its lock while it calls
 // the methods.
-type Room[T Message] interface {
+type Capacity[T Message] interface {
 	// Reserve reserves capacity for m in a queue that already holds length messages. If there is
 	// none, it returns false and the reason for dropping m.
 	Reserve(m *T, length int) (reason actor.DropReason, fits bool)

@@ -9,7 +9,7 @@ import (
 )
 
 // Prepend inserts older ahead of all queued messages, except one that is being passed to the
-// target. The node has already accepted these messages, so no limit applies; with a Config.Room,
+// target. The node has already accepted these messages, so no limit applies; with a Config.Capacity,
 // the caller must have reserved their capacity. Messages that were added with [Queue.Inherit] count
 // towards Config.Max after this call.
 func (q *Queue[T]) Prepend(older ...T) { q.insert(q.newEntries(older), false) }
@@ -109,7 +109,7 @@ func (q *Queue[T]) Messages() []T {
 
 // Remove removes and returns the messages for which match returns true, except one that is being
 // passed to the target. match is called in queue order with the queue's lock held; nil matches all
-// messages. With a Config.Room, the caller becomes responsible for releasing the capacity of the
+// messages. With a Config.Capacity, the caller becomes responsible for releasing the capacity of the
 // removed messages.
 func (q *Queue[T]) Remove(match func(T) bool) (removed []T) {
 	var after effects[T]
@@ -164,8 +164,8 @@ func (q *Queue[T]) discard(i int, reason actor.DropReason, after *effects[T]) {
 // shorter, because an evicted entry may follow a long inherited backlog.
 func (q *Queue[T]) removeAt(i int, after *effects[T]) {
 	e := &q.entries[i]
-	if q.cfg.Room != nil {
-		q.cfg.Room.Release(&e.m)
+	if q.cfg.Capacity != nil {
+		q.cfg.Capacity.Release(&e.m)
 	}
 	q.account.Release(q.bytesOf(e), e.bytes)
 	q.count(e, -1)
@@ -189,8 +189,8 @@ func (q *Queue[T]) shrunk(after *effects[T]) {
 	q.entries = nil
 	q.setPaced(false)
 	q.publish()
-	if q.cfg.Room != nil {
-		q.cfg.Room.Emptied()
+	if q.cfg.Capacity != nil {
+		q.cfg.Capacity.Emptied()
 	}
 }
 

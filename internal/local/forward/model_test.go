@@ -60,7 +60,7 @@ func (m *model) push(it item, patient bool) outcome {
 	case m.closed:
 	case patient && (m.paced || m.blockThreshold > 0 && len(m.waiting) >= m.blockThreshold):
 		return handedBack
-	case m.hasRoom(it):
+	case m.hasCapacity(it):
 		m.waiting = append(m.waiting, it)
 		return accepted
 	case m.evicts:
@@ -74,7 +74,7 @@ func (m *model) push(it item, patient bool) outcome {
 	return refused
 }
 
-func (m *model) hasRoom(it item) bool {
+func (m *model) hasCapacity(it item) bool {
 	asks, tells := 0, 0
 	for _, other := range m.waiting[m.inherited:] {
 		if other.isAsk() {

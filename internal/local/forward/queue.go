@@ -137,7 +137,7 @@ func (q *Queue[T]) TryPush(m T, mayBlock bool) (retry *actor.Latch, reason actor
 		return retry, 0, false
 	}
 	reason = actor.DropBufferFull
-	full := q.cfg.Room == nil && !q.hasRoom(e)
+	full := q.cfg.Capacity == nil && !q.hasCapacity(e)
 	if !full || q.canEvict() {
 		reason, fits = q.append(e)
 	}
@@ -155,7 +155,7 @@ func (q *Queue[T]) canEvict() bool {
 	return q.cfg.Evict && q.cfg.Max > 0 && q.endOfInherited() < len(q.entries)
 }
 
-// append adds e at the end of the queue. If the memory budget or Config.Room refuses e, it returns
+// append adds e at the end of the queue. If the memory budget or Config.Capacity refuses e, it returns
 // the reason and false.
 func (q *Queue[T]) append(e entry[T]) (reason actor.DropReason, fits bool) {
 	last := len(q.entries)
@@ -187,7 +187,7 @@ func (q *Queue[T]) wait() *actor.Latch {
 // the caller must not hold q.mu.
 func (q *Queue[T]) newEntry(m T) entry[T] {
 	e := entry[T]{m: m}
-	if q.cfg.Room == nil {
+	if q.cfg.Capacity == nil {
 		msg, from := m.Parts()
 		plain, _ := wire.Untrace(msg)
 		e.bytes = q.account.SizeOf(plain)
@@ -196,8 +196,8 @@ func (q *Queue[T]) newEntry(m T) entry[T] {
 	return e
 }
 
-// hasRoom reports whether Max permits another message.
-func (q *Queue[T]) hasRoom(e entry[T]) bool {
+// hasCapacity reports whether Max permits another message.
+func (q *Queue[T]) hasCapacity(e entry[T]) bool {
 	length, reserve := len(q.entries)-q.inherited, q.cfg.Max/4
 	if e.ask {
 		return length < q.cfg.Max || q.asks < reserve
@@ -205,11 +205,11 @@ func (q *Queue[T]) hasRoom(e entry[T]) bool {
 	return length-min(q.asks, reserve) < q.cfg.Max
 }
 
-// reserve charges e, the last entry in q.entries, to the memory budget or to Config.Room. length is
+// reserve charges e, the last entry in q.entries, to the memory budget or to Config.Capacity. length is
 // the number of entries ahead of e. If e doesn't fit, reserve returns the reason and false.
 func (q *Queue[T]) reserve(e *entry[T], length int) (reason actor.DropReason, fits bool) {
-	if q.cfg.Room != nil {
-		return q.cfg.Room.Reserve(&e.m, length)
+	if q.cfg.Capacity != nil {
+		return q.cfg.Capacity.Reserve(&e.m, length)
 	}
 	if e.bytes == 0 {
 		return 0, true
@@ -218,7 +218,7 @@ func (q *Queue[T]) reserve(e *entry[T], length int) (reason actor.DropReason, fi
 	plain, _ := wire.Untrace(msg)
 	switch {
 	case q.account.TakeFor(q.bytesOf(e), e.bytes, plain, e.bytes):
-	case q.cfg.Admitted || overload.IsOwn(plain, false):
+	case q.cfg.Accepted || overload.IsOwn(plain, false):
 		q.account.Force(q.bytesOf(e), e.bytes)
 	default:
 		return actor.DropOverBudget, false

@@ -19,8 +19,8 @@ type Declaration struct {
 	// Admit returns an error while the courier lags so far behind that external commands must not
 	// create more durable messages. It doesn't block.
 	Admit func() error
-	// CanDecrypt reports whether the type's courier can read an encrypted refusal, whichever member runs
-	// it. It may block for a second.
+	// CanDecrypt reports whether the type's courier can read an encrypted refusal, whichever member
+	// runs it. It may block for a second.
 	CanDecrypt func(context.Context) bool
 }
 

@@ -136,7 +136,8 @@ func (in *Inlet) Steps() (steps []*Step) {
 	return steps
 }
 
-// advance skips confirmed items, and returns the next step; nil if there is none. The caller holds the lock.
+// advance skips confirmed items, and returns the next step; nil if there is none. The caller holds
+// the lock.
 func (r *run) advance() *Step {
 	for c := r.cursor; r.next < len(r.items) && c.begun && !r.items[r.next].At.After(c.confirmed); r.next++ {
 		r.duplicates++
@@ -182,9 +183,9 @@ func (r *run) answer(err error, refused bool) {
 // StepOf returns the [Step] behind sender, or nil if sender is another kind of ref.
 func StepOf(sender actor.PID) *Step { return ref.Of[*Step](sender) }
 
-// OwnStep returns the step of the message that an actor is handling, if the record is for the actor's entity.
-// It returns nil for a record that another entity has forwarded. Forwarded records have no order, so their
-// positions can't identify duplicates.
+// OwnStep returns the step of the message that an actor is handling, if the record is for the
+// actor's entity. It returns nil for a record that another entity has forwarded. Forwarded records
+// have no order, so their positions can't identify duplicates.
 func OwnStep(ctx *actor.Context) *Step {
 	s := StepOf(asker.Peek(ctx))
 	if s == nil {
@@ -210,7 +211,8 @@ func (s *Step) IsConfirmed() bool {
 	return r.cursor.begun && !r.items[s.index].At.After(r.cursor.confirmed)
 }
 
-// IsRefused reports whether the entity has refused the record with an error that doesn't look temporary.
+// IsRefused reports whether the entity has refused the record with an error that doesn't look
+// temporary.
 func (s *Step) IsRefused() bool {
 	r := s.run
 	r.inlet.mu.Lock()

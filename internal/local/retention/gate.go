@@ -53,9 +53,9 @@ type Deletion struct {
 type Ledger interface {
 	// Record stores that the events of id are to be erased up to a sequence number.
 	Record(ctx context.Context, id string, to uint64) error
-	// Owed returns the sequence number up to which id's events are known to still need erasing, or
-	// 0. It doesn't block.
-	Owed(id string) uint64
+	// PendingErasure returns the sequence number up to which id's events are known to still need
+	// erasing, or 0. It doesn't block.
+	PendingErasure(id string) uint64
 }
 
 type key struct {
@@ -139,11 +139,11 @@ func (g *Gate) ledgerOf(id string) Ledger {
 	return g.ledgers[kind]
 }
 
-// Owed returns the sequence number up to which id's events are known to still need erasing. It
-// returns 0 if there are none, or if id has no [Ledger].
-func (g *Gate) Owed(id string) uint64 {
+// PendingErasure returns the sequence number up to which id's events are known to still need
+// erasing. It returns 0 if there are none, or if id has no [Ledger].
+func (g *Gate) PendingErasure(id string) uint64 {
 	if l := g.ledgerOf(id); l != nil {
-		return l.Owed(id)
+		return l.PendingErasure(id)
 	}
 	return 0
 }

@@ -33,7 +33,7 @@ type Transfer struct {
 	// Progress returns a counter that changes whenever the transfer makes progress.
 	Progress func() uint64
 	// Stall is how long the transfer may make no progress before the wait is abandoned. A value
-	// below the [Silence] of the current shutdown phase is raised to that. Default: the [Patience]
+	// below the [Silence] of the current shutdown phase is raised to that. Default: the [DefaultStall]
 	// of that phase.
 	Stall time.Duration
 	// StallIsSetting specifies that the user has configured Stall, so it applies even if it is
@@ -54,7 +54,7 @@ func (t Transfer) stallLimit(sys *actor.System) time.Duration {
 	phase := actor.Phase(budgetOf(sys).Stage().Name)
 	switch {
 	case t.Stall == 0:
-		return Patience(sys, phase)
+		return DefaultStall(sys, phase)
 	case t.StallIsSetting:
 		return t.Stall
 	}

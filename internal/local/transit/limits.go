@@ -35,9 +35,9 @@ func Silence(sys *actor.System, phase actor.Phase) time.Duration {
 	return silence
 }
 
-// Patience returns the default time for which a task in the shutdown phase waits without seeing
+// DefaultStall returns the default time for which a task in the shutdown phase waits without seeing
 // progress.
-func Patience(sys *actor.System, phase actor.Phase) time.Duration {
+func DefaultStall(sys *actor.System, phase actor.Phase) time.Duration {
 	return max(sys.PhaseTimeout(phase)/2, Silence(sys, phase))
 }
 

@@ -11,8 +11,9 @@ import (
 
 const kind mistake.Kind = "unregistered"
 
-// Report reports whether an encoder has failed with err because a type isn't registered. If so, it logs a warning, unless
-// the system has already warned of that type. The type may be inside an envelope.
+// Report reports whether an encoder has failed with err because a type isn't registered. If so, it
+// logs a warning, unless the system has already warned of that type. The type may be inside an
+// envelope.
 func Report(sys *actor.System, err error) bool {
 	missing, ok := errors.AsType[*codec.UnregisteredError](err)
 	if !ok || missing.Type == nil {

@@ -38,7 +38,8 @@ type Backlog struct {
 	Queued int
 	// Busy has an entry for each worker that isn't idle.
 	Busy map[actor.PID]WorkerBacklog
-	// Service is the time for which recent or running jobs have occupied a worker, or 0 if that is unknown.
+	// Service is the time for which recent or running jobs have occupied a worker, or 0 if that is
+	// unknown.
 	Service time.Duration
 	// Failing reports that no worker can start.
 	Failing bool
@@ -54,7 +55,8 @@ func (b Backlog) LongestWaiting() (most int) {
 
 // WorkerBacklog is a snapshot of one busy worker.
 type WorkerBacklog struct {
-	// Waiting is the number of jobs that wait for this worker in particular, in its mailbox or its stash.
+	// Waiting is the number of jobs that wait for this worker in particular, in its mailbox or its
+	// stash.
 	Waiting int
 	// Processed counts the messages that the worker has handled. It lags during a long turn.
 	Processed uint64

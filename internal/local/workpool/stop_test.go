@@ -40,7 +40,7 @@ func TestAReportOfRelease06IsNotStopping(t *testing.T) {
 	var r Report
 	require.NoError(t, r.DecodeWire(wireScope(t), []byte{1, 2, 3, 2, 1, 1, 'x', 1, 1, 1, 4, 9, 1, 6, 1, 0}))
 	require.Equal(t, Report{
-		Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true, false}, Counted: true, Free: -1, Room: 2,
+		Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true, false}, Counted: true, Free: -1, Capacity: 2,
 		FailedPercent: 9, BacksOff: true,
 	}, r)
 }

@@ -16,7 +16,8 @@ const (
 	// evictAfter is how long a connection must have been idle before it may be closed in favour of
 	// a new connection. A longer time would let a burst of silent connections delay a health probe.
 	evictAfter = 50 * time.Millisecond
-	// evictionGrace is how long an evicted connection may take to answer a request that had already arrived.
+	// evictionGrace is how long an evicted connection may take to answer a request that had already
+	// arrived.
 	evictionGrace = 2 * time.Second
 )
 

@@ -138,7 +138,7 @@ func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 	}
 	defer p.release(t)
 	r = r.WithContext(context.WithValue(r.Context(), overload.CallerKey{}, t))
-	if !isUpgrade(r) || AdmitStream(w, r) {
+	if !isUpgrade(r) || BeginStream(w, r) {
 		next.ServeHTTP(w, r)
 	}
 }
@@ -221,10 +221,10 @@ func countDown(counts map[uint64]int, key uint64) {
 	}
 }
 
-// AdmitStream moves r from the request limit to the separate limit for streams, so that streams
+// BeginStream moves r from the request limit to the separate limit for streams, so that streams
 // don't crowd out short requests. If the stream limit is reached, it writes a refusal and returns
 // false.
-func AdmitStream(w http.ResponseWriter, r *http.Request) bool {
+func BeginStream(w http.ResponseWriter, r *http.Request) bool {
 	t, ok := r.Context().Value(overload.CallerKey{}).(*ticket)
 	if !ok || t.port.convert(t) {
 		return true

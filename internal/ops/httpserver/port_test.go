@@ -47,8 +47,8 @@ func offer(t *testing.T, p *Port, n int, path string, stream bool) (open int) {
 	for range n {
 		entered := make(chan struct{}, 1)
 		go p.Serve(httptest.NewRecorder(), httptest.NewRequest("GET", path, nil), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			admitted := !stream || AdmitStream(w, r)
-			if admitted && (!stream || AdmitStream(w, r)) { // a second call takes no second place
+			admitted := !stream || BeginStream(w, r)
+			if admitted && (!stream || BeginStream(w, r)) { // a second call takes no second place
 				entered <- struct{}{}
 				<-t.Context().Done()
 			}

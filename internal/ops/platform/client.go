@@ -51,13 +51,13 @@ func NewClient(base string, transport http.RoundTripper) (*Client, error) {
 	}
 	return &Client{
 		base: strings.TrimSuffix(base, "/"), maxAnswer: maxAnswer,
-		http: &http.Client{Transport: transport, Timeout: requestLimit, CheckRedirect: Stay},
+		http: &http.Client{Transport: transport, Timeout: requestLimit, CheckRedirect: NoRedirects},
 	}, nil
 }
 
-// Stay is a function for http.Client.CheckRedirect that makes the client return redirects instead
-// of following them.
-func Stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+// NoRedirects is a function for http.Client.CheckRedirect that makes the client return redirects
+// instead of following them.
+func NoRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // Close closes idle connections. The client can still be used.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
@@ -135,15 +135,15 @@ func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) 
 // Refusal is the error for an HTTP response whose status isn't 2xx.
 type Refusal struct {
 	Status     int
-	Said       string        // error message from the response body, or ""
+	Message    string        // error message from the response body, or ""
 	RetryAfter time.Duration // delay that the Retry-After header requests, or 0
 }
 
 // Error returns the HTTP status and the service's error message.
 func (r *Refusal) Error() string {
 	text := fmt.Sprintf("the API answers %d %s", r.Status, http.StatusText(r.Status))
-	if r.Said != "" && r.Said != http.StatusText(r.Status) {
-		text += ": " + r.Said
+	if r.Message != "" && r.Message != http.StatusText(r.Status) {
+		text += ": " + r.Message
 	}
 	return text
 }

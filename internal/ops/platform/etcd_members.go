@@ -132,5 +132,5 @@ func withAdvice(err error) error {
 // refusalContains reports whether err wraps a [*Refusal] whose message contains text.
 func refusalContains(err error, text string) bool {
 	refusal, ok := errors.AsType[*Refusal](err)
-	return ok && strings.Contains(refusal.Said, text)
+	return ok && strings.Contains(refusal.Message, text)
 }

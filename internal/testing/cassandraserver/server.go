@@ -11,7 +11,8 @@ import (
 // started is the log message with which a server reports that it accepts clients.
 const started = "Startup complete"
 
-// Server is one server of a [Cluster]. Its methods must not be called concurrently, except Addr, PeerAddr and Log.
+// Server is one server of a [Cluster]. Its methods must not be called concurrently, except Addr,
+// PeerAddr and Log.
 type Server struct {
 	cluster        *Cluster
 	index          int
@@ -32,7 +33,8 @@ func (s *Server) Log() string { return filepath.Join(s.dir, "server.log") }
 // PID returns the id of the server's latest process.
 func (s *Server) PID() int { return s.process.PID() }
 
-// Run starts a server that was killed, at the same address with the same data, and waits until it serves clients.
+// Run starts a server that was killed, at the same address with the same data, and waits until it
+// serves clients.
 func (s *Server) Run() error {
 	if s.cluster.opt.FastSchema {
 		return errors.New("a server with Options.FastSchema loses tables at a restart: turn that option off")

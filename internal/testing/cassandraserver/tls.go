@@ -9,8 +9,9 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/testca"
 )
 
-// ClientFiles returns the PEM files for a client of a cluster with [Options.TLS]: a certificate that the
-// servers accept, its key, and the authority of the servers. The servers' certificate names their IP addresses.
+// ClientFiles returns the PEM files for a client of a cluster with [Options.TLS]: a certificate
+// that the servers accept, its key, and the authority of the servers. The servers' certificate
+// names their IP addresses.
 func (c *Cluster) ClientFiles() (cert, key, authorities string) { return c.clientDir().Files() }
 
 func (c *Cluster) clientDir() testca.Dir { return testca.Dir(filepath.Join(c.dir, "client")) }

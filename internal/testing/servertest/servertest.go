@@ -55,8 +55,8 @@ func freeAddrs(t testing.TB, n int) (all []string) {
 	return all
 }
 
-// Listen listens on a free loopback port, for a server that binds the port after the listener is closed.
-// The port is below the ephemeral range, so no outgoing connection can take it in between.
+// Listen listens on a free loopback port, for a server that binds the port after the listener is
+// closed. The port is below the ephemeral range, so no outgoing connection can take it in between.
 func Listen() (l net.Listener, err error) {
 	for range 100 {
 		if l, err = net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(11_000+rand.IntN(8_000))); err == nil {

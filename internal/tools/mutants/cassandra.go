@@ -67,8 +67,8 @@ var cassandra = area{
 		breaks: "readers advance past a page that is still being written",
 	}, {
 		name: "rests-while-writing", file: ticketsDir + "writer.go",
-		old:    "case w.state == open && len(w.held) == 0 && now-w.usedAt >= restAfter:",
-		new:    "case w.state >= open && now-w.usedAt >= restAfter:",
+		old:    "case w.state == open && len(w.held) == 0 && now-w.usedAt >= withdrawAfter:",
+		new:    "case w.state >= open && now-w.usedAt >= withdrawAfter:",
 		breaks: "a page is written for a log that readers don't wait for",
 	}, {
 		name: "forgets-what-it-observes", file: ticketsDir + "clock.go",

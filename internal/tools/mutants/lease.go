@@ -25,7 +25,7 @@ var lease = area{
 		breaks: "two holders have the same fencing token",
 	}, {
 		name: "late-renewal-holds-again", file: "cluster/lease/renew.go",
-		old:    "\tcase !l.held: // it expired before the answer came\n",
+		old:    "\tcase !l.held: // the lease expired or was released during the renewal\n",
 		new:    "",
 		breaks: "a renewal that is answered too late restarts the timers of a lost lease",
 	}, {

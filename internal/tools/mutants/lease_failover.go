@@ -51,7 +51,7 @@ var leaseFailover = area{
 		new:    `:`,
 		breaks: "a region reports a shard as stopped while its entities are still stopping",
 	}, {
-		name: "forfeited-shard-forwards", file: "sharding/region_lease.go",
+		name: "shard-forwards-after-lease-loss", file: "sharding/region_lease.go",
 		checks: []check{pausedHostSim},
 		old:    `r.host.RecordLeaseLoss(h.Shard)`,
 		new:    `_ = h`,

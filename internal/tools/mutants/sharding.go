@@ -10,8 +10,8 @@ var sharding = area{
 		breaks: "a process that wakes after a long pause handles messages of entities that have started elsewhere",
 	}, {
 		name: "goes-on-beside-a-newer-term", file: "sharding/internal/core/coordinator.go",
-		old:    "\t\tc.retired = true\n\t\tc.note",
-		new:    "\t\tc.note",
+		old:    "\t\tc.retired = true\n\t\tc.warn",
+		new:    "\t\tc.warn",
 		breaks: "a replaced coordinator keeps granting shards",
 	}, {
 		name: "held-for-an-older-hand-off", file: "sharding/internal/core/handoff.go",
@@ -71,27 +71,27 @@ var sharding = area{
 		new:    `expired := `,
 		breaks: "a shard is granted again while its downed host holds a lease acquired since the leases were last read",
 	}, {
-		name: "grant-omits-remnants", file: "sharding/internal/core/shard.go",
+		name: "grant-omits-linger-groups", file: "sharding/internal/core/shard.go",
 		old:    "LingerGroups: slices.Clone(s.lingerGroups)",
 		new:    "LingerGroups: nil",
 		breaks: "the next host starts an entity that still lingers on the former host",
 	}, {
-		name: "stop-omits-its-remnant", file: "sharding/internal/core/hosting.go",
+		name: "stop-omits-its-linger-group", file: "sharding/internal/core/hosting.go",
 		old:    "Lingers: lingers}",
 		new:    "Lingers: false}",
 		breaks: "the coordinator treats a shard with lingering entities as fully stopped",
 	}, {
-		name: "registration-omits-remnants", file: "sharding/internal/core/region.go",
+		name: "registration-omits-linger-groups", file: "sharding/internal/core/region.go",
 		old:    "LingerGroups: r.LingerGroups(), ",
 		new:    "",
 		breaks: "a coordinator treats a linger group as finished, or never learns of it",
 	}, {
-		name: "remnant-of-the-dead-needs-no-margin", file: "sharding/internal/core/coordinator.go",
+		name: "linger-group-of-the-dead-needs-no-margin", file: "sharding/internal/core/coordinator.go",
 		old:    "\t\t\tp.registered, p.deadAt = false, now\n",
 		new:    "\t\t\tp.registered, p.deadAt = false, now\n\t\t\tc.setLingerGroups(p, nil)\n",
 		breaks: "an entity starts while a node that was declared dead may still run it",
 	}, {
-		name: "older-host-gets-a-remnant", file: "sharding/internal/core/shard.go",
+		name: "older-host-gets-a-linger-group", file: "sharding/internal/core/shard.go",
 		old:    "len(s.lingerGroups) > 0 && !c.hostPeers[i].byEntity",
 		new:    "false",
 		breaks: "a host of release 0.4 starts an entity that still lingers on the former host",

@@ -133,7 +133,8 @@ func (b *Broker) Client(opts ...kgo.Opt) *kgo.Client {
 // Name returns a name for a topic or a group that no other test uses.
 func Name(prefix string) string { return prefix + "-" + strings.ToLower(rand.Text()[:8]) }
 
-// Topic creates a topic with a new name, and returns the name. The options are for the client, such as credentials.
+// Topic creates a topic with a new name, and returns the name. The options are for the client, such
+// as credentials.
 func (b *Broker) Topic(partitions int, opts ...kgo.Opt) string {
 	b.t.Helper()
 	name := Name("topic")
@@ -141,7 +142,8 @@ func (b *Broker) Topic(partitions int, opts ...kgo.Opt) string {
 	return name
 }
 
-// CreateTopic creates a topic with settings such as max.message.bytes, and waits until its partitions have a leader.
+// CreateTopic creates a topic with settings such as max.message.bytes, and waits until its
+// partitions have a leader.
 func (b *Broker) CreateTopic(name string, partitions int, settings map[string]*string, opts ...kgo.Opt) {
 	b.t.Helper()
 	client := b.Client(opts...)

@@ -22,16 +22,16 @@ package fields
 // stored state with the next state.
 //
 // An Index caches a layout for each registered type, which lists the fields that the type expects.
-// The syntax interface hides the difference between msgpack and JSON. Index.Keep parses both states
-// into trees of nodes. A matcher pairs each stored node with its counterpart in the next state,
-// called its partner, and gives it a verdict: same, replaced or unclear. A keeper then selects the
-// unknown fields to preserve, and write adds them to the partners.
+// The syntax interface hides the difference between msgpack and JSON. Index.KeepUnknown parses both
+// states into trees of nodes. A matcher pairs each stored node with its counterpart in the next
+// state, called its partner, and gives it a verdict: same, replaced or unclear. A keeper then
+// selects the unknown fields to preserve, and write adds them to the partners.
 //
 // A struct is "pinned" if it has the tag `troupe:"key"` on a field named _, and so is identified by
 // its location. An unknown field is "old" if it was first stored before Troupe 0.5; see mark.go.
 //
 // Two invariants hold. The merged payload decodes to the same value as the next state. A non-zero
-// unknown field whose owner's verdict is unclear is never attached by guesswork: Keep fails, or
+// unknown field whose owner's verdict is unclear is never attached by guesswork: KeepUnknown fails, or
 // drops the field if it is old. Layouts are immutable once cached, and trees belong to one call, so
 // the package needs no locks of its own.
 //

@@ -58,7 +58,7 @@ func changed(t *testing.T, c cart[newLine], change func(*cart[oldLine]), opts ..
 	state := value.(cart[oldLine])
 	change(&state)
 	var index fields.Index
-	merged, _, err := index.Keep(older, "cart", index.Mark(older.Registry, "cart", stored, 1<<20), encode(t, older, state), 1<<20)
+	merged, _, err := index.KeepUnknown(older, "cart", index.Mark(older.Registry, "cart", stored, 1<<20), encode(t, older, state), 1<<20)
 	if err != nil {
 		return c, err
 	}

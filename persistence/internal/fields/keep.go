@@ -10,11 +10,11 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// ErrAmbiguous means that [Index.Keep] can't tell whether a struct with unknown fields was edited,
-// moved or replaced.
+// ErrAmbiguous means that [Index.KeepUnknown] can't tell whether a struct with unknown fields was
+// edited, moved or replaced.
 var ErrAmbiguous = errors.New("it is unclear whether the command edits, moves or replaces the struct")
 
-// Report lists the results of [Index.Keep] that the caller should log as warnings.
+// Report lists the results of [Index.KeepUnknown] that the caller should log as warnings.
 type Report struct {
 	// Dropped lists the unknown fields that were discarded, except those whose struct was clearly
 	// just removed.
@@ -24,14 +24,14 @@ type Report struct {
 	Guessed []reflect.Type
 }
 
-// Keep returns the payload next with the unknown fields of the payload stored added. name is the
+// KeepUnknown returns the payload next with the unknown fields of the payload stored added. name is the
 // wire name of both payloads.
 //
 // An unknown field stays with the struct that contained it, and is dropped if that struct is
-// removed or replaced. If Keep can't tell what happened to the struct, it fails with
+// removed or replaced. If KeepUnknown can't tell what happened to the struct, it fails with
 // [ErrAmbiguous]. Fields that originate in a payload without the mark of [Index.Mark] never cause a
 // failure. They are dropped instead, as they are if the result would exceed sizeMax bytes.
-func (x *Index) Keep(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, report Report, err error) {
+func (x *Index) KeepUnknown(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, report Report, err error) {
 	r := x.root(s.Registry, name)
 	if r == nil || r.kind == opaque {
 		return next, Report{}, nil

@@ -120,7 +120,7 @@ func (r *release) mark(payload []byte) []byte {
 func (r *release) run(t *testing.T, stored []byte, command func(*state)) ([]byte, []fields.Path, error) {
 	s := r.decode(t, stored)
 	command(&s)
-	merged, report, err := r.index.Keep(r.Scope, "state", stored, encode(t, r.Scope, s), 1<<20)
+	merged, report, err := r.index.KeepUnknown(r.Scope, "state", stored, encode(t, r.Scope, s), 1<<20)
 	return r.mark(merged), report.Dropped, err
 }
 
@@ -270,7 +270,7 @@ func TestAValueOfTypeAnyIsReplacedOrMoved(t *testing.T) {
 func TestOldFieldsMakeRoomForTheState(t *testing.T) {
 	releases(t, func(t *testing.T, r *release) {
 		next := encode(t, r.Scope, state{Ship: address{Street: "Hill Road"}})
-		merged, report, err := r.index.Keep(r.Scope, "state", r.write(t, state{X: "obsolete"}), next, len(next))
+		merged, report, err := r.index.KeepUnknown(r.Scope, "state", r.write(t, state{X: "obsolete"}), next, len(next))
 		require.NoError(t, err)
 		require.Equal(t, next, merged)
 		require.Len(t, report.Dropped, 1)

@@ -53,8 +53,8 @@ func doubtDuplicates(equal []*node) {
 	}
 }
 
-// matchRemaining handles a list from which elements were only removed. It pairs the elements whose neighbours show which
-// of several equal elements they are.
+// matchRemaining handles a list from which elements were only removed. It pairs the elements whose
+// neighbours show which of several equal elements they are.
 func (m *matcher) matchRemaining(olds, nexts []*node) {
 	if len(nexts) >= len(olds) {
 		return

@@ -22,7 +22,7 @@ func TestAnOldJSONKeyIsWrittenBackWithoutEscapes(t *testing.T) {
 		"an import":    `{ "a" : { "N" : 1, "Fax" : "1", "B\u00fcro"  : 2 } }`,
 	} {
 		var index fields.Index
-		merged, _, err := index.Keep(s, "counters", []byte(stored), []byte(`{"a":{"N":2}}`), 100)
+		merged, _, err := index.KeepUnknown(s, "counters", []byte(stored), []byte(`{"a":{"N":2}}`), 100)
 		require.NoError(t, err, writer)
 		require.Equal(t, want, string(merged), writer)
 	}
@@ -51,7 +51,7 @@ func changeStreet[A any](t *testing.T, stored string) error {
 	s := codec.Scope{Registry: codec.NewRegistry()}
 	require.NoError(t, codec.Register[person](s.Registry, "person", codec.WithSerializer(codec.JSON{})))
 	var index fields.Index
-	_, _, err := index.Keep(s, "person", []byte(stored), []byte(`{"Home":{"Street":"Oak","City":"Ash"}}`), 100)
+	_, _, err := index.KeepUnknown(s, "person", []byte(stored), []byte(`{"Home":{"Street":"Oak","City":"Ash"}}`), 100)
 	return err
 }
 

@@ -187,7 +187,8 @@ func inReplacement(old, next *node) bool {
 	return hasUnpairedAncestors(old, next, replaces) || old.identity.role < ownID && inRemovedEntry(old, next)
 }
 
-// inRemovedEntry reports whether old is in a collection whose map key is removed, and next in a collection under another key.
+// inRemovedEntry reports whether old is in a collection whose map key is removed, and next in a
+// collection under another key.
 func inRemovedEntry(old, next *node) bool {
 	for gone := old.parent; gone != nil && gone.partner == nil; gone = gone.parent {
 		if gone.kind != structure && gone.isInMap() && next.isInOtherEntry(gone) {

@@ -30,7 +30,8 @@ type syntax interface {
 	// false for any other value.
 	typed(value []byte) (name string, payload []byte, ok bool)
 
-	// mark gives a mapping or a list the mark of [Index.Mark], and returns other values unchanged. It may reuse value.
+	// mark gives a mapping or a list the mark of [Index.Mark], and returns other values unchanged.
+	// It may reuse value.
 	mark(value []byte) []byte
 	isMarked(value []byte) bool
 	// markOld re-encodes key in an equivalent form that flags its field as old, meaning that it was

@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// Path names a field: the name of a registered type, and the stored names that lead from there to the field,
-// separated by zero bytes. Lists and maps on the way add no name. Snapshots store paths.
+// Path names a field: the name of a registered type, and the stored names that lead from there to
+// the field, separated by zero bytes. Lists and maps on the way add no name. Snapshots store paths.
 type Path string
 
 const separator = "\x00"

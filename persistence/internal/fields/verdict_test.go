@@ -120,7 +120,7 @@ func inOlderRelease[S any](t testing.TB, opts []codec.Option, before S, command 
 	stored := []byte(strings.NewReplacer("\xa1X", "\xa1Y", `"X"`, `"Y"`).Replace(string(encoded(before))))
 	next := decoded(stored)
 	command(&next)
-	merged, report, err := index.Keep(s, "state", index.Mark(s.Registry, "state", stored, sizeMax), encoded(next), sizeMax)
+	merged, report, err := index.KeepUnknown(s, "state", index.Mark(s.Registry, "state", stored, sizeMax), encoded(next), sizeMax)
 	if err != nil {
 		return after, report, err
 	}

@@ -3,8 +3,8 @@
 //
 // Migrations follow the expand-then-contract pattern. A database has two records of them:
 //
-//   - The version table lists the [Base] and [Contract] scripts that were applied. Every release refuses a
-//     database whose highest version it doesn't know.
+//   - The version table lists the [Base] and [Contract] scripts that were applied. Every release
+//     refuses a database whose highest version it doesn't know.
 //   - The checksum table lists all scripts that were applied. An [Expand] script appears only there, so
 //     an earlier release still opens the database.
 //

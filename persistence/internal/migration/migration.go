@@ -16,11 +16,11 @@ const (
 	// Base scripts, named 0001_topic.sql, make the schema that every supported release knows. Opening a
 	// store applies them. No more are added.
 	Base Kind = iota
-	// Expand scripts, named 0006_topic.expand.sql, keep earlier releases working. Opening a store applies
-	// them, even if a Contract script with a lower number is pending.
+	// Expand scripts, named 0006_topic.expand.sql, keep earlier releases working. Opening a store
+	// applies them, even if a Contract script with a lower number is pending.
 	Expand
-	// Contract scripts, named 0007_topic.contract.sql, lock out the releases that don't know them. Only an
-	// operator applies them, by finalizing the schema.
+	// Contract scripts, named 0007_topic.contract.sql, lock out the releases that don't know them.
+	// Only an operator applies them, by finalizing the schema.
 	Contract
 )
 

@@ -124,7 +124,8 @@ func (src Source) Events(ctx context.Context, f persistence.Filter, after persis
 // errBreak indicates that the consumer has stopped iterating.
 var errBreak = errors.New("no more events wanted")
 
-// all yields the events up to where the journal ends now, so that the read ends however fast others append.
+// all yields the events up to where the journal ends now, so that the read ends however fast others
+// append.
 func (src Source) all(ctx context.Context, f persistence.Filter, after persistence.Offset, yield func(persistence.Envelope) bool) error {
 	whole, err := src.Survey(ctx, f, after, 0)
 	for window := 0; err == nil && after.Before(whole.End); {

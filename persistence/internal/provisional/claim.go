@@ -23,7 +23,8 @@ func OnRelease(ctx context.Context, remove func()) {
 	}
 }
 
-// Keep makes the claim permanent. Call it before the first append, which may reach the store after the actor has stopped.
+// Keep makes the claim permanent. Call it before the first append, which may reach the store after
+// the actor has stopped.
 func (c *Claim) Keep() { c.remove.Store(nil) }
 
 // Release calls the function that was registered with [OnRelease], at most once. The actor must not

@@ -211,7 +211,8 @@ func (r *Releaser) keepStamp(batch []*release) error {
 	return nil
 }
 
-// removeAll removes the heads of a batch concurrently, so that they share commits. It reports whether all calls succeeded.
+// removeAll removes the heads of a batch concurrently, so that they share commits. It reports
+// whether all calls succeeded.
 func (r *Releaser) removeAll(batch []*release) bool {
 	var calls sync.WaitGroup
 	var failed atomic.Bool

@@ -85,7 +85,8 @@ func (p *Purger) finishPages(ctx context.Context, find Finder, after string) boo
 	}
 }
 
-// finishPage finishes the deletions of one page. It returns where the next page begins; empty if none follows, or ctx has ended.
+// finishPage finishes the deletions of one page. It returns where the next page begins; empty if
+// none follows, or ctx has ended.
 func (p *Purger) finishPage(ctx context.Context, find Finder, after string) (next string) {
 	retry(ctx, func() error {
 		ids, last, err := find(ctx, after, sweepHeads)

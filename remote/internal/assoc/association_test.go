@@ -67,7 +67,7 @@ func (s *script) do(line string) string {
 		return n
 	}
 	peer := func(uid uint64) proto.Identity {
-		return proto.Identity{System: "s", Addr: "peer:1", UID: uid, Can: proto.Capabilities{Version: proto.Version, LargeMax: s.largeMax}}
+		return proto.Identity{System: "s", Addr: "peer:1", UID: uid, Capabilities: proto.Capabilities{Version: proto.Version, LargeMax: s.largeMax}}
 	}
 	switch w[0] {
 	case "demand":

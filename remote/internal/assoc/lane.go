@@ -63,7 +63,7 @@ func (a *Association) Redial(now time.Time, lane proto.LaneID) {
 
 func (a *Association) dial(now time.Time, lane proto.LaneID) {
 	l := &a.lanes[lane]
-	if lane == proto.LaneLarge && a.peer.Can.LargeMax == 0 {
+	if lane == proto.LaneLarge && a.peer.Capabilities.LargeMax == 0 {
 		a.withoutLarge(now)
 		return
 	}

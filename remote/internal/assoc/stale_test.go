@@ -45,7 +45,7 @@ func (w *staleWorld) arrive() {
 	uid := uint64(100 + len(w.uids))
 	w.uids = append(w.uids, uid)
 	w.a.lanes[proto.LaneControl] = lane{phase: laneDialing}
-	w.a.LaneUp(w.now, proto.LaneControl, proto.Identity{System: "s", Addr: "peer:1", UID: uid, Can: proto.Capabilities{Version: proto.Version}})
+	w.a.LaneUp(w.now, proto.LaneControl, proto.Identity{System: "s", Addr: "peer:1", UID: uid, Capabilities: proto.Capabilities{Version: proto.Version}})
 	if w.present != 0 {
 		w.gone[w.present] = true // the previous incarnation is replaced
 	}

@@ -36,7 +36,7 @@ func TestJudge(t *testing.T) {
 	good := Hello{Version: 1, Oldest: 1, From: goldenPeer, To: goldenSelf.Addr}
 	good.From.Cluster = goldenSelf.Cluster
 	self := goldenSelf
-	self.Can.Version = Version
+	self.Capabilities.Version = Version
 	_, ok := CheckHello(self, good)
 	require.True(t, ok)
 	for title, c := range map[string]struct {

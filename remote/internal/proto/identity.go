@@ -11,10 +11,10 @@ type Identity struct {
 	Fingerprint uint64
 	FrameMax    int
 
-	// Can holds the node's protocol version, features and size limit. Like Release, it is encoded
-	// separately from the other fields of the identity.
-	Can     Capabilities
-	Release string // the node's Troupe release, for error messages; may be empty
+	// Capabilities holds the node's protocol version, features and size limit. Like Release, it is
+	// encoded separately from the other fields of the identity.
+	Capabilities Capabilities
+	Release      string // the node's Troupe release, for error messages; may be empty
 }
 
 // HasOtherTypes reports whether the nodes id and own had different message types registered when

@@ -44,7 +44,7 @@ func describe(p release.Protocol) string {
 // Speaks returns the range of protocol versions that this node supports. id must be this node's own
 // identity.
 func (id Identity) Speaks() release.Protocol {
-	return release.Protocol{Oldest: OldestVersion, Newest: id.Can.Version, Release: id.Release}
+	return release.Protocol{Oldest: OldestVersion, Newest: id.Capabilities.Version, Release: id.Release}
 }
 
 // Mismatch returns a message for the operator of self about a peer that only supports the

@@ -22,17 +22,17 @@ func TestWaitingMessagesFitTheNextIncarnation(t *testing.T) {
 		next    proto.Identity
 		outsize int
 	}{
-		"the same again":                 {proto.Identity{FrameMax: proto.FrameMaxDefault, Can: able}, 0},
-		"no s2":                          {proto.Identity{FrameMax: proto.FrameMaxDefault, Can: unable}, 1},
-		"no s2, but frames that hold it": {proto.Identity{FrameMax: 2 * big, Can: unable}, 0},
-		"smaller frames":                 {proto.Identity{FrameMax: proto.SmallFrameMax, Can: able}, 1},
-		"one that doesn't say":           {proto.Identity{Can: unable}, 0},
+		"the same again":                 {proto.Identity{FrameMax: proto.FrameMaxDefault, Capabilities: able}, 0},
+		"no s2":                          {proto.Identity{FrameMax: proto.FrameMaxDefault, Capabilities: unable}, 1},
+		"no s2, but frames that hold it": {proto.Identity{FrameMax: 2 * big, Capabilities: unable}, 0},
+		"smaller frames":                 {proto.Identity{FrameMax: proto.SmallFrameMax, Capabilities: able}, 1},
+		"one that doesn't say":           {proto.Identity{Capabilities: unable}, 0},
 	} {
 		t.Run(title, func(t *testing.T) {
 			l := NewLane(proto.LaneOrdinary, 4<<20, nil, nil)
 			first, second := streamOn(silentConn{}), streamOn(silentConn{})
 			f := &proto.Form{S2: 1 << 10}
-			l.Open(first, proto.Identity{FrameMax: proto.FrameMaxDefault, Can: able}, f)
+			l.Open(first, proto.Identity{FrameMax: proto.FrameMaxDefault, Capabilities: able}, f)
 			write := func(body []byte) {
 				b := proto.AppendMessage(nil, testSelf, f, actor.Location{Path: "/a"}, actor.Location{}, 0, "m")
 				b, _ = f.Compress(append(b, body...), len(b), nil)

@@ -71,8 +71,9 @@ func onNext(bytes int, deferred bool) action {
 // worthwhile.
 func yields(replied bool, n uint64) bool { return replied || n >= idleEvery }
 
-// wasCutShort reports whether a yield has probably ended before all receivers have run, given how many messages were read
-// before the yield, and sent during it. Go's scheduler resumes a goroutine that yields after at most 61 others.
+// wasCutShort reports whether a yield has probably ended before all receivers have run, given how
+// many messages were read before the yield, and sent during it. Go's scheduler resumes a goroutine
+// that yields after at most 61 others.
 func wasCutShort(read, sent uint64) bool { return sent > 0 && sent < read }
 
 // takeSingle reports whether the last read from the peer contained just one message, so that the

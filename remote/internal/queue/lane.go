@@ -254,7 +254,7 @@ func (l *Lane) Open(s *Stream, peer proto.Identity, f *proto.Form) (dropped, too
 	defer l.mu.Unlock()
 	l.stream, l.demanded, l.table, l.adopted = s, true, nil, nil
 	l.form.Store(f)
-	dropped, tooLarge = l.convert(peer.Can, peer.FrameMax)
+	dropped, tooLarge = l.convert(peer.Capabilities, peer.FrameMax)
 	before := l.messages - l.pending.messages
 	l.first = proto.AppendNumber(nil, proto.KindPosition, before)
 	s.open(before)

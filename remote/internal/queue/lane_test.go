@@ -130,8 +130,8 @@ func TestWaitingMessagesFitTheirReader(t *testing.T) {
 			require.True(t, large.Put(append([]byte(nil), b...), 0).Status == Queued)
 			o := streamOn(silentConn{})
 			peer := testPeer
-			peer.Can = can
-			peer.Can.LargeMax = 1 << 20
+			peer.Capabilities = can
+			peer.Capabilities.LargeMax = 1 << 20
 			dropped, outsize := l.Open(o, peer, &proto.Form{})
 			require.Empty(t, dropped)
 			require.Empty(t, outsize)

@@ -115,12 +115,12 @@ func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, mode Mod
 }
 
 // HasUnsettled reports whether any receiver has an unconfirmed message in this queue. If not,
-// senders of small messages can skip Leads and Follow. It takes no lock.
+// senders of small messages can skip HasUnconfirmed and Follow. It takes no lock.
 func (l *Large) HasUnsettled() bool { return l.unsettled.some.Load() }
 
-// Leads reports whether the given receiver has an unconfirmed message in this queue. If so, its
-// next message must use this queue too, in order not to overtake.
-func (l *Large) Leads(to Receiver) bool {
+// HasUnconfirmed reports whether the given receiver has an unconfirmed message in this queue. If
+// so, its next message must use this queue too, in order not to overtake.
+func (l *Large) HasUnconfirmed(to Receiver) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.unsettled.last[to] != 0
@@ -248,7 +248,7 @@ func (l *Large) Open(s *Stream, peer proto.Identity, _ *proto.Form) (dropped, to
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.peer = peer
-	tooLarge = l.convert(peer.Can)
+	tooLarge = l.convert(peer.Capabilities)
 	l.stream, l.demanded, l.at, l.taken, l.granted = s, true, 0, 0, proto.InitialCredit
 	l.partMax = min(proto.PartMax, peer.FrameMax-proto.PartHeaderMax-1)
 	before := l.dequeued()

@@ -166,7 +166,7 @@ func (r *Region) ShardStuck(g Grant) {
 	if h == nil || h.epoch != g.Epoch || !h.stopping || h.must || r.leaving || r.ended {
 		return
 	}
-	h.stopping, h.kept, h.urgency = false, true, MayBlock
+	h.stopping, h.kept, h.urgency = false, true, Unhurried
 	r.do(ResumeShard{Shard: g.Shard})
 	r.answer(Kept{Head: r.head(), Grant: g})
 }

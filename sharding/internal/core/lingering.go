@@ -15,9 +15,9 @@ type Urgency uint8
 
 // The urgencies, in rising order.
 const (
-	// MayBlock is the lowest urgency: the move is voluntary, so the entities may finish
+	// Unhurried is the lowest urgency: the move is voluntary, so the entities may finish
 	// long-running work.
-	MayBlock Urgency = iota
+	Unhurried Urgency = iota
 	// Soon gives the entities the hand-off timeout to finish their work.
 	Soon
 	// Forced stops the entities immediately. Their unhandled messages are still forwarded to the
@@ -36,7 +36,7 @@ func (r *Region) ShardLingers(now time.Time, g Grant) {
 	if h == nil || h.epoch != g.Epoch {
 		return
 	}
-	r.lingerGroups[g] = MayBlock
+	r.lingerGroups[g] = Unhurried
 	r.hurry(g, h.urgency)
 	if h.must || r.leaving || r.draining || !r.byEntity {
 		r.hurry(g, Soon)

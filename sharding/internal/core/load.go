@@ -23,7 +23,8 @@ type LeastLoad struct {
 	Churn float64
 }
 
-// Allocate returns the host with the fewest shards for its weight. The coordinator calls it if the load is unknown.
+// Allocate returns the host with the fewest shards for its weight. The coordinator calls it if the
+// load is unknown.
 func (LeastLoad) Allocate(shard int, hosts []Host) int { return LeastShards{}.Allocate(shard, hosts) }
 
 // Rebalance returns the moves of [LeastShards]. The coordinator calls it while the load is unknown.

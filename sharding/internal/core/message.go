@@ -87,7 +87,8 @@ type (
 		// to hand off its shards in small batches. It is 0 if the region has too few entities, or
 		// too little time, for that.
 		Entities uint32
-		// Journal is the id of the journal of the entities; empty if it is unknown. Release 0.5 neither sends nor reads the field.
+		// Journal is the id of the journal of the entities; empty if it is unknown. Release 0.5
+		// neither sends nor reads the field.
 		Journal string
 		// Busy lists the shards whose entities have long-running work. Releases before 0.6 neither
 		// send nor read the field.

@@ -94,7 +94,8 @@ func (b *loadModel) isNegligible(shard int) bool {
 	return b.levelOf(load, b.owners[shard]) < minGain/10 && load < b.meanShard/4
 }
 
-// relieve moves shards from a host to the least loaded host, while that lowers the higher of their two loads.
+// relieve moves shards from a host to the least loaded host, while that lowers the higher of their
+// two loads.
 func (b *loadModel) relieve(host int) {
 	for b.level(host) > settledLoad && len(b.steps) < maxPlanSteps {
 		to := b.leastLoaded()

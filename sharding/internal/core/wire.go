@@ -148,7 +148,7 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 		m.Failover = readOptional(r) == 1
 	}
 	if lingerGroups > uint64(len(claims)) {
-		r.Fail("%d remnants among %d shards", lingerGroups, len(claims))
+		r.Fail("%d linger groups among %d shards", lingerGroups, len(claims))
 		return r.Err()
 	}
 	for _, h := range claims[:lingerGroups] {
@@ -265,7 +265,8 @@ func (m Started) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Started) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
 
-// AppendWire appends the head, the grant, a 1 if Warm is set or a 2 if Unused is set, and a 1 if Lingers is set.
+// AppendWire appends the head, the grant, a 1 if Warm is set or a 2 if Unused is set, and a 1 if
+// Lingers is set.
 func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = appendGrant(m.Head.append(b), m.Grant)
 	switch {
@@ -328,7 +329,8 @@ func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head, the grant, whether the owner must give up the shard, and a 1 if ByEntity is set.
+// AppendWire appends the head, the grant, whether the owner must give up the shard, and a 1 if
+// ByEntity is set.
 func (m HandOff) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendFlag(wire.AppendBool(appendGrant(m.Head.append(b), m.Grant), m.Must), m.ByEntity), nil
 }

@@ -6,7 +6,7 @@
 //
 //   - Messages from one sender to one entity stay in order, whether they are buffered or not.
 //   - A message is delivered, forwarded, buffered, or dropped as a dead letter with a reason.
-//   - Sending doesn't block and involves no actor besides the entity. A patient sender is told when to try again.
+//   - Sending doesn't block and involves no actor besides the entity. A sender that may block is told when to try again.
 //   - If the node runs many entities of the type, passivation runs in small steps behind requests; see sweep.go.
 //
 // # The senders' path
@@ -18,10 +18,8 @@
 //
 // The shard's actor is not on that path. It starts entities, backs off after failures, passivates,
 // stores remembered entities and hands off. If some entities are still busy then, the actor stays as their
-// remnant, while the next host runs all other entities; linger.go and formerhost.go describe the two sides.
+// linger group, while the next host runs all other entities; linger.go and formerhost.go describe the two sides.
 package host
 
-// Reading order: id, wire, settings, states, collect_wire, offers, index, idle_clock, retry, stopping, wait, buffer, shares, store; the senders' path: remnant, entity, mover,
-// admission, starts, holder, capacity, policy, entityset, sweep, backlog, batch, forfeit, bridge, table, relief, remnant_route, delay, ref; hold, route, inbox, report, restless; the shard's actor:
-// remembered, shard, dependents, holder_ask, handoff, backoff, work, idle, relocate, restore_guard, restore, verify, inherit, lease, holder_news, remnant_store, linger, actor;
-// host, transfer, collect.
+// Start reading with table.go and entityset.go for the senders' path, then shard.go for the shard's
+// actor. Some comments in this package call a linger group a remnant, and its node the holder.

@@ -154,8 +154,8 @@ type record struct {
 
 // rareFields are the fields of a record that most entities never need.
 type rareFields struct {
-	halts []actor.PID    // senders of Halt, which wait for the entity to stop permanently
-	room  lifecycle.Room // of the latest incarnation, if its mailbox blocks senders
+	halts []actor.PID               // senders of Halt, which wait for the entity to stop permanently
+	room  lifecycle.MailboxCapacity // of the latest incarnation, if its mailbox blocks senders
 
 	senders backpressure.Waiters // for room in buffered
 

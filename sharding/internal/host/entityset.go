@@ -322,7 +322,7 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	if r.recoverable && !s.counters.recoverable.Load() {
 		s.counters.recoverable.Store(true)
 	}
-	if room := access.Turn(ctx).Hosted().Room(); room != nil {
+	if room := access.Turn(ctx).Hosted().MailboxCapacity(); room != nil {
 		r.rareFields().room = room
 		room.Admit(true)
 		defer room.Admit(false)

@@ -23,7 +23,7 @@ func (t *Table) Commands() failover.Commands { return t.failing.commands }
 
 // Suspect takes the suspected nodes.
 func (t *Table) Suspect(set suspicion.Set) {
-	wasCalm := t.failing.peers.IsCalm(t.sys.Clock().Now())
+	wasCalm := t.failing.peers.IsStable(t.sys.Clock().Now())
 	t.failing.peers.Suspect(set)
 	if !wasCalm || len(set) > 0 {
 		t.Review()
@@ -226,5 +226,5 @@ func (t *Table) abandonCommands(r *route) {
 
 // IsCalm reports whether no route needs a [Table.Review].
 func (t *Table) IsCalm(now time.Time) bool {
-	return t.exempt.Load() == 0 && t.failing.peers.IsCalm(now)
+	return t.exempt.Load() == 0 && t.failing.peers.IsStable(now)
 }

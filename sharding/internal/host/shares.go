@@ -15,7 +15,7 @@ type shares struct {
 }
 
 // NewRoom returns the room for a queue whose messages count towards BufferMax.
-func (b *buffer) NewRoom() forward.Room[Message] { return &shares{buffer: b} }
+func (b *buffer) NewRoom() forward.Capacity[Message] { return &shares{buffer: b} }
 
 // Reserve counts an entity's bytes as its mailbox would. A single entity gets half of BufferMax, and all entities of the
 // queue together three quarters.

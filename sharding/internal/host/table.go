@@ -105,14 +105,14 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 }
 
 // newQueue returns a queue that is used under a lock. Its target runs under the lock too, so that Hold waits for it.
-func (t *Table) newQueue(mu *sync.Mutex, room forward.Room[Message]) (queue *forward.Queue[Message]) {
+func (t *Table) newQueue(mu *sync.Mutex, room forward.Capacity[Message]) (queue *forward.Queue[Message]) {
 	resume := func() {
 		mu.Lock()
 		defer mu.Unlock()
 		queue.Flush()
 	}
 	queue = forward.New(forward.Config[Message]{
-		System: t.sys, Room: room, Drop: t.drop, Stall: t.stall, Gauges: &t.gauges, Resume: resume,
+		System: t.sys, Capacity: room, Drop: t.drop, Stall: t.stall, Gauges: &t.gauges, Resume: resume,
 	})
 	return queue
 }
@@ -240,7 +240,7 @@ func (t *Table) awaitHome(shard uint32, m Message) error {
 
 // deliverWaiting waits for room in the mailbox of an entity. It holds no lock meanwhile, so that the
 // other entities of the shard get their messages.
-func (t *Table) deliverWaiting(shard uint32, m Message, at **record, room lifecycle.Room) error {
+func (t *Table) deliverWaiting(shard uint32, m Message, at **record, room lifecycle.MailboxCapacity) error {
 	r := &t.routes[shard]
 	for since := t.sys.Clock().Now(); ; {
 		inTime := room.Await(since)

@@ -56,7 +56,7 @@ func (h *Host) sendBacklog(at actor.PID, backlog []Message, answer func()) {
 // that opens when all are sent.
 func (h *Host) transfer(inbox actor.PID, messages []Message) (sent *actor.Latch) {
 	h.transfers = slices.DeleteFunc(h.transfers, func(q *forward.Queue[Message]) bool { return q.Len() == 0 })
-	queue := forward.New(forward.Config[Message]{System: h.sys, Room: h.NewRoom(), Drop: h.drop, Gauges: &h.gauges})
+	queue := forward.New(forward.Config[Message]{System: h.sys, Capacity: h.NewRoom(), Drop: h.drop, Gauges: &h.gauges})
 	h.transfers = append(h.transfers, queue)
 	queue.Prepend(messages...)
 	queue.Open(h.towards(inbox))

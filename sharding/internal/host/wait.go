@@ -8,7 +8,7 @@ import (
 // wait is what a message needs only if it waits in the buffer of a route.
 type wait struct {
 	ticket  *askstate.Ticket
-	portion failover.Portion
+	portion failover.Reservation
 	held    bool          // it has been accepted outside BufferMax
 	repeats failover.Kind // Unsafe unless the message was sent before
 }

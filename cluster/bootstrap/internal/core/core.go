@@ -13,13 +13,13 @@ const PointsMax = 500
 
 // Config configures a [Core].
 type Config struct {
-	Self     membership.Node
-	Cluster  string
-	Required int           // nodes needed to form a cluster, including this one
-	Margin   time.Duration // how long the contact points must be stable to form a cluster
-	Fresh    time.Duration // maximum age of an answer, measured from sending the probe
-	JoinOnly bool          // set if this node must never form a cluster
-	Partial  bool          // allows forming a cluster despite silent contact points
+	Self         membership.Node
+	Cluster      string
+	Required     int           // nodes needed to form a cluster, including this one
+	Margin       time.Duration // how long the contact points must be stable to form a cluster
+	Fresh        time.Duration // maximum age of an answer, measured from sending the probe
+	JoinOnly     bool          // set if this node must never form a cluster
+	IgnoreSilent bool          // allows forming a cluster despite silent contact points
 }
 
 // Answer is a node's response to a bootstrap probe. It describes the node, and lists the seed nodes
@@ -69,8 +69,8 @@ func (c *Core) Listed(now time.Time, addrs []string) {
 	}
 }
 
-// NotListed records that a lookup has failed.
-func (c *Core) NotListed(why string) { c.lastFailure = why }
+// LookupFailed records that a lookup has failed.
+func (c *Core) LookupFailed(why string) { c.lastFailure = why }
 
 // AskedBy records that this node was probed by the node whose contact point is from.
 func (c *Core) AskedBy(now time.Time, from string) { c.at(now, from).lastSeen = now }

@@ -65,11 +65,11 @@ func TestDecisions(t *testing.T) {
 		{name: "one node at two contact points", answers: map[string]core.Answer{point(1): idle(1), "10.0.0.1:8558": idle(1)}, seconds: 60, why: "1 of 2 required"},
 		{name: "one silent", listed: []string{point(3)}, answers: map[string]core.Answer{point(1): idle(1), point(2): idle(2)}, seconds: 60, why: "no answer from n3:8558"},
 		{
-			name: "one silent, ignored", cfg: config(func(c *core.Config) { c.Partial = true }), listed: []string{point(3)},
+			name: "one silent, ignored", cfg: config(func(c *core.Config) { c.IgnoreSilent = true }), listed: []string{point(3)},
 			answers: map[string]core.Answer{point(1): idle(1), point(2): idle(2)}, seconds: 6, action: core.Form,
 		},
 		{
-			name: "one silent, ignored, and not the lowest", cfg: config(func(c *core.Config) { c.Partial = true }), listed: []string{point(3)},
+			name: "one silent, ignored, and not the lowest", cfg: config(func(c *core.Config) { c.IgnoreSilent = true }), listed: []string{point(3)},
 			answers: map[string]core.Answer{point(1): idle(1), point(0): idle(0)}, seconds: 60, why: "up to n0:1",
 		},
 		{
@@ -120,12 +120,12 @@ func TestWithoutLookupsNothingIsFormed(t *testing.T) {
 	answer := func() { c.Answered(now, now, point(1), idle(1)) }
 	answer()
 	require.Contains(t, c.Decide(now).Why, "hasn't ended")
-	c.NotListed("refused")
+	c.LookupFailed("refused")
 	require.Contains(t, c.Decide(now).Why, "fails: refused")
 
 	c.Listed(now, []string{point(1), point(2)})
 	now = now.Add(time.Minute) // the other may have been cut off together with the directory
-	c.NotListed("refused")
+	c.LookupFailed("refused")
 	answer()
 	require.Contains(t, c.Decide(now).Why, "fails: refused")
 	require.Equal(t, []string{point(1), point(2)}, c.Points(now))
@@ -189,7 +189,7 @@ func TestReportedPointsAreNotPassedOn(t *testing.T) {
 }
 
 func TestTooManyContactPoints(t *testing.T) {
-	c, now := core.New(core.Config{Self: node(1), Cluster: "shop", Required: 1, Margin: margin, Fresh: fresh, Partial: true}), time.Unix(1000, 0)
+	c, now := core.New(core.Config{Self: node(1), Cluster: "shop", Required: 1, Margin: margin, Fresh: fresh, IgnoreSilent: true}), time.Unix(1000, 0)
 	var all []string
 	for i := range core.PointsMax + 1 {
 		all = append(all, point(i))

@@ -134,7 +134,7 @@ func (c *Core) whyNotForm(now time.Time, s probeResults) string {
 		return "no contact point is in a cluster, and this node must not form one"
 	case c.Own() == "":
 		return "this node isn't among the contact points that answer: others wouldn't find it"
-	case len(s.silent) > 0 && !c.cfg.Partial:
+	case len(s.silent) > 0 && !c.cfg.IgnoreSilent:
 		return "no answer from " + list(s.silent)
 	case len(s.nodes) < c.cfg.Required:
 		return fmt.Sprintf("%d of %d required nodes answer", len(s.nodes), c.cfg.Required)

@@ -121,7 +121,7 @@ func (m *mesh) lookUp(p *process) {
 			return
 		}
 		if m.Random.IntN(100) < m.failing {
-			p.core.NotListed("server misbehaving")
+			p.core.LookupFailed("server misbehaving")
 		} else {
 			p.core.Listed(m.Now, records)
 		}

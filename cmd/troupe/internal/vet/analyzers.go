@@ -42,7 +42,8 @@ func Analyzers() []*analysis.Analyzer {
 	}
 }
 
-// newReporter returns a reporter that reports each position once, unless a comment suppresses the check there.
+// newReporter returns a reporter that reports each position once, unless a comment suppresses the
+// check there.
 func newReporter(pass *analysis.Pass) reporter {
 	reported := map[token.Pos]bool{}
 	return func(at ast.Node, format string, args ...any) {

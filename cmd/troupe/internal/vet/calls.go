@@ -145,7 +145,8 @@ func (p *program) receiving(call *ast.CallExpr, argument ast.Expr) *types.Var {
 	return params[i]
 }
 
-// arguments returns the expressions that a call passes for v, which is a parameter or the receiver of the called function.
+// arguments returns the expressions that a call passes for v, which is a parameter or the receiver
+// of the called function.
 func (p *program) arguments(call *ast.CallExpr, v *types.Var) []ast.Expr {
 	f := p.called(call)
 	if f == nil {
@@ -251,7 +252,8 @@ func (p *program) runsAtOnce(literal *ast.FuncLit) bool {
 	})
 }
 
-// runsLater reports whether n is in a function literal within outer that may run after outer has returned.
+// runsLater reports whether n is in a function literal within outer that may run after outer has
+// returned.
 func (p *program) runsLater(n, outer ast.Node) bool {
 	for f := enclosing[*ast.FuncLit](p, n); f != nil && f != outer && contains(outer, f.Pos()); f = enclosing[*ast.FuncLit](p, f) {
 		if !p.runsAtOnce(f) {

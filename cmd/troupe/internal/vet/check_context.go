@@ -51,7 +51,8 @@ func checkContextEscape(p *program, report reporter) {
 	}
 }
 
-// checkKeptContext reports a context that is assigned to a field of the actor or to a package variable, and used after its turn.
+// checkKeptContext reports a context that is assigned to a field of the actor or to a package
+// variable, and used after its turn.
 func (p *program) checkKeptContext(stmt *ast.AssignStmt, report reporter) {
 	if stmt.Tok != token.ASSIGN || len(stmt.Lhs) != len(stmt.Rhs) {
 		return

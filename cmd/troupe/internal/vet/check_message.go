@@ -223,7 +223,8 @@ func (p *program) isReplacedAround(n ast.Node, l place, depth int) bool {
 		})
 }
 
-// stopsSelf reports whether the actor may stop itself in the turn in which n runs, so that no turn follows.
+// stopsSelf reports whether the actor may stop itself in the turn in which n runs, so that no turn
+// follows.
 func (p *program) stopsSelf(n ast.Node) bool {
 	f := enclosing[*ast.FuncDecl](p, n)
 	if f == nil {

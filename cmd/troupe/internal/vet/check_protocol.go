@@ -32,7 +32,8 @@ func acceptsAll(t types.Type) bool {
 	return ok && i.Empty()
 }
 
-// handledTypes returns the types that the package matches in type switches and assertions, receives, or registers.
+// handledTypes returns the types that the package matches in type switches and assertions,
+// receives, or registers.
 func (p *program) handledTypes() (all []types.Type) {
 	for _, stmt := range everywhere[*ast.TypeSwitchStmt](p) {
 		for _, clause := range stmt.Body.List {

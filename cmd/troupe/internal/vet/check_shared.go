@@ -8,7 +8,8 @@ import (
 
 const sharedFix = "give the goroutine copies, and change the actor in the callback of actor.Go or for a message"
 
-// checkSharedState reports an access to the actor's fields on another goroutine, which races with later turns.
+// checkSharedState reports an access to the actor's fields on another goroutine, which races with
+// later turns.
 func checkSharedState(p *program, report reporter) {
 	for _, l := range p.launches {
 		f := enclosing[*ast.FuncDecl](p, l.value)

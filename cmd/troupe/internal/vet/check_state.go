@@ -140,7 +140,8 @@ func checkDroppedEffect(p *program, report reporter) {
 	}
 }
 
-// writesArguments reports whether a call changes the caller's memory, and so may have a purpose besides its result.
+// writesArguments reports whether a call changes the caller's memory, and so may have a purpose
+// besides its result.
 func (p *program) writesArguments(call *ast.CallExpr) bool {
 	return len(p.changedBy(call, maxCallDepth)) > 0
 }

@@ -5,7 +5,8 @@
 //
 //   - Each report names the mistake and the fix.
 //   - A check follows calls and variables within one package. A check that can't be sure is silent.
-//   - The comment "//troupe:ignore CHECK" suppresses that check on the comment's line, or on the next line if the comment stands alone.
+//   - The comment "//troupe:ignore CHECK" suppresses that check on the comment's line, or on the
+//     next line if the comment stands alone.
 package vet
 
 // # Design

@@ -23,8 +23,9 @@ func (p *program) mayReturn(call *ast.CallExpr) bool {
 	return !slices.Contains(neverReturns, p.callee(call))
 }
 
-// follows reports whether control can flow from one node to another, without passing a node for which blocks is true. blocks
-// may be nil. A node within a function literal counts as being where the literal is, unless the literal contains both nodes.
+// follows reports whether control can flow from one node to another, without passing a node for
+// which blocks is true. blocks may be nil. A node within a function literal counts as being where
+// the literal is, unless the literal contains both nodes.
 func (p *program) follows(from, to ast.Node, blocks func(ast.Node) bool) bool {
 	f := p.function(from)
 	for f != nil && !contains(f, to.Pos()) {
@@ -72,8 +73,9 @@ func (p *program) together(a, b ast.Node) bool {
 	return contains(a, b.Pos()) || contains(b, a.Pos()) || p.follows(a, b, nil) || p.follows(b, a, nil)
 }
 
-// mayExclude reports whether two nodes are in different if statements whose conditions share a variable. The control flow
-// graph has a path through both, but the conditions may rule that path out.
+// mayExclude reports whether two nodes are in different if statements whose conditions share a
+// variable. The control flow graph has a path through both, but the conditions may rule that path
+// out.
 func (p *program) mayExclude(a, b ast.Node) bool {
 	conditions := func(n, other ast.Node) (all []*types.Var) {
 		for stmt := enclosing[*ast.IfStmt](p, n); stmt != nil && !contains(stmt, other.Pos()); stmt = enclosing[*ast.IfStmt](p, stmt) {

@@ -166,7 +166,8 @@ func (p *program) aliases(l place) (all []place) {
 	return all
 }
 
-// parts returns the values that e consists of: the elements of literals, the operands of append, or e itself.
+// parts returns the values that e consists of: the elements of literals, the operands of append, or
+// e itself.
 func (p *program) parts(e ast.Expr) (all []ast.Expr) {
 	var inner []ast.Expr
 	switch e := ast.Unparen(e).(type) {

@@ -316,7 +316,8 @@ func (p *program) actorOf(f *ast.FuncDecl) *types.Var {
 	return receiver
 }
 
-// stateOf returns the state parameter of f if f is a persistent behaviour's method with one of the names, or nil.
+// stateOf returns the state parameter of f if f is a persistent behaviour's method with one of the
+// names, or nil.
 func (p *program) stateOf(f *ast.FuncDecl, names ...string) *types.Var {
 	if f == nil || f.Recv == nil || !slices.Contains(names, f.Name.Name) || p.signature(f).Params().Len() < 2 {
 		return nil

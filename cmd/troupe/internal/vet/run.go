@@ -20,7 +20,8 @@ type Report struct {
 	Message string `json:"message"`
 }
 
-// Run checks the packages that match the patterns of the go command, with their tests. The reports are in source order.
+// Run checks the packages that match the patterns of the go command, with their tests. The reports
+// are in source order.
 func Run(patterns ...string) ([]Report, error) {
 	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadSyntax | packages.NeedModule, Tests: true}, patterns...)
 	if err != nil {

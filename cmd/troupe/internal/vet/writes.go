@@ -175,7 +175,8 @@ func (w write) equals(other write) bool {
 	return w.is(other.place) && w.replaces == other.replaces && w.clears == other.clears && w.accumulates == other.accumulates && w.later == other.later
 }
 
-// inOtherCase reports whether w is in a case of a type switch on a parameter, and the call's argument doesn't match that case.
+// inOtherCase reports whether w is in a case of a type switch on a parameter, and the call's
+// argument doesn't match that case.
 func (p *program) inOtherCase(w write, sig *types.Signature, call *ast.CallExpr) bool {
 	stmt := enclosing[*ast.TypeSwitchStmt](p, w.at)
 	if stmt == nil {
@@ -268,7 +269,8 @@ func isOperand(outer ast.Node, e ast.Expr) bool {
 	return false
 }
 
-// mayRead reports whether a method may read a field of its receiver. method is nil if it is in another package.
+// mayRead reports whether a method may read a field of its receiver. method is nil if it is in
+// another package.
 func (p *program) mayRead(method ast.Node, field string, depth int) bool {
 	f, ok := method.(*ast.FuncDecl)
 	if !ok || depth == 0 {

@@ -1,5 +1,5 @@
-// Schema prints the statements that create the tables of a Troupe journal in a keyspace of Cassandra. Run it in the module of
-// the service, so that it has the service's version:
+// Schema prints the statements that create the tables of a Troupe journal in a keyspace of
+// Cassandra. Run it in the module of the service, so that it has the service's version:
 //
 //	go run github.com/troupe-go/troupe/persistence/cassandra/cmd/schema shop > shop.cql
 //	cqlsh -f shop.cql

@@ -15,9 +15,10 @@ import (
 // of each probe.
 const probeEvery = time.Second
 
-// coordinators chooses the server that executes a statement. It prefers the replicas of the statement's partition, and
-// offers a server that has failed only after all others. The driver alone would need minutes to give up on a frozen server, and
-// never gives up on a server that is cut off from its peers.
+// coordinators chooses the server that executes a statement. It prefers the replicas of the
+// statement's partition, and offers a server that has failed only after all others. The driver
+// alone would need minutes to give up on a frozen server, and never gives up on a server that is
+// cut off from its peers.
 type coordinators struct {
 	gocql.HostSelectionPolicy
 	// inTurn is the round-robin policy that is used while any server is being avoided. The embedded

@@ -1,14 +1,17 @@
-// Package cql executes the statements of a Cassandra store, at the consistency levels QUORUM and SERIAL.
+// Package cql executes the statements of a Cassandra store, at the consistency levels QUORUM and
+// SERIAL.
 //
 // # Guarantees
 //
-//   - A statement that fails for a temporary reason is repeated, on another coordinator if there is one. A coordinator that
-//     has failed gets no further statements while others work, until it answers again.
+//   - A statement that fails for a temporary reason is repeated, on another coordinator if there is
+//     one. A coordinator that has failed gets no further statements while others work, until it
+//     answers again.
 //   - A slow statement isn't repeated while the other statements are about as slow, so that retries
 //     don't add to an overload.
 //   - Every call ends within the session's timeout, plus an allowance for a large statement.
-//   - An error wraps persistence.ErrInDoubt if a conditional write may have been applied. Every other error is the context's
-//     error, or wraps persistence.ErrClosed or persistence.ErrUnavailable.
+//   - An error wraps persistence.ErrInDoubt if a conditional write may have been applied. Every
+//     other error is the context's error, or wraps persistence.ErrClosed or
+//     persistence.ErrUnavailable.
 //
 // # Duties
 //

@@ -141,7 +141,8 @@ func (s *Session) GetSerial(ctx context.Context, st Statement, dest ...any) (fou
 	return found, err
 }
 
-// Write executes unconditional statements, atomically if they concern one partition. After an error they may still take effect.
+// Write executes unconditional statements, atomically if they concern one partition. After an error
+// they may still take effect.
 func (s *Session) Write(ctx context.Context, statements ...Statement) error {
 	_, _, err := s.attempt(ctx, s.combine(statements), plain, allowance(statements))
 	return failure(ctx, err, false)

@@ -213,7 +213,7 @@ func (p *process) follow(h tickets.Horizon, found cells) {
 	for _, k := range sortedKeys(found) {
 		page, err := tickets.Decode(k.time, k.log, found[k].page)
 		require.NoError(p.t, err)
-		if h.Strands(page) {
+		if h.IsOrphaned(page) {
 			p.look(tickets.Look{Raise: page.Time})
 			return
 		}

@@ -30,9 +30,9 @@ func (h Head) Excludes(t Time) bool {
 	return h.Settled >= t && !removable
 }
 
-// Outdates reports whether the ticket t can be removed because all its events are deleted. The
+// CanTrim reports whether the ticket t can be removed because all its events are deleted. The
 // ticket of the newest deleted event is kept, so that readers can report the deletion.
-func (h Head) Outdates(t Ticket) bool {
+func (h Head) CanTrim(t Ticket) bool {
 	return t.Last() <= h.DeletedTo && t.OffsetOf(t.Last()) != h.DeletedAt
 }
 

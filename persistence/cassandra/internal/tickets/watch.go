@@ -27,10 +27,10 @@ type Horizon struct {
 	Unheard []Log
 }
 
-// Strands reports whether p is later than h.Top although its writer is no longer registered. No
+// IsOrphaned reports whether p is later than h.Top although its writer is no longer registered. No
 // heartbeat of that writer will ever make p readable, so the reader must raise Top itself with
 // [Look].
-func (h Horizon) Strands(p Page) bool {
+func (h Horizon) IsOrphaned(p Page) bool {
 	return p.Time > h.Top && !slices.ContainsFunc(h.Rows, func(r Row) bool { return r.Log == p.Log })
 }
 

@@ -6,9 +6,9 @@ const (
 	// BeatEvery is the interval of an active writer's heartbeats, which tell readers how far they
 	// may read. Readers lag behind by up to this time.
 	BeatEvery = 100 * Millisecond
-	// restAfter is how long a writer stays registered without appends. It then deregisters and
+	// withdrawAfter is how long a writer stays registered without appends. It then deregisters and
 	// stops its heartbeats.
-	restAfter = 10 * Second
+	withdrawAfter = 10 * Second
 	// pageShare controls the batching of announcements. The next page is written when the waiting
 	// requests number at least 1/pageShare of the appends in progress, or else at the next tick. A
 	// busy writer therefore writes fewer, larger pages.
@@ -125,7 +125,7 @@ func (w *Writer) row(now Time) Row {
 
 func (w *Writer) tick(now Time) {
 	switch {
-	case w.state == open && len(w.held) == 0 && now-w.usedAt >= restAfter:
+	case w.state == open && len(w.held) == 0 && now-w.usedAt >= withdrawAfter:
 		w.rest(now)
 	case w.state >= open:
 		w.beat(now)

@@ -35,7 +35,8 @@ type Limits struct {
 	// ParkAfter is how long the messages for a failing or slow receiver stay in memory before they
 	// are parked in the journal.
 	ParkAfter time.Duration
-	// SaveEvery is the shortest time between two saves of the offset, and the pause after a failed write.
+	// SaveEvery is the shortest time between two saves of the offset, and the pause after a failed
+	// write.
 	SaveEvery time.Duration
 }
 
@@ -110,9 +111,9 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	return effects
 }
 
-// HasRoom reports whether the core has the capacity for more messages. If not, the caller must not
+// HasCapacity reports whether the core has the capacity for more messages. If not, the caller must not
 // pass a [Read] that contains messages.
-func (c *Core) HasRoom() bool { return !c.fills(c.window.entries.Len(), c.window.bytes, 1) }
+func (c *Core) HasCapacity() bool { return !c.fills(c.window.entries.Len(), c.window.bytes, 1) }
 
 // fills reports whether count messages with a total size of bytes use at least 1/parts of the
 // in-memory capacity, by number or by size.

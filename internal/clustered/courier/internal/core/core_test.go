@@ -205,7 +205,7 @@ func (w *world) isSafe(m *outbox.Posted) bool {
 // run lets time pass, and checks after each 50 ms that nothing is given up too early.
 func (w *world) run(d time.Duration) {
 	for end := w.now.Add(d); w.now.Before(end); w.now = w.now.Add(50 * time.Millisecond) {
-		if w.read < len(w.journal) && w.core.HasRoom() {
+		if w.read < len(w.journal) && w.core.HasCapacity() {
 			from := w.read
 			w.read = min(w.read+4, len(w.journal))
 			w.step(core.Read{Messages: w.journal[from:w.read], Reached: outbox.Offset{Commit: uint64(w.read)}})

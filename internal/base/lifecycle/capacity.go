@@ -2,10 +2,10 @@ package lifecycle
 
 import "time"
 
-// Room gives access to the free capacity of a bounded mailbox that blocks its senders. A proxy that
-// delivers messages while holding a lock uses Room to wait for capacity without holding that lock.
-// It is safe for concurrent use.
-type Room interface {
+// MailboxCapacity gives access to the free capacity of a bounded mailbox that blocks its senders. A
+// proxy that delivers messages while holding a lock uses MailboxCapacity to wait for capacity
+// without holding that lock. It is safe for concurrent use.
+type MailboxCapacity interface {
 	// IsFull reports whether the mailbox is full, so that a sender would have to wait.
 	IsFull() bool
 	// Admit suspends the mailbox's size limit if all is true, and restores the limit otherwise. A

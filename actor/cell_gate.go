@@ -3,7 +3,7 @@ package actor
 import (
 	"time"
 
-	gates "github.com/troupe-go/troupe/internal/base/loadshed"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/permit"
@@ -12,9 +12,9 @@ import (
 // systemGates holds a system's load-shedding state for actors with [ShedAsks]. Each gate limits the
 // open asks of one entity type or one Go type of actors.
 type systemGates struct {
-	gates.Node
+	loadshed.Node
 	permits permit.Table
-	byType  [maxTypes + 1]opaque.Pointer[gates.Gate]
+	byType  [maxTypes + 1]opaque.Pointer[loadshed.Gate]
 }
 
 func (s *System) provideGates(tenantKey string) {
@@ -25,7 +25,7 @@ func (s *System) provideGates(tenantKey string) {
 
 // gate returns the load-shedding gate that applies to the actor: the one that its lifecycle.Host
 // provides, or else the one shared by all actors of its Go type. The actor must be running.
-func (c *cell) gate() *gates.Gate {
+func (c *cell) gate() *loadshed.Gate {
 	if host := hostOf(c.actor); host != nil {
 		if g := host.SheddingGate(); g != nil {
 			return g
@@ -44,24 +44,24 @@ func (c *cell) gate() *gates.Gate {
 // node.
 func (a *askScope) arrival() time.Time { return a.deadline.Add(-a.timeLimit) }
 
-func (a *askScope) forGate(s *System, msg any) gates.Ask {
+func (a *askScope) forGate(s *System, msg any) loadshed.Ask {
 	_, request := plain(PID{}, msg)
-	return gates.Ask{
+	return loadshed.Ask{
 		Slot: &a.slot, Request: request, Deadline: a.deadline, Timeout: a.timeLimit,
 		Tenant: s.gates.TenantOf(msg), Declaration: declarationOf(msg),
 	}
 }
 
-func declarationOf(msg any) gates.Declaration {
+func declarationOf(msg any) loadshed.Declaration {
 	traits := TraitsOf(msg)
-	return gates.Declare(traits.Class, traits.ReadOnly)
+	return loadshed.Declare(traits.Class, traits.ReadOnly)
 }
 
 // passesGate reports whether load shedding lets the actor handle the ask in env, which has just
 // been taken from the mailbox.
 func (c *cell) passesGate(env envelope, a *askScope) bool {
 	if a.slot.IsObserved() { // accepted earlier: the ask started the actor, or was stashed or forwarded
-		a.slot.Move(gates.InRecovery, gates.InHandler)
+		a.slot.Move(loadshed.InRecovery, loadshed.InHandler)
 		return true
 	}
 	g := c.gate()
@@ -75,7 +75,7 @@ func (c *cell) passesGate(env envelope, a *askScope) bool {
 
 // admitsStart reports whether load shedding lets msg start the entity id. If not, msg becomes a
 // dead letter. Only asks are refused. It implements the AdmitsStart field of loadshed.Node.
-func (s *System) admitsStart(g *gates.Gate, msg, from any, members gates.Members, id string) bool {
+func (s *System) admitsStart(g *loadshed.Gate, msg, from any, members loadshed.Members, id string) bool {
 	asker, _ := from.(PID)
 	a := askScopeOf(asker.p)
 	if a == nil || !g.InUse() {
@@ -92,7 +92,7 @@ func (s *System) admitsStart(g *gates.Gate, msg, from any, members gates.Members
 
 // startRefusal returns an error if load shedding refuses the ask in env, whose receiver would have
 // to be started first.
-func (s *System) startRefusal(g *gates.Gate, env envelope, a *askScope) error {
+func (s *System) startRefusal(g *loadshed.Gate, env envelope, a *askScope) error {
 	if traits := TraitsOf(env.msg); traits.OpenMax > 0 {
 		p, err := s.takePermit(g, env, traits)
 		if err == nil {
@@ -129,8 +129,8 @@ func (a *askScope) noteAnswer(s *System, msg any) {
 
 // noteWait tells load shedding that the current ask has left its handler and now waits in the place
 // p. It does nothing if no gate tracks the ask.
-func (c *cell) noteWait(p gates.Place) {
+func (c *cell) noteWait(p loadshed.Place) {
 	if a := askScopeOf(c.from); a != nil && a.slot.IsObserved() {
-		a.slot.Move(gates.InHandler, p)
+		a.slot.Move(loadshed.InHandler, p)
 	}
 }
