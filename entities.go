@@ -125,7 +125,8 @@ func Sharded[M any](n *Node, name string, newEntity func(e *Entity) actor.Receiv
 	}
 	c = config.Entities(c, n.settings.Config)
 	c.New = newEntity
-	// The stores are for any persistent actors from newEntity.
+	// Pass the node's store, because newEntity may return persistent actors, whose postponed
+	// erasures must be completed.
 	return startEntities(n, &c, n.backend.Store, n.backend.Store)
 }
 

@@ -73,7 +73,7 @@ func (n *Node) wrap(handler http.Handler) (http.Handler, error) {
 		return nil, err
 	}
 	stream := n.Stream(handler.ServeHTTP)
-	admitted := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	withinLimits := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.Header.Get("Accept"), "text/event-stream") && r.Method == http.MethodGet {
 			stream(w, r)
 		} else {
@@ -85,7 +85,7 @@ func (n *Node) wrap(handler http.Handler) (http.Handler, error) {
 			handler.ServeHTTP(w, r)
 			return
 		}
-		port.Serve(w, r.WithContext(context.WithValue(r.Context(), nodeKey{}, n)), admitted)
+		port.Serve(w, r.WithContext(context.WithValue(r.Context(), nodeKey{}, n)), withinLimits)
 	}), nil
 }
 
@@ -123,8 +123,8 @@ var errPortFull = fmt.Errorf("the HTTP port is at a limit: %w", actor.ErrOverloa
 // nodeKey is the context key for the *Node that serves a request.
 type nodeKey struct{}
 
-// streamGrace is how long a streaming handler may continue to write after the node has begun to
-// stop.
+// streamGrace is the longest time for which a streaming handler may continue to write after the
+// node has begun to stop. Half of HTTPSettings.Grace applies instead if that is shorter.
 const streamGrace = time.Second
 
 // Stream wraps a handler that runs until its client disconnects, such as one for server-sent

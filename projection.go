@@ -116,7 +116,7 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 	}
 	c.Name = name
 	if of != nil {
-		if err := cfg.follow(n, of); err != nil {
+		if err := cfg.fillFromEntities(n, of); err != nil {
 			return err
 		}
 	}
@@ -134,9 +134,9 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 	return c.Validate()
 }
 
-// follow fills in the projection's filter, adapters, role and journal from the entity type that it
+// fillFromEntities fills in the projection's filter, adapters, role and journal from the entity type that it
 // projects.
-func (cfg *ProjectionConfig) follow(n *Node, of sharding.Region) error {
+func (cfg *ProjectionConfig) fillFromEntities(n *Node, of sharding.Region) error {
 	c, t := &cfg.Projection, n.types[of.Name()]
 	switch {
 	case t == nil || !t.persistent:

@@ -18,7 +18,8 @@ import (
 // checkStamp compares stamp, the formation time of the newest cluster that has written to the
 // journal, with that of n's cluster. If stamp is newer, the journal would refuse this cluster's
 // writes, so checkStamp stops the node. It also reports stamp to the membership protocol, which
-// then stops the other members, including those without a store.
+// then stops the other members, including those without a store. It does nothing if the journal
+// isn't exclusive to this cluster, or if the node hasn't joined yet.
 func (st *storage) checkStamp(n *Node, stamp uint64) {
 	cl := n.cluster
 	created := uint64(cl.State().Created)
@@ -92,7 +93,8 @@ func (w *storeWatcher) Receive(ctx *actor.Context) {
 	case condition.Refusal:
 		w.refused(m.Err, m.Newest)
 	case fencing.Refused:
-		w.refused(m, actor.Epoch{}) // pass no epoch: a guard's may be from another service
+		// Pass no epoch, because the epochs in a fencing guard may belong to another service.
+		w.refused(m, actor.Epoch{})
 	case cluster.Change:
 		if slices.ContainsFunc(m.Events, isOtherCluster) {
 			w.pending, w.otherClusterUntil = true, ctx.Now().Add(otherClusterTTL)

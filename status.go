@@ -49,8 +49,8 @@ func (s Statuses) Of(err error) int {
 //
 // A response with the status 503 has two extra headers. Retry-After is 1 or 2 seconds, chosen at
 // random. Troupe-Outcome is "not-done" if [NotDone] is true, and otherwise "unknown". The 409
-// response for a repeated command has the Troupe-Outcome "done". If the client has disconnected,
-// the status is 499.
+// response for a repeated command has the Troupe-Outcome "done". If the ask was cancelled because
+// the client has disconnected, the status is 499.
 func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err error) {
 	var body []byte
 	if err == nil {

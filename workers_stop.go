@@ -21,14 +21,14 @@ const (
 	// workersCheckEvery is the interval at which a stopping node polls the backlog of its worker
 	// pool, and polls the routers that still send it jobs.
 	workersCheckEvery = 100 * time.Millisecond
-	// handOverTime is the time that a stopping node reserves for sending its queued jobs to other
+	// forwardTime is the time that a stopping node reserves for sending its queued jobs to other
 	// nodes.
-	handOverTime = 500 * time.Millisecond
+	forwardTime = 500 * time.Millisecond
 )
 
-// workersStop implements the two shutdown tasks of a worker pool, workOff and finish; see "When a
-// node stops" at [Workers]. Its methods express points in time as durations since the beginning of
-// the stop.
+// workersStop implements the two shutdown tasks of a worker pool: workOff lets the workers finish
+// their backlog, and finish stops the pool. See "When a node stops" at [Workers]. Its methods
+// express points in time as durations since the beginning of the stop.
 type workersStop struct {
 	cluster *cluster.Cluster
 	sys     *actor.System
@@ -88,7 +88,7 @@ func (s *workersStop) workOff(context.Context) error {
 		backlog, end := s.pool.Backlog(), s.workOffEnd()
 		// If workOff returns before it is time to send the queue to other nodes, finish sends it.
 		if backlog.Failing || end >= s.timeout() && s.elapsed() >= min(s.timeout(), latestStart(backlog, end)) {
-			s.handOver(false)
+			s.forwardQueue(false)
 		}
 		othersStay := s.pool.OthersStay(s.routerPath())
 		waiting, busy := progress.Observe(backlog, othersStay)
@@ -126,10 +126,10 @@ func (s *workersStop) announce() {
 	s.siblings.noteBusy(s.elapsed()) // count as busy until the backlog has been checked
 }
 
-// workOffEnd returns the deadline of workOff, measured from the beginning of the stop. If the stop
-// has a time limit, workOff and finish together use half of it, and leave the other half to the
-// rest of the program. Without a limit, both tasks together fit into the 30 s that Kubernetes
-// allows by default.
+// workOffEnd returns the deadline for the workers to finish their backlog in workOff, measured from
+// the beginning of the stop. If the stop has a time limit, workOff and finish together use half of
+// it, and leave the other half to the rest of the program. Without a limit, both tasks together fit
+// into the 30 s that Kubernetes allows by default.
 func (s *workersStop) workOffEnd() time.Duration {
 	if limit := s.limit(); limit > 0 {
 		return limit/2 - s.timeout()
@@ -139,7 +139,7 @@ func (s *workersStop) workOffEnd() time.Duration {
 
 // latestStart returns the last moment at which a worker should start a job that must be done by end.
 func latestStart(b workpool.Backlog, end time.Duration) time.Duration {
-	return end - handOverTime - b.Service
+	return end - forwardTime - b.Service
 }
 
 // finish is the pool's second shutdown task. It waits for the routers' last jobs, lets the workers
@@ -149,7 +149,8 @@ func (s *workersStop) finish(pool actor.PID) error {
 	began := s.elapsed()
 	s.emptyQueue()
 	began = max(began, s.emptyMailboxes())
-	// A slow hand-over may have used up the time, and even an idle pool needs a moment to stop.
+	// Sending jobs to other nodes may have used up the time, and even an idle pool needs a moment
+	// to stop.
 	rest := max(began+s.timeout()-s.elapsed(), workersCheckEvery)
 	return transit.Within(s.sys, s.transferName(), rest, func(ctx context.Context) error {
 		pool.Tell(actor.PoisonPill{})
@@ -182,8 +183,8 @@ func (s *workersStop) emptyMailboxes() (shrankAt time.Duration) {
 }
 
 // emptyQueue waits until the workers or other nodes have taken the jobs in the shared queue, or the
-// time for starting jobs is over. It doesn't hand jobs over early in the stop, because the other
-// nodes may be about to stop too, and the last of them would be left with all the jobs.
+// time for starting jobs is over. It doesn't send jobs to other nodes early in the stop, because
+// the other nodes may be about to stop too, and the last of them would be left with all the jobs.
 func (s *workersStop) emptyQueue() {
 	end := s.elapsed() + access.System(s.sys).Budget.Allow(s.sys.Clock().Now(), s.timeout())
 	if limit := s.limit(); limit > 0 {
@@ -193,7 +194,7 @@ func (s *workersStop) emptyQueue() {
 		backlog := s.pool.Backlog()
 		lastChance := backlog.Failing || s.elapsed() >= latestStart(backlog, end)
 		if lastChance || s.elapsed() >= s.timeout() {
-			s.handOver(lastChance)
+			s.forwardQueue(lastChance)
 		}
 		if lastChance || backlog.Queued == 0 {
 			return
@@ -202,7 +203,9 @@ func (s *workersStop) emptyQueue() {
 	}
 }
 
-func (s *workersStop) handOver(lastChance bool) {
+// forwardQueue sends the jobs in the pool's shared queue to other nodes, and waits for that
+// transfer. lastChance is true if this node's workers can no longer be expected to finish them.
+func (s *workersStop) forwardQueue(lastChance bool) {
 	done, sent := s.pool.HandOver(s.routerPath(), lastChance)
 	transit.Await(context.Background(), s.sys, transit.Transfer{What: s.transferName(), Done: done, Progress: sent, Finite: true})
 }

@@ -9,7 +9,9 @@ package ddata
 // when it handles the next reply or tick.
 type batching struct {
 	inFlight bool // requests were sent during or since the replicator's last turn
-	woken    bool // woken is set if the replicator was sent a flushDeltas message and hasn't flushed since.
+	// woken is set if the replicator has been sent a flushDeltas message, and hasn't sent the
+	// buffered changes since.
+	woken bool
 }
 
 // driver identifies the kind of goroutine that has called the protocol core.

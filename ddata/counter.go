@@ -7,11 +7,11 @@ import (
 
 // PNCounter is a replicated counter that every node can increase or decrease. The zero PNCounter is
 // 0.
-type PNCounter struct{ v view }
+type PNCounter struct{ v untyped }
 
-func (c PNCounter) wrap(v view) PNCounter                    { return PNCounter{v} }
+func (c PNCounter) wrap(v untyped) PNCounter                 { return PNCounter{v} }
 func (PNCounter) kind() crdt.Kind                            { return crdt.KindCounter }
-func (c PNCounter) unwrap() view                             { return c.v }
+func (c PNCounter) unwrap() untyped                          { return c.v }
 func (c PNCounter) typeName(*codec.Registry) (string, error) { return "PNCounter", nil }
 func (PNCounter) canonicalizer(codec.Scope) canonicalizer    { return nil }
 func (c PNCounter) render() any                              { return c.Value() }
@@ -26,11 +26,11 @@ func (c PNCounter) Add(n int64) PNCounter {
 func (c PNCounter) Value() int64 { return as[crdt.Counter](c.v).Count() }
 
 // GCounter is a replicated counter that can only be increased. The zero GCounter is 0.
-type GCounter struct{ v view }
+type GCounter struct{ v untyped }
 
-func (c GCounter) wrap(v view) GCounter                     { return GCounter{v} }
+func (c GCounter) wrap(v untyped) GCounter                  { return GCounter{v} }
 func (GCounter) kind() crdt.Kind                            { return crdt.KindCounter }
-func (c GCounter) unwrap() view                             { return c.v }
+func (c GCounter) unwrap() untyped                          { return c.v }
 func (c GCounter) typeName(*codec.Registry) (string, error) { return "GCounter", nil }
 func (GCounter) canonicalizer(codec.Scope) canonicalizer    { return nil }
 func (c GCounter) render() any                              { return c.Value() }

@@ -25,15 +25,15 @@ type Merger[V any] interface {
 //
 // Each read decodes the value. If nodes run two versions of a program, the older version may drop
 // fields of V that it doesn't know, so deploy a new field to all nodes before you use it.
-type Custom[V Merger[V]] struct{ v view }
+type Custom[V Merger[V]] struct{ v untyped }
 
 // A Custom is represented as a set of parts, each an encoded V. Users see the result of merging all
 // parts. Replication only merges the sets, so it doesn't need the Go type. A change may absorb
 // existing parts, which are then removed from the set.
 
-func (c Custom[V]) wrap(v view) Custom[V] { return Custom[V]{v} }
-func (Custom[V]) kind() crdt.Kind         { return crdt.KindKeyed }
-func (c Custom[V]) unwrap() view          { return c.v }
+func (c Custom[V]) wrap(v untyped) Custom[V] { return Custom[V]{v} }
+func (Custom[V]) kind() crdt.Kind            { return crdt.KindKeyed }
+func (c Custom[V]) unwrap() untyped          { return c.v }
 func (c Custom[V]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[V](reg)
 	return "Custom of " + name, err

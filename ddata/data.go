@@ -29,7 +29,7 @@ type Data struct {
 	nameSum uint64    // hash of Config.Name, from which Key.origin is derived
 	pid     actor.PID // the replicator on this node
 
-	mu      sync.Mutex // guards the fields below
+	mu      sync.Mutex // guards the fields below, except sender and counts
 	core    *core.Core
 	waiting map[uint64]*waiter // blocked callers, by operation number
 	// watching holds, for each key, the latches to open at the key's next change.
@@ -93,7 +93,8 @@ func (l Level) driver() driver {
 
 // run calls f with the protocol core while holding d.mu, and then performs the actions that f
 // returns: it wakes blocked callers, sends messages and starts writes to the store. It also flushes
-// the core's buffered messages if [batching] allows that for the caller by.
+// the core's buffered messages if [batching] allows that; the parameter by identifies the kind of
+// caller.
 func (d *Data) run(by driver, f func(c *core.Core, now time.Time) core.Output) {
 	now := d.sys.Clock().Now()
 	d.mu.Lock()

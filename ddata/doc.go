@@ -75,7 +75,7 @@ package ddata
 // the replication protocol, as a state machine without I/O. This package adds the typed API, the
 // lock, the timers, the network and the store.
 //
-// Each public type, such as ORSet, wraps a view: an immutable untyped value, together with the
+// Each public type, such as ORSet, wraps the type untyped: an immutable value, together with the
 // delta of the changes that were made since the value was read. Key.Update is optimistic. It reads
 // the value, calls the user's function without a lock, and passes the delta to the core. The core
 // rejects the delta if another local update of the key came first, and Update then starts again.

@@ -12,7 +12,7 @@ import (
 // because it has no replica id to which changes could be attributed.
 
 // append appends the encoded value to b. It appends nothing if v has no value yet.
-func (v view) append(b []byte) ([]byte, error) {
+func (v untyped) append(b []byte) ([]byte, error) {
 	if v.value == nil {
 		return b, nil
 	}
@@ -20,9 +20,9 @@ func (v view) append(b []byte) ([]byte, error) {
 }
 
 // read reads a value of type T, written by append, into v.
-func read[T Type[T]](v *view, s codec.Scope, b []byte) error {
+func read[T Type[T]](v *untyped, s codec.Scope, b []byte) error {
 	var zero T
-	*v = view{env: &env{scope: s}}
+	*v = untyped{env: &env{scope: s}}
 	if len(b) == 0 {
 		return nil
 	}

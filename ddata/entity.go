@@ -47,7 +47,7 @@ func (e Entity[T]) Update(value T, modify func(T) T) persistence.Effect[T, Chang
 	if err != nil {
 		return e.Refuse(err)
 	}
-	arg := e.view(value.unwrap().stored(), value)
+	arg := e.untyped(value.unwrap().stored(), value)
 	v := modify(value.wrap(arg)).unwrap()
 	v.rebase(&arg, value.kind())
 	switch {
@@ -69,13 +69,13 @@ func (e Entity[T]) Evolve(value T, c Change, _ replicated.Origin) T {
 	if err != nil {
 		panic(fmt.Errorf("merge a change: %w", err)) // fails the entity's recovery or write
 	}
-	return value.wrap(e.view(merged, value))
+	return value.wrap(e.untyped(merged, value))
 }
 
-// view wraps stored in a view whose changes are attributed to this replica. earlier is the entity's
+// untyped wraps stored so that its changes are attributed to this replica. earlier is the entity's
 // previous state, whose element index is reused.
-func (e Entity[T]) view(stored crdt.Value, earlier T) view {
-	v := view{env: &env{me: e.me, scope: e.scope}}
+func (e Entity[T]) untyped(stored crdt.Value, earlier T) untyped {
+	v := untyped{env: &env{me: e.me, scope: e.scope}}
 	v.load(stored, earlier.unwrap().index, earlier.canonicalizer(e.scope))
 	return v
 }

@@ -39,7 +39,7 @@ func (r Replicated[T]) content() crdt.Value {
 // Change changes the value on a replica.
 func (r Replicated[T]) Change(reg *codec.Registry, replica int, modify func(T) T) (next, delta Replicated[T]) {
 	var zero T
-	v := modify(zero.wrap(view{value: r.value, base: r.value, env: &env{me: crdt.Replica(replica), scope: codec.Scope{Registry: reg}}})).unwrap()
+	v := modify(zero.wrap(untyped{value: r.value, base: r.value, env: &env{me: crdt.Replica(replica), scope: codec.Scope{Registry: reg}}})).unwrap()
 	if v.err != nil {
 		panic(v.err)
 	}

@@ -30,7 +30,7 @@ func canonicalizerOf[E any](s codec.Scope) canonicalizer {
 // canonical decodes the element in text and encodes it again, which yields the encoding that this
 // release of the program uses. If that fails, it returns text unchanged.
 func canonical[E any](node *env, text string) string {
-	v := view{env: node}
+	v := untyped{env: node}
 	if element, ok := decode[E](v, text); ok {
 		if again, ok := encode(&v, element); ok {
 			return again
@@ -44,7 +44,7 @@ func canonical[E any](node *env, text string) string {
 //
 // Encoding the element isn't always enough, because a round trip may change a value, such as the
 // zone of a time. If v lacks the direct encoding, identify returns the encoding after a round trip.
-func identify[E any](v *view, element E, has func(text string) bool) (text string, ok bool) {
+func identify[E any](v *untyped, element E, has func(text string) bool) (text string, ok bool) {
 	if text, ok = encode(v, element); ok && v.index != nil && !fixedEncoding[E]() && !has(text) {
 		text = canonical[E](v.env, text)
 	}

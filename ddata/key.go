@@ -30,7 +30,7 @@ type Key[T Type[T]] struct {
 }
 
 // Use returns a handle for the key called name, whose value has type T. The name must be 1 to 1024
-// bytes long.
+// bytes long, and must not end with *.
 //
 //	carts, err := ddata.Use[ddata.ORSet[string]](data, "carts")
 //
@@ -60,7 +60,7 @@ func (k Key[T]) Name() string { return k.name }
 // version of the value, which saves decoding the unchanged elements.
 func (k Key[T]) wrap(stored crdt.Value, earlier *crdt.Index) T {
 	var zero T
-	v := view{value: stored, base: stored, env: &k.data.env, origin: k.origin}
+	v := untyped{value: stored, base: stored, env: &k.data.env, origin: k.origin}
 	if k.indexed {
 		v.load(stored, earlier, zero.canonicalizer(v.env.scope))
 	}
@@ -116,9 +116,11 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 // pure, because it may run more than once. With [Local], Update blocks only if the key is durable.
 //
 // After [ErrNotEnough], [ErrTooFewNodes] or [ErrNotStored] the change was nevertheless made on this
-// node, and will be replicated; after any other error it wasn't made. Once the node has handed over
-// its data in order to leave the cluster, or has stopped, the error wraps [actor.ErrStopped] and
-// gives the reason.
+// node, and will be replicated. Unless level is [Local], the change may also have been made on this
+// node if the error reports a conflict with another node, which has deleted the key ([ErrDeleted])
+// or uses it for another type. After any other error the change wasn't made. Once the node has
+// transferred its data in order to leave the cluster, or has stopped, the error wraps
+// [actor.ErrStopped] and gives the reason.
 //
 // modify should derive its result from its argument. A result that is built from something else,
 // such as a zero value or an earlier read, is accepted only where the intent is clear: it replaces
@@ -211,11 +213,11 @@ type Changed[T any] struct {
 	Deleted bool
 }
 
-// Subscribe sends who, an actor on this node, a [Changed] with the current value, and another one
-// after each change, until the actor stops or is unsubscribed. A subscriber whose mailbox is full
-// misses changes, but receives the current value within a second after the mailbox has free
-// capacity again. The ref of an entity stays subscribed until it is unsubscribed or this node
-// stops.
+// Subscribe sends who, an actor on this node, a [Changed] with the current value if the key exists,
+// and another one after each change, until the actor stops or is unsubscribed. A subscriber whose
+// mailbox is full misses changes, but receives the current value within a second after the mailbox
+// has free capacity again. The ref of an entity stays subscribed until it is unsubscribed or this
+// node stops.
 func (k Key[T]) Subscribe(who actor.Addressable) { k.subscribe(k.name, who) }
 
 // SubscribePrefix is like Subscribe, but subscribes to all keys whose names begin with k's name.

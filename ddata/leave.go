@@ -14,26 +14,26 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// planLeave registers the shutdown tasks that hand this node's data to a remaining node and finish
-// the writes to the store.
+// planLeave registers the shutdown tasks that transfer this node's data to a remaining node and
+// finish the writes to the store.
 //
-// There are two hand-overs. The first transfers most of the data while the node is leaving. The
-// second runs after the singletons have made their last changes. The node stays a member until the
-// second has finished, because other nodes ignore messages from former members.
+// There are two transfers. The first sends most of the data while the node is leaving. The second
+// runs after the singletons have made their last changes. The node stays a member until the second
+// has finished, because other nodes ignore messages from former members.
 func (d *Data) planLeave() error {
-	var handedOver actor.Latch
+	var transferred actor.Latch
 	var last atomic.Bool
 	title := "distributed data " + d.Name()
 	err := errors.Join(
 		d.sys.OnStop(actor.PhaseClusterLeave, "hand over "+title, func(ctx context.Context) error {
-			// The second hand-over reports failures.
-			_ = d.handOver(ctx, transit.DefaultStall(d.sys, actor.PhaseClusterLeave))
+			// The second transfer reports failures.
+			_ = d.transferData(ctx, transit.DefaultStall(d.sys, actor.PhaseClusterLeave))
 			return nil
 		}),
 		d.sys.OnStop(actor.PhaseClusterExitingDone, "hand over the last changes of "+title, func(ctx context.Context) error {
-			defer handedOver.Open()
+			defer transferred.Open()
 			last.Store(d.seal())
-			return d.handOver(ctx, transit.DefaultStall(d.sys, actor.PhaseClusterExitingDone))
+			return d.transferData(ctx, transit.DefaultStall(d.sys, actor.PhaseClusterExitingDone))
 		}),
 		d.sys.OnStop(actor.PhaseBeforeSystemTerminate, "store "+title, func(ctx context.Context) error {
 			return d.finishStoring(ctx, last.Load())
@@ -42,11 +42,12 @@ func (d *Data) planLeave() error {
 	if err != nil {
 		return err
 	}
-	return started.Put(d.sys, title, started.ExitHold{Over: &handedOver})
+	return started.Put(d.sys, title, started.ExitHold{Over: &transferred})
 }
 
-// seal makes this node refuse further changes before its final hand-over. If no other node with the
-// data remains, changes stay allowed and seal returns true.
+// seal makes this leaving node refuse further changes, before it transfers its data to another node
+// for the last time. If no other node with the data remains, changes stay allowed and seal returns
+// true.
 func (d *Data) seal() (last bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -54,9 +55,9 @@ func (d *Data) seal() (last bool) {
 		actor.ErrStopped, actor.PhaseClusterExitingDone))
 }
 
-// handOver sends this node's data to a node that isn't leaving, and waits up to limit for the
+// transferData sends this node's data to a node that isn't leaving, and waits up to limit for the
 // confirmation.
-func (d *Data) handOver(ctx context.Context, limit time.Duration) error {
+func (d *Data) transferData(ctx context.Context, limit time.Duration) error {
 	if d.cluster.Ended().IsOpen() {
 		return nil // the cluster has logged why the membership ended
 	}

@@ -17,11 +17,11 @@ import (
 // is a set or a map then keeps only the concurrently added entries, and a [Custom] may keep only
 // the concurrent change. A value of any other type keeps everything that the updating node had
 // seen.
-type ORMap[K any, V Type[V]] struct{ v view }
+type ORMap[K any, V Type[V]] struct{ v untyped }
 
-func (m ORMap[K, V]) wrap(v view) ORMap[K, V] { return ORMap[K, V]{v} }
-func (ORMap[K, V]) kind() crdt.Kind           { return crdt.KindKeyed }
-func (m ORMap[K, V]) unwrap() view            { return m.v }
+func (m ORMap[K, V]) wrap(v untyped) ORMap[K, V] { return ORMap[K, V]{v} }
+func (ORMap[K, V]) kind() crdt.Kind              { return crdt.KindKeyed }
+func (m ORMap[K, V]) unwrap() untyped            { return m.v }
 func (m ORMap[K, V]) typeName(reg *codec.Registry) (string, error) {
 	key, err := nameOf[K](reg)
 	if err != nil {

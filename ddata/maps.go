@@ -11,9 +11,9 @@ import (
 // key is set and removed concurrently, it stays in the map. The zero LWWMap is empty.
 type LWWMap[K, V any] struct{ m ORMap[K, LWWRegister[V]] }
 
-func (m LWWMap[K, V]) wrap(v view) LWWMap[K, V]                      { return LWWMap[K, V]{m.m.wrap(v)} }
+func (m LWWMap[K, V]) wrap(v untyped) LWWMap[K, V]                   { return LWWMap[K, V]{m.m.wrap(v)} }
 func (LWWMap[K, V]) kind() crdt.Kind                                 { return crdt.KindKeyed }
-func (m LWWMap[K, V]) unwrap() view                                  { return m.m.v }
+func (m LWWMap[K, V]) unwrap() untyped                               { return m.m.v }
 func (m LWWMap[K, V]) typeName(reg *codec.Registry) (string, error)  { return m.m.typeName(reg) }
 func (m LWWMap[K, V]) canonicalizer(scope codec.Scope) canonicalizer { return m.m.canonicalizer(scope) }
 func (m LWWMap[K, V]) render() any                                   { return m.m.render() }
@@ -48,9 +48,9 @@ func (m LWWMap[K, V]) All() iter.Seq2[K, V] {
 // added before. The zero PNCounterMap is empty.
 type PNCounterMap[K any] struct{ m ORMap[K, PNCounter] }
 
-func (m PNCounterMap[K]) wrap(v view) PNCounterMap[K]                  { return PNCounterMap[K]{m.m.wrap(v)} }
+func (m PNCounterMap[K]) wrap(v untyped) PNCounterMap[K]               { return PNCounterMap[K]{m.m.wrap(v)} }
 func (PNCounterMap[K]) kind() crdt.Kind                                { return crdt.KindKeyed }
-func (m PNCounterMap[K]) unwrap() view                                 { return m.m.v }
+func (m PNCounterMap[K]) unwrap() untyped                              { return m.m.v }
 func (m PNCounterMap[K]) typeName(reg *codec.Registry) (string, error) { return m.m.typeName(reg) }
 func (m PNCounterMap[K]) canonicalizer(scope codec.Scope) canonicalizer {
 	return m.m.canonicalizer(scope)
@@ -87,9 +87,9 @@ func (m PNCounterMap[K]) All() iter.Seq2[K, int64] {
 // other elements. The zero ORMultiMap is empty.
 type ORMultiMap[K, E any] struct{ m ORMap[K, ORSet[E]] }
 
-func (m ORMultiMap[K, E]) wrap(v view) ORMultiMap[K, E]                 { return ORMultiMap[K, E]{m.m.wrap(v)} }
+func (m ORMultiMap[K, E]) wrap(v untyped) ORMultiMap[K, E]              { return ORMultiMap[K, E]{m.m.wrap(v)} }
 func (ORMultiMap[K, E]) kind() crdt.Kind                                { return crdt.KindKeyed }
-func (m ORMultiMap[K, E]) unwrap() view                                 { return m.m.v }
+func (m ORMultiMap[K, E]) unwrap() untyped                              { return m.m.v }
 func (m ORMultiMap[K, E]) typeName(reg *codec.Registry) (string, error) { return m.m.typeName(reg) }
 func (m ORMultiMap[K, E]) canonicalizer(scope codec.Scope) canonicalizer {
 	return m.m.canonicalizer(scope)

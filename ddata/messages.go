@@ -13,9 +13,9 @@ type (
 	changed     struct{ keys []string }
 	save        struct{ batch []Replacement }
 	problem     struct{ err error }
-	// subscribe asks the replicator to send the actor who the changes of key. A key that ends with
-	// * matches all keys with that prefix. make converts a changed item to the message for the
-	// subscriber, or returns nil if nothing should be sent.
+	// subscribe asks the replicator to send the changes of key to a subscriber, the actor in the
+	// field who. A key that ends with * matches all keys with that prefix. make converts a changed
+	// item to the message for the subscriber, or returns nil if nothing should be sent.
 	subscribe struct {
 		key  string
 		who  actor.PID

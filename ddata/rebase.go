@@ -15,7 +15,7 @@ var errUnrelated = errors.New("the function returned a value that wasn't made fr
 // If v was derived from something else, such as a zero value or an earlier read, its delta may
 // reuse sequence numbers, and merges would ignore it. If the intent is clear, rebase reapplies the
 // change to arg; otherwise it sets v.err.
-func (v *view) rebase(arg *view, kind crdt.Kind) {
+func (v *untyped) rebase(arg *untyped, kind crdt.Kind) {
 	sameKey := v.origin == arg.origin && v.me() == arg.me()
 	switch {
 	case v.err != nil || sameKey && crdt.Same(v.base, arg.value):
@@ -46,7 +46,7 @@ func includes(all, some crdt.Grow) bool {
 }
 
 // withRegister returns the register v, changed to hold the content of r.
-func (v view) withRegister(r crdt.Register) view {
+func (v untyped) withRegister(r crdt.Register) untyped {
 	was := as[crdt.Register](v)
 	next := was.Clear(v.after(was))
 	if r.IsSet() {
@@ -58,7 +58,7 @@ func (v view) withRegister(r crdt.Register) view {
 }
 
 // withElements returns the grow-only set v with all elements of g added.
-func (v view) withElements(g crdt.Grow) view {
+func (v untyped) withElements(g crdt.Grow) untyped {
 	for element := range g.All() {
 		if !as[crdt.Grow](v).Has(element) {
 			v = v.changed(as[crdt.Grow](v).Add(element))
@@ -67,7 +67,7 @@ func (v view) withElements(g crdt.Grow) view {
 	return v
 }
 
-func (v *view) addCount(n int64) {
+func (v *untyped) addCount(n int64) {
 	if n != 0 {
 		count, _ := v.value.(crdt.Counter)
 		next, delta := count.Add(v.me(), n)
@@ -77,14 +77,14 @@ func (v *view) addCount(n int64) {
 
 // withEntries returns v, which must be an empty set or map, with all entries of k added as new
 // changes by this node.
-func (v view) withEntries(k crdt.Keyed) view {
+func (v untyped) withEntries(k crdt.Keyed) untyped {
 	for key := range k.All() {
 		value, _, _ := k.Get(key) // can't fail: all values are of the same kind
 		switch was := value.(type) {
 		case crdt.Counter:
 			value, _ = crdt.Counter{}.Add(v.me(), was.Count())
 		case crdt.Register:
-			value = view{env: v.env, value: was}.withRegister(was).value
+			value = untyped{env: v.env, value: was}.withRegister(was).value
 		}
 		v = v.changed(as[crdt.Keyed](v).Put(v.me(), key, value))
 	}

@@ -9,11 +9,11 @@ import (
 // the nodes' clocks. If two nodes set it concurrently, one value is lost, so use it for values that
 // are set rarely or by only one node at a time. A new value always replaces the values that the
 // writing node has already seen, even if that node's clock is behind.
-type LWWRegister[V any] struct{ v view }
+type LWWRegister[V any] struct{ v untyped }
 
-func (r LWWRegister[V]) wrap(v view) LWWRegister[V] { return LWWRegister[V]{v} }
-func (LWWRegister[V]) kind() crdt.Kind              { return crdt.KindRegister }
-func (r LWWRegister[V]) unwrap() view               { return r.v }
+func (r LWWRegister[V]) wrap(v untyped) LWWRegister[V] { return LWWRegister[V]{v} }
+func (LWWRegister[V]) kind() crdt.Kind                 { return crdt.KindRegister }
+func (r LWWRegister[V]) unwrap() untyped               { return r.v }
 func (r LWWRegister[V]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[V](reg)
 	return "LWWRegister of " + name, err

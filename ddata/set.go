@@ -10,11 +10,11 @@ import (
 
 // ORSet is a replicated observed-remove set. If an element is added and removed concurrently, the
 // addition wins. Elements are equal if they decode to the same value. The zero ORSet is empty.
-type ORSet[E any] struct{ v view }
+type ORSet[E any] struct{ v untyped }
 
-func (s ORSet[E]) wrap(v view) ORSet[E] { return ORSet[E]{v} }
-func (ORSet[E]) kind() crdt.Kind        { return crdt.KindKeyed }
-func (s ORSet[E]) unwrap() view         { return s.v }
+func (s ORSet[E]) wrap(v untyped) ORSet[E] { return ORSet[E]{v} }
+func (ORSet[E]) kind() crdt.Kind           { return crdt.KindKeyed }
+func (s ORSet[E]) unwrap() untyped         { return s.v }
 func (s ORSet[E]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[E](reg)
 	return "ORSet of " + name, err
@@ -67,14 +67,14 @@ func (s ORSet[E]) All() iter.Seq[E] { return elements[E](s.v, as[crdt.Keyed](s.v
 func (s ORSet[E]) Since(earlier ORSet[E]) iter.Seq2[E, bool] {
 	return func(yield func(E, bool) bool) {
 		for text, added := range as[crdt.Keyed](s.v).KeysSince(as[crdt.Keyed](earlier.v)) {
-			if e, ok := decode[E](view{env: cmp.Or(s.v.env, earlier.v.env)}, text); ok && !yield(e, added) {
+			if e, ok := decode[E](untyped{env: cmp.Or(s.v.env, earlier.v.env)}, text); ok && !yield(e, added) {
 				return
 			}
 		}
 	}
 }
 
-func elements[E any](v view, texts iter.Seq[string]) iter.Seq[E] {
+func elements[E any](v untyped, texts iter.Seq[string]) iter.Seq[E] {
 	return func(yield func(E) bool) {
 		for text := range texts {
 			if e, ok := decode[E](v, text); ok && !yield(e) {
@@ -85,11 +85,11 @@ func elements[E any](v view, texts iter.Seq[string]) iter.Seq[E] {
 }
 
 // GSet is a set from which elements can't be removed. The zero GSet is empty.
-type GSet[E any] struct{ v view }
+type GSet[E any] struct{ v untyped }
 
-func (s GSet[E]) wrap(v view) GSet[E] { return GSet[E]{v} }
-func (GSet[E]) kind() crdt.Kind       { return crdt.KindGrow }
-func (s GSet[E]) unwrap() view        { return s.v }
+func (s GSet[E]) wrap(v untyped) GSet[E] { return GSet[E]{v} }
+func (GSet[E]) kind() crdt.Kind          { return crdt.KindGrow }
+func (s GSet[E]) unwrap() untyped        { return s.v }
 func (s GSet[E]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[E](reg)
 	return "GSet of " + name, err
@@ -138,11 +138,11 @@ func (s GSet[E]) Len() int { return as[crdt.Grow](s.v).Len() }
 func (s GSet[E]) All() iter.Seq[E] { return elements[E](s.v, as[crdt.Grow](s.v).All()) }
 
 // Flag is a switch that is off at first. Once it is on, it stays on.
-type Flag struct{ v view }
+type Flag struct{ v untyped }
 
-func (f Flag) wrap(v view) Flag                         { return Flag{v} }
+func (f Flag) wrap(v untyped) Flag                      { return Flag{v} }
 func (Flag) kind() crdt.Kind                            { return crdt.KindGrow }
-func (f Flag) unwrap() view                             { return f.v }
+func (f Flag) unwrap() untyped                          { return f.v }
 func (f Flag) typeName(*codec.Registry) (string, error) { return "Flag", nil }
 func (Flag) canonicalizer(codec.Scope) canonicalizer    { return nil }
 func (f Flag) render() any                              { return f.IsOn() }

@@ -67,8 +67,8 @@ func (c *envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
 	return err
 }
 
-// maxSend is the maximum number of bytes that are batched into one envelope. A larger message has
-// an envelope of its own.
+// maxSend is the maximum number of bytes of protocol messages that are batched into one [envelope]
+// for another replicator. A larger message is sent alone.
 const maxSend = 32 << 10
 
 // sender sends messages to the replicators of other nodes. It is safe for concurrent use.

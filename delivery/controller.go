@@ -344,8 +344,8 @@ func (c *controller) trySend(ctx context.Context, entity string, msg any, n outc
 	return w.item.ID, nil
 }
 
-// trySendConfirmed is like trySend, and later sends a [Confirmed] with the message's outcome to the
-// actor to.
+// trySendConfirmed is like trySend, and later sends the given actor a [Confirmed] with the
+// message's outcome.
 func (c *controller) trySendConfirmed(entity string, msg any, to actor.Addressable) (id uint64, err error) {
 	if to == nil || to.PID().IsZero() {
 		return 0, fmt.Errorf("send with confirmation: %w", actor.ErrNoRecipient)
@@ -447,7 +447,7 @@ func (c *controller) close(ctx context.Context) error {
 }
 
 // closeSenders makes the producer refuse new messages, and fails the senders that are waiting for
-// demand. The error is the why of the first call. The caller must hold mu.
+// demand. Both receive the error that was passed to the first call. The caller must hold mu.
 func (c *controller) closeSenders(why error) {
 	if c.closed == nil {
 		c.closed = why

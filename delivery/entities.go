@@ -15,9 +15,9 @@ import (
 // [NewEntityProducer]. All methods are safe for concurrent use, inside and outside actors.
 type EntityProducer[M any] struct{ c *controller }
 
-// NewEntityProducer starts a producer that sends to the entities of to. parent is either the system
-// or an actor's Context; the producer stops when its parent stops. The entities need [AcceptAs] or
-// [Accept] among the Options of their sharding.Config.
+// NewEntityProducer starts a producer that sends to the entities of the given type. parent is
+// either the system or an actor's Context; the producer stops when its parent stops. The entities
+// need [AcceptAs] or [Accept] among the Options of their sharding.Config.
 func NewEntityProducer[M, E any](parent actor.Spawner, name string, to *sharding.Sharding[E], cfg EntityConfig) (*EntityProducer[M], error) {
 	err := cfg.Validate()
 	if to == nil {
@@ -67,9 +67,9 @@ func (p *EntityProducer[M]) TrySendContext(ctx context.Context, id string, msg M
 	return err
 }
 
-// TrySendConfirmed is like TrySend, and later reports the outcome to the actor to, in a [Confirmed]
-// whose ID is the returned number. Each confirmation frees capacity, so after [ErrNoDemand], retry
-// when the next Confirmed arrives.
+// TrySendConfirmed is like TrySend, and later reports the outcome to the given actor, in a
+// [Confirmed] whose ID is the returned number. Each confirmation frees capacity, so after
+// [ErrNoDemand], retry when the next Confirmed arrives.
 func (p *EntityProducer[M]) TrySendConfirmed(id string, msg M, to actor.Addressable) (number uint64, err error) {
 	return p.c.trySendConfirmed(id, msg, to)
 }

@@ -34,10 +34,10 @@ func (c *controller) sendItem(item core.Item, size int64) (id uint64, ok bool) {
 	return id, ok
 }
 
-// limitDemand updates the memory accounting, given that open messages are still unconfirmed. It
-// releases the average size for each confirmed message. If the producer is using at least half of
-// its memory allowance, it limits the unconfirmed messages to the number that fit. The caller must
-// hold mu.
+// limitDemand updates the memory accounting; open is the number of messages that are still
+// unconfirmed. It releases the average size for each confirmed message. If the producer is using at
+// least half of its memory allowance, it limits the unconfirmed messages to the number that fit.
+// The caller must hold mu.
 func (c *controller) limitDemand(open int) {
 	u := &c.bytes
 	if u.messages == 0 {

@@ -91,13 +91,13 @@ func (p *Producer[M]) TrySendContext(ctx context.Context, msg M) error {
 	return err
 }
 
-// TrySendConfirmed is like TrySend, and later reports the outcome to the actor to, in a [Confirmed]
-// that carries the returned id.
+// TrySendConfirmed is like TrySend, and later reports the outcome to the given actor, in a
+// [Confirmed] that carries the returned id.
 func (p *Producer[M]) TrySendConfirmed(msg M, to actor.Addressable) (id uint64, err error) {
 	return p.c.trySendConfirmed("", msg, to)
 }
 
-// Subscribe sends the actor who a [Demand] as soon as the producer can accept messages, and again
+// Subscribe sends the given actor a [Demand] as soon as the producer can accept messages, and again
 // each time that demand returns after it had run out. A producer has at most one subscriber: a
 // later call replaces it, and a nil who removes it.
 func (p *Producer[M]) Subscribe(who actor.Addressable) {

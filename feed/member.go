@@ -14,8 +14,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// member implements [Sink]. It tracks the partitions that are assigned to this node, and commits
-// their progress.
+// member is this node's part in the broker's consumer group, and implements [Sink]. It tracks the
+// partitions that are assigned to this node, and commits their progress.
 type member struct {
 	*shared
 	to   destination
@@ -135,7 +135,7 @@ func (m *member) Revoke(partitions ...Partition) {
 	}
 }
 
-// finish gives up the partitions in some gracefully: it waits up to DrainTimeout for their fetched
+// finish gives up the listed partitions gracefully: it waits up to DrainTimeout for their fetched
 // records to be processed, commits, and then stops their actors.
 func (m *member) finish(ctx context.Context, some []*assignment) error {
 	if len(some) == 0 {

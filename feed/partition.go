@@ -248,9 +248,9 @@ func (p *partition) describeUndecoded() (_ crashloop.Batch, repeated bool) {
 	}, p.sys.Clock().Now().Sub(p.firstFetch) < crashloop.ReplayFor
 }
 
-// decodeSome decodes records until none is available or the time until is reached. It stops early
-// and returns the error if Config.Decode fails temporarily. If the application's code panics, the
-// current record stays undecoded, so the caller can reject it.
+// decodeSome decodes records until none is available or the given deadline is reached. It stops
+// early and returns the error if Config.Decode fails temporarily. If the application's code panics,
+// the current record stays undecoded, so the caller can reject it.
 func (p *partition) decodeSome(until time.Time) error {
 	w := p.window
 	for r := w.undecoded(); r != nil && p.gate.Pass(); r = w.undecoded() {

@@ -44,8 +44,8 @@ type Sink interface {
 	// them from their committed offsets.
 	Assign(partitions ...Partition)
 	// Deliver passes the next records of an assigned partition to the feed. If the feed's buffer is
-	// full, Deliver blocks for up to 100 ms, and then pauses the partition. The feed retains the
-	// records, so the source must not reuse their memory.
+	// full, Deliver blocks for up to 100 ms, and pauses the partition if the buffer is still full.
+	// The feed retains the records, so the source must not reuse their memory.
 	Deliver(f Fetch)
 	// Revoke reports that partitions are about to be assigned to another member. It blocks while
 	// the feed finishes their records and commits, for at most [Config].DrainTimeout plus

@@ -108,8 +108,8 @@ func (w *window) add(records []Record) {
 	}
 }
 
-// undecoded returns the next record to decode, or nil. The caller continues with route, ignore or
-// rejectUndecoded.
+// undecoded returns the next record to decode, or nil. The caller reports the result of decoding it
+// by calling [window.route], [window.ignore] or [window.rejectUndecoded].
 func (w *window) undecoded() *Record {
 	for w.decoded = max(w.decoded, w.base); w.decoded < w.end; w.decoded++ {
 		if w.stops && w.decoded >= w.barrier {
@@ -242,7 +242,8 @@ func (w *window) stored(n int) {
 	w.ready, w.blocked = append(w.ready, w.blocked...), nil
 }
 
-// stoppedAt returns the rejection that has stopped the partition.
+// stoppedAt returns the earliest rejected record, and true, if a rejection has stopped the
+// partition.
 func (w *window) stoppedAt() (rejection, bool) {
 	if !w.stops || len(w.rejected) == 0 {
 		return rejection{}, false

@@ -5,18 +5,17 @@
 // was frozen and doesn't know of the replacement. Package persistence fences journals in the same
 // way.
 //
-// [Table] guards single rows, each with a column for the epoch. [SQL] makes a whole
-// transaction conditional on a guard row. Both work on PostgreSQL and SQLite. [Memory]
-// guards resources of a process, and with [Memory.Handler] an HTTP service; its clients send
-// their epoch with a [Transport].
+// [Table] guards single rows, each with a column for the epoch. [SQL] makes a whole transaction
+// conditional on a guard row. Both work on PostgreSQL and SQLite. [Memory] guards resources of a
+// process, and with [Memory.Handler] an HTTP service; its clients send their epoch with a
+// [Transport].
 //
 // # Guarantees
 //
-//   - After a call under one epoch has succeeded, every call for the same name under an
-//     older epoch fails with an error that wraps [persistence.ErrFenced], and changes
-//     nothing.
-//   - A call with a newer epoch first waits for the admitted calls with older epochs to end, so an
-//     old owner can't change what the new owner has read.
+//   - After a call under one epoch has succeeded, every call for the same name under an older epoch
+//     fails with an error that wraps [persistence.ErrFenced], and changes nothing.
+//   - A call with a newer epoch first waits for the running calls with older epochs to finish, so
+//     an old owner can't change what the new owner has read.
 //   - Refusals are counted. A guard with a System also publishes each refusal as an event of type
 //     [Refused], and adds it to the metrics of package management.
 //

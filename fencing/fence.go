@@ -13,10 +13,10 @@ type fence struct {
 	ended chan struct{}
 }
 
-// admit tries to start a call with the given epoch. ok is false if the epoch is too old. Otherwise,
+// enter tries to start a call with the given epoch. ok is false if the epoch is too old. Otherwise,
 // if wait is nil, the call may run and must finish with leave. If wait isn't nil, calls with older
 // epochs are still running, and the caller must try again after wait is closed.
-func (f *fence) admit(epoch actor.Epoch) (wait <-chan struct{}, ok bool) {
+func (f *fence) enter(epoch actor.Epoch) (wait <-chan struct{}, ok bool) {
 	if epoch.Older(f.newest) {
 		return nil, false
 	}
@@ -34,8 +34,8 @@ func (f *fence) admit(epoch actor.Epoch) (wait <-chan struct{}, ok bool) {
 	return f.ended, true
 }
 
-// leave records that a call that admit allowed has finished. If it was the last call with a
-// superseded epoch, leave wakes the waiting calls.
+// leave records that a call that was started with enter has finished. If it was the last call with
+// a superseded epoch, leave wakes the waiting calls.
 func (f *fence) leave(epoch actor.Epoch) {
 	if epoch == f.newest {
 		f.current--

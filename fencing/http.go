@@ -113,7 +113,7 @@ var errHandlerWait = errors.New("gave up after " + handlerWait.String())
 // earlier owners.
 func (m *Memory) Handler(name func(r *http.Request) string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		leave, err := m.admitRequest(name(r), r)
+		leave, err := m.enterRequest(name(r), r)
 		if err != nil {
 			if !WriteError(w, err) {
 				w.Header().Set("Retry-After", "1")
@@ -126,12 +126,12 @@ func (m *Memory) Handler(name func(r *http.Request) string, next http.Handler) h
 	})
 }
 
-func (m *Memory) admitRequest(name string, r *http.Request) (leave func(), err error) {
+func (m *Memory) enterRequest(name string, r *http.Request) (leave func(), err error) {
 	epoch, err := EpochOf(r)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeoutCause(r.Context(), handlerWait, errHandlerWait)
 	defer cancel()
-	return m.admit(ctx, name, epoch)
+	return m.enter(ctx, name, epoch)
 }

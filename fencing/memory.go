@@ -43,7 +43,7 @@ const namesMax = 1_000_000
 // f must not call Do with the same name and a newer epoch, because the inner call would wait for f
 // to return.
 func (m *Memory) Do(ctx context.Context, name string, epoch actor.Epoch, f func() error) error {
-	leave, err := m.admit(ctx, name, epoch)
+	leave, err := m.enter(ctx, name, epoch)
 	if err != nil {
 		return err
 	}
@@ -68,9 +68,9 @@ func (m *Memory) Forget(name string) {
 // Refusals returns how many calls were refused because their epoch was too old.
 func (m *Memory) Refusals() uint64 { return m.refused.Load() }
 
-// admit waits until no call with an older epoch is running on the named resource. It fails if epoch
+// enter waits until no call with an older epoch is running on the named resource. It fails if epoch
 // is too old. After a success, the caller must call leave when its work is done.
-func (m *Memory) admit(ctx context.Context, name string, epoch actor.Epoch) (leave func(), err error) {
+func (m *Memory) enter(ctx context.Context, name string, epoch actor.Epoch) (leave func(), err error) {
 	for {
 		f, wait, err := m.try(name, epoch)
 		if err != nil {
@@ -101,7 +101,7 @@ func (m *Memory) try(name string, epoch actor.Epoch) (*fence, <-chan struct{}, e
 		f = &fence{}
 		m.fences[name] = f
 	}
-	wait, ok := f.admit(epoch)
+	wait, ok := f.enter(epoch)
 	newest := f.newest
 	m.mu.Unlock()
 	if !ok { // publish without the lock, because a subscriber's full mailbox may block

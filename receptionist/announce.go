@@ -184,7 +184,7 @@ func (r *replicator) unpin(ctx *actor.Context, p *peer, element string) {
 	}
 }
 
-// expirePins releases those of p's pinned subscriptions that expire at or before the time by.
+// expirePins releases those of p's pinned subscriptions that expire at or before the given time.
 func (r *replicator) expirePins(ctx *actor.Context, p *peer, by time.Time) {
 	for _, element := range slices.Sorted(maps.Keys(p.pins)) {
 		if !p.pins[element].After(by) {

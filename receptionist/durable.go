@@ -56,9 +56,10 @@ func (r *replicator) readBucket(ctx *actor.Context, name string, written map[str
 	r.buckets[name] = value
 }
 
-// bucketChanges yields the updates that bring the directory in line with now, the current value of
-// a bucket: each differing element, and whether now contains it. The directory currently reflects
-// before plus this node's changes in written, which another node may have undone.
+// bucketChanges yields the updates that bring the directory in line with a bucket, a replicated set
+// of registrations. before and now are the bucket's previous and current values. It yields each
+// differing element, and whether the current value contains it. The directory reflects the previous
+// value plus this node's changes in written, which another node may have undone.
 func bucketChanges(before, now elements, written map[string]bool) iter.Seq2[string, bool] {
 	return func(yield func(string, bool) bool) {
 		for element, added := range now.Since(before) {

@@ -206,7 +206,7 @@ func (r *replicator) sync(ctx *actor.Context) {
 }
 
 // checkReady notifies the directory once this node has received all registrations that existed when
-// it joined. Until then, it schedules another check after the delay again.
+// it joined. Until then, it schedules another check after the given delay.
 func (r *replicator) checkReady(ctx *actor.Context, again time.Duration) {
 	switch {
 	case r.synchronized:

@@ -23,7 +23,8 @@ type attempt struct {
 	abort  actor.Latch // opened to cancel the context of the running step
 	queued atomic.Bool // the attempt is waiting because of MaxConcurrentSteps
 	// cause is a cancellation or deadline that arrived during the attempt and isn't stored yet. The
-	// saga is compensated for this reason unless the attempt succeeds; see [entity.interrupt].
+	// saga is compensated for this reason, unless the attempt succeeds and no further step follows;
+	// see [entity.interrupt].
 	cause      error
 	cancellers []actor.PID // callers of Cancel who wait for the attempt's outcome
 }

@@ -154,7 +154,7 @@ func (c *settings) check() error {
 	return nil
 }
 
-// checkSuccessor checks that name is a valid successor of the step from. field is "Next" or
+// checkSuccessor checks that name is a valid successor of the given step. field is "Next" or
 // "OnTimeout", for the error message.
 func (c *settings) checkSuccessor(from step, field, name string) error {
 	i := slices.IndexFunc(c.Steps, func(s step) bool { return s.Name == name })

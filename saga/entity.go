@@ -139,9 +139,9 @@ func (e *entity) reminded(ctx *actor.Context, m reminder.Delivery) {
 	e.advance(ctx)
 }
 
-// isOnlyExpiry reports whether the reminder due at the time at is the only record of when to delete
-// the saga. That is the case for sagas that finished under release 0.3, which didn't store this
-// time in an event.
+// isOnlyExpiry reports whether the reminder that is due at the given time is the only record of
+// when to delete the saga. That is the case for sagas that finished under release 0.3, which didn't
+// store this time in an event.
 func (e *entity) isOnlyExpiry(at time.Time) bool {
 	if !e.expirer.IsZero() {
 		return at.Equal(e.expires)

@@ -81,8 +81,8 @@ func (x index) remove(ctx context.Context, e entry) error {
 // enough to page through more than 50 million entries.
 const readMax = 1 << 16
 
-// after returns up to most index entries with the status s that sort after the saga id, in order. A
-// shorter result means that there are no more.
+// after returns the index entries with the status s that sort after the saga id, in order. The
+// parameter most limits their number; a shorter result means that there are no more.
 func (x index) after(ctx context.Context, s Status, id string, most int) ([]entry, error) {
 	in := reminder.Slices{To: persistence.SliceCount - 1}
 	if id != "" {

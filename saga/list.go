@@ -109,8 +109,8 @@ func (t *Type) listUnfinished(ctx context.Context, q Query) (page Page, err erro
 }
 
 // fill reads the sagas in ids, and returns a page of those that match q. It stops when the page is
-// full, or when it has read most sagas. It also removes from the index those of entries that it
-// finds to be outdated.
+// full; the parameter most also limits the number of sagas that it reads. Index entries in entries
+// that turn out to be outdated are removed from the index.
 func (t *Type) fill(ctx context.Context, q Query, ids []string, most int, entries []entry) (page Page, err error) {
 	for i, id := range ids {
 		if i == most || len(page.Sagas) == q.Limit {

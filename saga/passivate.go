@@ -91,9 +91,9 @@ func (e *entity) wanted(now time.Time) rows {
 	return r
 }
 
-// recheckAt returns when a saga that was parked as incompatible at the time parked should next
-// check for a compatible release. The checks follow a fixed schedule with growing intervals, and
-// the result is the first one later than after.
+// recheckAt returns when a saga that is parked as incompatible should next check for a compatible
+// release. The checks follow a fixed schedule with growing intervals, counted from when the saga
+// was parked. The result is the first check that is later than the parameter after.
 func recheckAt(parked, after time.Time) time.Time {
 	pause, passed := minRecheck, after.Sub(parked)
 	for pause <= passed && pause < maxRecheck {

@@ -60,7 +60,8 @@ func (q *path) visits(step string) int {
 	return 0
 }
 
-// labels returns the names of the saga's latest visits, up to most of them, oldest first.
+// labels returns the names of the saga's latest visits and of its final action, if that has begun,
+// oldest first. The parameter most limits their number.
 func (q *path) labels(most int) (labels []string) {
 	if q.closing && q.Final != "" {
 		labels = append(labels, q.Final)
@@ -103,8 +104,8 @@ func (q *route) mayRepeat(name string) bool {
 	return index >= 0 && q.mayLead(q.Steps[index], index)
 }
 
-// mayLead reports whether q.Steps[index] is reachable from the step from. A step with Choose is
-// assumed to lead to every step.
+// mayLead reports whether a saga can go on from the given step to q.Steps[index], directly or
+// through other steps. A step with Choose is assumed to lead to every step.
 func (q *route) mayLead(from planned, index int) bool {
 	reached := make([]bool, len(q.Steps))
 	for open := q.successors(from); len(open) > 0; open = open[1:] {

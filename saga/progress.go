@@ -146,8 +146,8 @@ func (p progress) withSignal(name string, value []byte) progress {
 	return p
 }
 
-// moveTo makes the step with the index at the current one. During compensation, it skips backwards
-// over steps that have nothing to undo.
+// moveTo makes p.plan[at] the current step. During compensation, it skips backwards over steps that
+// have nothing to undo.
 func (p progress) moveTo(at int) progress {
 	for p.reversed && at >= 0 && (at >= len(p.plan) || !p.plan[at].Compensates) {
 		at--
@@ -155,8 +155,8 @@ func (p progress) moveTo(at int) progress {
 	return p.fresh(at)
 }
 
-// fresh returns p at the position at, with all per-step fields, such as the count of failures,
-// reset.
+// fresh returns a copy of p with the given position (progress.at), and with all per-step fields,
+// such as the count of failures, reset.
 func (p progress) fresh(at int) progress {
 	p.at, p.waiting, p.until, p.failures, p.failure, p.parking, p.inDoubt = at, false, time.Time{}, 0, nil, "", false
 	return p

@@ -36,9 +36,9 @@ func decode(stored []byte, into any) (err error) {
 	return json.Unmarshal(stored, into)
 }
 
-// encode returns the JSON encoding of *pointer. It fails if the result exceeds most bytes or can't
-// be decoded again. It also rejects values that JSON would alter, such as text that isn't UTF-8, or
-// a large integer in a field of type any.
+// encode returns the JSON encoding of *pointer. It fails if the result exceeds the size limit most,
+// in bytes, or can't be decoded again. It also rejects values that JSON would alter, such as text
+// that isn't UTF-8, or a large integer in a field of type any.
 func encode(pointer any, most int) ([]byte, error) {
 	typ := reflect.TypeOf(pointer).Elem()
 	stored, err := guarded(func() ([]byte, error) { return codec.JSON{}.Append(codec.Scope{}, nil, pointer) })

@@ -131,7 +131,7 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	if err := t.reminders.Start(t.cluster, t.entities.Ref); err != nil {
 		return err
 	}
-	_, err = actor.SpawnTyped(t.sys.Internal(), kind, func() actor.Receiver[any] { return &monitor{Type: t} })
+	_, err = actor.SpawnTyped(t.sys.Internal(), kind, func() actor.Receiver[any] { return &indexWatcher{Type: t} })
 	return err
 }
 
@@ -209,8 +209,8 @@ func (t *Type) pause(ctx context.Context, d time.Duration) error {
 	return await.Sleep(ctx, t.sys, d)
 }
 
-// wrap prefixes err with the operation's name, call, and the saga's type and id. It returns nil if
-// err is nil.
+// wrap prefixes err with call, which is the name of the operation, and with the saga's type and id.
+// It returns nil if err is nil.
 func (t *Type) wrap(call, id string, err error) error {
 	if err == nil {
 		return nil

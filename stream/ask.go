@@ -36,8 +36,8 @@ type RequestOf[M, T any] interface {
 	Request[T]
 }
 
-// Ask returns an iterator over the stream with which the actor to answers request. Each loop over
-// the iterator sends the request anew, and leaving the loop stops the producer. If the stream
+// Ask returns an iterator over the stream with which the given actor answers request. Each loop
+// over the iterator sends the request anew, and leaving the loop stops the producer. If the stream
 // fails, the last pair holds the error. Inside Receive the loop would block the actor, so run it
 // with [actor.Go].
 //
@@ -82,8 +82,8 @@ func Call[M, T any](ctx context.Context, to actor.Ref[M], request RequestOf[M, T
 	return Ask[M, T](ctx, to, request, opts...)
 }
 
-// askForProducer sends request to the actor to, and returns the ref of the producer's endpoint. The
-// reply is a plain PID, so that any node that forwards it can decode it.
+// askForProducer sends request to the given actor, and returns the ref of the producer's endpoint.
+// The reply is a plain PID, so that any node that forwards it can decode it.
 func askForProducer(ctx context.Context, to actor.PID, request any) (actor.PID, error) {
 	producer, err := actor.AskAs[actor.PID](ctx, to, request)
 	if wrong, ok := errors.AsType[*actor.ReplyTypeError](err); ok {

@@ -61,7 +61,7 @@ type Emitter[T any] struct {
 	account *overload.Account
 	out     *outlet[T] // producer's side of the stream; nil if the start failed
 
-	monitor
+	condVar
 	buffer []T
 	queue  overload.Queue // buffer's bytes, as charged to the node's memory budget
 	size   int64          // bytes of the latest element; 0 without a memory limit

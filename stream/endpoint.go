@@ -58,7 +58,7 @@ func (h *systemState) start(e *endpoint, p *port) (actor.PID, error) {
 type port struct {
 	sys *actor.System
 
-	monitor
+	condVar
 	endpoint actor.PID
 	woken    bool // whether a wake message is pending for the endpoint
 	over     bool // whether the stream has ended

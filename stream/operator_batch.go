@@ -60,7 +60,7 @@ func Batch[T any](sys *actor.System, in Flow[T], cfg BatchConfig[T]) Flow[[]T] {
 type batcher[T any] struct {
 	*stage
 	cfg    BatchConfig[T]
-	reader parker
+	reader sleeper
 
 	// full holds the completed batches that await the consumer. There are at most two: a heavy
 	// element can complete the batch that it doesn't fit into, and fill the next one by itself.

@@ -23,7 +23,7 @@ type merger[T any] struct{ ready fifo[*mergeSlot[T]] }
 
 // mergeSlot buffers the one element that [Merge] has read ahead from an input.
 type mergeSlot[T any] struct {
-	reader  parker
+	reader  sleeper
 	element T
 	filled  bool
 }

@@ -49,7 +49,8 @@ func (c ParallelConfig) Validate() error {
 }
 
 // AskEach sends each element of in as an ask, and yields the replies in the order of the elements.
-// The function to selects the receiver of each element. For entities, it looks like this:
+// The last argument is a function that selects the receiver of each element. For entities, it looks
+// like this:
 //
 //	func(d Deposit) actor.Ref[Command] { return accounts.Ref(d.Account) }
 //
@@ -128,7 +129,7 @@ type callPool[T, R any] struct {
 	cfg  ParallelConfig
 	call func(context.Context, T) (R, error)
 
-	reader   parker
+	reader   sleeper
 	held     int // elements read whose results haven't been yielded yet
 	running  int
 	queue    fifo[pendingCall[T, R]]

@@ -29,10 +29,9 @@ type stage struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	// The following fields are used only by the goroutine that ranges over the flow, so they need
-	// no lock.
 	// turn is the context in which the consumer waits: its actor.Context if the loop runs inside an
-	// actor, and otherwise context.Background.
+	// actor, and otherwise context.Background. Like the next three fields, it is used only by the
+	// goroutine that ranges over the flow, so it needs no lock.
 	turn    context.Context
 	unwatch []func() bool
 	closed  bool
@@ -40,22 +39,22 @@ type stage struct {
 
 	mu         sync.Mutex // guards the fields below, and the operator
 	goroutines int
-	consumer   parker
-	readers    []*parker
+	consumer   sleeper
+	readers    []*sleeper
 	alarm      actor.Timer // timer that wakes the consumer at alarmAt, or nil
 	alarmAt    time.Time
 }
 
-// parker lets one goroutine of a stage sleep until another goroutine wakes it. It is guarded by
+// sleeper lets one goroutine of a stage sleep until another goroutine wakes it. It is guarded by
 // stage.mu.
-type parker struct{ latch *actor.Latch }
+type sleeper struct{ latch *actor.Latch }
 
-func (p *parker) prepare() *actor.Latch {
+func (p *sleeper) prepare() *actor.Latch {
 	p.latch = new(actor.Latch)
 	return p.latch
 }
 
-func (p *parker) wake() {
+func (p *sleeper) wake() {
 	if l := p.latch; l != nil {
 		p.latch = nil
 		l.Open()
@@ -135,7 +134,7 @@ func (s *stage) spawn(work func() error, done func(error)) {
 // become free.
 //
 // The caller must hold s.mu. hasCapacity and done are called with s.mu held, and accept without it.
-func readInput[T any](s *stage, in Flow[T], reader *parker, accept func(T) error, hasCapacity func() bool, done func(error)) {
+func readInput[T any](s *stage, in Flow[T], reader *sleeper, accept func(T) error, hasCapacity func() bool, done func(error)) {
 	s.readers = append(s.readers, reader)
 	s.spawn(func() error {
 		for v, err := range in(s.ctx) {
@@ -152,7 +151,7 @@ func readInput[T any](s *stage, in Flow[T], reader *parker, accept func(T) error
 
 // awaitCapacity blocks an input's reader until hasCapacity returns true. It returns false if the
 // run is cancelled.
-func (s *stage) awaitCapacity(reader *parker, hasCapacity func() bool) bool {
+func (s *stage) awaitCapacity(reader *sleeper, hasCapacity func() bool) bool {
 	s.mu.Lock()
 	for s.ctx.Err() == nil && !hasCapacity() {
 		l := reader.prepare()

@@ -55,8 +55,8 @@ func (o owner) registrationCheck() func(element any) {
 	return func(element any) { check(consumer, element, actor.PID{}) }
 }
 
-// keepActive prevents the owner, if it is an entity, from being passivated as idle while the
-// context until isn't done.
+// keepActive prevents the owner, if it is an entity, from being passivated as idle, until the given
+// context is done.
 func (o owner) keepActive(until *ending.Context) {
 	turn, inTurn := o.ctx.(*actor.Context)
 	if !inTurn {

@@ -132,8 +132,8 @@ func (c *Cache[V]) Get(key string) (value V, ok bool) {
 	return value, true
 }
 
-// Set sets the value of a key on all nodes. It fails for a key that is longer than 1000 bytes or ends
-// with *, and for a value that can't be encoded.
+// Set sets the value of a key on all nodes. It fails for a key that is longer than 1023 bytes or
+// ends with *, for a value that can't be encoded, and once the node has stopped.
 func (c *Cache[V]) Set(key string, value V) error {
 	return c.update(key, func(r register[V]) register[V] { return r.Set(value) })
 }

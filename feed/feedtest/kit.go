@@ -105,8 +105,9 @@ func (t *trial) limit() (_ context.Context, cancel func() bool) {
 	return ctx, t.sys.Clock().AfterFunc(cmp.Or(t.Timeout, 2*time.Minute), func() { ctx.End(actor.ErrTimeout) }).Stop
 }
 
-// await waits until holds, which is called with t.mu held, returns true. It fails if a source
-// violates its contract, or after the timeout; what describes the condition for that error.
+// await waits until the condition holds, which is evaluated with t.mu held. It fails if a source
+// violates its contract, or after the timeout. The parameter what describes the condition in the
+// timeout error.
 func (t *trial) await(what string, holds func() bool) error {
 	ctx, cancel := t.limit()
 	defer cancel()

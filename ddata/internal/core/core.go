@@ -74,7 +74,7 @@ type Core struct {
 	gossip   time.Time       // when the next round of gossip is due
 	source   membership.Node // peer from which this node makes its initial copy
 	pulled   bool            // whether the initial copy from this zone is complete
-	// Acknowledged is set once a peer has sent a page of the initial copy, which proves that the
+	// knownToPeer is set once a peer has sent a page of the initial copy, which proves that the
 	// peer counts this node as a replica.
 	knownToPeer bool
 	zoneCopy    zoneCopy
@@ -82,9 +82,9 @@ type Core struct {
 	// their own.
 	newPeers []membership.Node
 	after    string    // last key that the initial copy has received
-	asked    time.Time // latest request for the initial copy's current page
+	asked    time.Time // when the initial copy's current page was last requested
 
-	firstAsked time.Time // first request for the initial copy's current page
+	firstAsked time.Time // when the initial copy's current page was first requested
 	pulls      int       // number of requests for the initial copy's current page
 	// pageTook is how long the previous page of the initial copy took to arrive, counted from its
 	// first request.
@@ -101,9 +101,9 @@ type Core struct {
 	limits    []*expiryState
 	sizes     sizes
 	partSums  partSums
-	handOver  *handOver // transfer of this leaving node's data in progress, or nil
+	transfer  *transfer // transfer of this leaving node's data in progress, or nil
 	closed    error     // error with which local changes fail; nil if allowed
-	sealed    bool      // set by Seal, before the leaving node's final hand-over
+	sealed    bool      // set by Seal, before a leaving node's last data transfer
 	ended     error     // why this node's membership ended; nil until then
 }
 
@@ -139,7 +139,7 @@ type Send struct {
 	Msg Message
 }
 
-// Result is the outcome of a read, a write or a hand-over.
+// Result is the outcome of a read, a write, or the transfer of a leaving node's data.
 type Result struct {
 	Op  uint64
 	Err error // why the operation failed; nil if it succeeded
@@ -255,7 +255,7 @@ func (c *Core) Tick(now time.Time) (out Output) {
 	c.pullFromZone(now, &out)
 	c.export(&out)
 	c.forgetDeletions(now)
-	c.continueHandOver(now, &out)
+	c.continueTransfer(now, &out)
 	if !now.Before(c.gossip) {
 		c.gossip = now.Add(c.cfg.GossipEvery)
 		c.expireAll(now, &out)
@@ -270,16 +270,16 @@ func (c *Core) Tick(now time.Time) (out Output) {
 
 // Idle reports whether Tick has nothing to do before the next round of gossip.
 func (c *Core) Idle() bool {
-	return len(c.ops)+len(c.requests) == 0 && c.Ready() && c.handOver == nil && c.crossZone.exports.Len() == 0 && c.store.unsaved.Len() == 0 &&
+	return len(c.ops)+len(c.requests) == 0 && c.Ready() && c.transfer == nil && c.crossZone.exports.Len() == 0 && c.store.unsaved.Len() == 0 &&
 		(c.deletions.Len() == 0 || !c.forgetAt.Before(c.gossip))
 }
 
 // NextGossip returns when the next round of gossip is due.
 func (c *Core) NextGossip() time.Time { return c.gossip }
 
-// Step handles msgs, which the node from has sent. It ignores non-members, because a removed node
-// must not add changes once its metadata may have been pruned. Ignoring a new member that this node
-// doesn't know yet is harmless, because the protocol retries.
+// Step handles msgs, a batch of messages from another node. It ignores non-members, because a
+// removed node must not add changes once its metadata may have been pruned. Ignoring a new member
+// that this node doesn't know yet is harmless, because the protocol retries.
 func (c *Core) Step(now time.Time, from membership.Node, msgs ...Message) (out Output) {
 	if !contains(c.members, from) {
 		return out
@@ -304,7 +304,7 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Write:
 		c.write(now, from, m, out)
 	case Written:
-		if !c.writtenForHandOver(now, m, out) {
+		if !c.writtenForTransfer(now, m, out) {
 			c.written(now, from, m, out)
 		}
 	case Read:
@@ -318,7 +318,7 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 			c.answerDigests(now, from, m, out)
 		}
 	case Want:
-		if !c.wantedByHandOver(now, from, m, out) {
+		if !c.wantedByTransfer(now, from, m, out) {
 			c.sendValues(from, m.Keys, out)
 		}
 	case Reconcile:

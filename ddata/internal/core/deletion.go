@@ -15,8 +15,8 @@ import (
 // age returns how long ago a key was deleted.
 func age(now time.Time, deleted int64) time.Duration { return time.Duration(now.UnixNano() - deleted) }
 
-// isFading reports whether a tombstone that was created at the time deleted is in the second half
-// of its lifetime.
+// isFading reports whether a tombstone with the given deletion time is in the second half of its
+// lifetime.
 //
 // A fading tombstone still prevents local changes of the key, but is overwritten by a value from
 // another node. That node may already have dropped the tombstone, because its clock is ahead or it

@@ -75,8 +75,8 @@ func (c *Core) inPart(part, parts uint32) iter.Seq[*entry] {
 // parts returns the number of hash partitions into which this node divides its keys for gossip.
 func (c *Core) parts() uint32 { return uint32(c.entries.Len()/maxDigests + 1) }
 
-// digests builds a gossip message for the node to, with the digest of each key in partition number
-// part out of parts.
+// digests builds a gossip message for the given node. It divides the keys into parts hash
+// partitions, and lists the digest of each key in the partition with the index part.
 func (c *Core) digests(now time.Time, to membership.Node, part, parts uint32) Digests {
 	m, incremental := Digests{Part: part, Parts: parts}, contains(c.greeted, to)
 	for e := range c.inPart(part, parts) {
@@ -110,7 +110,7 @@ func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out
 	for e := range c.inPart(m.Part, m.Parts) {
 		t, ok := known[e.Key]
 		switch {
-		case m.Parts == handOverParts: // a leaving node wants no values; the next loop checks its keys
+		case m.Parts == transferParts: // a leaving node wants no values; the next loop checks its keys
 			continue
 		case !ok && c.advertises(now, e):
 			differ = append(differ, e.Key)
@@ -139,7 +139,7 @@ func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out
 // changing before nodes reconcile or exchange it.
 const maxMismatches = 3
 
-// needsExchange records the result of comparing e's digest with that of the node from, and reports
+// needsExchange records the result of comparing e's digest with that of another node, and reports
 // whether the nodes must reconcile or exchange the value. equal is true if the digests matched. For
 // a large value that keeps changing, the first few mismatches are ignored, because their likely
 // cause is a delta that is still in flight.
@@ -161,7 +161,7 @@ func (c *Core) needsExchange(e *entry, from membership.Node, equal bool) bool {
 	return !equal
 }
 
-// sendValues sends the whole values of keys to the node to. It sends as many small values as fit
+// sendValues sends the whole values of keys to the given node. It sends as many small values as fit
 // into one message, and one randomly chosen large value in a second message. Thus a large value
 // can't prevent the repair of other keys.
 func (c *Core) sendValues(to membership.Node, keys []string, out *Output) {

@@ -10,6 +10,7 @@ import (
 // Members describes the nodes that replicate the data. Its lists cover only this node's zone,
 // except where noted.
 type Members struct {
+	// Up is true if this node has reached the status Up, even if it is leaving by now.
 	Up bool
 	// Peers are the other replicas that have reached the status Up and haven't been removed. They
 	// count towards a [Level].
@@ -43,8 +44,8 @@ type Members struct {
 	SettingsUnknown, SettingsDiffer bool
 }
 
-// SetMembers replaces the core's membership information, and re-evaluates the pending operations,
-// the initial copy and the hand-over.
+// SetMembers replaces the core's membership information. It then re-evaluates the pending
+// operations, a new node's initial copy and a leaving node's data transfer.
 func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 	c.up, c.peers, c.leaving, c.weak = m.Up, slices.Clone(m.Peers), slices.Clone(m.Leaving), slices.Concat(m.Weak, m.Joining)
 	slices.SortFunc(c.peers, membership.Node.Compare)
@@ -67,7 +68,7 @@ func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 	c.pull(now, &out)
 	c.pullFromZone(now, &out)
 	c.checkAll(now, &out)
-	c.continueHandOver(now, &out)
+	c.continueTransfer(now, &out)
 	return out
 }
 

@@ -118,7 +118,7 @@ func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Out
 	return err
 }
 
-// mergeAll merges items that the node from has sent. complete is false if an item refers to an
+// mergeAll merges items that another node has sent. complete is false if an item refers to an
 // unknown set of retired replicas. mergeAll then requests that set, and the item must be sent
 // again.
 func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *Output) (complete bool) {

@@ -221,8 +221,8 @@ func (c *Core) Explain(op uint64) error {
 	if at, ok := slices.BinarySearchFunc(c.ops, op, compareOps); ok {
 		return c.explain(c.ops[at])
 	}
-	if c.handOver != nil && c.handOver.op == op {
-		return c.handOver.explain()
+	if c.transfer != nil && c.transfer.op == op {
+		return c.transfer.explain()
 	}
 	return nil
 }
@@ -289,9 +289,9 @@ func (c *Core) checkAll(now time.Time, out *Output) {
 	}
 }
 
-// answers returns the pending request with the given number, for a reply by the node from. It
-// returns nil if the reply must be ignored: the request is finished, the sender isn't a peer, or
-// the reply is a duplicate.
+// answers returns the pending request that a reply refers to. number is the request's number, and
+// from is the reply's sender. It returns nil if the reply must be ignored: the request is finished,
+// the sender isn't a peer, or the reply is a duplicate.
 func (c *Core) answers(number uint64, from membership.Node) *request {
 	at, ok := slices.BinarySearchFunc(c.requests, number, func(r *request, n uint64) int { return cmp.Compare(r.number, n) })
 	if !ok || !c.isPeer(from) || slices.Contains(c.requests[at].answered, from) {

@@ -170,8 +170,8 @@ func (c *Core) prune(set uint64) {
 	}
 }
 
-// requestRetired reports whether err is a [crdt.UnknownSetError]. If so, it asks the node from for
-// the unknown set of retired replicas.
+// requestRetired reports whether err is a [crdt.UnknownSetError]. If so, it requests the unknown
+// set of retired replicas from the node that sent the value.
 func requestRetired(from membership.Node, err error, out *Output) bool {
 	var unknown *crdt.UnknownSetError
 	if !errors.As(err, &unknown) {

@@ -100,8 +100,8 @@ func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Outpu
 	out.send(from, Pull{c.after})
 }
 
-// omit marks the local value of key as incomplete, because the node from reported it as too large
-// to copy.
+// omit marks the local value of key as incomplete, because the given node has reported it as too
+// large to copy.
 func (c *Core) omit(key string, from membership.Node, out *Output) {
 	if _, known := c.omitted[key]; known {
 		return
@@ -134,7 +134,9 @@ func (c *Core) startEmptyZone(now time.Time) {
 	}
 }
 
-// pullFromZone asks a gateway of another zone for the next page.
+// pullFromZone requests the next page of the data from a node of another zone, if this node is
+// making its initial copy from other zones and a request is due. It abandons the copy after its
+// deadline, or if all other zones are unreachable.
 func (c *Core) pullFromZone(now time.Time, out *Output) {
 	z := &c.zoneCopy
 	if z.until.IsZero() {

@@ -61,7 +61,7 @@ func (c *Core) sendRecent(e *entry, window int, out *Output) {
 	}
 }
 
-// readAgain retries the read o after the node from has replied that its large value differs. After
+// readAgain retries the read o after a peer has replied that its large value differs. After
 // repeated mismatches it starts a reconciliation, or falls back to whole values.
 func (c *Core) readAgain(now time.Time, from membership.Node, o *operation, out *Output) {
 	o.mismatches++

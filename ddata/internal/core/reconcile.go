@@ -13,12 +13,12 @@ import (
 // If a message is lost, the reconciliation stops, and a later comparison starts a new one.
 
 const (
-	// minTurns is the minimum number of messages in a reconciliation, so that each node learns the
+	// minReconcileSteps is the minimum number of messages in a reconciliation, so that each node learns the
 	// other's causal context.
-	minTurns = 2
-	// maxTurns limits the number of messages in a reconciliation. Each message narrows the
+	minReconcileSteps = 2
+	// maxReconcileSteps limits the number of messages in a reconciliation. Each message narrows the
 	// differing key ranges, so a billion entries need about ten.
-	maxTurns = 32
+	maxReconcileSteps = 32
 	// maxFruitless is how many reconciliations a node starts for an unchanged value before it gives
 	// up and sends the whole value.
 	maxFruitless = 8
@@ -29,9 +29,9 @@ const (
 // maxChanges returns the number of changes above which the whole value is cheaper than a delta.
 func (e *entry) maxChanges() int { return e.size / bytesPerChange }
 
-// beginReconciliation starts to search for the entries of e that differ on the node to. It returns
-// false if reconciliation is unsupported, isn't worthwhile or has repeatedly failed; the nodes must
-// then exchange whole values.
+// beginReconciliation starts to search for the entries of e that differ on the given node. It
+// returns false if reconciliation is unsupported, isn't worthwhile or has repeatedly failed; the
+// nodes must then exchange whole values.
 func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bool {
 	if !contains(c.reconciling, to) || !crdt.Reconcilable(e.Value) {
 		return false
@@ -54,16 +54,16 @@ func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bo
 // falls back to exchanging whole values.
 func (c *Core) reconcile(now time.Time, from membership.Node, m Reconcile, out *Output) {
 	e, ok := c.entries.Get(m.Key)
-	if !ok || e.Value == nil || e.Type != m.Type || !c.takeTurn(now, from, e, m, out) {
+	if !ok || e.Value == nil || e.Type != m.Type || !c.reconcileStep(now, from, e, m, out) {
 		out.send(from, Want{[]string{m.Key}})
 		c.sendValues(from, []string{m.Key}, out)
 	}
 }
 
-// takeTurn compares e with the summary in m, applies and sends the differences found, and replies
+// reconcileStep compares e with the summary in m, applies and sends the differences found, and replies
 // with a new summary if necessary. It returns false if the difference can't be sent, or is larger
 // than the value itself.
-func (c *Core) takeTurn(now time.Time, from membership.Node, e *entry, m Reconcile, out *Output) bool {
+func (c *Core) reconcileStep(now time.Time, from membership.Node, e *entry, m Reconcile, out *Output) bool {
 	turn, ok := crdt.Reconcile(e.Value, m.Summary, &c.retired)
 	if !ok {
 		return false
@@ -92,7 +92,7 @@ func (c *Core) takeTurn(now time.Time, from membership.Node, e *entry, m Reconci
 	if len(items) > 0 {
 		out.send(from, Changes{Items: items})
 	}
-	if m.Turn+1 < minTurns || !turn.Reply.Empty() && m.Turn < maxTurns {
+	if m.Turn+1 < minReconcileSteps || !turn.Reply.Empty() && m.Turn < maxReconcileSteps {
 		out.send(from, Reconcile{e.Key, e.Type, m.Turn + 1, turn.Reply})
 	}
 	return true

@@ -41,9 +41,9 @@ type Replicas struct {
 	settled     bool         // whether all members run a replicator and have sent a Hello
 	// late is set if a member that had no replicator has started one, and the peers have yet to be
 	// told.
-	late    bool
-	recheck time.Time // when to ask the next peer which replicas it knows
-	turn    int       // round-robin counter that selects the peer to ask
+	late     bool
+	recheck  time.Time // when to ask the next peer which replicas it knows
+	nextPeer int       // round-robin counter that selects the peer to ask
 }
 
 // Candidate is another member that has the data's role, and therefore may run a replicator.
@@ -92,8 +92,8 @@ func (r *Replicas) find(n membership.Node) *candidate {
 	return r.members[at]
 }
 
-// SetCandidates replaces the list of tracked members with all. Members that were already tracked
-// keep their state.
+// SetCandidates replaces the list of tracked members. Members that were already tracked keep their
+// state.
 func (r *Replicas) SetCandidates(now time.Time, all []Candidate) {
 	members := make([]*candidate, len(all))
 	r.unconfirmed, r.settled = 0, false
@@ -186,8 +186,8 @@ func (r *Replicas) Due(now time.Time, out *Output) (probes []membership.Node) {
 	}
 	r.late = false
 	if anyAbsent && len(peers) > 0 && !now.Before(r.recheck) {
-		r.recheck, r.turn = now.Add(recheckEvery), r.turn+1
-		r.greet(now, peers[r.turn%len(peers)], true, out)
+		r.recheck, r.nextPeer = now.Add(recheckEvery), r.nextPeer+1
+		r.greet(now, peers[r.nextPeer%len(peers)], true, out)
 	}
 	return probes
 }
@@ -228,8 +228,8 @@ func (r *Replicas) Probed(now time.Time, n membership.Node, result Probe, out *O
 	}
 }
 
-// Heard records that the node from runs a replicator, since it has sent msgs, and processes any
-// [Hello] among them.
+// Heard records that the sender of msgs runs a replicator, and processes any [Hello] among these
+// messages.
 func (r *Replicas) Heard(now time.Time, from membership.Node, msgs []Message, out *Output) {
 	for _, msg := range msgs {
 		if m, ok := msg.(Changes); ok && m.Hello != nil {

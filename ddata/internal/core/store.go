@@ -209,8 +209,9 @@ func (c *Core) version(key string) uint64 {
 	return 0
 }
 
-// reply sends msg, a reply that concerns the keys of the items in about, to the node to. If any of
-// these keys are durable, the reply is held back until their current versions are stored.
+// reply sends msg to the given node. The parameter about lists the items that msg confirms. If any
+// of their keys are durable, the reply is held back until the current versions of those keys are
+// stored.
 func (c *Core) reply(to membership.Node, about []Item, msg Message, out *Output) {
 	var wait []version
 	for _, i := range about {
@@ -251,7 +252,7 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 		}
 	}
 	size, limit := 0, len(batch)+cmp.Or(d.limit, saveKeys)
-	for key := range d.inTurn() {
+	for key := range d.roundRobin() {
 		if len(batch) >= limit || size >= saveBytes {
 			break
 		}
@@ -277,8 +278,8 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 	return batch
 }
 
-// inTurn yields all unsaved keys in round-robin order, starting after d.cursor and wrapping around.
-func (d *storeState) inTurn() iter.Seq[string] {
+// roundRobin yields all unsaved keys in round-robin order, starting after d.cursor and wrapping around.
+func (d *storeState) roundRobin() iter.Seq[string] {
 	unsaved, cursor := d.unsaved, d.cursor
 	return func(yield func(string) bool) {
 		for key := range unsaved.From(cursor + "\x00") {

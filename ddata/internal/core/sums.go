@@ -74,8 +74,8 @@ func (c *Core) refresh(now time.Time) {
 	}
 }
 
-// sumOf returns the checksum of the keys in partition number part out of parts. It never returns 0,
-// which in a [Digests] message means that there is no checksum.
+// sumOf divides the keys into parts hash partitions, and returns the checksum of the partition with
+// the index part. It never returns 0, which in a [Digests] message means that there is no checksum.
 func (c *Core) sumOf(now time.Time, part, parts uint32) (sum uint64) {
 	c.refresh(now)
 	if len(c.partSums.sums) == int(parts) {

@@ -48,9 +48,9 @@ func (a *crossZone) reachable() (zones []Zone) {
 }
 
 // forward queues the change i, which was new to this node, for replication across zones. If the
-// sender from is in another zone, the change is queued for the local peers. Otherwise it is queued
-// for the other zones, but only on this zone's oldest gateway. Gossip repairs any forwarded changes
-// that are lost.
+// change came from another zone, it is queued for the local peers. Otherwise it is queued for the
+// other zones, but only if this node is the oldest of those that exchange data with other zones.
+// Gossip repairs any forwarded changes that are lost.
 func (c *Core) forward(from membership.Node, i Item) {
 	a := &c.crossZone
 	switch {
@@ -74,7 +74,8 @@ func (c *Core) forwardImports(out *Output) {
 	c.crossZone.imports = nil
 }
 
-// export sends this zone's queued changes to the oldest gateway of each reachable zone.
+// export sends this zone's queued changes to one node of each reachable zone: the oldest of its
+// [Zone.Gateways].
 func (c *Core) export(out *Output) {
 	if c.crossZone.exports.Len() == 0 {
 		return
@@ -92,9 +93,10 @@ func (c *Core) export(out *Output) {
 // [Sums] message.
 const maxParts = 4
 
-// compareZones sends the checksums of all key partitions to a random gateway of another zone, if
-// this node is a zone gateway. Each of n gateways sends with probability 1/n, so the zone as a
-// whole sends about once per [Config.GossipEvery].
+// compareZones starts a round of gossip between zones, if this node is one of the n local nodes
+// that exchange data with other zones. It sends the checksums of all key partitions to a random
+// counterpart in another zone. Each node sends with probability 1/n, so the zone as a whole sends
+// about once per [Config.GossipEvery].
 func (c *Core) compareZones(out *Output) {
 	zones := c.crossZone.reachable()
 	if len(zones) == 0 || !slices.Contains(c.crossZone.gateways, c.cfg.Self) || c.cfg.Random.IntN(len(c.crossZone.gateways)) > 0 {
@@ -106,7 +108,7 @@ func (c *Core) compareZones(out *Output) {
 }
 
 // sums divides the keys into parts hash partitions, and returns the checksum of each for comparison
-// with the node to. Tombstones are excluded, because nodes drop them at different times.
+// with the given node. Tombstones are excluded, because nodes drop them at different times.
 func (c *Core) sums(to membership.Node, parts uint32) []uint64 {
 	sums, incremental := make([]uint64, parts), contains(c.greeted, to)
 	for _, s := range c.slots {

@@ -16,8 +16,8 @@ type deltaBuilder struct {
 	seen    dots
 }
 
-// set records in the delta that key holds the writes in is, and that they supersede the writes in
-// replaced.
+// set adds key to the delta. The parameter "is" holds the key's current writes, and replaced holds
+// the earlier writes that they supersede.
 func (b *deltaBuilder) set(key string, is, replaced cells) {
 	b.entries.Set(key, is)
 	b.seen = replaced.appendDots(is.appendDots(b.seen))

@@ -26,16 +26,16 @@ type Keyed struct {
 	prefix string
 }
 
-// Within returns a view of the keys that begin with prefix, with the prefix stripped. Changes to
-// the view apply to the underlying map, which [Keyed.Leave] returns. A view can't be merged or
-// encoded, but its deltas can.
+// Within returns a sub-map with the keys that begin with prefix, with the prefix stripped. Changes
+// to the sub-map apply to the enclosing map, which [Keyed.Leave] returns. A sub-map can't be merged
+// or encoded, but its deltas can.
 func (k Keyed) Within(prefix string) Keyed {
 	k.prefix += prefix
 	return k
 }
 
 // Leave undoes Within(prefix). It returns the enclosing map, including the changes made through the
-// view k.
+// sub-map k.
 func (k Keyed) Leave(prefix string) Keyed {
 	k.prefix = strings.TrimSuffix(k.prefix, prefix)
 	return k

@@ -31,7 +31,8 @@ type stream[P comparable] struct {
 // out returns the highest sequence number that [Producer.Take] has returned for sending.
 func (s *stream[P]) out() uint64 { return s.sent - uint64(s.due) }
 
-func (s *stream[P]) room() int { return int(s.upTo - s.sent) }
+// freeSlots returns how many more messages fit into the consumer's window.
+func (s *stream[P]) freeSlots() int { return int(s.upTo - s.sent) }
 
 // active returns the streams that may be assigned messages: all of them with work pulling, and
 // otherwise only the oldest.
@@ -45,11 +46,11 @@ func (f *flow[P]) active(workPulling bool) []*stream[P] {
 // demand returns the free capacity of the active consumers' windows, less the messages that are
 // already queued.
 func (f *flow[P]) demand(workPulling bool) int {
-	room := 0
+	freeSlots := 0
 	for _, s := range f.active(workPulling) {
-		room += s.room()
+		freeSlots += s.freeSlots()
 	}
-	return max(0, room-len(f.queue))
+	return max(0, freeSlots-len(f.queue))
 }
 
 // The timing of invitations and dismissals of entities.

@@ -129,11 +129,11 @@ func (p *Producer[P]) Demand(entity string) int {
 	if p.openMax == 0 {
 		return demand
 	}
-	room := p.openMax - p.open
+	freeSlots := p.openMax - p.open
 	if f := p.byName[entity]; f != nil && p.forEntities() {
-		room = (room - f.open + 1) / 2 // a slow entity must leave capacity for the others
+		freeSlots = (freeSlots - f.open + 1) / 2 // a slow entity must leave capacity for the others
 	}
-	return max(min(demand, room), 0)
+	return max(min(demand, freeSlots), 0)
 }
 
 // SetOpenMax sets an additional limit of n unconfirmed messages, which the caller uses to bound
@@ -236,8 +236,8 @@ func (p *Producer[P]) flowIndex(number uint64) (int, bool) {
 	return slices.BinarySearchFunc(p.flows, number, func(f *flow[P], n uint64) int { return cmp.Compare(f.number, n) })
 }
 
-// Join opens a stream for the consumer from, or refuses the consumer if its message type doesn't
-// match.
+// Join opens a stream for the consumer that sent m, or refuses the consumer if its message type
+// doesn't match.
 func (p *Producer[P]) Join(from P, m Join) {
 	at, found := p.flowIndex(m.Flow)
 	id := Stream{p.cfg.ID, m.Attempt}
@@ -386,7 +386,7 @@ func (p *Producer[P]) assign(f *flow[P]) {
 	for done < len(f.queue) && f.queue[done].ID <= p.stored {
 		var to *stream[P]
 		for _, s := range f.active(p.cfg.WorkPulling) {
-			if s.room() > 0 && (to == nil || s.room() > to.room()) {
+			if s.freeSlots() > 0 && (to == nil || s.freeSlots() > to.freeSlots()) {
 				to = s
 			}
 		}

@@ -11,9 +11,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
-// monitor is an actor that runs on each node for each saga type. It periodically counts the parked
-// sagas, and answers other nodes' queries for the sagas in this node's memory.
-type monitor struct {
+// indexWatcher is an actor that runs on each node for each saga type. It periodically counts the
+// parked sagas in the index, and answers other nodes' queries for the sagas in this node's memory.
+type indexWatcher struct {
 	*Type
 	checked string // last saga id whose index entry was checked for staleness
 }
@@ -40,12 +40,12 @@ const (
 )
 
 // PreStart schedules the first count of the parked sagas to run immediately.
-func (m *monitor) PreStart(ctx *actor.Context) error {
+func (m *indexWatcher) PreStart(ctx *actor.Context) error {
 	ctx.AfterKey(tick{}, 0, tick{})
 	return nil
 }
 
-func (m *monitor) Receive(ctx *actor.Context, msg any) {
+func (m *indexWatcher) Receive(ctx *actor.Context, msg any) {
 	switch q := msg.(type) {
 	case findLocal:
 		ctx.Reply(foundLocal{m.local.find(q)})
@@ -66,7 +66,7 @@ func (m *monitor) Receive(ctx *actor.Context, msg any) {
 
 // countParked counts the parked sagas in the index. It also compares up to maxChecks entries with
 // the journal, and removes the outdated ones.
-func (m *monitor) countParked(ctx context.Context) (n int, err error) {
+func (m *indexWatcher) countParked(ctx context.Context) (n int, err error) {
 	ctx, end := m.limited(ctx, storeTimeout)
 	defer end()
 	entries, err := m.index.after(ctx, Parked, "", maxCount)

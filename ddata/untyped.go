@@ -15,10 +15,10 @@ import (
 // Type is one of the CRDTs of this package, such as [ORSet] or [PNCounter]. Their values
 // are immutable: a change returns a new value.
 type Type[T any] interface {
-	// wrap returns the typed value that wraps the untyped view v.
-	wrap(v view) T
-	// unwrap returns the untyped view inside the value.
-	unwrap() view
+	// wrap returns the typed value that wraps v.
+	wrap(v untyped) T
+	// unwrap returns the untyped value inside the typed one.
+	unwrap() untyped
 	// kind returns the kind of untyped CRDT that represents the value.
 	kind() crdt.Kind
 	// typeName returns the name of the type, including the types of its elements.
@@ -31,12 +31,12 @@ type Type[T any] interface {
 	render() any
 }
 
-// view is an untyped CRDT value, together with the changes that were made since it was read. Every
-// CRDT type of this package wraps a view.
-type view struct {
+// untyped is a CRDT value whose elements are bytes, together with the changes that were made since
+// the value was read. Every CRDT type of this package wraps an untyped.
+type untyped struct {
 	value crdt.Value // current value, including the changes; nil if never set
 	delta crdt.Value // changes since the value was read; nil if there are none
-	env   *env       // node's replica id, clock and codecs; nil in a zero view
+	env   *env       // node's replica id, clock and codecs; nil in a zero value
 	err   error      // error of the first change that failed
 
 	origin uint64     // hash that identifies the key that was read; 0 if none
@@ -52,16 +52,16 @@ type view struct {
 	index *crdt.Index
 }
 
-// env holds the replica id, clock and codecs that all views of a node share. Views are copied
-// often, so they only point to it.
+// env holds the replica id, clock and codecs that all CRDT values of a node share. The values are
+// copied often, so they only point to it.
 type env struct {
 	me    crdt.Replica
 	clock actor.Clock // timestamps register writes; nil selects a logical clock
 	scope codec.Scope
 }
 
-// me returns the replica id to which changes of v are attributed, or 0 for a zero view.
-func (v *view) me() crdt.Replica {
+// me returns the replica id to which changes of v are attributed, or 0 if v is the zero value.
+func (v *untyped) me() crdt.Replica {
 	if v.env == nil {
 		return 0
 	}
@@ -69,19 +69,19 @@ func (v *view) me() crdt.Replica {
 }
 
 // as returns the value as a V, or the zero V if there is no value.
-func as[V crdt.Value](v view) V {
+func as[V crdt.Value](v untyped) V {
 	value, _ := v.value.(V)
 	return value
 }
 
-func (v view) changed(next, delta crdt.Value) view {
+func (v untyped) changed(next, delta crdt.Value) untyped {
 	v.apply(next, delta)
 	return v
 }
 
 // apply sets v's value to next, and records delta as a pending change. It ignores the error of
 // Merge, because deltas of one type always merge.
-func (v *view) apply(next, delta crdt.Value) {
+func (v *untyped) apply(next, delta crdt.Value) {
 	if v.delta != nil && v.delta.Kind() == crdt.KindKeyed {
 		// Merging the deltas of a set or map one by one would take quadratic time, so the method
 		// change computes the combined delta at the end.
@@ -93,7 +93,7 @@ func (v *view) apply(next, delta crdt.Value) {
 }
 
 // change returns the delta of all changes; nil if there are none.
-func (v *view) change() crdt.Value {
+func (v *untyped) change() crdt.Value {
 	if !v.many {
 		return v.delta
 	}
@@ -103,7 +103,7 @@ func (v *view) change() crdt.Value {
 
 // storedChange returns the delta of all changes to v, translated from this release's element
 // encodings to those that the replicated value uses.
-func (v *view) storedChange() crdt.Value {
+func (v *untyped) storedChange() crdt.Value {
 	if v.index == nil {
 		return v.change()
 	}
@@ -112,7 +112,7 @@ func (v *view) storedChange() crdt.Value {
 
 // stored returns v's value for encoding or merging. If v is unchanged, its elements have their
 // original encodings instead of this release's.
-func (v view) stored() crdt.Value {
+func (v untyped) stored() crdt.Value {
 	if v.index != nil && v.delta == nil {
 		return v.index.Stored
 	}
@@ -125,7 +125,7 @@ type canonicalizer func(text string) string
 // load initialises v with the replicated value stored. If canonical isn't nil, load builds an index
 // that converts the elements to this release's encoding. earlier is nil, or the index of another
 // version of the value, which saves decoding the unchanged elements.
-func (v *view) load(stored crdt.Value, earlier *crdt.Index, canonical canonicalizer) {
+func (v *untyped) load(stored crdt.Value, earlier *crdt.Index, canonical canonicalizer) {
 	switch {
 	case canonical == nil:
 		v.value, v.base = stored, stored
@@ -141,9 +141,9 @@ func (v *view) load(stored crdt.Value, earlier *crdt.Index, canonical canonicali
 	v.value, v.base = v.index.Value, v.index.Value
 }
 
-// registry returns the codec scope for v's elements. A zero view belongs to no actor system, so it
+// registry returns the codec scope for v's elements. A zero v belongs to no actor system, so it
 // uses a new registry that knows only the built-in types.
-func (v *view) registry() codec.Scope {
+func (v *untyped) registry() codec.Scope {
 	var s codec.Scope
 	if v.env != nil {
 		s = v.env.scope
@@ -156,7 +156,7 @@ func (v *view) registry() codec.Scope {
 
 // encode returns the encoding of element. If E is an interface type, the encoding begins with the
 // name of the concrete type. On failure, encode records the error in v.err and returns false.
-func encode[E any](v *view, element E) (string, bool) {
+func encode[E any](v *untyped, element E) (string, bool) {
 	s := v.registry()
 	var b []byte
 	var err error
@@ -173,7 +173,7 @@ func encode[E any](v *view, element E) (string, bool) {
 
 // decode decodes the element in text. ok is false if text isn't a valid E, for example because it
 // was written by a program that uses another type.
-func decode[E any](v view, text string) (element E, ok bool) {
+func decode[E any](v untyped, text string) (element E, ok bool) {
 	s := v.registry()
 	var value any
 	var err error
@@ -222,9 +222,9 @@ func textOf(key any) string {
 	return string(text)
 }
 
-// after returns the timestamp for a write that replaces the register was. The result is always
-// greater than was.Time, even if this node's clock is behind.
-func (v view) after(was crdt.Register) int64 {
+// after returns the timestamp for the next write to a register whose current state is in was. The
+// result is always greater than was.Time, even if this node's clock is behind.
+func (v untyped) after(was crdt.Register) int64 {
 	if v.env == nil || v.env.clock == nil {
 		return was.Time + 1
 	}

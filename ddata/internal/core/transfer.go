@@ -18,40 +18,41 @@ import (
 // batch includes a receipt: a dummy key that no node has, which forces a Want even if nothing
 // differs. This uses only ordinary messages, so it works with peers of every release.
 
-// handOverParts is the value of Digests.Parts when a leaving node hands over its data. With so many
+// transferParts is the value of Digests.Parts when a leaving node hands over its data. With so many
 // partitions, hardly any of the receiver's keys fall into the partition being compared, so the
 // receiver sends no values back.
-const handOverParts = math.MaxUint32
+const transferParts = math.MaxUint32
 
-// handOver tracks the transfer of a leaving node's data to a remaining node, the target.
-type handOver struct {
+// transfer tracks the transfer of a leaving node's data to a remaining node, the target.
+type transfer struct {
 	op       uint64
 	deadline time.Time
 	target   membership.Node
 	after    string   // last key whose digest was sent to the target
 	wanted   []string // keys that the target requested and hasn't been sent
 	msg      Message  // Digests or Write that awaits a reply, or nil
-	receipt  string
-	resend   time.Time
-	backoff  time.Duration
-	lost     error // error for the first key that couldn't be handed over
+	// receipt is the dummy key by which the reply to the pending Digests is recognised.
+	receipt string
+	resend  time.Time
+	backoff time.Duration
+	lost    error // error for the first key that couldn't be handed over
 }
 
-func (h *handOver) explain() error {
+func (h *transfer) explain() error {
 	return fmt.Errorf("%s hasn't confirmed that it has all changes of this node", h.target.Addr)
 }
 
 // HandOver starts an operation that transfers this node's current data to nodes that aren't
 // leaving, and completes when they have confirmed it. It prefers nodes of this zone, and falls back
-// to other zones. A hand-over that is still in progress fails and is replaced.
+// to other zones. A transfer that is still in progress fails and is replaced.
 func (c *Core) HandOver(now, deadline time.Time) (op uint64, out Output) {
-	if c.handOver != nil {
-		c.endHandOver(c.handOver.explain(), &out)
+	if c.transfer != nil {
+		c.endTransfer(c.transfer.explain(), &out)
 	}
 	c.last++
-	op, c.handOver = c.last, &handOver{op: c.last, deadline: deadline}
+	op, c.transfer = c.last, &transfer{op: c.last, deadline: deadline}
 	c.export(&out)
-	c.continueHandOver(now, &out)
+	c.continueTransfer(now, &out)
 	return op, out
 }
 
@@ -71,17 +72,18 @@ func (c *Core) successors() (nodes []membership.Node, others bool) {
 	return nodes, others
 }
 
-// continueHandOver sends the next message of the hand-over, if one is in progress. If the reply to
-// the previous message is overdue, it resends that message to the next eligible node.
-func (c *Core) continueHandOver(now time.Time, out *Output) {
-	h := c.handOver
+// continueTransfer sends the next message of a leaving node's data transfer, if one is in progress.
+// If the reply to the previous message is overdue, it resends that message to the next eligible
+// node.
+func (c *Core) continueTransfer(now time.Time, out *Output) {
+	h := c.transfer
 	if h == nil {
 		return
 	}
 	if h.msg == nil {
-		h.msg, h.backoff = c.nextOfHandOver(h), 0
+		h.msg, h.backoff = c.nextOfTransfer(h), 0
 		if h.msg == nil {
-			c.endHandOver(h.lost, out)
+			c.endTransfer(h.lost, out)
 			return
 		}
 	}
@@ -89,11 +91,11 @@ func (c *Core) continueHandOver(now time.Time, out *Output) {
 	at := slices.Index(nodes, h.target)
 	switch {
 	case !others:
-		c.endHandOver(nil, out)
+		c.endTransfer(nil, out)
 	case len(nodes) == 0:
-		c.endHandOver(errors.New("no other node that has the data is reachable"), out)
+		c.endTransfer(errors.New("no other node that has the data is reachable"), out)
 	case !now.Before(h.deadline):
-		c.endHandOver(h.explain(), out)
+		c.endTransfer(h.explain(), out)
 	case h.backoff == 0 || at < 0 || !now.Before(h.resend):
 		if at < 0 || h.backoff > 0 {
 			h.target = nodes[(at+1)%len(nodes)]
@@ -104,8 +106,10 @@ func (c *Core) continueHandOver(now time.Time, out *Output) {
 	}
 }
 
-// nextOfHandOver returns the next message, or nil if the handover is complete.
-func (c *Core) nextOfHandOver(h *handOver) Message {
+// nextOfTransfer returns the next message of the data transfer h: a Write with values that the
+// target has requested, or else the Digests of further keys. It returns nil if nothing is left to
+// send.
+func (c *Core) nextOfTransfer(h *transfer) Message {
 	c.last++
 	write, size := Write{Request: c.last}, 0
 	for ; len(h.wanted) > 0; h.wanted = h.wanted[1:] {
@@ -125,7 +129,7 @@ func (c *Core) nextOfHandOver(h *handOver) Message {
 	nodes, _ := c.successors()
 	incremental := len(nodes) > 0 && contains(c.greeted, cmp.Or(h.target, nodes[0]))
 	h.receipt = strconv.FormatUint(c.last, 10) + "*" // users' keys can't end with *
-	digests := Digests{Parts: handOverParts, Keys: []Digest{{Key: h.receipt}}}
+	digests := Digests{Parts: transferParts, Keys: []Digest{{Key: h.receipt}}}
 	for key, e := range c.entries.From(h.after + "\x00") {
 		digests.Keys, h.after = append(digests.Keys, Digest{key, e.digestFor(incremental)}), key
 		size += len(key) + 9
@@ -139,21 +143,23 @@ func (c *Core) nextOfHandOver(h *handOver) Message {
 	return digests
 }
 
-// wantedByHandOver handles a Want, and returns false if it doesn't answer a handover.
-func (c *Core) wantedByHandOver(now time.Time, from membership.Node, m Want, out *Output) bool {
+// wantedByTransfer handles m if it is the reply to digests that this leaving node has sent in order
+// to transfer its data. It returns false for an ordinary Want, which the caller must handle.
+func (c *Core) wantedByTransfer(now time.Time, from membership.Node, m Want, out *Output) bool {
 	if len(m.Keys) == 0 || !strings.HasSuffix(m.Keys[0], "*") {
 		return false
 	}
-	if h := c.handOver; h != nil && h.receipt == m.Keys[0] {
+	if h := c.transfer; h != nil && h.receipt == m.Keys[0] {
 		h.target, h.wanted, h.msg, h.receipt = from, m.Keys[1:], nil, ""
-		c.continueHandOver(now, out)
+		c.continueTransfer(now, out)
 	}
 	return true
 }
 
-// writtenForHandOver handles a Written, and returns false if it doesn't answer a handover.
-func (c *Core) writtenForHandOver(now time.Time, m Written, out *Output) bool {
-	h := c.handOver
+// writtenForTransfer handles m if it acknowledges values that this leaving node has sent in order
+// to transfer its data. It returns false for any other Written, which the caller must handle.
+func (c *Core) writtenForTransfer(now time.Time, m Written, out *Output) bool {
+	h := c.transfer
 	if h == nil {
 		return false
 	}
@@ -166,18 +172,18 @@ func (c *Core) writtenForHandOver(now time.Time, m Written, out *Output) bool {
 		}
 	}
 	h.msg = nil
-	c.continueHandOver(now, out)
+	c.continueTransfer(now, out)
 	return true
 }
 
-func (c *Core) endHandOver(err error, out *Output) {
-	out.Done = append(out.Done, Result{Op: c.handOver.op, Err: err})
-	c.handOver = nil
+func (c *Core) endTransfer(err error, out *Output) {
+	out.Done = append(out.Done, Result{Op: c.transfer.op, Err: err})
+	c.transfer = nil
 }
 
-// Seal prepares a leaving node for its final hand-over. If other replicas remain, later changes
-// fail with the error why, because they would not reach those replicas. If this node is the last
-// replica, it continues to accept changes, and Seal returns true.
+// Seal prepares a leaving node for the final transfer of its data. If other replicas remain, later
+// changes fail with the error why, because they would not reach those replicas. If this node is the
+// last replica, it continues to accept changes, and Seal returns true.
 func (c *Core) Seal(why error) (last bool) {
 	c.sealed = true
 	if _, others := c.successors(); others {
@@ -194,8 +200,8 @@ func (c *Core) End(now time.Time, why error) (out Output) {
 	if !c.sealed || c.closed != nil {
 		c.closed = c.ended
 	}
-	if c.handOver != nil {
-		c.endHandOver(why, &out)
+	if c.transfer != nil {
+		c.endTransfer(why, &out)
 	}
 	c.checkAll(now, &out)
 	return out

@@ -6,15 +6,15 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// monitor is a mutex with a condition variable, like sync.Cond. It uses latches, so that goroutines
+// condVar is a mutex with a condition variable, like sync.Cond. It uses latches, so that goroutines
 // can wait through the system's executor.
-type monitor struct {
+type condVar struct {
 	mu      sync.Mutex
 	changed *actor.Latch // opens at the next change; nil if nobody is waiting
 }
 
 // nextChange returns a latch that the next call of unlockChanged opens. The caller must hold m.mu.
-func (m *monitor) nextChange() *actor.Latch {
+func (m *condVar) nextChange() *actor.Latch {
 	if m.changed == nil {
 		m.changed = &actor.Latch{}
 	}
@@ -22,7 +22,7 @@ func (m *monitor) nextChange() *actor.Latch {
 }
 
 // unlockChanged releases the lock, and wakes the goroutines that wait for a change.
-func (m *monitor) unlockChanged() {
+func (m *condVar) unlockChanged() {
 	changed := m.changed
 	m.changed = nil
 	m.mu.Unlock()
