@@ -127,7 +127,8 @@ func (c *cell) endForward() {
 	}
 	c.response &^= forwarded
 	before, after := track(c.from, askstate.EndForward, askstate.Nobody)
-	// Unchanged if a hook's Forward was counted for another ask.
+	// If before equals after, this ask had no running forwarder: the flag forwarded was set by a
+	// hook that called Forward for another ask.
 	if after.IsFailureDue() && before != after {
 		askScopeOf(c.from).state.Load().orphan.end()
 	}

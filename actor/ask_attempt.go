@@ -96,7 +96,7 @@ func (runtimeOf) NewAttempt(asker PID, repeats func(failure error, lost bool) bo
 		a.askRecord.note(askstate.Untrack)
 	}
 	if p := ask.permit(); p != nil {
-		p.EndWait() // as for any request that leaves this node
+		p.EndWait() // OpenMax stops counting a request that leaves this node
 	}
 	return a
 }

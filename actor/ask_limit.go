@@ -80,11 +80,13 @@ func (s *System) askLimit(limit *askTimeoutContext, now, deadline time.Time, lim
 	return wait, nil
 }
 
-// askWait returns the longest time that an ask with ctx may wait from now on.
+// askWait returns how long an ask that starts at now with ctx may wait for its answer. It returns
+// an error if ctx is done or no time is left.
 func (s *System) askWait(ctx context.Context, now time.Time) (time.Duration, error) {
 	limit := askTimeoutOf(ctx)
 	if own, inTurn := turnOf(ctx); inTurn && !own.cell.mailbox.isClosed() {
-		deadline, limited := own.cell.askDeadline(now, limit) // own may have been kept from another turn
+		// Ask the cell, because own may belong to an earlier message.
+		deadline, limited := own.cell.askDeadline(now, limit)
 		return s.askLimit(limit, now, deadline, limited)
 	}
 	if ctx.Err() != nil {

@@ -3,13 +3,13 @@ package actor
 import "time"
 
 // Promise is a ref that accepts one answer and passes it to a callback. It is for code that asks on
-// behalf of others and must not block, such as a gateway to another protocol. Create one with
+// behalf of others and must not block, such as a bridge to another protocol. Create one with
 // [System.Promise], and send the request with the promise's PID as the sender.
 type Promise struct{ reply *reply }
 
-// Promise returns a promise with the timeout within. The callback then is called exactly once, with
-// the answer or with one of the errors of [Ask]. The callback runs on the goroutine that answers,
-// so it must not block.
+// Promise returns a promise that waits for an answer for the duration within. It calls the function
+// then exactly once, with the answer or with one of the errors of [Ask]. That function runs on the
+// goroutine that completes the promise, so it must not block.
 func (s *System) Promise(within time.Duration, then func(answer any, err error)) Promise {
 	r := s.newReply(nil, termFrom(s.clock.Now(), within))
 	expiry := r.expire()

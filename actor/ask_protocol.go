@@ -2,8 +2,8 @@ package actor
 
 import "context"
 
-// MessageOf declares that the struct that embeds it belongs to the protocol M. It takes no space and
-// adds nothing to the wire.
+// MessageOf declares that the struct that embeds it belongs to the protocol M. It occupies no
+// memory and adds nothing to the encoded message.
 //
 //	type Command interface{ actor.Protocol[Command] }
 //
@@ -26,13 +26,15 @@ type RequestOf[M, R any] interface {
 	Request[R]
 }
 
-// Call is [Ask] with a request that the compiler checks against the ref's protocol. If M has methods
-// besides those of [Protocol], their presence is checked at run time, as in Ask.
+// Call sends request and waits for the reply, like [Ask], but the compiler checks that request
+// belongs to the ref's protocol. If M has methods besides those of [Protocol], their presence is
+// checked at run time, as in Ask.
 func Call[M, R any](ctx context.Context, to Ref[M], request RequestOf[M, R]) (R, error) {
 	return Ask[M, R](ctx, to, request)
 }
 
-// CallThen is [AskThen] with a request that the compiler checks against the ref's protocol.
+// CallThen asks without blocking the actor, like [AskThen], but the compiler checks that request
+// belongs to the ref's protocol.
 func CallThen[M, R any](ctx *Context, to Ref[M], request RequestOf[M, R], then func(R, error)) {
 	AskThen[M, R](ctx, to, request, then)
 }

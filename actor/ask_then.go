@@ -24,8 +24,8 @@ func AskThen[M, R any](ctx *Context, to Ref[M], request Request[R], then func(R,
 	askThen(ctx, to.p, request, then)
 }
 
-// AskAsThen is [AskThen] for messages that don't name the type of their answer.
-// Prefer [CallThen] for a request that can embed [Returns].
+// AskAsThen is like [AskThen], for messages that don't declare a reply type. Prefer [CallThen] for
+// a request that can embed [Returns].
 func AskAsThen[R, M, T any](ctx *Context, to Ref[M], msg T, then func(R, error)) {
 	m := any(msg)
 	if err := checkMessageType(to, m); err != nil {

@@ -28,8 +28,9 @@ func checkName(name string) error {
 	return checkElement(name)
 }
 
-// add creates a child with make. If name is empty, the child gets a generated one. If
-// unique is set, the caller knows that the name is free.
+// add calls make to create a child, and registers the child under name. An empty name is always
+// allowed. If unique is true, add skips the check that no other child has the name. It returns
+// [ErrStopped] if the parent is stopping.
 func (f *family) add(name string, unique bool, make func() *cell) (*cell, error) {
 	if name != "" {
 		if err := checkName(name); err != nil {
@@ -38,6 +39,8 @@ func (f *family) add(name string, unique bool, make func() *cell) (*cell, error)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	// Check under the lock. A stopping parent closes the family before it lists the children to
+	// stop, so a child added afterwards would never be told to stop.
 	if f.closed {
 		return nil, ErrStopped
 	}
@@ -56,7 +59,8 @@ func (f *family) add(name string, unique bool, make func() *cell) (*cell, error)
 	return child, nil
 }
 
-// enter adds the child to the index by name or by id, if there is one.
+// enter counts a new child, and adds it to the index by name or by id if that index has been built.
+// The caller must hold f.mu.
 func (f *family) enter(child *cell) {
 	f.size++
 	switch {

@@ -72,13 +72,14 @@ func (c *cell) begin(env envelope) bool {
 	if !c.sys.limited || c.limitKindOf(env) != allLimits {
 		return false
 	}
-	_ = c.offer(env, (*cell).pushAdmitted) // a failed delivery is already a dead letter
+	_ = c.offer(env, (*cell).pushOverBudget) // a failed delivery is already a dead letter
 	return true
 }
 
 // accept puts a user message into the mailbox, or makes it a dead letter.
 func (c *cell) accept(env envelope, size int64, w *worker) error {
-	if size > 0 && c.mailbox.state.Load()&counted == 0 { // rare: the buffer needs a segment
+	// Infrequent: most messages take a fast path instead.
+	if size > 0 && c.mailbox.state.Load()&counted == 0 {
 		c.noteShape(env.msg)
 	}
 	if c.sys.observer != nil {
@@ -124,14 +125,14 @@ func (c *cell) push(env envelope, size int64) error {
 	case kind == noLimit:
 		return c.pushUnlimited(env, size)
 	case err == errOverBudget && kind == countLimit:
-		return c.pushAdmitted(env, size)
+		return c.pushOverBudget(env, size)
 	}
 	return err
 }
 
-// pushAdmitted appends env even if that exceeds the system's limit on mailbox bytes. The bound on
+// pushOverBudget appends env even if that exceeds the system's limit on mailbox bytes. The bound on
 // the number of messages still applies.
-func (c *cell) pushAdmitted(env envelope, size int64) error {
+func (c *cell) pushOverBudget(env envelope, size int64) error {
 	l := c.limits(size)
 	l.force = true
 	return c.mailbox.push(env, l)
@@ -170,7 +171,8 @@ func (c *cell) signalFrom(s signal, w *worker) {
 	w.sent()
 }
 
-// answerDead answers a signal to a cell that has stopped or never existed.
+// answerDead handles the signal s on behalf of an actor that has stopped or never existed. It
+// notifies a watcher, wakes a caller of [Inspect], or abandons a continuation.
 func answerDead(s signal) {
 	switch s.kind {
 	case signalWatch:
@@ -200,7 +202,7 @@ func (c *cell) wake(not uint64, w *worker) {
 // worker w if possible: w isn't nil and belongs to the same system, and c is neither Dedicated nor
 // Pinned.
 func (c *cell) scheduleBy(w *worker) {
-	if w == nil || w.p != c.sys.own || c.spec.inLane() {
+	if w == nil || w.p != c.sys.own || c.spec.inBulkhead() {
 		c.schedule()
 		return
 	}
@@ -209,18 +211,18 @@ func (c *cell) scheduleBy(w *worker) {
 
 // scheduleLast schedules c again, behind other cells.
 func (c *cell) scheduleLast(w *worker) {
-	if w == nil || c.spec.inLane() {
+	if w == nil || c.spec.inBulkhead() {
 		c.schedule()
 		return
 	}
 	w.pushLast(c)
 }
 
-// schedule queues a turn of c: on its own run queue (lane) if the actor is Dedicated or Pinned, and
-// otherwise with the system's executor.
+// schedule queues a turn of c: on its [bulkhead] if the actor is Dedicated or Pinned, and otherwise
+// with the system's executor.
 func (c *cell) schedule() {
-	if c.spec.inLane() && c.x.lane != nil {
-		c.x.lane.push(c)
+	if c.spec.inBulkhead() && c.x.bulkhead != nil {
+		c.x.bulkhead.push(c)
 		return
 	}
 	c.sys.exec.Schedule(c)

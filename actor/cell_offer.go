@@ -24,7 +24,7 @@ func (p *process) offer(env envelope) error {
 	if a, ok := env.msg.(overload.Admitted); ok {
 		env.msg = a.Msg
 		if c, local := p.t.(*cell); local && !c.blocksSenders() && c.limitKindOf(env) == allLimits {
-			return c.offer(env, (*cell).pushAdmitted)
+			return c.offer(env, (*cell).pushOverBudget)
 		}
 		return p.t.deliver(env)
 	}
@@ -58,29 +58,29 @@ func (t hostedTurn) MailboxCapacity() lifecycle.MailboxCapacity {
 	if !t.c.blocksSenders() {
 		return nil
 	}
-	return mailboxRoom(t)
+	return mailboxCapacity(t)
 }
 
-// mailboxRoom implements lifecycle.MailboxCapacity, with which a proxy waits for free capacity in a
+// mailboxCapacity implements lifecycle.MailboxCapacity, with which a proxy waits for free capacity in a
 // mailbox that has [BlockSender].
-type mailboxRoom struct{ c *cell }
+type mailboxCapacity struct{ c *cell }
 
-func (r mailboxRoom) IsFull() bool {
+func (r mailboxCapacity) IsFull() bool {
 	q := r.c.mailbox.special
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return !q.closed && q.Max > 0 && len(q.ranked)+len(q.front) >= q.Max
 }
 
-func (r mailboxRoom) Admit(all bool) {
+func (r mailboxCapacity) Admit(all bool) {
 	q := r.c.mailbox.special
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.admitting = all
+	q.boundSuspended = all
 }
 
-func (r mailboxRoom) Await(since time.Time) bool {
-	return r.c.awaitRoom(since.Add(r.c.mailbox.special.Wait), false, nil)
+func (r mailboxCapacity) Await(since time.Time) bool {
+	return r.c.awaitCapacity(since.Add(r.c.mailbox.special.Wait), false, nil)
 }
 
 // offer delivers env without blocking, even if the mailbox is full and has [BlockSender]. The

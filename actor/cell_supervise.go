@@ -154,8 +154,8 @@ func (g *group) restart(cause error) {
 	}
 }
 
-// leaveFamily removes a stopped cell from its family. The parent gets a signal only if it
-// has to act on that, because most actors end while their parent isn't waiting for it.
+// leaveFamily removes a stopped actor from its parent's children. To avoid needless turns, the
+// parent is signalled only if it is waiting for its last child, or if the actor is a guardian.
 func (c *cell) leaveFamily() {
 	if c.parent == nil {
 		return
@@ -165,9 +165,9 @@ func (c *cell) leaveFamily() {
 	}
 }
 
-// childGone continues the restart or stop that was waiting for the last child. The signal
-// may belong to an earlier wait that is already over. In that case there may be children
-// again, and childGone has to wait for them.
+// childGone continues a restart or stop that was waiting for the actor's last child, p, to stop.
+// The signal may be left over from an earlier restart, and the actor may have new children by now,
+// so childGone checks that none remain.
 func (c *cell) childGone(p *process) {
 	if g, ok := c.actor.(guardian); ok {
 		g.childGone(p.t.(*cell))

@@ -118,7 +118,7 @@ func (c *cell) endTurn(batched *int) {
 	w, handled := c.worker, c.handled
 	c.handled = 0
 	if w != nil && c.mailbox.buffer.Load() != nil {
-		if period := uint16(w.p.monitor.period.Load()); period != c.mailbox.trimmed {
+		if period := uint16(w.p.workerMonitor.period.Load()); period != c.mailbox.trimmed {
 			c.mailbox.trim(period)
 		}
 	}

@@ -12,14 +12,15 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Context is an actor's view of itself and its surroundings. It is valid only on the actor's
-// own turn: don't keep it or pass it to another goroutine. For work on another goroutine, use
-// [Go], which provides a context for it. To answer after the turn, use [ReplyLater].
+// Context gives a handler access to the current message, and lets it send messages, spawn children,
+// watch actors and set timers. It is valid only on the actor's own turn: don't keep it or pass it
+// to another goroutine. For work on another goroutine, use [Go], which provides a context for it.
+// To answer after the turn, use [ReplyLater].
 //
-// A Context is also a context.Context. It is done when the actor has stopped or, if it came with
+// A Context is also a context.Context. It is done when the actor has stopped or, if its message is
 // the request of an ask, when the asker's deadline has passed. The methods of that interface are
-// safe on every goroutine and keep referring to the same message, so a derived context may
-// outlive the turn.
+// safe on every goroutine and keep referring to the same message, so a derived context may outlive
+// the turn.
 type Context struct {
 	cell *cell
 	// scope holds the deadline, values and Done channel. In the actor's default Context, it is nil
@@ -274,8 +275,8 @@ func (c *Context) Watch(who Addressable) {
 	c.cell.watch(who.PID().p, nil)
 }
 
-// WatchWith is [Context.Watch] with msg in place of Terminated. If the actor is already
-// watched with a different message, the watcher fails.
+// WatchWith is like [Context.Watch], but delivers msg instead of [Terminated]. If the calling actor
+// already watches who with a different message, the calling actor fails.
 func (c *Context) WatchWith(who Addressable, msg any) {
 	c.onTurn()
 	c.cell.watch(who.PID().p, msg)
@@ -302,8 +303,8 @@ func (c *Context) Become(receive func(ctx *Context)) {
 // errNoBehaviour is the failure of an actor that passes nil to Become.
 var errNoBehaviour = errors.New("Become was given no function")
 
-// BecomeStacked is [Context.Become], but keeps the current behaviour for
-// [Context.Unbecome] to return to.
+// BecomeStacked is like [Context.Become], but saves the current behaviour so that
+// [Context.Unbecome] can restore it.
 func (c *Context) BecomeStacked(receive func(ctx *Context)) {
 	c.onTurn()
 	if receive == nil {
@@ -313,7 +314,9 @@ func (c *Context) BecomeStacked(receive func(ctx *Context)) {
 	c.cell.behaviours(append(c.cell.extras().receive, receive))
 }
 
-// Unbecome returns to the behaviour before the last Become.
+// Unbecome removes the current behaviour from the stack of behaviours. After
+// [Context.BecomeStacked], that restores the previous behaviour. After [Context.Become], which
+// replaces the whole stack, it restores the actor's Receive method.
 func (c *Context) Unbecome() {
 	c.onTurn()
 	if x := c.cell.x; x != nil && len(x.receive) > 0 {

@@ -44,10 +44,10 @@ func (c *Context) answerAfterTurn(to *process, msg any) {
 	Responder[any]{to: to, from: &c.cell.process}.Reply(msg)
 }
 
-// Responder answers one request after the request's turn. It reaches only that request's asker, and
-// may be kept, copied, and used from any goroutine. An ask takes the first answer; a further
-// answer, or an answer after the asker's deadline, is a dead letter. The zero Responder answers
-// nobody.
+// Responder answers a request after its handler has returned. It sends only to that request's
+// sender, and may be kept, copied, and used from any goroutine. An ask accepts the first answer; a
+// further answer, or an answer after the asker's deadline, becomes a dead letter. The zero
+// Responder discards answers.
 type Responder[R any] struct {
 	to, from *process
 	carried  wire.Carried

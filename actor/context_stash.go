@@ -55,14 +55,14 @@ func (c *cell) chargeStash() bool {
 		return true
 	}
 	size, l := c.sys.sizeOf(c.msg), c.ownLoad()
-	if len(c.x.stash) == 0 && !l.admitted && l.backlog == 0 {
+	if len(c.x.stash) == 0 && !l.exempt && l.backlog == 0 {
 		l.backlog = c.mailbox.charged()
-		l.admitted = l.backlog > 0
+		l.exempt = l.backlog > 0
 	}
 	if c.sys.account.TakeFor(&l.stash, size, c.msg, size) {
 		return true
 	}
-	own := l.admitted || c.limitKindOf(envelope{msg: c.msg, from: c.from}) != allLimits
+	own := l.exempt || c.limitKindOf(envelope{msg: c.msg, from: c.from}) != allLimits
 	if own {
 		c.sys.account.Force(&l.stash, size)
 	}
@@ -135,7 +135,7 @@ func (c *Context) StashFull() bool {
 	before := cell.ownLoad().stash.Held()
 	fits := cell.chargeStash()
 	cell.sys.account.Release(&cell.x.load.stash, cell.x.load.stash.Held()-before)
-	cell.x.load.admitted = fits // keep the answer valid even if other queues fill up before Stash
+	cell.x.load.exempt = fits // keep the answer valid even if other queues fill up before Stash
 	return !fits
 }
 

@@ -33,7 +33,8 @@
 //   - No limit of a mailbox or of the system drops the runtime's own messages, such as timer ticks,
 //     results of [Go] and the messages of Troupe's protocols. Under a memory limit or
 //     Config.MailboxBytes, one flooded actor can't use up the capacity that the others need. By
-//     default, no message is refused for its size while a third of the memory is free.
+//     default, no message is refused for its size while a third of the memory is free, unless the
+//     memory limit is below 192 MiB.
 //   - An ask fails before its deadline if its handler fails and no other actor may answer, or if
 //     the node that has the request is gone; see [Ask] and [Context.Forward].
 //   - A [Responder] answers only the sender of its request.
@@ -89,7 +90,7 @@ package actor
 // signals its parent, whose turn applies the Supervise option.
 //
 // The default executor (type workers) is a work-stealing pool with one run queue per processor. A
-// receiver usually runs next on its sender's worker. If a handler blocks, a monitor goroutine hands
+// receiver usually runs next on its sender's worker. If a handler blocks, the workerMonitor hands
 // the worker's queue to a spare worker.
 //
 // An ask sends its request with a reply as the sender. Each node that the request reaches keeps an

@@ -90,8 +90,9 @@ type Inspection struct {
 	ActorInfo
 	// Type is the Go type of the actor; empty while it is being restarted.
 	Type string
-	// Stashed is the number of messages in the stash, Timers of pending timers, Watching
-	// of actors that this one watches, and Watchers of those that watch it.
+	// Stashed is the number of messages in the actor's stash, and Timers is the number of its
+	// pending timers. Watching counts the actors that it watches, and Watchers counts those that
+	// watch it.
 	Stashed, Timers, Watching, Watchers int
 	// Behaviours is the height of the actor's stack of behaviours.
 	Behaviours int
@@ -105,10 +106,10 @@ type inspection struct {
 	err  error
 }
 
-// Inspect returns details about an actor of this system, including its own view if it is
-// an [Inspector]. The actor answers before its next message. Inspect waits like an [Ask],
-// and returns [ErrStopped] if the actor has stopped. If the actor's Inspect method
-// panics, Inspect returns the panic as an error and the actor carries on.
+// Inspect returns details about an actor of this system, including the state that the actor exposes
+// if it is an [Inspector]. The actor answers before its next message. Inspect waits like an [Ask],
+// and returns [ErrStopped] if the actor has stopped. If the actor's Inspect method panics, Inspect
+// returns the panic as an error and the actor keeps running.
 func Inspect(ctx context.Context, who Addressable) (Inspection, error) {
 	p := who.PID().p
 	if p == nil {

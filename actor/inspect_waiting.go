@@ -113,8 +113,8 @@ func (c *cell) requestCount() {
 	}
 }
 
-// Backlogs yields those actors of [System.Tree] for which at least the given number of messages wait.
-// It is much cheaper than Tree, and takes a few milliseconds for 100,000 actors.
+// Backlogs is like [System.Tree], but yields only the actors that have least or more waiting
+// messages. It is much cheaper than Tree, and takes a few milliseconds for 100,000 actors.
 func (s *System) Backlogs(least int) iter.Seq[ActorInfo] {
 	return func(yield func(ActorInfo) bool) { s.root.visitBacklogs(0, least, yield) }
 }

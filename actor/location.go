@@ -17,11 +17,13 @@ type Location struct {
 	// system without remoting, and for a virtual ref that every node can serve, such as
 	// an entity or a singleton.
 	Addr string
-	// UID is the incarnation of the system; 0 means whichever incarnation runs at Addr.
+	// UID identifies one run (incarnation) of the actor's system; see [System.UID]. 0 means
+	// whichever system currently runs at Addr.
 	UID uint64
 	// Path is the absolute path of the actor, such as "/user/account".
 	Path string
-	// ID is the incarnation of the actor; 0 means whichever incarnation has the path.
+	// ID distinguishes the actor from others that are spawned at the same path before or after it.
+	// A restart by the supervisor doesn't change the ID. 0 means whichever actor has the path.
 	ID uint64
 }
 

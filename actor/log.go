@@ -63,7 +63,8 @@ type LogLine struct {
 // is called. [System.SetLogLevel] determines which lines are written at all.
 //
 // The goroutines that log wait for f, and may call it concurrently. So f must be quick, and must
-// not log. Lines of a level that has no follower are only counted, not captured.
+// not log. Lines of a level that no caller of FollowLog has requested are only counted, not
+// captured.
 func (s *System) FollowLog(from zerolog.Level, f func(LogLine)) (stop func()) {
 	return s.logging.Follow(from, func(line logging.Line) { f(LogLine(line)) })
 }

@@ -36,7 +36,8 @@ type mailbox struct {
 	// system's account: every 2^(releaseShift-1) messages, or never if it is 0. Only the turn
 	// accesses it.
 	releaseShift uint8
-	// trimmed is the scheduler monitor's period in which trim last ran. Only the turn accesses it.
+	// trimmed is the value of workerMonitor.period when the mailbox last tried to free its buffer.
+	// Only the turn accesses it.
 	trimmed uint16
 	own     atomic.Int32 // number of queued runtime messages, which the bound ignores
 }
@@ -64,8 +65,9 @@ const (
 	flags    = 1<<flagBits - 1
 )
 
-// wakeUp hands a message to an idle actor. If it succeeds, the caller must schedule the
-// turn; if not, the caller must push the message.
+// wakeUp tries the fast path for an idle actor: it stores env in m.first and marks a turn as due.
+// If it returns true, the caller must schedule the turn. Otherwise the caller must push the
+// message.
 func (m *mailbox) wakeUp(env envelope) bool {
 	s := m.state.Load()
 	if s&flags != 0 || !m.state.CompareAndSwap(s, s|due) {
@@ -133,7 +135,8 @@ func (m *mailbox) count(handled uint32) {
 // busy reports whether a turn is running or due.
 func (m *mailbox) busy() bool { return m.state.Load()&(due|shut) == due }
 
-// handled returns how many messages were handled up to the end of the last turn.
+// handled returns the published count of handled messages. A running turn updates that count only
+// when it handles signals and when it finishes, so the result may lag.
 func (m *mailbox) handled() uint64 { return m.state.Load() >> flagBits }
 
 // lock returns the buffer, locked. It creates the buffer if there is none.
@@ -168,14 +171,14 @@ func (m *mailbox) pushFast(env envelope, size int64, a *overload.Account) bool {
 	}
 	b.mu.Lock()
 	n := len(b.in)
-	room := n < cap(b.in) && (size == 0 || b.spend(size, a.Slack()) || b.charge(a, env.msg, size, false))
-	if room {
+	fits := n < cap(b.in) && (size == 0 || b.spend(size, a.Slack()) || b.charge(a, env.msg, size, false))
+	if fits {
 		b.in = b.in[:n+1]
 		b.in[n] = env
 		m.arrive(b, 1)
 	}
 	b.mu.Unlock()
-	return room
+	return fits
 }
 
 // limits holds the limits on count and bytes that are checked when a message enters a mailbox.
@@ -281,8 +284,9 @@ func (m *mailbox) appendAll(envs []envelope, l limits) int {
 	return len(envs)
 }
 
-// appendSegment is appendAll for a full-sized segment. Unless the mailbox is bounded or
-// closed, it keeps the segment and returns an empty one in exchange.
+// appendSegment adds the messages in segment, which has the capacity maxSegment, and returns how
+// many were accepted: all or none. An unbounded mailbox that accepts them keeps segment instead of
+// copying it, and returns an empty segment, other, for the caller to reuse.
 func (m *mailbox) appendSegment(segment []envelope, l limits) (taken int, other []envelope) {
 	if l.most > 0 {
 		return m.appendAll(segment, l), nil
@@ -428,8 +432,8 @@ func (m *mailbox) advance(b *buffer) bool {
 }
 
 // trim frees the buffer if the mailbox is empty, so that an actor doesn't keep the memory of its
-// largest burst forever. It is called at the end of a turn, at most once per period of the
-// scheduler's monitor.
+// largest burst forever. It is called at the end of a turn, at most once for each value of
+// workerMonitor.period.
 func (m *mailbox) trim(period uint16) {
 	m.trimmed = period
 	b := m.buffer.Load()

@@ -55,8 +55,8 @@ func (b *backlog) pass() []envelope {
 }
 
 const (
-	// maxSegment is the size of a full segment, in messages. All mailboxes share a pool
-	// of them: an actor without messages keeps none.
+	// maxSegment is the capacity of a full-sized segment, in messages. These segments are returned
+	// to a shared pool after use, so that idle actors don't keep them.
 	maxSegment = 512
 	// maxSmall is the capacity of the largest segment that a mailbox keeps for reuse. A segment
 	// starts with a capacity of one message, and grows by the factor widening.
@@ -134,8 +134,8 @@ func (b *buffer) exchange(segment []envelope) []envelope {
 	return newSegment()
 }
 
-// advance replaces the consumer's empty segment with the next one. It reports whether the
-// consumer has taken the senders' segments for that.
+// advance replaces the exhausted segment b.out with the next one. It returns true if the turn had
+// no segments left, and has therefore collected those that the senders have filled.
 func (b *buffer) advance() (took bool) {
 	l := b.long
 	switch {

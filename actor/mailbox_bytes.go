@@ -7,9 +7,10 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Sizer is implemented by messages that know their size in bytes. See Config.MailboxBytes. Without
-// such a method, a message counts with the lengths of the strings and slices in its own fields. The
-// method is for messages that keep much data elsewhere, such as in a map or behind a pointer.
+// Sizer is implemented by messages that report their own size in bytes, for Config.MailboxBytes.
+// Without this method, the size is estimated from the lengths of the strings and slices in the
+// message's own fields. Implement it for messages that refer to much data in other ways, such as
+// through a map or a pointer.
 type Sizer interface{ MessageSize() int }
 
 // errOverBudget is the error for a message that is refused because of the system's limit on the
@@ -153,7 +154,7 @@ const maxBatchBytes = 32 << 10
 // batchOf returns how many bytes a mailbox that holds backlog bytes may charge in advance or
 // release late, in order to update the shared account less often.
 func (ch *charges) batchOf(backlog int64) int64 {
-	if ch.account.Limit() < 32*maxBatchBytes { // a small account is exact
+	if ch.account.Limit() < 32*maxBatchBytes { // with a small limit, batching would distort the count
 		return 0
 	}
 	return min(backlog/2, maxBatchBytes)

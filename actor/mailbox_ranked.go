@@ -78,19 +78,19 @@ type priorityQueue struct {
 	mu      sync.Mutex
 	ranked  rankedHeap
 	sent    uint64
-	// epoch counts the stop requests, such as PoisonPill, queued so far. Messages are ordered by it
+	// stopRequests counts the stop requests, such as PoisonPill, queued so far. Messages are ordered by it
 	// before their priority, so that none overtakes a stop request.
-	epoch uint64
-	own   []unranked // the runtime's messages, oldest first
-	late  int        // number of user messages queued after the newest runtime message
-	front []ranked   // unstashed messages; they come before all others
-	room  []*Latch   // latches of the blocked senders, oldest first
+	stopRequests uint64
+	own          []unranked // the runtime's messages, oldest first
+	late         int        // number of user messages queued after the newest runtime message
+	front        []ranked   // unstashed messages; they come before all others
+	blocked      []*Latch   // latches of the blocked senders, oldest first
 	// asking is set if a blocked sender may be sending an Identify. Runtime messages count against
 	// the bound for Identify, so dequeuing one must wake a sender too.
 	asking bool
 	closed bool
 
-	admitting bool // whether lifecycle.MailboxCapacity.Admit has suspended the bound Max
+	boundSuspended bool // whether lifecycle.MailboxCapacity.Admit has suspended the bound Max
 	// markerRank is the priority value of the least urgent message that was waiting when the last
 	// move marker (a lifecycle.Drain with Marker set) arrived.
 	markerRank int
@@ -104,15 +104,15 @@ func newPriorityQueue(m Mailbox) *priorityQueue {
 	return &priorityQueue{Mailbox: m}
 }
 
-// ranked is a user message in a priority mailbox. Messages are sorted by epoch, then by priority,
-// then by order of arrival.
+// ranked is a user message in a priority mailbox. Messages are sorted by the number of stop
+// requests that arrived before them, then by priority, then by order of arrival.
 type ranked struct {
 	envelope
-	epoch    uint64
-	priority int
-	order    uint64
-	size     int64
-	since    time.Time
+	stopRequests uint64
+	priority     int
+	order        uint64
+	size         int64
+	since        time.Time
 }
 
 // unranked is a message of the runtime itself. It is handled after everything that
@@ -138,8 +138,8 @@ func endsActor(msg any) bool {
 type rankedHeap []ranked
 
 func (h rankedHeap) less(i, j int) bool {
-	if h[i].epoch != h[j].epoch {
-		return h[i].epoch < h[j].epoch
+	if h[i].stopRequests != h[j].stopRequests {
+		return h[i].stopRequests < h[j].stopRequests
 	}
 	if h[i].priority != h[j].priority {
 		return h[i].priority < h[j].priority
@@ -196,8 +196,8 @@ func (h rankedHeap) down(i int) bool {
 	return i > from
 }
 
-// rank calls the user's Priority. A panic there must not reach the sender. It runs
-// without any lock held.
+// rank returns the priority of msg, or the lowest priority if Mailbox.Priority panics. That
+// function is user code, so the caller must not hold a lock.
 func (d *priorityQueue) rank(msg any) (p int) {
 	defer func() {
 		if recover() != nil {
@@ -222,7 +222,7 @@ func (d *priorityQueue) push(env envelope, priority int, l limits) (evicted *env
 	} else if size > 0 && !d.account.TakeFor(&d.queue, size, bare(env.msg), size) {
 		return nil, errOverBudget
 	}
-	if d.Max > 0 && len(d.ranked)+len(d.front) >= d.Max && !d.admitting {
+	if d.Max > 0 && len(d.ranked)+len(d.front) >= d.Max && !d.boundSuspended {
 		if d.Overflow == DropOldest {
 			evicted = d.evict()
 		}
@@ -233,7 +233,7 @@ func (d *priorityQueue) push(env envelope, priority int, l limits) (evicted *env
 	}
 	d.sent++
 	d.late++
-	d.ranked.push(d.stamped(ranked{envelope: env, epoch: d.epoch, priority: priority, order: d.sent, size: size}))
+	d.ranked.push(d.stamped(ranked{envelope: env, stopRequests: d.stopRequests, priority: priority, order: d.sent, size: size}))
 	return evicted, nil
 }
 
@@ -257,7 +257,7 @@ func (d *priorityQueue) pushOwn(env envelope) error {
 			d.markerRank = max(d.markerRank, r.priority)
 		}
 	case endsActor(env.msg):
-		d.epoch++
+		d.stopRequests++
 	}
 	return nil
 }
@@ -295,7 +295,9 @@ func (d *priorityQueue) full() bool {
 	return d.Max > 0 && len(d.ranked)+len(d.front)+len(d.own) >= d.Max
 }
 
-// left updates the counts after a ranked message was removed.
+// left is called when the user message r has been removed from the heap. It releases r's bytes, and
+// decrements the number of messages that the next runtime message must wait for. The caller must
+// hold d.mu.
 func (d *priorityQueue) left(r ranked) {
 	d.releaseBytes(r.size)
 	i, _ := slices.BinarySearchFunc(d.own, r.order, func(u unranked, order uint64) int { return cmp.Compare(u.order, order) })
@@ -374,11 +376,11 @@ func (d *priorityQueue) pop() (envelope, bool) {
 	default:
 		return envelope{}, false
 	}
-	if len(d.room) > 0 {
-		d.room[0].Open()
-		d.room = d.room[1:]
+	if len(d.blocked) > 0 {
+		d.blocked[0].Open()
+		d.blocked = d.blocked[1:]
 	}
-	d.asking = d.asking && len(d.room) > 0
+	d.asking = d.asking && len(d.blocked) > 0
 	return next, true
 }
 
@@ -419,10 +421,10 @@ func (d *priorityQueue) close() []envelope {
 		d.releaseBytes(r.size)
 		rest = append(rest, r.envelope)
 	}
-	for _, g := range d.room {
+	for _, g := range d.blocked {
 		g.Open()
 	}
-	d.front, d.own, d.room = nil, nil, nil
+	d.front, d.own, d.blocked = nil, nil, nil
 	return rest
 }
 
@@ -440,7 +442,7 @@ func (d *priorityQueue) await(ask bool) *Latch {
 	if d.closed || waiting < d.Max {
 		g.Open()
 	} else {
-		d.room, d.asking = append(d.room, g), d.asking || ask
+		d.blocked, d.asking = append(d.blocked, g), d.asking || ask
 	}
 	return g
 }
@@ -449,8 +451,8 @@ func (d *priorityQueue) await(ask bool) *Latch {
 func (d *priorityQueue) leave(g *Latch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if i := slices.Index(d.room, g); i >= 0 {
-		d.room = slices.Delete(d.room, i, i+1)
+	if i := slices.Index(d.blocked, g); i >= 0 {
+		d.blocked = slices.Delete(d.blocked, i, i+1)
 	}
 }
 
@@ -459,7 +461,7 @@ func (d *priorityQueue) leave(g *Latch) {
 func (c *cell) deliverWaiting(env envelope, size int64, w *worker) error {
 	deadline := c.sys.clock.Now().Add(c.mailbox.special.Wait)
 	_, ask := untraced(env.msg).(Identify)
-	for c.awaitRoom(deadline, ask, w) {
+	for c.awaitCapacity(deadline, ask, w) {
 		if err := c.push(env, size); err != ErrMailboxFull {
 			return err
 		}
@@ -467,21 +469,21 @@ func (c *cell) deliverWaiting(env envelope, size int64, w *worker) error {
 	return ErrMailboxFull
 }
 
-// awaitRoom waits until a message has left the mailbox, or until the deadline. It returns false if
+// awaitCapacity waits until a message has left the mailbox, or until the deadline. It returns false if
 // the deadline had passed already.
-func (c *cell) awaitRoom(deadline time.Time, ask bool, w *worker) bool {
+func (c *cell) awaitCapacity(deadline time.Time, ask bool, w *worker) bool {
 	wait := deadline.Sub(c.sys.clock.Now())
 	if wait <= 0 {
 		return false
 	}
-	room := c.mailbox.special.await(ask)
-	limit := c.sys.clock.AfterFunc(wait, func() { room.Open() })
+	freed := c.mailbox.special.await(ask)
+	limit := c.sys.clock.AfterFunc(wait, func() { freed.Open() })
 	if w != nil {
 		w.blocking()
 	}
-	c.sys.exec.Wait(room)
+	c.sys.exec.Wait(freed)
 	limit.Stop()
-	c.mailbox.special.leave(room)
+	c.mailbox.special.leave(freed)
 	return true
 }
 

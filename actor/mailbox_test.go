@@ -211,7 +211,7 @@ func TestAnActorKeepsNoRoomItDoesNotNeed(t *testing.T) {
 		pid.Tell("next")
 	}
 	h.release <- struct{}{}
-	sys.own.monitor.period.Add(1)
+	sys.own.workerMonitor.period.Add(1)
 	for range 1000 { // the room is given back when a turn ends, which may be after its answers
 		kept, err := AskAs[bool](t.Context(), pid, any("room"))
 		require.NoError(t, err)

@@ -8,17 +8,18 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Memory is the injected dependency that tells a system how much memory it has. The
-// system uses it to decide how much work to accept. In production it asks Go's runtime;
-// tests and the simulator provide their own. Its methods are safe for concurrent use.
+// Memory reports the memory limit and the memory usage, from which a system decides how much work
+// to accept. The default implementation queries Go's runtime; tests and the simulator provide their
+// own in Config.Memory. Its methods are safe for concurrent use.
 type Memory interface {
 	// Limit returns how many bytes the process may use; 0 means no limit.
 	Limit() int64
 	// Live returns the bytes in use that a garbage collection would not free, according
 	// to the last collection. It neither blocks nor allocates.
 	Live() int64
-	// Collect makes sure that Live reflects recent garbage. It may take a second. The system calls
-	// it when backlogs have grown, and when it waits for memory to be freed.
+	// Collect runs a garbage collection if necessary, so that Live no longer counts memory that has
+	// recently become garbage. It may take a second. The system calls it when backlogs have grown,
+	// and when it waits for memory to be freed.
 	Collect()
 }
 

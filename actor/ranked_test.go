@@ -54,17 +54,17 @@ func TestRankedHeapIsASortedList(t *testing.T) {
 // the runtime with a list that is searched from end to end.
 func TestDisciplineIsASortedList(t *testing.T) {
 	type entry struct {
-		priority, order, epoch int
-		own                    bool
+		priority, order, stopRequests int
+		own                           bool
 	}
 	for seed := range uint64(50) {
 		rnd := rand.New(rand.NewPCG(seed, 2))
 		d := newPriorityQueue(Mailbox{Max: 20, Overflow: DropOldest, Priority: func(msg any) int { return msg.(entry).priority }})
 		d.account = overload.NewAccount(0)
 		var twin []entry
-		epoch, order := 0, 0
+		stopRequests, order := 0, 0
 		less := func(a, b entry) int {
-			return cmp.Or(cmp.Compare(a.epoch, b.epoch), cmp.Compare(a.priority, b.priority), cmp.Compare(a.order, b.order))
+			return cmp.Or(cmp.Compare(a.stopRequests, b.stopRequests), cmp.Compare(a.priority, b.priority), cmp.Compare(a.order, b.order))
 		}
 		pop := func() entry {
 			best := slices.IndexFunc(twin, func(e entry) bool { return e.own })
@@ -84,7 +84,7 @@ func TestDisciplineIsASortedList(t *testing.T) {
 			switch n := rnd.IntN(10); {
 			case n < 5:
 				order++
-				e := entry{priority: rnd.IntN(4), order: order, epoch: epoch}
+				e := entry{priority: rnd.IntN(4), order: order, stopRequests: stopRequests}
 				evicted, err := d.push(envelope{msg: e}, d.rank(e), limits{})
 				require.NoError(t, err)
 				if evicted != nil {
@@ -99,13 +99,13 @@ func TestDisciplineIsASortedList(t *testing.T) {
 			case n < 7 && rnd.IntN(4) == 0:
 				order++
 				require.NoError(t, d.pushOwn(envelope{msg: Kill{}}))
-				twin = append(twin, entry{order: order, own: true, epoch: -1})
-				epoch++
+				twin = append(twin, entry{order: order, own: true, stopRequests: -1})
+				stopRequests++
 			case len(twin) > 0:
 				env, ok := d.pop()
 				require.True(t, ok)
 				want := pop()
-				if want.epoch < 0 {
+				if want.stopRequests < 0 {
 					require.Equal(t, Kill{}, env.msg, "seed %d", seed)
 				} else {
 					require.Equal(t, want, env.msg, "seed %d", seed)

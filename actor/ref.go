@@ -55,9 +55,9 @@ func (r Ref[M]) Tell(msg M) {
 // cancellation are ignored.
 func (r Ref[M]) TellContext(ctx context.Context, msg M) { r.p.tellWith(ctx, msg) }
 
-// TryTell is Tell that returns an error if the message is refused at once:
-// [ErrMailboxFull], [ErrStopped], [ErrNoRecipient] or [ErrBackpressure]. nil does not
-// mean that the message will be handled.
+// TryTell is like [Ref.Tell], but returns an error if the message is refused at once:
+// [ErrMailboxFull], [ErrStopped], [ErrNoRecipient] or [ErrBackpressure]. A nil error doesn't
+// guarantee that the message will be handled.
 func (r Ref[M]) TryTell(msg M) error {
 	if r.p == nil {
 		return ErrNoRecipient
@@ -65,7 +65,8 @@ func (r Ref[M]) TryTell(msg M) error {
 	return r.p.tryTell(msg)
 }
 
-// TellFrom is TryTell with a sender, which receives the answer.
+// TellFrom is like [Ref.TryTell], but names sender as the message's sender, so that replies go to
+// it.
 func (r Ref[M]) TellFrom(msg M, sender Addressable) error {
 	if r.p == nil {
 		return ErrNoRecipient
@@ -91,8 +92,8 @@ func Narrow[M any](pid PID) Ref[M] { return Ref[M](pid) }
 // IsZero reports whether the ref is the zero Ref.
 func (r Ref[M]) IsZero() bool { return r.p == nil }
 
-// System returns the system that made the ref, also if the actor lives on another node. It returns nil
-// for the zero Ref.
+// System returns the local system that created the ref, even if the actor is on another node. It
+// returns nil for the zero Ref.
 func (r Ref[M]) System() *System {
 	if r.p == nil {
 		return nil
@@ -101,7 +102,7 @@ func (r Ref[M]) System() *System {
 }
 
 // Location returns the actor's full address. It returns the zero Location for the zero Ref.
-func (r Ref[M]) Location() Location { return r.p.whereabouts() }
+func (r Ref[M]) Location() Location { return r.p.locationOrZero() }
 
 // Path returns the actor's path in its system. It is empty for the zero Ref.
 func (r Ref[M]) Path() string { return r.Location().Path }
@@ -119,7 +120,7 @@ func (r Ref[M]) String() string { return r.p.text() }
 // methods below. p may be nil in all of them.
 
 //go:noinline
-func (p *process) whereabouts() Location {
+func (p *process) locationOrZero() Location {
 	if p == nil {
 		return Location{}
 	}

@@ -39,7 +39,7 @@ func (p *process) tellAnonymously(msg any) {
 		_ = c.deliver(envelope{msg: msg}) // a failed delivery is already a dead letter
 		return
 	}
-	_ = p.tell(envelope{msg: msg}, false, nil) // as above
+	_ = p.tell(envelope{msg: msg}, false, nil) // a failed delivery is already a dead letter
 }
 
 // tellWith implements [Ref.TellContext]. p may be nil.
@@ -55,8 +55,8 @@ func (p *process) tryTell(msg any) error {
 }
 
 // tell delivers env with backpressure: it blocks while the connection or buffer for the receiver is
-// full. Senders block for those nowhere else. If atOnce is true, it doesn't block on a full
-// mailbox. w is the worker that runs the sender's turn, or nil.
+// full. No other function of this package waits for a connection or buffer. If atOnce is true, tell
+// doesn't block on a full mailbox. w is the worker that runs the sender's turn, or nil.
 func (p *process) tell(env envelope, atOnce bool, w *worker) error {
 	remote, isRemote := p.t.(*remoteTarget)
 	if isRemote { // outside the loop, so that the tracer sees the message only once

@@ -61,7 +61,8 @@ func (s *askStripe) evict(t *remoteTarget) {
 	interned(&s.evicted).GetOrMake(t.loc, func() *process { return &t.process })
 }
 
-// answered removes an ask that is about to be answered: it won't be used again.
+// answered removes the ask at loc from the stripe's strongly held asks. It is called just before
+// the answer is sent.
 func (s *askStripe) answered(loc *Location) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,8 +89,8 @@ func (h *heldAsks) at(loc *Location) **remoteTarget {
 	}
 	first, mask := id/askStripes, uint64(len(places)-1)
 	for k := range uint64(asksNearby) {
-		// Another node may claim the same UID and ID, so compare all of loc, unless it is the ask's
-		// own.
+		// Another node may use the same UID and ID, so compare the whole location. The comparison
+		// is skipped if loc points to the ask's own field.
 		if p := &places[(first+k)&mask]; *p != nil && (*p).loc.ID == id && (&(*p).loc == loc || (*p).loc == *loc) {
 			return p
 		}
@@ -140,7 +141,7 @@ func (h *heldAsks) grow(evict func(*remoteTarget)) {
 	old := h.places
 	h.places = make([]*remoteTarget, max(2*len(old), asksFirst))
 	for _, t := range old {
-		if t != nil && !h.put(t) { // rare: all its new places are taken
+		if t != nil && !h.put(t) { // rare: all slots in its probe sequence are taken
 			evict(t)
 		}
 	}

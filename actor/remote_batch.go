@@ -1,11 +1,11 @@
 package actor
 
-// batchMax is how many messages a batch copies into the mailbox at most. Beyond that, it
-// fills whole mailbox segments and hands them over.
+// batchMax is the maximum number of messages that a batch copies into the mailbox. Further messages
+// are collected in mailbox segments, which the mailbox can adopt without copying.
 const batchMax = 32
 
-// batch holds messages that have arrived in a row for the same actor. They go into its
-// mailbox together.
+// batch holds consecutive messages that a connection has received for the same actor, so that they
+// can be added to its mailbox in one step.
 type batch struct {
 	to   *process
 	few  []envelope
@@ -90,8 +90,8 @@ func (b *batch) deliverMany() {
 	b.many = b.many[:0]
 }
 
-// deliverEach delivers messages one by one, to whatever the ref leads to by now. It doesn't wait for
-// a full mailbox, because the connection serves other actors too.
+// deliverEach delivers envs one by one to the current target of the ref b.to. It doesn't wait for a
+// full mailbox, because the connection serves other actors too.
 func (b *batch) deliverEach(envs []envelope) {
 	for len(envs) > 0 { // a Handler that panics loses one message, not the connection
 		b.to.sys.contain("Handler.Deliver", func() {

@@ -85,7 +85,7 @@ func (p *Port) SetAskTimes(asker PID, arrived time.Time, remaining time.Duration
 	if asker.p == nil {
 		return
 	}
-	if t, ok := asker.p.t.(*remoteTarget); ok && t.ask != nil && !t.ask.claimed.Swap(true) {
+	if t, ok := asker.p.t.(*remoteTarget); ok && t.ask != nil && !t.ask.deadlineTaken.Swap(true) {
 		t.ask.deadline, t.ask.timeLimit = arrived.Add(remaining), remaining
 		t.ask.limited.Store(true)
 	} else if a := askScopeOf(asker.p); a != nil {
@@ -93,9 +93,9 @@ func (p *Port) SetAskTimes(asker PID, arrived time.Time, remaining time.Duration
 	}
 }
 
-// Deliver hands a user message from another node to the actor at path; id 0 means
-// whichever incarnation has the path. msg may carry a trace; see [WithTrace]. A message
-// that can't be delivered becomes a dead letter.
+// Deliver delivers a user message from another node to the local actor at path. id is the actor's
+// [Location.ID], or 0 for whichever actor has the path. msg may carry a trace; see [WithTrace]. A
+// message that can't be delivered becomes a dead letter.
 func (p *Port) Deliver(path string, id uint64, msg any, from PID) {
 	p.sys.local(path, id).t.deliver(envelope{msg: msg, from: from.p})
 }
@@ -154,8 +154,8 @@ func (r runtimeOf) NodeEnded(addr string, uid uint64, end wire.NodeEnd) {
 	r.sys.abandonAsks(nodeKey{addr, uid}, end)
 }
 
-// Watched reports whether an actor here watches an actor of the given incarnation of a
-// node.
+// Watched reports whether any local actor watches an actor on the incarnation uid of the node at
+// addr.
 func (p *Port) Watched(addr string, uid uint64) bool { return p.sys.remoteWatches.watched(addr, uid) }
 
 // Lost counts n messages as dropped for [DropConnectionLost]: the connection ended before

@@ -27,13 +27,14 @@ type remoteTarget struct {
 // remoteAsk is an ask on another node. Its deadline arrives with the request.
 type remoteAsk struct {
 	target remoteTarget
-	// claimed is set by the one goroutine that may write the ask's deadline. That goroutine sets
-	// limited afterwards, to show that the deadline can be read.
-	claimed, limited atomic.Bool
+	// deadlineTaken is set by the one goroutine that may write the ask's deadline. That goroutine
+	// sets limited afterwards, to show that the deadline can be read.
+	deadlineTaken, limited atomic.Bool
 	askScope
 }
 
-// known returns the scope if the deadline has arrived, and otherwise nil. a may be nil.
+// known returns the state of the remote ask, or nil if this node hasn't received the ask's
+// deadline. a may be nil.
 func (a *remoteAsk) known() *askScope {
 	if a == nil || !a.limited.Load() {
 		return nil
@@ -157,9 +158,9 @@ func (r *remoteRefs) intern(loc *Location, make func() *process) *process {
 	return interned(&r.actors).GetOrMake(*loc, make)
 }
 
-// RefOf returns the ref to the actor at loc: here, on another node, or virtual. An ID of
-// 0 means whichever incarnation has the path when a message arrives. If loc is in this
-// system and no such actor exists, messages to the ref become dead letters.
+// RefOf returns the ref for loc, which may be a local actor, an actor on another node, or a virtual
+// ref. If loc.ID is 0, each message goes to whichever actor has the path when the message arrives.
+// If loc is in this system and the actor doesn't exist, messages to the ref become dead letters.
 func (s *System) RefOf(loc Location) PID {
 	if loc == (Location{}) {
 		return PID{}
@@ -208,8 +209,8 @@ func (s *System) RefAt(addr, path string) PID {
 	return s.RefOf(Location{System: s.name, Addr: addr, Path: path, UID: s.uidFor(addr)})
 }
 
-// uidFor returns the incarnation of the node at addr if it is this one, and otherwise 0
-// for unknown.
+// uidFor returns this system's UID if addr is its own address. Otherwise it returns 0, which means
+// that the UID is unknown.
 func (s *System) uidFor(addr string) uint64 {
 	if addr == s.Addr() {
 		return s.uid
@@ -247,8 +248,8 @@ func (s *System) resolve(path string) (pid PID, ok bool) {
 	return pid, ok
 }
 
-// local returns the actor of this system at path; id 0 means whichever incarnation has
-// the path. If there is none, messages to the returned process become dead letters.
+// local returns the actor of this system with the given path and id. An id of 0 matches whichever
+// actor has the path. If there is no match, messages to the returned process become dead letters.
 func (s *System) local(path string, id uint64) *process {
 	if rest, ok := strings.CutPrefix(path, tempPrefix); ok {
 		if n, err := strconv.ParseUint(strings.TrimPrefix(rest, lastingMark), 36, 64); err == nil {
@@ -361,9 +362,9 @@ func (s *System) ParseRef(text string) (PID, error) {
 	var err error
 	var hasAddr bool
 	loc.System, loc.Addr, hasAddr = strings.Cut(rest[:slash], "@")
-	path, id, incarnation := strings.Cut(rest[slash:], "#")
+	path, id, hasID := strings.Cut(rest[slash:], "#")
 	loc.Path = path
-	if incarnation {
+	if hasID {
 		if loc.ID, err = strconv.ParseUint(id, 10, 64); err == nil && loc.ID == 0 {
 			err = errors.New("the number of an actor must be above 0")
 		}

@@ -36,48 +36,48 @@ func (Pinned) applySpawn(o *options) { o.pinned = true }
 
 const dedicatedGoroutines = 16
 
-// inLane reports whether the actor is [Dedicated] or [Pinned], and so runs on a [lane] instead of
-// the shared workers.
-func (o *options) inLane() bool { return o.pinned || o.dedicated != nil }
+// inBulkhead reports whether the actor is [Dedicated] or [Pinned], and so runs on a [bulkhead]
+// instead of the shared workers.
+func (o *options) inBulkhead() bool { return o.pinned || o.dedicated != nil }
 
-// lane is a run queue with its own goroutines. It serves one [Dedicated] class or one [Pinned]
+// bulkhead is a run queue with its own goroutines. It serves one [Dedicated] class or one [Pinned]
 // actor.
-type lane struct {
+type bulkhead struct {
 	p      *workers
 	most   int
 	pinned bool
-	wake   chan struct{} // wakes the goroutine of a pinned lane
+	wake   chan struct{} // wakes the goroutine of a Pinned actor
 
 	mu      sync.Mutex // guards ready, running, usage and idle
 	ready   fifo
 	running int
 	usage   usage
-	idle    bool // whether the goroutine of a pinned lane is sleeping
+	idle    bool // whether the goroutine of a Pinned actor is sleeping
 }
 
-type lanes struct {
+type bulkheads struct {
 	mu sync.Mutex
-	m  map[string]*lane
+	m  map[string]*bulkhead
 }
 
-// lane returns the run queue for an actor with the options o: a new one if it is [Pinned], or that
+// bulkhead returns the run queue for an actor with the options o: a new one if it is [Pinned], or that
 // of its class if it is [Dedicated]. It returns nil for other actors, and if the system has a
 // custom executor.
-func (s *System) lane(o *options) *lane {
+func (s *System) bulkhead(o *options) *bulkhead {
 	switch {
-	case s.own == nil || !o.inLane():
+	case s.own == nil || !o.inBulkhead():
 		return nil
 	case o.pinned:
-		return &lane{p: s.own, most: 1, pinned: true, wake: make(chan struct{}, 1)}
+		return &bulkhead{p: s.own, most: 1, pinned: true, wake: make(chan struct{}, 1)}
 	}
-	l := &s.own.lanes
+	l := &s.own.bulkheads
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.m == nil {
-		l.m = map[string]*lane{}
+		l.m = map[string]*bulkhead{}
 	}
 	if l.m[o.dedicated.Class] == nil {
-		l.m[o.dedicated.Class] = &lane{p: s.own, most: cmp.Or(o.dedicated.Goroutines, dedicatedGoroutines)}
+		l.m[o.dedicated.Class] = &bulkhead{p: s.own, most: cmp.Or(o.dedicated.Goroutines, dedicatedGoroutines)}
 	}
 	return l.m[o.dedicated.Class]
 }
@@ -88,15 +88,15 @@ func (s *System) checkClass(d *Dedicated) error {
 	if d == nil || d.Goroutines == 0 || s.own == nil {
 		return nil
 	}
-	s.own.lanes.mu.Lock()
-	defer s.own.lanes.mu.Unlock()
-	if l := s.own.lanes.m[d.Class]; l != nil && l.most != d.Goroutines {
+	s.own.bulkheads.mu.Lock()
+	defer s.own.bulkheads.mu.Unlock()
+	if l := s.own.bulkheads.m[d.Class]; l != nil && l.most != d.Goroutines {
 		return fmt.Errorf("Dedicated class %q has %d goroutines already: use the same number for all its actors, or leave Goroutines at 0", d.Class, l.most)
 	}
 	return nil
 }
 
-func (l *lane) push(c *cell) {
+func (l *bulkhead) push(c *cell) {
 	l.mu.Lock()
 	l.ready.push(c)
 	start, wakeUp := l.running < l.most, l.idle
@@ -117,8 +117,8 @@ func (l *lane) push(c *cell) {
 }
 
 // next removes and returns the next runnable cell. If there is none, it returns nil, and the
-// calling goroutine must exit or, in a pinned lane, wait on l.wake.
-func (l *lane) next() *cell {
+// calling goroutine must exit or, if it serves a [Pinned] actor, wait on l.wake.
+func (l *bulkhead) next() *cell {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.ready.pop()
@@ -134,7 +134,7 @@ func (l *lane) next() *cell {
 }
 
 // run runs cells until the queue is empty.
-func (l *lane) run() {
+func (l *bulkhead) run() {
 	w, alive := l.p.newWorker(), true
 	w.setGoroutine()
 	defer func() {
@@ -148,13 +148,13 @@ func (l *lane) run() {
 			alive = false
 			return
 		}
-		w.turnInLane(c)
+		w.turnInBulkhead(c)
 	}
 }
 
 // runPinned runs one cell until it has stopped. The goroutine never unlocks its thread,
 // so the thread ends with it.
-func (l *lane) runPinned() {
+func (l *bulkhead) runPinned() {
 	runtime.LockOSThread()
 	w, alive := l.p.newWorker(), true
 	w.setGoroutine()
@@ -169,7 +169,7 @@ func (l *lane) runPinned() {
 			<-l.wake
 			continue
 		}
-		w.turnInLane(c)
+		w.turnInBulkhead(c)
 		alive = c.phase != stopped
 	}
 }

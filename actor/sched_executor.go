@@ -11,8 +11,8 @@ type Task interface {
 	Run()
 }
 
-// Executor is the injected dependency for scheduling: everything that runs in a system is
-// run by its executor. Implementations are safe for concurrent use.
+// Executor schedules all work of a system: the turns of actors, and background functions. Tests and
+// the simulator provide their own in Config.Executor. Implementations are safe for concurrent use.
 type Executor interface {
 	// Schedule runs t once, soon, and never inside the call itself. A task that is
 	// scheduled again while it is running may overlap with itself; the actors of this
@@ -43,8 +43,8 @@ type Latch struct {
 // notifications holds the callbacks that a latch calls when it opens. It has inline storage for
 // one, which is all that most latches need.
 type notifications struct {
-	calls []func()
-	room  [1]func()
+	calls  []func()
+	inline [1]func()
 }
 
 // Open opens the latch permanently. It reports whether this call opened it; further calls
@@ -154,7 +154,7 @@ func (g *Latch) Notify(f func()) {
 	if !g.open {
 		if g.notify == nil {
 			g.notify = &notifications{}
-			g.notify.calls = g.notify.room[:0]
+			g.notify.calls = g.notify.inline[:0]
 		}
 		g.notify.calls = append(g.notify.calls, f)
 		g.mu.Unlock()

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// monitor is the goroutine that detects blocked workers. It periodically checks for run queues that
+// workerMonitor is the goroutine that detects blocked workers. It periodically checks for run queues that
 // have work but make no progress, and hands them to spare workers.
-type monitor struct {
-	p      *workers
-	wake   chan struct{}
-	parked atomic.Bool
-	// requested counts the spare workers that the monitor has woken or created, but that aren't
-	// running yet.
+type workerMonitor struct {
+	p        *workers
+	wake     chan struct{}
+	sleeping atomic.Bool
+	// requested counts the spare workers that the worker monitor has woken or created, but that
+	// aren't running yet.
 	requested atomic.Int32
 	// period is incremented about once a second while there is work. A mailbox tries to free its
 	// buffer at most once per period.
@@ -22,22 +22,23 @@ type monitor struct {
 
 const (
 	monitorPeriod = time.Millisecond
-	// After replacing a blocked worker, the monitor performs monitorFastChecks checks at this
-	// shorter interval, because other handlers are likely to block too.
+	// After replacing a blocked worker, the worker monitor performs monitorFastChecks checks at
+	// this shorter interval, because other handlers are likely to block too.
 	monitorFastPeriod = 50 * time.Microsecond
 	monitorFastChecks = 10
-	// maxMonitorBurst limits how many waiting cells the monitor starts on spare workers in one
-	// check. That number doubles with each consecutive check that finds a stalled queue.
+	// maxMonitorBurst limits how many waiting cells the worker monitor starts on spare workers in
+	// one check. That number doubles with each consecutive check that finds a stalled queue.
 	maxMonitorBurst = 64
-	// monitorIdle is the number of consecutive checks without waiting work after which the monitor
-	// goes to sleep.
+	// monitorIdle is the number of consecutive checks without waiting work after which the worker
+	// monitor goes to sleep.
 	monitorIdle = 10
-	// checksPerPeriod is the number of checks after which monitor.period is incremented.
+	// checksPerPeriod is the number of checks for blocked workers after which workerMonitor.period
+	// is incremented.
 	checksPerPeriod = 1000
 )
 
-func (m *monitor) wakeUp() {
-	if m.parked.CompareAndSwap(true, false) {
+func (m *workerMonitor) wakeUp() {
+	if m.sleeping.CompareAndSwap(true, false) {
 		select {
 		case m.wake <- struct{}{}:
 		default: // a wake-up is already pending
@@ -45,13 +46,14 @@ func (m *monitor) wakeUp() {
 	}
 }
 
-func (m *monitor) loop() {
+func (m *workerMonitor) loop() {
 	fastChecks, burst, checks := 0, 0, 0
 	for idle := monitorIdle; ; {
 		if idle >= monitorIdle {
-			m.parked.Store(true)
-			// Work that arrived just before this saw no parked monitor and didn't wake it.
-			if !m.pending() && !m.closed() || !m.parked.CompareAndSwap(true, false) {
+			m.sleeping.Store(true)
+			// Check again after setting the flag. A sender that added work just before saw this
+			// goroutine as awake, and sent no wake-up.
+			if !m.pending() && !m.closed() || !m.sleeping.CompareAndSwap(true, false) {
 				m.sleep()
 			}
 			idle = 0
@@ -93,17 +95,17 @@ func (m *monitor) loop() {
 
 // sleep blocks until wakeUp is called. If a turn is running, it also sets a timer, so that the
 // watchdog can check whether that turn has become slow.
-func (m *monitor) sleep() {
+func (m *workerMonitor) sleep() {
 	if m.p.watchdog.needed() {
 		defer time.AfterFunc(m.p.watchdog.limit/checksPerLimit, m.wakeUp).Stop()
 	}
 	<-m.wake
 }
 
-func (m *monitor) closed() bool { return m.p.closed.Load() }
+func (m *workerMonitor) closed() bool { return m.p.closed.Load() }
 
 // pending reports whether any cell is waiting to run.
-func (m *monitor) pending() bool {
+func (m *workerMonitor) pending() bool {
 	if m.p.available() {
 		return true
 	}
@@ -118,19 +120,19 @@ func (m *monitor) pending() bool {
 // allIdle reports whether all workers are asleep, and none has begun a turn between the last two
 // checks. The monitor then sleeps at once. Otherwise each timer in an idle system would cause
 // monitorIdle further wake-ups of the process.
-func (m *monitor) allIdle() bool {
+func (m *workerMonitor) allIdle() bool {
 	return !slices.ContainsFunc(m.p.queues, func(q *queue) bool { return !q.still || q.busy.Load() })
 }
 
 // needed reports whether work is waiting for this queue's worker: work in its own queue,
 // or any work if there is no sleeping worker to wake.
-func (m *monitor) needed(q *queue) bool {
+func (m *workerMonitor) needed(q *queue) bool {
 	return q.next.Load() != nil || q.waiting.Load() > 0 || !m.p.sleepers.any() && m.p.available()
 }
 
 // mark determines which queues have begun a turn since the previous check. It sets a flag on each
 // queue, which the worker clears when it begins a turn. This costs the workers almost nothing.
-func (m *monitor) mark() {
+func (m *workerMonitor) mark() {
 	for _, q := range m.p.queues {
 		q.still = q.checked.Swap(true)
 		if !q.still {
@@ -142,7 +144,7 @@ func (m *monitor) mark() {
 // replaceBlocked hands every stalled queue to a spare worker, and reports whether there was such a
 // queue. It does nothing while spare workers from an earlier check are still waiting for a
 // processor, because additional workers couldn't run either.
-func (m *monitor) replaceBlocked() (took bool) {
+func (m *workerMonitor) replaceBlocked() (took bool) {
 	if m.requested.Load() > 0 {
 		return false
 	}

@@ -13,7 +13,7 @@ func (w *worker) blocking() {
 }
 
 // takeOver transfers q from its blocked owner, from, to a spare worker. requested is true if the
-// caller is the monitor.
+// caller is the [workerMonitor].
 func (p *workers) takeOver(q *queue, from *worker, requested bool) {
 	w, fresh := p.spareWorker()
 	if w == nil {
@@ -36,7 +36,7 @@ func (p *workers) giveBack(w *worker) {
 	}
 	p.mu.Unlock()
 	if closed {
-		w.wake <- struct{}{} // it wakes up and ends
+		w.wake <- struct{}{} // the worker sees that the executor is closed, and exits
 	}
 }
 
@@ -57,11 +57,11 @@ func (p *workers) spareWorker() (w *worker, fresh bool) {
 }
 
 // put sets the spare worker w running. It starts a goroutine if fresh is true, and otherwise wakes
-// the existing one. requested is true if the caller is the monitor.
+// the existing one. requested is true if the caller is the [workerMonitor].
 func (w *worker) put(fresh, requested bool) {
 	if requested {
 		w.requested = true
-		w.p.monitor.requested.Add(1)
+		w.p.workerMonitor.requested.Add(1)
 	}
 	if fresh {
 		w.p.goroutines.Go(w.loop)
@@ -88,12 +88,12 @@ func (q *queue) pass(from, to *worker) bool {
 	return true
 }
 
-// noteStarted decrements the monitor's count of spare workers that aren't running yet, if the
-// monitor requested w.
+// noteStarted decrements the count of spare workers that aren't running yet, if the [workerMonitor]
+// requested w.
 func (w *worker) noteStarted() {
 	if w.requested {
 		w.requested = false
-		w.p.monitor.requested.Add(-1)
+		w.p.workerMonitor.requested.Add(-1)
 	}
 }
 
@@ -115,8 +115,8 @@ func (w *worker) becomeSpare() bool {
 	return w.sleep()
 }
 
-// takeAssigned returns and clears the single cell that the monitor has assigned to this spare
-// worker, or returns nil.
+// takeAssigned returns and clears the single cell that the [workerMonitor] has assigned to this
+// spare worker, or returns nil.
 func (w *worker) takeAssigned() *cell {
 	c := w.assigned
 	if c != nil {

@@ -11,7 +11,7 @@ import (
 func stuckWorkers(spares int) (*workers, *queue) {
 	p := &workers{sleepers: make(sleepers, 1)}
 	p.inbox.init(1)
-	p.monitor.p, p.watchdog.p = p, p
+	p.workerMonitor.p, p.watchdog.p = p, p
 	q := &queue{still: true}
 	q.owner.Store(p.newWorker())
 	q.owner.Load().queue = q
@@ -27,15 +27,15 @@ func stuckWorkers(spares int) (*workers, *queue) {
 func TestMonitorWaitsForTheWorkersItHasPutToWork(t *testing.T) {
 	p, q := stuckWorkers(1)
 	stuck, spare := q.owner.Load(), p.spare[0]
-	p.monitor.requested.Store(1)
-	require.False(t, p.monitor.replaceBlocked())
+	p.workerMonitor.requested.Store(1)
+	require.False(t, p.workerMonitor.replaceBlocked())
 	require.Same(t, stuck, q.owner.Load())
-	p.monitor.requested.Store(0)
-	require.True(t, p.monitor.replaceBlocked())
+	p.workerMonitor.requested.Store(0)
+	require.True(t, p.workerMonitor.replaceBlocked())
 	require.Same(t, spare, q.owner.Load())
-	require.EqualValues(t, 1, p.monitor.requested.Load())
+	require.EqualValues(t, 1, p.workerMonitor.requested.Load())
 	require.True(t, spare.sleep())
-	require.Zero(t, p.monitor.requested.Load())
+	require.Zero(t, p.workerMonitor.requested.Load())
 }
 
 func TestWhoBlocksDoesNotKeepTheMonitorWaiting(t *testing.T) {
@@ -43,7 +43,7 @@ func TestWhoBlocksDoesNotKeepTheMonitorWaiting(t *testing.T) {
 	spare := p.spare[0]
 	q.owner.Load().blocking()
 	require.Same(t, spare, q.owner.Load())
-	require.Zero(t, p.monitor.requested.Load())
+	require.Zero(t, p.workerMonitor.requested.Load())
 }
 
 func TestSpareWorkerRunsACellAside(t *testing.T) {
@@ -51,7 +51,7 @@ func TestSpareWorkerRunsACellAside(t *testing.T) {
 	spare, waiting := p.spare[0], q.ready.cells[0]
 	p.runExtra(3)
 	require.Empty(t, p.spare)
-	require.EqualValues(t, 1, p.monitor.requested.Load())
+	require.EqualValues(t, 1, p.workerMonitor.requested.Load())
 	require.True(t, spare.sleep())
 	require.Same(t, waiting, spare.find())
 	require.Nil(t, spare.takeAssigned())
@@ -70,11 +70,11 @@ func TestSpareWorkerThatIsGivenBackTooLateEnds(t *testing.T) {
 
 func TestMonitorIsAtRestOnlyIfNoWorkerRunsOrHasJustRun(t *testing.T) {
 	p, q := stuckWorkers(0)
-	require.False(t, p.monitor.allIdle(), "a turn is running")
+	require.False(t, p.workerMonitor.allIdle(), "a turn is running")
 	q.busy.Store(false)
 	q.owner.Load().begin(&cell{})
-	p.monitor.mark()
-	require.False(t, p.monitor.allIdle(), "a turn began since the last look")
-	p.monitor.mark()
-	require.True(t, p.monitor.allIdle())
+	p.workerMonitor.mark()
+	require.False(t, p.workerMonitor.allIdle(), "a turn began since the last look")
+	p.workerMonitor.mark()
+	require.True(t, p.workerMonitor.allIdle())
 }

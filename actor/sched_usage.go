@@ -31,10 +31,10 @@ func (s *System) Dispatchers() []DispatcherStats {
 		return nil
 	}
 	all := []DispatcherStats{s.own.dispatcher(s.clock)}
-	l := &s.own.lanes
+	l := &s.own.bulkheads
 	l.mu.Lock()
-	for class, lane := range l.m { //det:ok sorted below
-		all = append(all, lane.dispatcher(class, s.clock))
+	for class, bulkhead := range l.m { //det:ok sorted below
+		all = append(all, bulkhead.dispatcher(class, s.clock))
 	}
 	l.mu.Unlock()
 	slices.SortFunc(all, func(a, b DispatcherStats) int { return cmp.Compare(a.Name, b.Name) })
@@ -106,7 +106,7 @@ func (r *idleTimes) busy(clock Clock, queues []*queue) time.Duration {
 	return r.last
 }
 
-func (l *lane) dispatcher(class string, clock Clock) DispatcherStats {
+func (l *bulkhead) dispatcher(class string, clock Clock) DispatcherStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return DispatcherStats{Name: "dedicated/" + class, Goroutines: l.most, Waiting: l.ready.len(), Busy: l.usage.read(clock, l.running)}

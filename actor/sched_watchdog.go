@@ -30,22 +30,22 @@ type SlowTurn struct {
 }
 
 // watchdog detects handlers that run longer than Config.SlowTurn. It adds almost nothing to the
-// cost of a turn: a worker only records its current cell, and the monitor goroutine samples the
-// workers periodically.
+// cost of a turn: a worker only records its current cell, and the goroutine of the [workerMonitor]
+// samples the workers periodically.
 type watchdog struct {
 	p     *workers
 	limit time.Duration
 
 	mu          sync.Mutex
-	inLane      map[*worker]*turnWatch // running turns of the workers that own no run queue
+	queueless   map[*worker]*turnWatch // running turns of the workers that own no run queue
 	profiling   bool                   // whether a goroutine profile is being taken
 	nextProfile time.Time              // earliest time for the next goroutine profile
 	// budget grows with each slow turn. A profile is taken only once the budget covers the number
 	// of goroutines in the process.
 	budget int
 
-	// queues holds the watched turn of each run queue. Only the monitor goroutine accesses this
-	// field and those below.
+	// queues holds the watched turn of each run queue. Only the goroutine of the [workerMonitor]
+	// accesses this field and those below.
 	queues       []turnWatch
 	last         time.Time // time of the last check for slow turns
 	logged       int       // number of slow turns logged since suppressedAt
@@ -125,13 +125,13 @@ func (d *watchdog) follow(w *worker) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.inLane == nil {
-		d.inLane = map[*worker]*turnWatch{}
+	if d.queueless == nil {
+		d.queueless = map[*worker]*turnWatch{}
 	}
 	v := w.watchOf(w.current.Load(), time.Now())
-	d.inLane[w] = &v
-	if d.p.monitor.parked.Load() {
-		d.p.monitor.wakeUp() // never blocks
+	d.queueless[w] = &v
+	if d.p.workerMonitor.sleeping.Load() {
+		d.p.workerMonitor.wakeUp() // never blocks
 	}
 }
 
@@ -142,7 +142,7 @@ func (d *watchdog) end(w *worker) {
 		return
 	}
 	d.mu.Lock()
-	delete(d.inLane, w)
+	delete(d.queueless, w)
 	d.mu.Unlock()
 }
 
@@ -159,7 +159,7 @@ func (d *watchdog) needed() bool {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, v := range d.inLane { //det:ok any one will do
+	for _, v := range d.queueless { //det:ok any one will do
 		if !v.settled() {
 			return true
 		}
@@ -192,7 +192,7 @@ func (d *watchdog) check() {
 			found.check(v, now, d.limit)
 		}
 	}
-	d.checkLanes(now, &found)
+	d.checkQueueless(now, &found)
 	for _, c := range found.running {
 		c.requestCount()
 	}
@@ -205,7 +205,7 @@ func (d *watchdog) check() {
 func (d *watchdog) keepReported(old *turnWatch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, v := range d.inLane { //det:ok each is changed by itself
+	for _, v := range d.queueless { //det:ok each is changed by itself
 		if v.cell == old.cell && v.handled == old.handled {
 			v.reported = true
 		}
@@ -220,10 +220,10 @@ func (q *queue) running() *cell {
 	return q.owner.Load().current.Load()
 }
 
-func (d *watchdog) checkLanes(now time.Time, found *turnsFound) {
+func (d *watchdog) checkQueueless(now time.Time, found *turnsFound) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for w, v := range d.inLane { //det:ok sorted by the caller
+	for w, v := range d.queueless { //det:ok sorted by the caller
 		if current := w.current.Load(); current == nil || current != v.cell {
 			*v = w.watchOf(current, now)
 		} else if now.Sub(v.since) >= d.limit/checksPerLimit {
@@ -240,7 +240,7 @@ func (d *watchdog) report(now time.Time, slow []turnWatch) {
 	}
 	loud := min(len(slow), slowTurnsLogged-d.logged)
 	d.logged += loud
-	d.p.Go(func() { // the monitor must wait neither for the profile nor for a subscriber's mailbox
+	d.p.Go(func() { // the worker monitor must not wait for the profile or for a subscriber
 		var stacks turnStacks
 		if profile {
 			stacks = takeTurnStacks()

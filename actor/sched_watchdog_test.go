@@ -32,8 +32,8 @@ func TestATurnThatBeginsAfterTheLossOfItsQueueIsWatched(t *testing.T) {
 
 	var found turnsFound
 	now := time.Now()
-	p.watchdog.checkLanes(now, &found)
-	p.watchdog.checkLanes(now.Add(time.Second), &found)
+	p.watchdog.checkQueueless(now, &found)
+	p.watchdog.checkQueueless(now.Add(time.Second), &found)
 	require.Len(t, found.slow, 1)
 	require.Same(t, taken, found.slow[0].cell)
 }

@@ -13,10 +13,10 @@ import (
 // because the worker that ran the sender runs the receiver next. Idle workers steal from the
 // others, and sleep when there is nothing to steal.
 //
-// A handler may block. Before a worker waits for a [Latch], it hands its queue to a spare worker.
-// The [monitor] detects all other blocking: when a queue with work has made no progress for about a
-// millisecond, the monitor hands it to a spare worker. When the blocked turn returns, its worker
-// has no queue, and becomes a spare worker or exits.
+// A handler may block. Before a worker waits for a [Latch], it hands its queue to a spare worker if
+// other work is waiting. The [workerMonitor] detects all other blocking: when a queue with work has
+// made no progress for about a millisecond, it hands the queue to a spare worker. When the blocked
+// turn returns, its worker has no queue, and becomes a spare worker or exits.
 type workers struct {
 	goroutines goroutineGroup
 	queues     []*queue
@@ -29,12 +29,12 @@ type workers struct {
 	spare  []*worker
 	closed atomic.Bool
 
-	monitor   monitor
-	watchdog  watchdog
-	meter     meter
-	lanes     lanes
-	waiters   sync.Pool // reusable wake-up channels for Latch.wait
-	idleTimes idleTimes
+	workerMonitor workerMonitor
+	watchdog      watchdog
+	meter         meter
+	bulkheads     bulkheads
+	waiters       sync.Pool // reusable wake-up channels for Latch.wait
+	idleTimes     idleTimes
 }
 
 const (
@@ -49,7 +49,7 @@ const (
 	// starve the rest.
 	nextInARow = 16
 	// maxSpare limits the pool of idle spare workers. It equals the largest number of cells that
-	// the monitor starts in one check.
+	// the [workerMonitor] starts in one check.
 	maxSpare = maxMonitorBurst
 )
 
@@ -89,7 +89,7 @@ type queue struct {
 	owner   atomic.Pointer[worker]
 	next    atomic.Pointer[cell] // most recently woken cell, which runs first and can't be stolen
 	busy    atomic.Bool          // whether the owning worker is awake
-	checked atomic.Bool          // set at each check by the monitor, and cleared when a turn begins
+	checked atomic.Bool          // set at each check for blocked workers; cleared when a turn begins
 
 	mu      sync.Mutex // guards ready; also held to change the owner or put it to sleep
 	ready   fifo
@@ -97,9 +97,9 @@ type queue struct {
 
 	idleSince atomic.Int64 // when the owner last went to sleep; see idleTimes
 
-	// Only the monitor goroutine accesses still and checks.
-	still  bool   // whether no turn began between the monitor's last two checks
-	checks uint64 // number of the monitor's checks that found a new turn
+	// Only the goroutine of the workerMonitor accesses still and checks.
+	still  bool   // whether no turn began between the last two checks for blocking
+	checks uint64 // number of checks for blocking that found a new turn
 }
 
 // worker is a goroutine that runs cells.
@@ -114,7 +114,7 @@ type worker struct {
 	searching bool   // whether the worker is counted in workers.searching
 	assigned  *cell  // single cell for a spare worker to run; set before it is woken
 
-	requested bool // whether the worker is counted in monitor.requested
+	requested bool // whether the worker is counted in workerMonitor.requested
 
 	// current is the cell of the worker's latest turn, or nil while the worker sleeps. The queue
 	// can't keep that cell, because the worker may lose its queue between taking a cell and running
@@ -125,14 +125,14 @@ type worker struct {
 	labels    context.Context // pprof labels of the goroutine; nil if the watchdog is off
 }
 
-// newWorkers starts the workers. Turns longer than slow are reported; zero or less
-// reports none.
+// newWorkers starts the default executor. It reports each message whose handling takes longer than
+// slow, unless slow is zero or negative.
 func newWorkers(slow time.Duration) *workers {
 	p := &workers{}
-	p.monitor.p, p.watchdog.p = p, p
+	p.workerMonitor.p, p.watchdog.p = p, p
 	p.watchdog.limit = slow
-	p.monitor.wake = make(chan struct{}, 1)
-	p.monitor.period.Store(1) // a new mailbox has period 0, so it drops the buffer that it needed during the start
+	p.workerMonitor.wake = make(chan struct{}, 1)
+	p.workerMonitor.period.Store(1) // a new mailbox has period 0, so it drops the buffer that it needed during the start
 	n := runtime.GOMAXPROCS(0)
 	p.inbox.init(n)
 	p.sleepers = make(sleepers, n)
@@ -148,8 +148,8 @@ func newWorkers(slow time.Duration) *workers {
 		w := q.owner.Load()
 		p.goroutines.Go(func() { w.sleep(); w.loop() })
 	}
-	p.monitor.parked.Store(true)
-	p.goroutines.Go(p.monitor.loop)
+	p.workerMonitor.sleeping.Store(true)
+	p.goroutines.Go(p.workerMonitor.loop)
 	return p
 }
 
@@ -188,14 +188,14 @@ func (p *workers) close() *Latch {
 	for _, w := range spare {
 		w.wake <- struct{}{}
 	}
-	p.monitor.wakeUp()
+	p.workerMonitor.wakeUp()
 	return p.goroutines.ended()
 }
 
 // wakeOne wakes a sleeping worker, unless a woken one is already looking for work.
 func (p *workers) wakeOne() {
-	if p.monitor.parked.Load() {
-		p.monitor.wakeUp()
+	if p.workerMonitor.sleeping.Load() {
+		p.workerMonitor.wakeUp()
 	}
 	// A worker that goes to sleep during a failed attempt sees that searching is set, and wakes
 	// nobody. Repeat the attempt, so that the wake-up isn't lost.
@@ -252,8 +252,8 @@ func (w *worker) turn(c *cell) {
 	c.Run()
 }
 
-// turnInLane runs a cell on a goroutine that has no queue.
-func (w *worker) turnInLane(c *cell) {
+// turnInBulkhead runs a cell on a goroutine that has no queue.
+func (w *worker) turnInBulkhead(c *cell) {
 	w.p.watchdog.begin(w, c)
 	defer w.p.watchdog.end(w)
 	w.turn(c)
@@ -465,8 +465,8 @@ func (w *worker) push(c *cell) {
 		w.p.Schedule(c)
 		return
 	}
-	// Check the owner after the swap, because the monitor may reassign the queue at any moment. The
-	// new owner may already be asleep, and no other worker can steal q.next.
+	// Check the owner after the swap, because the worker monitor may reassign the queue at any
+	// moment. The new owner may already be asleep, and no other worker can steal q.next.
 	old := q.next.Swap(c)
 	switch {
 	case q.owner.Load() != w: // another worker has taken over the queue
@@ -477,8 +477,8 @@ func (w *worker) push(c *cell) {
 			w.p.Schedule(old)
 		}
 	case old == nil:
-		if w.p.monitor.parked.Load() {
-			w.p.monitor.wakeUp()
+		if w.p.workerMonitor.sleeping.Load() {
+			w.p.workerMonitor.wakeUp()
 		}
 	default:
 		q.add(old)

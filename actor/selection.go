@@ -31,11 +31,10 @@ func (c *cell) identify(env envelope) {
 	c.ctx.send(PID{p: env.from}, ActorIdentity{ID: m.ID, Ref: PID{p: &c.process}}, &c.process)
 }
 
-// Selection is all actors whose paths match a pattern at the moment of a send. The
-// elements of the pattern may contain the wildcards * (any characters) and ? (any single
-// character). Its [Selection.PID] can be sent messages and asked like any ref. A
-// Selection is safe for concurrent use. Two are equal with == if they have the same
-// pattern and system.
+// Selection addresses all actors whose paths match a pattern at the moment that a message is sent.
+// The elements of the pattern may contain the wildcards * (any characters) and ? (any single
+// character). [Selection.PID] returns a ref for tells and asks. A Selection is safe for concurrent
+// use. Two selections are equal with == if they have the same pattern and system.
 type Selection struct {
 	sys     *System
 	addr    string // address of the node to search; empty for this system
@@ -86,7 +85,7 @@ func (s *System) selection(base, pattern string) (Selection, error) {
 	case elements[0] != '/':
 		elements = base + "/" + elements
 	}
-	elements, _, _ = strings.Cut(elements, "#") // the incarnation is ignored
+	elements, _, _ = strings.Cut(elements, "#") // a selection ignores the actor's id
 	for e := range strings.SplitSeq(elements, "/") {
 		if err := checkPattern(e); err != nil {
 			return Selection{}, fmt.Errorf("select %.100q: %w", pattern, err)

@@ -15,7 +15,8 @@ type Directive uint8
 
 // The directives.
 const (
-	// Restart replaces the actor's value with a fresh one; ref, mailbox and watches stay.
+	// Restart replaces the actor's value with a new one from its factory, and stops its children.
+	// The actor keeps its ref, its mailbox, and its watches on actors other than those children.
 	Restart Directive = iota
 	// Resume lets the actor continue with its next message and its current state. An error with a
 	// method EndsIncarnation, like those of package persistence, indicates that the state can't be
@@ -63,8 +64,8 @@ type Supervise struct {
 	// [ErrStopped]. Its parent, a [PoisonPill] and the end of the system still stop it.
 	// Default false.
 	RestartOnStop bool
-	// AllForOne applies the directive for one failed member of a [Group] to all its
-	// members, which share MaxRestarts and the Backoff. It is valid only in [Context.Group].
+	// AllForOne applies the directive for one failed child to all children of its group, which
+	// share MaxRestarts and the Backoff. It is valid only in [Context.Group].
 	AllForOne bool
 	// MinBackoffForAsks restarts the actor after Backoff.Min, without doubling the delay, if it
 	// panics while handling an ask. A series of bad requests then can't delay other requests for

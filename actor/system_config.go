@@ -47,10 +47,11 @@ type Config struct {
 	// messages are never refused. Size estimates don't follow pointers; see [Sizer]. A higher value
 	// lets slow actors fall further behind before messages are lost.
 	//
-	// By default the size of the live heap is used instead. Nothing is refused below a third of the
-	// memory limit (GOMEMLIMIT; see Memory). Above that, messages for the queues that have filled
-	// the heap are refused first. If the process has no memory limit either, or if MailboxBytes is
-	// negative, there is no limit.
+	// By default the size of the live heap is used instead. Refusals begin when the live heap
+	// reaches 67 % of the memory limit (GOMEMLIMIT; see Memory), and affect the queues with the
+	// largest backlogs first. With a memory limit below 192 MiB, a queue may refuse messages
+	// earlier, but not before its backlog occupies 40 % of that limit. If the process has no memory
+	// limit either, or if MailboxBytes is negative, there is no limit.
 	MailboxBytes int64
 	// TenantKey is the key of the [Metadata] that names the tenant of a request. Under overload,
 	// the asks of the tenants that send the most are then refused first, and a tenant within its

@@ -132,7 +132,8 @@ func (stoppingSystem) Contain(f func() error) error {
 // PhaseTimeout returns how long the tasks of a shutdown phase may take.
 func (s *System) PhaseTimeout(p Phase) time.Duration { return s.config.Shutdown[p].timeout(p) }
 
-// OnStop is [System.AddStopTask] for tasks that are never cancelled.
+// OnStop adds a task to phase p of the coordinated shutdown. It is like [System.AddStopTask], but
+// returns no function for removing the task.
 func (s *System) OnStop(p Phase, name string, task func(context.Context) error) error {
 	_, err := s.AddStopTask(p, name, task)
 	return err
@@ -164,8 +165,8 @@ func (s *System) AddStopTask(p Phase, name string, task func(context.Context) er
 // logged. Only the first call has an effect; BeginStop reports whether it was the first.
 func (s *System) BeginStop(reason string) bool { return s.shutdown.Begin(reason) }
 
-// BeginStopAt is [System.BeginStop] that skips the phases before from. It fails for an
-// unknown phase.
+// BeginStopAt is like [System.BeginStop], but starts the shutdown at the phase from and skips the
+// earlier phases. It returns an error for an unknown phase.
 func (s *System) BeginStopAt(from Phase, reason string) (bool, error) {
 	if !s.shutdown.Has(string(from)) {
 		return false, fmt.Errorf("begin shutdown: unknown phase %q", from)

@@ -40,7 +40,7 @@ func (t Trace) bounded() string {
 	return string(t)
 }
 
-// untraced returns the message without its trace.
+// untraced returns msg without the wrapper that carries its trace and metadata.
 func untraced(msg any) any {
 	plain, _ := wire.Untrace(msg)
 	return plain

@@ -6,9 +6,10 @@ import (
 	"sync/atomic"
 )
 
-// Terminated tells a watcher that Ref, which it watched, has stopped, or that its node is
-// permanently gone. It arrives exactly once for every watched incarnation, after all
-// messages that the actor had sent before.
+// Terminated notifies a watcher that the watched actor, Ref, has stopped, or that its node is
+// permanently gone. The watcher receives it exactly once for each actor that it watches, after all
+// earlier messages from that actor. A restart by the supervisor causes no Terminated. An actor that
+// is spawned later under the same name is a different actor, and needs a new watch.
 type Terminated struct {
 	Ref PID
 	// Cause is the failure for which supervision stopped the actor. It is set only if the watcher
@@ -47,7 +48,7 @@ type parentWatch struct{ word atomic.Uint32 }
 const (
 	unwatched = iota
 	watched
-	announced // the child has stopped, and has a signalTerminated pending at the parent
+	announced // the child has stopped; the parent hasn't handled its signal yet
 	unwanted  // the child's signalTerminated is pending, but the parent has unwatched
 	gone      // the child has stopped, and no signal is pending
 	watchBits = 3
@@ -78,7 +79,8 @@ func (m *parentWatch) unwatch() {
 	}
 }
 
-// isWatched reports whether the parent watches and hasn't got the signalTerminated yet.
+// isWatched reports whether the parent watches the child, and hasn't received the child's
+// signalTerminated yet.
 func (m *parentWatch) isWatched() bool {
 	now := m.word.Load() & watchMask
 	return now == watched || now == announced
@@ -90,7 +92,8 @@ func (m *parentWatch) by(incarnation uint32) bool {
 	return m.isWatched() && m.word.Load()>>watchBits == incarnation<<watchBits>>watchBits
 }
 
-// end notes that the child has stopped, and reports whether it has to tell the parent.
+// end records that the child has stopped. It returns true if the parent was watching, in which case
+// the caller must send signalTerminated to the parent.
 func (m *parentWatch) end() bool {
 	for {
 		now, next := m.word.Load(), uint32(gone)

@@ -47,7 +47,7 @@ func (freeWorker) newPicker(routees []actor.PID, before Picker, random *rand.Ran
 type keyOrShortest struct {
 	keys    Picker
 	routees []actor.PID
-	turns   atomic.Uint64
+	counter atomic.Uint64
 }
 
 func (p *keyOrShortest) Pick(msg any) int {
@@ -55,7 +55,7 @@ func (p *keyOrShortest) Pick(msg any) int {
 		return p.keys.Pick(msg)
 	}
 	n := len(p.routees)
-	first := int((p.turns.Add(1) - 1) % uint64(n))
+	first := int((p.counter.Add(1) - 1) % uint64(n))
 	if !p.routees[first].IsLocal() { // a remote routee's load is unknown, so use plain round robin
 		return first
 	}

@@ -17,7 +17,8 @@ type Hashable interface {
 	HashKey() string
 }
 
-// Keyed is a message with a key to route it by. The routee gets only Message.
+// Keyed wraps a message together with its routing key. The routee receives only Message, unless the
+// router has the option [Nested].
 type Keyed struct {
 	Key     string
 	Message any
@@ -121,9 +122,9 @@ func (h *hashed) keyOf(msg any) (key string) {
 	return ""
 }
 
-// namesOf returns names of the routees that are the same on every node: address and path.
-// The incarnation is left out, so that an actor that is started again at the same path
-// keeps its keys.
+// namesOf returns a name for each routee that is the same on every node: its address and path. The
+// node's UID and the actor's ID are left out, so that an actor that is spawned again at the same
+// path keeps its keys.
 func namesOf(routees []actor.PID) []string {
 	names := make([]string, len(routees))
 	for i, r := range routees {

@@ -178,9 +178,9 @@ func (FanOut) check(bool) error { return nil }
 
 func (FanOut) newPicker([]actor.PID, Picker, *rand.Rand) Picker { return nil }
 
-// Custom is your own logic. The function is called whenever the routees have changed, with
-// at least one routee, and returns a [Picker] for them. Keep state in the Picker. A panic
-// in Pick makes that message a dead letter.
+// Custom is a user-defined [Logic]. The router calls the function whenever the routees have
+// changed, with at least one routee, and uses the returned [Picker] to choose among them. Keep any
+// state in the Picker. If Pick panics, the message becomes a dead letter.
 type Custom func(routees []actor.PID) Picker
 
 func (c Custom) check(bool) error {

@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Weighted sends each message to a random routee, in proportion to the routees' weights.
-// Until the source has published weights, or if all are 0, all routees are equally likely: a
-// message to a busy routee arrives late, whereas choosing no routee would lose it.
+// Weighted sends each message to a random routee, in proportion to the routees' weights. Until the
+// source has published weights, or if all are 0, all routees are equally likely, because handling a
+// message late is better than dropping it.
 type Weighted struct {
 	// Weights provides the weights. It is required.
 	Weights WeightSource

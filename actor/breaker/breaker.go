@@ -177,10 +177,10 @@ const (
 	callAbandoned // the caller gave up: neither success nor failure
 )
 
-// admit reports in ok whether a call may start at the time now. If not, remaining is how much
+// allow reports in ok whether a call may start at the time now. If not, remaining is how much
 // longer the breaker stays open. trial is true if the breaker has become half-open and this call is
 // its trial call.
-func (b *core) admit(cfg Config, now time.Time) (ok bool, remaining time.Duration, trial bool) {
+func (b *core) allow(cfg Config, now time.Time) (ok bool, remaining time.Duration, trial bool) {
 	switch b.state {
 	case Closed:
 		return true, 0, false
@@ -333,7 +333,7 @@ func Call[R any](ctx context.Context, b *Breaker, work func(context.Context) (R,
 func (b *Breaker) begin() (round uint64, trial bool, err error) {
 	now := b.sys.Clock().Now()
 	b.mu.Lock()
-	ok, remaining, trial := b.core.admit(b.cfg, now)
+	ok, remaining, trial := b.core.allow(b.cfg, now)
 	round = b.core.round
 	b.mu.Unlock()
 	if !ok {

@@ -73,7 +73,7 @@ func TestBreakerCore(t *testing.T) {
 				now = now.Add(s.after)
 				switch s.input {
 				case "admit":
-					ok, remaining, _ := b.admit(cfg, now)
+					ok, remaining, _ := b.allow(cfg, now)
 					require.Equal(t, s.ok, ok, "step %d", i)
 					require.Equal(t, s.remaining, remaining, "step %d", i)
 				case "old ok":
@@ -101,14 +101,14 @@ func TestBreakerIsNeverStuck(t *testing.T) {
 				i := random.IntN(n)
 				b.result(cfg, now, rounds[i], outcome(random.IntN(4)), random)
 				rounds = append(rounds[:i], rounds[i+1:]...)
-			} else if ok, _, _ := b.admit(cfg, now); ok {
+			} else if ok, _, _ := b.allow(cfg, now); ok {
 				rounds = append(rounds, b.round)
 			}
 		}
 		for _, r := range rounds {
 			b.result(cfg, now, r, outcome(random.IntN(4)), random)
 		}
-		ok, _, _ := b.admit(cfg, now.Add(cfg.MaxResetTimeout))
+		ok, _, _ := b.allow(cfg, now.Add(cfg.MaxResetTimeout))
 		require.True(t, ok, "seed %d", seed)
 		b.result(cfg, now, b.round, callSucceeded, random)
 		require.Equal(t, Closed, b.state, "seed %d", seed)

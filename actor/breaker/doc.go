@@ -3,7 +3,7 @@
 //
 // [New] creates a [Breaker], and [Call] runs a call through the breaker. After Config.MaxFailures
 // consecutive failures, the breaker opens and refuses calls immediately. After Config.ResetTimeout,
-// the breaker admits one trial call. A success closes the breaker. A failure keeps the breaker
+// the breaker allows one trial call. A success closes the breaker. A failure keeps the breaker
 // open, for longer each time if Config.Growth is above 1.
 //
 // Call and Retry block their caller. In an actor, run them through [actor.Go].

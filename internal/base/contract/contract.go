@@ -116,8 +116,8 @@ type Picker[PID any] interface {
 // Locator is implemented by a virtual ref that delivers each message to exactly one actor, which
 // may be on any node.
 type Locator[PID any] interface {
-	// LocalActor returns the actor that would receive msg, or the zero ref if that actor doesn't
-	// run on this node.
+	// LocalActor returns the actor that would receive msg. If that actor doesn't run on this node,
+	// it returns the zero ref, unless the ref has [Traits.ByMessage].
 	LocalActor(msg any) PID
 }
 

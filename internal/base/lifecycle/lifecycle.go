@@ -16,9 +16,9 @@ type Drain struct {
 	// Within is how long the actor may keep running once the Drain has reached the head of its
 	// mailbox. With 0 there is no limit, and the sender has to stop the actor if it takes too long.
 	Within time.Duration
-	// StashWithin is how long the Drain waits if stashed messages are the actor's only unfinished
-	// work. It is meant for a [Host] that forwards the stash after the stop. If it is 0, Within
-	// applies.
+	// StashWithin is how long stashed messages may delay the stop, counted from when the Drain
+	// reaches the front of the mailbox. After that, the Drain waits only for other work. It is
+	// meant for a [Host] that forwards the stash after the stop. If it is 0, Within applies.
 	StashWithin time.Duration
 	// Cancelled lets the sender cancel the Drain by storing true, unless the actor has already
 	// begun to stop. The pointer may be nil, and must be nil if Within is set.

@@ -56,8 +56,8 @@ func (c *class) takes(k kind, timeout time.Duration) bool {
 // of a measurement interval.
 func (c *class) quickLimit() time.Duration { return c.timeout / 20 }
 
-// admit reports whether ask a may be handled. If so, the class tracks the ask until it is answered.
-func (c *class) admit(now time.Time, a *Ask) bool {
+// accept reports whether ask a may be handled. If so, the class tracks the ask until it is answered.
+func (c *class) accept(now time.Time, a *Ask) bool {
 	c.used = now
 	c.advance(now)
 	var f features
@@ -77,11 +77,11 @@ func (c *class) admit(now time.Time, a *Ask) bool {
 		return false
 	}
 	if competes {
-		c.tenants.admit()
-		c.group.tenants.admit()
+		c.tenants.accept()
+		c.group.tenants.accept()
 	}
 	if !bypasses {
-		c.tally.admit(now)
+		c.tally.accept(now)
 	}
 	if t := c.gate.newTicket(); t != nil {
 		t.slot, t.class, t.began, t.expires, t.features = a.Slot, c, now, a.Deadline, f
@@ -120,7 +120,7 @@ func (c *class) answer(now time.Time, t *ticket, failed bool) {
 	case t.slow:
 		s.answers.add(latency)
 		if t.withinLimit {
-			s.admitted.add(latency)
+			s.accepted.add(latency)
 		}
 		if now.After(t.expires) {
 			s.late++
@@ -229,7 +229,7 @@ func (c *class) advance(now time.Time) {
 	c.forgetSkipped(now)
 	s.open, s.oldest, s.newest = c.open.n, c.open.age(now), c.passed
 	s.inStore = c.place().isStore()
-	if c.hasQueue() && (s.answers.n > s.late || s.answers.n > s.admitted.n || !c.isLimited() && s.answers.n > 0) {
+	if c.hasQueue() && (s.answers.n > s.late || s.answers.n > s.accepted.n || !c.isLimited() && s.answers.n > 0) {
 		c.served = now
 	}
 	c.step(now, *s)

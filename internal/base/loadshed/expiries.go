@@ -13,7 +13,7 @@ type expiries struct {
 	// It is zero if no period is in progress.
 	since   time.Time
 	handled int  // number of unexpired asks in the current measurement period
-	outage  bool // outage is set once an ask in the current backlog has waited for twice its timeout.
+	outage  bool // whether an ask in this backlog has waited twice its timeout
 }
 
 // minHandled is the number of asks that an actor must handle in a measurement period to count as

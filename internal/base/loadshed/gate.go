@@ -98,7 +98,7 @@ func (g *Gate) Admits(now time.Time, a Ask) bool {
 	if c == nil || a.Slot.IsObserved() {
 		return true
 	}
-	return c.admit(now, &a)
+	return c.accept(now, &a)
 }
 
 // NoteMailbox records whether the overloaded mailbox of actor has refused or accepted an ask with
@@ -107,7 +107,7 @@ func (g *Gate) NoteMailbox(now time.Time, actor uint64, timeout time.Duration, r
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !refused {
-		g.mailbox.admit(now)
+		g.mailbox.accept(now)
 		return
 	}
 	g.mailbox.refuse(now, actor, InMailbox)
@@ -129,7 +129,7 @@ func (g *Gate) NoteFixedLimit(now time.Time, class string, refused bool) {
 	defer g.mu.Unlock()
 	g.inUse.Store(true)
 	if !refused {
-		g.fixed.admit(now)
+		g.fixed.accept(now)
 		return
 	}
 	g.fixed.refuse(now, 0, AtLimit)

@@ -29,7 +29,7 @@ type sample struct {
 
 	answers  latencies // latencies of the slow asks that were answered
 	late     int       // number of slow asks answered after their deadline
-	admitted latencies // latencies of the slow asks that were accepted under a limit
+	accepted latencies // latencies of the slow asks that were accepted under a limit
 	newest   time.Time // latest start time among the slow asks answered so far
 
 	open   int           // number of unanswered asks at the end of the interval
@@ -110,7 +110,7 @@ func (l *limiter) step(now time.Time, s sample) {
 	if s.answers.n > 0 || s.shared {
 		l.answered = now
 	}
-	if s.answers.n > s.late || s.answers.n > s.admitted.n || s.shared { // an answer in time, or the backlog drains
+	if s.answers.n > s.late || s.answers.n > s.accepted.n || s.shared { // an answer in time, or the backlog drains
 		l.useful = now
 	}
 	// Remove a limit that mostly hits asks that don't need the queue, that is no longer reached, or
@@ -122,9 +122,9 @@ func (l *limiter) step(now time.Time, s sample) {
 	r := &l.round
 	r.length, r.quick, r.refused, r.late = r.length+s.length, r.quick+s.quick, r.refused+s.refused, r.late+s.late
 	r.bystanders, r.exposed = r.bystanders+s.bystanders, r.exposed+s.exposed
-	r.admitted.merge(s.admitted)
+	r.accepted.merge(s.accepted)
 	r.answers.merge(s.answers)
-	if r.length >= min(r.admitted.mean(), l.timeout) && (r.admitted.n > 0 || s.oldest < l.target) {
+	if r.length >= min(r.accepted.mean(), l.timeout) && (r.accepted.n > 0 || s.oldest < l.target) {
 		r.open, r.inStore = s.open, s.inStore
 		l.adjust(*r)
 		l.vote(*r)
@@ -157,16 +157,16 @@ func (l *limiter) begin(now time.Time, found bottleneck) {
 // adjust raises or lowers the limit to bring the latency closer to the target. r holds the
 // measurements since the previous adjustment.
 func (l *limiter) adjust(r sample) {
-	l.latency = r.admitted.mean()
+	l.latency = r.accepted.mean()
 	rate := float64(r.answers.n) / r.length.Seconds()
 	wait := max(l.latency, l.target/4).Seconds()
-	// if a store serves in random order, early answers understate the wait.
-	if r.inStore && r.admitted.n > 0 {
+	// If a store serves in random order, early answers understate the wait.
+	if r.inStore && r.accepted.n > 0 {
 		wait = max(wait, float64(r.open)*r.length.Seconds()/float64(r.answers.n+r.quick))
 	}
 	ratio := l.target.Seconds() / wait
 	switch {
-	case r.admitted.n+r.quick == 0:
+	case r.accepted.n+r.quick == 0:
 	case ratio >= 1 && r.refused > 0:
 		l.limit = l.limit*math.Sqrt(ratio) + 1
 	case ratio >= 1:

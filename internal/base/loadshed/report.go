@@ -23,7 +23,7 @@ const tallyPeriod = 5 * time.Second
 // tallyPeriod and index 1 is the previous one.
 type tally struct {
 	began             time.Time
-	admitted, refused [2]int
+	accepted, refused [2]int
 	place             Place
 	actor             uint64 // id of the actor whose ask was refused most recently
 	several           [2]bool
@@ -35,13 +35,13 @@ func (t *tally) advance(now time.Time) {
 		*t = tally{began: now}
 	case passed >= tallyPeriod:
 		t.began = t.began.Add(tallyPeriod)
-		t.admitted, t.refused, t.several = [2]int{0, t.admitted[0]}, [2]int{0, t.refused[0]}, [2]bool{false, t.several[0]}
+		t.accepted, t.refused, t.several = [2]int{0, t.accepted[0]}, [2]int{0, t.refused[0]}, [2]bool{false, t.several[0]}
 	}
 }
 
-func (t *tally) admit(now time.Time) {
+func (t *tally) accept(now time.Time) {
 	t.advance(now)
-	t.admitted[0]++
+	t.accepted[0]++
 }
 
 // refuse counts a refused ask for actor, whose work waits in p. actor is 0 for an entity that
@@ -58,7 +58,7 @@ func (g *Gate) reports(now time.Time) (all []Report) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var sums [places]struct {
-		admitted, refused int
+		accepted, refused int
 		several           bool
 		class             string
 	}
@@ -66,7 +66,7 @@ func (g *Gate) reports(now time.Time) (all []Report) {
 		t.advance(now)
 		if refused := t.refused[0] + t.refused[1]; refused > 0 {
 			sum := &sums[t.place]
-			sum.admitted, sum.refused = sum.admitted+t.admitted[0]+t.admitted[1], sum.refused+refused
+			sum.accepted, sum.refused = sum.accepted+t.accepted[0]+t.accepted[1], sum.refused+refused
 			sum.several = sum.several || t.several[0] || t.several[1]
 			sum.class = max(sum.class, class)
 		}
@@ -80,7 +80,7 @@ func (g *Gate) reports(now time.Time) (all []Report) {
 	}
 	for p, sum := range sums {
 		if sum.refused > 0 {
-			demand := 1 + float64(sum.refused)/float64(max(sum.admitted, 1))
+			demand := 1 + float64(sum.refused)/float64(max(sum.accepted, 1))
 			all = append(all, Report{Name: g.name, Place: Place(p), Class: sum.class, Demand: demand, Scales: sum.several && g.scales(Place(p))})
 		}
 	}

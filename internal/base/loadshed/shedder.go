@@ -2,7 +2,7 @@ package loadshed
 
 import "time"
 
-// Head is an ask that has reached the head of its mailbox.
+// Head describes the ask at the front of a mailbox, for the decision whether to refuse it.
 type Head struct {
 	Timeout time.Duration // time from the ask's arrival on this node to its deadline
 	Left    time.Duration // time left until the ask's deadline; negative once it has passed
@@ -104,7 +104,8 @@ func (s *Shedder) Refuses(now time.Time, h Head) bool {
 	}
 	s.census.hasExpired = s.census.hasExpired || h.Left <= 0
 	if h.Shared && h.Timeout > s.timeout && !s.IsOver(now) && s.census.represents(s.timeout, s.declared) {
-		// asks with long timeouts are often long jobs, which would occupy all workers.
+		// Judge the ask by the shorter timeout that revealed the overload. Asks with long timeouts
+		// are often long jobs, which would occupy all workers.
 		h.Timeout, h.Left = s.timeout, s.timeout-h.waited()
 	}
 	for s.asks+s.others > max(h.Timeout/4, 1) {
@@ -120,7 +121,7 @@ func (s *Shedder) Refuses(now time.Time, h Head) bool {
 		overloaded && !spared && s.asksMatter() && h.Behind > 0 && h.waited() > min(h.Timeout, s.timeout)/10
 	switch {
 	case !refuses:
-		s.tenants.admit()
+		s.tenants.accept()
 		s.cohort.handled++
 	case overloaded:
 		s.refused = now
@@ -139,7 +140,7 @@ func (s *Shedder) enter(now time.Time, h Head) {
 	switch {
 	case s.IsOver(now):
 		s.began, s.timeout = now, h.Timeout
-	// asks with long timeouts are overloaded too, so their exemption ends now.
+	// Asks with long timeouts are overloaded too, so their exemption (see affects) is over.
 	case isMuchLonger(h.Timeout, s.timeout):
 		s.began = now.Add(-h.Timeout)
 	}

@@ -21,7 +21,7 @@ type Tenant struct {
 type tenants struct {
 	all      map[string]*tenant
 	offered  float64 // number of recent asks of all tenants, with exponential decay
-	admitted float64
+	accepted float64
 	// share is the fair share: the number of recent asks up to which a tenant is exempt from
 	// refusals.
 	share     float64
@@ -64,10 +64,10 @@ func (t *tenants) offer(now time.Time, name string) (spared bool) {
 	return own.spared
 }
 
-// admit records that an ask was accepted. The number of accepted asks is the capacity that is
+// accept records that an ask was accepted. The number of accepted asks is the capacity that is
 // divided among the tenants.
-func (t *tenants) admit() {
-	t.admitted++
+func (t *tenants) accept() {
+	t.accepted++
 }
 
 // decay reduces all counts exponentially if at least tenantStep has passed since it last did so,
@@ -81,7 +81,7 @@ func (t *tenants) decay(now time.Time) bool {
 		return false
 	}
 	factor := math.Pow(tenantDecay, float64(passed)/float64(tenantStep))
-	t.decayed, t.offered, t.admitted = now, t.offered*factor, t.admitted*factor
+	t.decayed, t.offered, t.accepted = now, t.offered*factor, t.accepted*factor
 	for name, own := range t.all { //det:ok each tenant ages by itself
 		own.offered *= factor
 		if own.offered < 0.25 {
@@ -98,7 +98,7 @@ func (t *tenants) divide() {
 		counts = append(counts, own.offered)
 	}
 	slices.Sort(counts)
-	t.share, t.sparesAny = fairShare(counts, t.admitted), false
+	t.share, t.sparesAny = fairShare(counts, t.accepted), false
 	for _, own := range t.all { //det:ok each tenant is judged by itself
 		own.spared = own.offered <= t.share && own.offered < counts[len(counts)-1]
 		t.sparesAny = t.sparesAny || own.spared

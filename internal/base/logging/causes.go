@@ -65,7 +65,7 @@ func (c *Causes) Take(now time.Time, source, id, text string) (due bool, unlogge
 	if now.Sub(l.begun).Abs() >= causeWindow {
 		l.begun, l.causes = now, nil
 	}
-	if !l.admits(next) {
+	if !l.allows(next) {
 		l.unlogged++
 		return false, 0
 	}
@@ -74,7 +74,7 @@ func (c *Causes) Take(now time.Time, source, id, text string) (due bool, unlogge
 	return true, unlogged
 }
 
-func (l *loggedCauses) admits(next cause) bool {
+func (l *loggedCauses) allows(next cause) bool {
 	variants := 0
 	for _, logged := range l.causes {
 		if slices.Equal(logged.words, next.words) {

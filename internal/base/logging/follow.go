@@ -86,7 +86,7 @@ func (t *tap) Run(e *zerolog.Event, level zerolog.Level, message string) {
 	line := Line{t.env.Clock.Now(), level, message, fieldsOf(e)}
 	for _, one := range now.all {
 		if level >= one.from {
-			// logging the failure would call the failing subscriber again.
+			// Ignore a failure, because logging it would call the failing subscriber again.
 			_ = t.env.Isolate(func() { one.f(line) })
 		}
 	}

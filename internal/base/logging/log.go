@@ -30,7 +30,7 @@ type Env struct {
 type Log struct {
 	env   Env
 	given tappedLogger // the configured logger, with its own level
-	// Unfiltered is the configured logger, except that it ignores the level of a log/slog handler.
+	// unfiltered is the configured logger, except that it ignores the level of a log/slog handler.
 	// It is used where [Log.SetLevel] has overridden the level.
 	unfiltered  tappedLogger
 	handler     slog.Handler // handler of the configured *slog.Logger; nil for zerolog

@@ -20,7 +20,7 @@ const (
 	// small memory limit refuses earlier; see exceedsProcess.
 	tightPercent   = 67
 	crowdedPercent = 75 // heap usage from which idle entities are passivated
-	fullPercent    = 85 // heap usage above which memory is kept for work other than queues
+	fullPercent    = 85 // heap usage from which all queues share 1/32 of the memory
 	shortPercent   = 90 // heap usage beyond which further growth counts as exhaustion
 )
 
@@ -142,8 +142,8 @@ func (h *Heap) watch(b backlog, most int64) {
 	// its free capacity by then.
 	live, factor := h.live.Load(), 2.0
 	if live > before {
-		room := max((h.level(tightPercent)-live)/2, h.limit/64)
-		factor = min(factor, float64(room)/float64(live-before))
+		free := max((h.level(tightPercent)-live)/2, h.limit/64)
+		factor = min(factor, float64(free)/float64(live-before))
 	}
 	h.watched = live
 	h.low.Store(position)
@@ -192,8 +192,8 @@ func (h *Heap) isTooLarge(b backlog) bool {
 	if live < h.level(tightPercent) {
 		return false
 	}
-	gained, room := max(live-b.heapBefore, 0), h.level(fullPercent)-live
-	if room <= 0 {
+	gained, free := max(live-b.heapBefore, 0), h.level(fullPercent)-live
+	if free <= 0 {
 		return b.used > least || b.opaque > 0 && gained > least
 	}
 	footprint := min(b.held, gained)
@@ -201,7 +201,7 @@ func (h *Heap) isTooLarge(b backlog) bool {
 		unexplained := gained - max(b.used-b.opaque, 0)
 		footprint = max(footprint, b.partOf(unexplained))
 	}
-	return footprint > max(3*room, least)
+	return footprint > max(3*free, least)
 }
 
 // Crowding describes how full the heap is, and how many idle entities should be passivated to free

@@ -92,8 +92,8 @@ func (b Backoff) IsChosen(minForAsks bool) bool { return b.Min != 0 || b.Max != 
 // Policy holds the settings that determine the delay of a restart.
 type Policy struct {
 	Backoff Backoff
-	// IsDefault is set if the program hasn't chosen the Backoff. Panics in asks then have shorter
-	// delays.
+	// IsDefault is set if Backoff is Troupe's default rather than the program's setting. Restarts
+	// after a panic in an ask then have shorter delays.
 	IsDefault bool
 	// MinForAsks specifies that a panic in an ask always has the shortest restart delay. It is set
 	// from actor.Supervise.MinBackoffForAsks.
