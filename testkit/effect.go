@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Effect is something that the actor of a [Harness] did. Effects are values that can be
-// compared.
+// Effect records one action of the actor under test in a [Harness], such as sending a message or
+// spawning a child. Effects are plain values, which a test can compare.
 type Effect interface{ effect() }
 
 type (

@@ -114,8 +114,9 @@ func (p *Probe) Ignore(f func(msg any) bool) {
 	p.ignore = f
 }
 
-// Autopilot handles the messages of a probe in the probe's own turn, before the test sees
-// them. It returns the autopilot for the next message; nil turns it off.
+// Autopilot is a callback that a [Probe] runs for each message before the test sees the message,
+// for example to reply automatically. It runs inside the probe's actor, and returns the Autopilot
+// to use for the next message, or nil for none.
 type Autopilot func(ctx *actor.Context) Autopilot
 
 // SetAutopilot makes the probe answer messages with pilot. nil turns that off.

@@ -284,7 +284,7 @@ func (w harnessLog) Write(line []byte) (int, error) {
 		Message string
 	}
 	if err := json.Unmarshal(line, &l); err == nil && w.h.exec.acting() && !runtimeLines[l.Message] {
-		level, _ := zerolog.ParseLevel(l.Level) // NoLevel when there is none
+		level, _ := zerolog.ParseLevel(l.Level) // NoLevel if the line has no level
 		w.h.note(Logged{Level: level, Message: l.Message})
 	}
 	return len(line), nil

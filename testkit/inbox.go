@@ -123,8 +123,8 @@ func (i *Inbox) Take() []any {
 	return all
 }
 
-// Answer makes the inbox answer every message with the result of the function, unless
-// that is nil. The inbox still keeps the messages.
+// Answer makes the inbox reply automatically: it passes every message to the given function, and
+// replies with the result unless that is nil. The inbox still keeps the messages.
 func (i *Inbox) Answer(with func(msg any) any) { i.answer = with }
 
 // Tell sends the actor a message from the inbox, then runs the actor.

@@ -39,7 +39,7 @@ const (
 	notStarted stage = iota
 	starting         // PreStart is running
 	alive
-	replaced // PreRestart was called; no new value has started yet
+	replaced // PreRestart was called; the next PreStart hasn't been
 	failed   // PreStart has failed; a restart may follow
 	ended    // PostStop has been called
 )
@@ -95,7 +95,7 @@ type life struct {
 	children map[*life]struct{}
 }
 
-// lives reports whether the actor has started and not stopped.
+// lives reports whether the actor is starting or running.
 func (v *life) lives() bool { return v.stage == alive || v.stage == starting }
 
 // Actor wraps factory, so that l checks the lifecycle of every actor that it creates.
@@ -264,9 +264,9 @@ func (l *LifecycleChecker) CheckEnd(t testing.TB) {
 	}
 }
 
-// turn records that an actor enters Receive (busy is true) or returns from it. Overlapping calls of
-// Receive are a violation.
-func (l *LifecycleChecker) turn(ctx *actor.Context, busy bool) {
+// setReceiving records that an actor enters Receive (busy is true) or returns from it. Overlapping
+// calls of Receive are a violation.
+func (l *LifecycleChecker) setReceiving(ctx *actor.Context, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := l.lives[ctx.Self()]
@@ -299,8 +299,8 @@ func (c *checked) Receive(ctx *actor.Context) {
 	if m, ok := ctx.Message().(actor.Terminated); ok {
 		c.checker.terminated(ctx, m)
 	}
-	c.checker.turn(ctx, true)
-	defer c.checker.turn(ctx, false)
+	c.checker.setReceiving(ctx, true)
+	defer c.checker.setReceiving(ctx, false)
 	c.actor.Receive(ctx)
 }
 

@@ -116,7 +116,7 @@ func (p *pipe) keepCarrying(from, to int, pieces [][]byte) {
 	receiving := false
 	defer func() {
 		if receiving {
-			out.Flush() // the sending end may have more
+			out.Flush() // the sending end may have more bytes to fetch
 			go p.keepCarrying(from, to, pieces)
 		}
 	}()

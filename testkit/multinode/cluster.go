@@ -38,7 +38,8 @@ type Cluster struct {
 	processes []*Process // every process started so far, in order
 }
 
-// variable is an environment variable of some processes, or of all if names is empty.
+// variable is an environment variable set by [Cluster.Setenv]. It applies to the processes listed
+// in names, or to all processes if names is empty.
 type variable struct {
 	text  string
 	names []string
@@ -103,8 +104,8 @@ func (c *Cluster) check(err error) {
 	}
 }
 
-// Setenv sets an environment variable for the processes with these names that start from now on.
-// Without names it sets the variable for all.
+// Setenv sets an environment variable for processes that start after the call. If names are given,
+// it applies only to the processes with those names.
 func (c *Cluster) Setenv(key, value string, names ...string) {
 	c.env = append(c.env, variable{key + "=" + value, slices.Clone(names)})
 }

@@ -20,15 +20,15 @@ const watchdogScript = `trap '' HUP INT QUIT TERM; read line; kill -s KILL 0`
 // watchdog shell that kills the group when the test binary exits. The watchdog starts first, so
 // that the process can never be orphaned and the group's id isn't reused before close.
 type group struct {
-	watchdog *exec.Cmd
-	lifeline io.Closer
+	watchdog      *exec.Cmd
+	watchdogStdin io.Closer
 }
 
 func startGroup(cmd *exec.Cmd) (*group, error) {
 	g := &group{watchdog: exec.Command("/bin/sh", "-c", watchdogScript)}
 	g.watchdog.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	var err error
-	if g.lifeline, err = g.watchdog.StdinPipe(); err == nil {
+	if g.watchdogStdin, err = g.watchdog.StdinPipe(); err == nil {
 		err = g.watchdog.Start()
 	}
 	if err != nil {
@@ -57,6 +57,6 @@ func (g *group) quit() { _ = syscall.Kill(-g.id(), syscall.SIGQUIT) }
 // close kills all processes. Call it once.
 func (g *group) close() {
 	_ = syscall.Kill(-g.id(), syscall.SIGKILL)
-	_ = g.lifeline.Close()
+	_ = g.watchdogStdin.Close()
 	_ = g.watchdog.Wait() // it was killed
 }

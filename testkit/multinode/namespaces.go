@@ -28,7 +28,7 @@ const (
 // namespaces is a network in which each role has a network namespace with a TUN device. The kit
 // routes the IP packets among the devices, so faults need no module of the kernel.
 type namespaces struct {
-	hosts   []*namespaceHost // hosts[i] is the host whose IP address ends in i+1
+	hosts   []*namespaceHost // hosts[i] is the machine whose IP address ends in i+1
 	shapes  atomic.Pointer[shapes]
 	closed  chan struct{}
 	workers sync.WaitGroup
@@ -137,7 +137,8 @@ func (n *namespaces) deliver(queue <-chan packet, to *namespaceHost) {
 	}
 }
 
-// host returns the host of role, or nil if there is no such role.
+// host returns the network namespace and addresses of role, or nil if there is no such
+// role.
 func (n *namespaces) host(role string) *namespaceHost {
 	if i := slices.IndexFunc(n.hosts, func(h *namespaceHost) bool { return h.role == role }); i >= 0 {
 		return n.hosts[i]
@@ -170,7 +171,7 @@ func (n *namespaces) expose(role string, port int) (string, error) {
 
 func (n *namespaces) within(role string, f func() error) error { return n.host(role).space.Do(f) }
 
-// started, setListening and canShape have nothing to do with namespaces: a packet's device
+// started, setListening and canShape are no-ops for this kind of network: a packet's device
 // identifies its sender, and the kernel refuses connections if no process listens.
 func (n *namespaces) started(string, *Process)        {}
 func (n *namespaces) setListening(string, bool) error { return nil }
@@ -187,7 +188,7 @@ func (n *namespaces) close() {
 	}
 	close(n.closed)
 	for _, h := range n.hosts {
-		_ = h.tun.Close() // it is nil if connect has failed
+		_ = h.tun.Close() // the device is nil if connect couldn't open it
 		h.space.Close()
 	}
 	n.workers.Wait()

@@ -69,7 +69,8 @@ func (p *Process) start(cmd *exec.Cmd, onLine func(string)) (err error) {
 	readers.Go(func() { readLines(errR, p.stderr.add) })
 	readers.Go(func() {
 		if p.program.Stdout != nil {
-			_, _ = io.Copy(p.program.Stdout, outR) // after an error the kit keeps the rest
+			// After a write error, onLine receives the remaining output.
+			_, _ = io.Copy(p.program.Stdout, outR)
 		}
 		readLines(outR, onLine)
 	})
@@ -222,7 +223,8 @@ func (p *Process) Kill() {
 	p.closePipes()
 }
 
-// setFrozen stops or continues the process and its descendants. It reports whether they did so in time.
+// setFrozen suspends the process and its descendants if frozen is true, and resumes them otherwise.
+// It returns false if they weren't all suspended within the timeout.
 func (p *Process) setFrozen(frozen bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -72,7 +72,7 @@ func (n *proxies) proxyFor(h *proxyHost, c net.Conn) *netfault.Proxy {
 		return h.outside
 	}
 	var pids []int
-	roles := map[int]string{} // by process group
+	roles := map[int]string{} // role of each process group
 	n.mu.Lock()
 	for role, p := range n.current {
 		pids, roles[p.group.id()] = append(pids, p.PID()), role

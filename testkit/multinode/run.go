@@ -130,7 +130,7 @@ func (c *conductor) startNode(role string, restarted bool) {
 		switch r := new(request); {
 		case !isRequest || json.Unmarshal([]byte(encoded), r) != nil:
 		case r.Op == opStatus:
-			failed <- r.Failed // there is one question at a time
+			failed <- r.Failed // never blocks: only one status query is pending at a time
 		default:
 			c.post(message{p, r})
 		}
@@ -262,7 +262,7 @@ func (c *conductor) release(roles []string) {
 }
 
 func answer(p *Process, text string) {
-	_, _ = fmt.Fprintln(p.stdin, text) // the conductor learns of a node's end by a message
+	_, _ = fmt.Fprintln(p.stdin, text) // if the node has exited, the conductor is notified separately
 }
 
 func (c *conductor) timedOut() {

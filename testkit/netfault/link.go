@@ -104,7 +104,7 @@ func (l *link) write(from, to net.Conn, pieces <-chan piece, way, opposite func(
 	}
 	if !over && !l.isHalf() {
 		l.p.awaitAudible(way)
-		reset(to) // the other end broke
+		reset(to) // the sender's connection broke without an orderly close
 	}
 }
 
@@ -132,7 +132,7 @@ func (l *link) awaitDue(p piece, way func(*Faults) *Direction) {
 // finish closes the writing side of a connection.
 func finish(to net.Conn) {
 	if t, ok := to.(*net.TCPConn); ok {
-		_ = t.CloseWrite() // an error means that it is over anyway
+		_ = t.CloseWrite() // an error means that the connection is already closed
 	}
 }
 

@@ -123,7 +123,7 @@ func overdue(queue *[]downDeadline, now time.Duration) iter.Seq[downDeadline] {
 // that member yet.
 func (d *Downed) judge(s downDeadline) bool {
 	w, victim := d.w, d.w.processOf(s.dead)
-	if d.err != nil || victim == nil || w.Members().out(victim) || s.by.dead || w.Members().out(s.by) || w.hidden(victim, s.from) || w.hidden(s.by, s.from) {
+	if d.err != nil || victim == nil || w.Members().out(victim) || s.by.dead || w.Members().out(s.by) || w.missedByPause(victim, s.from) || w.missedByPause(s.by, s.from) {
 		return true
 	}
 	if _, member := w.Members().views[s.by].view.Member(s.dead); member {
@@ -138,12 +138,12 @@ func (d *Downed) judge(s downDeadline) bool {
 // checker's own tests.
 const marginDefault = 2750 * time.Millisecond
 
-// hidden reports whether p may have missed events at or after the time from because of a pause: p
-// is still paused, or resumed later than from minus hiddenFor.
-func (w *World) hidden(p *process, from time.Duration) bool {
-	return p.paused || p.woke > 0 && p.woke+hiddenFor > from
+// missedByPause reports whether p may have missed events at or after the time from because of a
+// pause: p is still paused, or resumed later than from minus catchUpAfterPause.
+func (w *World) missedByPause(p *process, from time.Duration) bool {
+	return p.paused || p.woke > 0 && p.woke+catchUpAfterPause > from
 }
 
-// hiddenFor is how long a process may take to catch up after a pause. In the worst case
+// catchUpAfterPause is how long a process may take to catch up after a pause. In the worst case
 // it is cut off at that moment, and first has to find out which nodes it can reach.
-const hiddenFor = 15 * time.Second
+const catchUpAfterPause = 15 * time.Second

@@ -240,7 +240,7 @@ func (m *Membership) relations(_ *viewHistory, v membership.View) error {
 	return nil
 }
 
-// out reports whether a process knows that it is out of the cluster.
+// out reports whether p has learned that it is no longer a cluster member.
 func (m *Membership) out(p *process) bool { return m.views[p] != nil && m.views[p].ended > 0 }
 
 // wasUp reports whether a process knows that it is, or once was, Up.

@@ -29,10 +29,10 @@ const (
 )
 
 // The names of the columns for the clients and the database in a failure diagram. The other columns
-// (lanes) are named after nodes and services.
+// are named after nodes and services.
 const (
-	laneClients  = "clients"
-	laneDatabase = "database"
+	columnClients  = "clients"
+	columnDatabase = "database"
 )
 
 // entry is one step in the timeline of a run, such as a fault, a request or a write. The methods
@@ -43,22 +43,22 @@ type entry struct {
 	// done is the virtual time at which a request's handler replied, or a writer learned the result
 	// of its write. It is 0 if that never happened.
 	done time.Duration
-	// lane names the participant, such as a node, at which the step began; it is empty for steps
+	// column names the participant, such as a node, at which the step began; it is empty for steps
 	// that affect the whole world. peer names the other side of a call or write, if any.
-	lane, peer string
-	id         string // id of the entity involved, if known
-	text       string
-	outcome    string
-	alarm      string // description of what went wrong in this step, if anything
-	remark     string // annotation for the report that doesn't indicate an error
-	lost       bool   // the request or the write had no effect
-	leap       bool   // set if this step is a clock jump by World.FastForward
+	column, peer string
+	id           string // id of the entity involved, if known
+	text         string
+	outcome      string
+	alarm        string // description of what went wrong in this step, if anything
+	remark       string // annotation for the report that doesn't indicate an error
+	lost         bool   // the request or the write had no effect
+	leap         bool   // set if this step is a clock jump by World.FastForward
 	// rehandled is set if a projection handled an event twice. Reports show this even for unrelated
 	// entities, because it can corrupt any part of the projection's table.
 	rehandled bool
 	repeats   int           // number of later identical requests merged into this entry
 	repeated  time.Duration // send time of the last request merged into this entry
-	down      []string      // participants that were dead, paused or unavailable then
+	down      []string      // participants that were dead, paused or unavailable at this step
 	cut       bool          // set if any network link was cut at the time of this step
 	then      *then         // Effect.Then callback that waits for this write, or nil
 }
@@ -182,7 +182,7 @@ func (w *World) impaired() (down []string, cut bool) {
 		}
 	}
 	if w.disk.down {
-		down = append(down, laneDatabase)
+		down = append(down, columnDatabase)
 	}
 	return down, cut
 }

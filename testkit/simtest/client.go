@@ -105,7 +105,7 @@ func attempt[Req, Resp any](c *Client, number int, request Req, handle func(cont
 	key := w.identify(c.name)
 	t := newTrip[Resp](w, p.node.name, key, clientLatency, c.Timeout)
 	if w.chronicle.detailed {
-		t.entry = w.record(entry{topic: topicRequest, lane: laneClients, peer: p.node.name, text: describe(request)})
+		t.entry = w.record(entry{topic: topicRequest, column: columnClients, peer: p.node.name, text: describe(request)})
 		if number > 1 {
 			t.entry.text += fmt.Sprintf(" (attempt %d)", number)
 		}

@@ -21,9 +21,9 @@ type conn struct {
 	// broken is set once the network has broken the connection. Bytes that are sent afterwards are
 	// lost.
 	broken bool
-	// lingers is set if the bytes that were in flight when the connection broke are still
+	// deliversLate is set if the bytes that were in flight when the connection broke are still
 	// delivered, possibly late.
-	lingers bool
+	deliversLate bool
 	// proxied is set if the connection passes through a proxy. The accepting side then sees the
 	// proxy's port instead of the dialer's, and a lifeline's reset arrives as an orderly close.
 	proxied bool
@@ -59,9 +59,9 @@ type end struct {
 	ackBlocked bool   // sent bytes arrived, but a cut blocks their acknowledgement
 	unacked    int    // bytes the peer read while acknowledgements were blocked
 
-	in      []byte // received bytes not yet passed to the handler
-	handing bool   // delivery of received bytes to the handler is scheduled
-	last    bool   // report EOF once the handler has read the buffered bytes
+	in            []byte // received bytes not yet passed to the handler
+	dataScheduled bool   // delivery of received bytes to the handler is scheduled
+	last          bool   // report EOF once the handler has read the buffered bytes
 }
 
 // segment is a piece of the stream that arrives as a whole.
@@ -110,7 +110,7 @@ func (e *end) Start(h transport.Handler) {
 		return
 	}
 	e.h = h
-	e.hand()
+	e.scheduleData()
 	e.Flush()
 }
 
@@ -174,7 +174,7 @@ const maxSegmentTime = int64(100 * time.Millisecond)
 func (e *end) enqueue(s segment) {
 	n := e.c.n
 	from := max(e.busyTill, n.w.now)
-	until := e.leaves(len(s.b))
+	until := e.reserveLink(len(s.b))
 	latency := int64(n.latency(e.node, e.peer.node))
 	for parts := min((until-from+maxSegmentTime-1)/maxSegmentTime, int64(len(s.b))); parts > 1; parts-- {
 		size := int64(len(s.b)) / parts
@@ -189,10 +189,10 @@ func (e *end) enqueue(s segment) {
 	e.arm()
 }
 
-// leaves reserves the link for the given number of bytes, and returns the virtual time at which
-// their transmission is complete. The connections that are sending on the link share its bandwidth
-// equally.
-func (e *end) leaves(bytes int) int64 {
+// reserveLink reserves the link for the given number of bytes, and returns the virtual time at
+// which their transmission is complete. The connections that are sending on the link share its
+// bandwidth equally.
+func (e *end) reserveLink(bytes int) int64 {
 	n := e.c.n
 	if n.w.swarm.Rate == 0 || e.node == e.peer.node {
 		return n.w.now
@@ -209,7 +209,8 @@ func (e *end) leaves(bytes int) int64 {
 	return e.busyTill
 }
 
-// arm schedules the arrival of the head of the queue.
+// arm schedules the arrival of the first segment in e.queue, unless it is already scheduled or
+// delivery is stalled.
 func (e *end) arm() {
 	if e.armed || e.stalled || len(e.queue) == 0 {
 		return
@@ -220,7 +221,8 @@ func (e *end) arm() {
 	w.after(time.Duration(head.at-w.now), kindDeliver, e.name, xxhash.Sum64(head.b), e.arrive)
 }
 
-// arrive delivers the head of the queue to the other side, if the link is open.
+// arrive delivers the first segment in e.queue to the other end. If the link is blocked, it stalls
+// the delivery instead.
 func (e *end) arrive() {
 	e.armed = false
 	n, peer := e.c.n, e.peer
@@ -233,7 +235,7 @@ func (e *end) arrive() {
 	}
 	s := e.queue[0]
 	if s.at > n.w.now {
-		e.arm() // conn.linger has postponed the segment
+		e.arm() // resetWithLateData has postponed the segment
 		return
 	}
 	if peer.gone {
@@ -251,7 +253,7 @@ func (e *end) arrive() {
 	} else {
 		peer.in = append(peer.in, s.b...)
 	}
-	peer.hand()
+	peer.scheduleData()
 	if n.blocked(peer.node, e.node) {
 		e.ackBlocked = true
 		e.timeout()
@@ -310,14 +312,14 @@ func (e *end) retransmit() {
 	})
 }
 
-// hand schedules an event that passes the received bytes to the connection's handler.
-func (e *end) hand() {
-	if e.handing || e.h == nil || e.gone || len(e.in) == 0 {
+// scheduleData schedules an event that passes the received bytes to the connection's handler.
+func (e *end) scheduleData() {
+	if e.dataScheduled || e.h == nil || e.gone || len(e.in) == 0 {
 		return
 	}
-	e.handing = true
+	e.dataScheduled = true
 	e.event("data", e.p.turnDelay(), func() {
-		e.handing = false
+		e.dataScheduled = false
 		if e.gone {
 			return
 		}
@@ -367,7 +369,7 @@ func (e *end) fails(err error, after time.Duration) {
 			return
 		}
 		e.gone = true
-		if !e.c.lingers {
+		if !e.c.deliversLate {
 			e.queue = nil
 		}
 		e.tell(err)
@@ -445,7 +447,7 @@ func (c *conn) sever() {
 	n := c.n
 	c.broken = true
 	if most := n.w.swarm.Linger; most > 0 && n.rng.IntN(2) == 0 {
-		c.linger(n.between(0, most))
+		c.resetWithLateData(n.between(0, most))
 		return
 	}
 	for _, e := range c.ends {
@@ -473,12 +475,12 @@ func (c *conn) vanish() {
 	}
 }
 
-// linger resets one random end of the connection within a second, but still delivers the bytes that
+// resetWithLateData resets one random end of the connection within a second, but still delivers the bytes that
 // this end has sent, with the extra delay late. The peer may therefore receive old data after a new
 // connection has been established.
-func (c *conn) linger(late time.Duration) {
+func (c *conn) resetWithLateData(late time.Duration) {
 	n := c.n
-	c.lingers = true
+	c.deliversLate = true
 	writer := c.ends[n.rng.IntN(2)]
 	for i := range writer.queue {
 		writer.queue[i].at += int64(late)

@@ -55,7 +55,7 @@ type DiskStats struct {
 // DiskStats returns the effects of the database's faults so far.
 func (w *World) DiskStats() DiskStats { return w.disk.stats }
 
-// write is a mutation on its way to the database.
+// write is a pending write to the simulated database.
 type write struct {
 	proc   *process
 	id     string
@@ -200,7 +200,7 @@ func (s *Store) send(label, id string, e *entry, action func() error, done func(
 	d.w.after(out, kindDisk, label, s.p.uid, func() {
 		d.sent = slices.DeleteFunc(d.sent, func(o *write) bool { return o == m })
 		switch {
-		case m.done: // a later claim has overtaken it
+		case m.done: // a later claim has already applied this write
 			answer(m.err, back)
 		case s.p.dead && d.rng.IntN(2) == 0:
 			if e != nil {

@@ -48,7 +48,7 @@ func (s *diskRecorder) writing(p *process, id string, text func() string) *entry
 	if !s.w.chronicle.detailed {
 		return nil
 	}
-	return s.w.record(entry{topic: topicStored, lane: p.node.name, peer: laneDatabase, id: id, text: text()})
+	return s.w.record(entry{topic: topicStored, column: p.node.name, peer: columnDatabase, id: id, text: text()})
 }
 
 // appending records an append, with its events decoded.
@@ -123,7 +123,7 @@ func (s *diskRecorder) claimed(p *process, id string, highest uint64) {
 
 // spawned records that an entity starts in p.
 func (s *diskRecorder) spawned(p *process, id string) *entry {
-	e := s.w.record(entry{topic: topicMove, lane: p.node.name, id: id, text: s.arrives(p, id)})
+	e := s.w.record(entry{topic: topicMove, column: p.node.name, id: id, text: s.arrives(p, id)})
 	s.starting[instanceKey{p, id}] = e
 	return e
 }
@@ -131,7 +131,7 @@ func (s *diskRecorder) spawned(p *process, id string) *entry {
 // projects records that a projection starts in p.
 func (s *diskRecorder) projects(p *process, name string) {
 	if s.w.chronicle.detailed {
-		s.w.record(entry{topic: topicMove, lane: p.node.name, text: s.arrives(p, "projection "+name) + " at its stored offset"})
+		s.w.record(entry{topic: topicMove, column: p.node.name, text: s.arrives(p, "projection "+name) + " at its stored offset"})
 	}
 }
 
@@ -170,7 +170,7 @@ func (s *diskRecorder) reading(p *process, all iter.Seq2[persistence.Envelope, e
 
 func (s *diskRecorder) read(p *process, e persistence.Envelope) {
 	s.reads[p] = append(s.reads[p][max(0, len(s.reads[p])-maxReads):], e)
-	s.w.record(entry{topic: topicRead, lane: p.node.name, peer: laneDatabase, id: e.PersistenceID,
+	s.w.record(entry{topic: topicRead, column: p.node.name, peer: columnDatabase, id: e.PersistenceID,
 		text: fmt.Sprintf("a projection reads %s #%d", e.PersistenceID, e.Seq)})
 }
 

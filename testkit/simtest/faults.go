@@ -120,8 +120,9 @@ func (w *World) Sever(a, b *Node) {
 	}
 }
 
-// Forget makes the network forget every connection between the two nodes, as a firewall does when
-// it restarts: what is sent on them vanishes, and nobody is told. New connections work.
+// Forget silently breaks every connection between a and b, as a restarting firewall does. Bytes
+// that are sent on those connections are lost, and the two ends notice only through timeouts. New
+// connections work.
 func (w *World) Forget(a, b *Node) {
 	w.fault("", "forget %v - %v", a, b)
 	w.disturb(w.net.link(a, b), 0)
@@ -212,11 +213,11 @@ func (w *World) Resume(n *Node) {
 
 // Outage makes the database unavailable for d; 0 means until [World.Heal].
 func (w *World) Outage(d time.Duration) {
-	w.fault(laneDatabase, "the database is unavailable %s", lasting(d))
+	w.fault(columnDatabase, "the database is unavailable %s", lasting(d))
 	w.disk.down = true
 	if d > 0 {
 		w.after(d, kindFault, "end of outage", 0, func() {
-			w.repair(laneDatabase, "the database is back")
+			w.repair(columnDatabase, "the database is back")
 			w.disk.down = false
 		})
 	}

@@ -104,10 +104,10 @@ func (h *History[Req, Resp]) Call(c *Client, request Req, handle func(ctx contex
 // machine.
 const maxSearch = 300_000
 
-// Check fails the seed unless the history so far is linearizable. The search for an order is
-// bounded. An object for which it finds no result is logged, and [Run] fails if that happens for
-// more than a tenth of the objects. Run also fails if no request in any seed has an answer, because
-// such histories are always linearizable.
+// Check fails the seed unless the history so far is linearizable. The search for a valid order has
+// a step limit. A key whose search reaches the limit is logged as undecided, and [Run] fails if
+// more than a tenth of the searches are undecided. Run also fails if no request in any seed has an
+// answer, because such histories are always linearizable.
 func (h *History[Req, Resp]) Check() {
 	w := h.w
 	w.t.Helper()

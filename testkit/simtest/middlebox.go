@@ -75,7 +75,7 @@ func (w *World) isolate(n *Node, d time.Duration, breakOff func(*conn)) {
 // closeInTheMiddle simulates the death of a proxy: it drops a random suffix of the bytes in flight,
 // and sends an orderly close to both ends.
 func (c *conn) closeInTheMiddle() {
-	c.broken, c.lingers = true, true
+	c.broken, c.deliversLate = true, true
 	for _, e := range c.ends {
 		e.queue = e.queue[:c.n.rng.IntN(len(e.queue)+1)]
 		e.enqueue(segment{end: io.EOF})

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
-// port is the port that every node listens on; the name of a node is its host.
+// port is the port on which every node listens. A node's address is its name followed by port.
 const port = ":2551"
 
 const systemName = "sim"
@@ -36,7 +36,8 @@ type Node struct {
 	wall         time.Duration // offset of the node's wall clock, from World.SetWall
 }
 
-// NodeOption is one of the options of [World.Node]: [Boot], [Relaunch], [BehindProxy].
+// NodeOption is one of the options of [World.Node]: [Boot], [Clustered], [Relaunch] or
+// [BehindProxy].
 type NodeOption interface{ applyNode(*Node) }
 
 // Boot is an option of [World.Node] that sets the node's program. The function is called at the
@@ -125,7 +126,7 @@ func (n *Node) UID() uint64 {
 	return n.proc.uid
 }
 
-// Process returns the number of processes that the node has had.
+// Process returns how many processes have been started on the node, including the current one.
 func (n *Node) Process() int { return n.incarnations }
 
 // Clock returns the clock of the node's current process.

@@ -31,7 +31,7 @@ func (p *process) delivers(s actor.Sending) {
 		to = s.To.Location().Path
 	}
 	if pkg := typ.PkgPath(); !library(pkg) || strings.Contains(pkg, "/persistence/reminder") && typ.Name() == "Delivery" {
-		e := entry{topic: topicMessage, lane: p.node.name}
+		e := entry{topic: topicMessage, column: p.node.name}
 		e.id = entityAt(to)
 		if e.id != "" {
 			to = e.id
@@ -49,7 +49,7 @@ func (p *process) delivers(s actor.Sending) {
 		text += " from " + from.Location().Addr + from.Location().Path
 	}
 	if len(about) == 0 || mentionsAny(text, about) {
-		p.w.record(entry{topic: topicProtocol, lane: p.node.name, text: text})
+		p.w.record(entry{topic: topicProtocol, column: p.node.name, text: text})
 	}
 }
 
@@ -81,7 +81,7 @@ func (p *process) logged(line []byte) {
 	if json.Unmarshal(line, &l) != nil || l.Level != "warn" && l.Level != "error" {
 		return
 	}
-	e := entry{topic: topicLog, lane: p.node.name, id: entityAt(l.Actor)}
+	e := entry{topic: topicLog, column: p.node.name, id: entityAt(l.Actor)}
 	if e.id != "" {
 		l.Actor = e.id
 	}

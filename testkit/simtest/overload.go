@@ -118,8 +118,8 @@ type floodedActor struct {
 // PreStart fills the actor's own mailbox, and doesn't read it during the burst.
 func (a floodedActor) PreStart(ctx *actor.Context) error {
 	const overhead = 256 // more than a mailbox adds to the size of a message
-	if room := a.limit - ctx.System().MailboxBytes() - overhead; room > 0 {
-		_ = ctx.Self().TryTell(ballast(room)) // a refusal means that the mailboxes are full already
+	if capacity := a.limit - ctx.System().MailboxBytes() - overhead; capacity > 0 {
+		_ = ctx.Self().TryTell(ballast(capacity)) // a refusal means that the mailboxes are full already
 	}
 	a.p.floods++
 	a.p.Wait(a.over)

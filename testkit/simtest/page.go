@@ -121,16 +121,16 @@ func newPage(test string, r *report) *page {
 		FailedAt: seconds(r.run.v.at), Swarm: w.drawn.String(), Logs: w.logs.String(), Events: w.trace.tail(tailEvents)}
 	var told []*entry
 	told, p.Omitted = r.story.tell(pageRows)
-	names := []string{laneClients}
+	names := []string{columnClients}
 	for _, n := range w.nodes {
 		names = append(names, n.name)
 	}
-	names = append(names, laneDatabase)
+	names = append(names, columnDatabase)
 	for _, s := range w.services {
 		names = append(names, s.name)
 	}
 	for _, name := range names {
-		if p.x(name) == 0 && slices.ContainsFunc(told, func(e *entry) bool { return e.lane == name || e.peer == name }) {
+		if p.x(name) == 0 && slices.ContainsFunc(told, func(e *entry) bool { return e.column == name || e.peer == name }) {
 			p.Lanes = append(p.Lanes, pageLane{Name: name, Label: clip(name, 11), X: p.Width + laneWidth/2})
 			p.Width += laneWidth
 		}
@@ -161,7 +161,7 @@ var topicClasses = [...]string{topicFault: "fault", topicRepair: "repair", topic
 
 func (p *page) row(e, state *entry) pageRow {
 	r := pageRow{Class: topicClasses[e.topic], Time: seconds(e.at), Place: e.place(), Text: e.text + e.repetitions() + e.remark,
-		Outcome: e.outcome, Alarm: e.alarm, Cut: state.cut, X: p.x(e.lane)}
+		Outcome: e.outcome, Alarm: e.alarm, Cut: state.cut, X: p.x(e.column)}
 	for _, l := range p.Lanes {
 		l.Down = slices.Contains(state.down, l.Name)
 		r.Lanes = append(r.Lanes, l)

@@ -14,8 +14,8 @@ type plan struct {
 	// from and until restrict each Chaos and Load to this time window, measured from its start. If
 	// until is 0, the window extends to the end.
 	from, until time.Duration
-	// operations lists the client operations to run. If this list or one of the next two is nil,
-	// the run includes all that the seed generates.
+	// operations lists the client operations to run; nil means all that the seed generates. The
+	// fields faults and mishaps select the injected faults in the same way.
 	operations []operationID
 	faults     []injection
 	mishaps    []mishap

@@ -99,7 +99,7 @@ func (w *World) perform(v *verdict, script func(w *World)) {
 	}()
 	script(w)
 	if !v.Failed() {
-		w.checkRest()
+		w.checkLeaks()
 		w.checkEnd()
 	}
 	if w.drawn.Stale > 0 && w.mayRepeat && w.members != nil {

@@ -33,14 +33,14 @@ type process struct {
 	floods      int // number of bursts that currently fill the mailboxes
 	shortages   int // number of bursts that currently simulate low memory
 
-	booted  bool // the node's Boot function has returned successfully
-	stopped bool // World.Stop has asked this process to stop
-	crashed bool // a crash or power-off has killed this process
-	dead    bool
-	paused  bool
-	woke    time.Duration // virtual time at which the last pause ended; 0 if none
-	held    []*event      // events that became due during a pause
-	parked  map[uint64]*strand
+	booted    bool // the node's Boot function has returned successfully
+	stopped   bool // World.Stop has asked this process to stop
+	crashed   bool // a crash or power-off has killed this process
+	dead      bool
+	paused    bool
+	woke      time.Duration // virtual time at which the last pause ended; 0 if none
+	held      []*event      // events that became due during a pause
+	suspended map[uint64]*strand
 	// thens holds the pending Effect.Then callback of each persistence id. It is filled only when a
 	// failure is rerun for its report.
 	thens map[string]*then
@@ -48,7 +48,7 @@ type process struct {
 
 func newProcess(n *Node) *process {
 	n.incarnations++
-	p := &process{w: n.w, node: n, number: n.incarnations, born: n.w.now, parked: map[uint64]*strand{}}
+	p := &process{w: n.w, node: n, number: n.incarnations, born: n.w.now, suspended: map[uint64]*strand{}}
 	p.rng = p.rand("executor")
 	uids := p.rand("uid")
 	for p.uid == 0 {
@@ -122,10 +122,10 @@ func (p *process) kill() {
 	}
 	p.thens = nil
 	// Unwind in a fixed order, so that the deferred functions run deterministically.
-	for _, id := range slices.Sorted(maps.Keys(p.parked)) {
-		p.w.unwind(p.parked[id])
+	for _, id := range slices.Sorted(maps.Keys(p.suspended)) {
+		p.w.unwind(p.suspended[id])
 	}
-	p.parked = nil
+	p.suspended = nil
 	if p.node.proc == p {
 		p.node.proc = nil
 	}

@@ -8,10 +8,10 @@ type kind uint8
 const (
 	kindTurn    kind = iota + 1 // an executor task runs, such as an actor's turn
 	kindGo                      // the start of a function given to Executor.Go
-	kindResume                  // a parked coroutine continues
-	kindTimer                   // a timer of a node's clock
-	kindNet                     // something happens to a connection
-	kindDisk                    // an operation of the simulated database ends
+	kindResume                  // a suspended coroutine continues
+	kindTimer                   // a timer fires
+	kindNet                     // a network event, such as a dial, a timeout or a service call
+	kindDisk                    // a database call arrives, is answered, or polls its context
 	kindFault                   // a fault is injected or ends
 	kindNote                    // a note by the script or a checker
 	kindDeliver                 // bytes reach the other end of a connection

@@ -31,7 +31,7 @@ func randomRun(rng *rand.Rand) *outcome {
 	var now time.Duration
 	for range rng.IntN(60) {
 		now += time.Duration(rng.IntN(3)) * time.Second / 10
-		e := entry{topic: topic(rng.IntN(int(topicProtocol) + 1)), at: now, lane: text(), peer: text(), id: text(), text: text(), outcome: text(),
+		e := entry{topic: topic(rng.IntN(int(topicProtocol) + 1)), at: now, column: text(), peer: text(), id: text(), text: text(), outcome: text(),
 			done: now * time.Duration(rng.IntN(2)), until: now * time.Duration(rng.IntN(3)), lost: rng.IntN(4) == 0, down: []string{text()}}
 		if rng.IntN(3) == 0 {
 			e.alarm, e.remark = text(), text()

@@ -146,9 +146,9 @@ func (e *entry) place() string {
 	case topicRepair:
 		return ""
 	case topicRequest, topicCall:
-		return e.lane + " → " + e.peer
+		return e.column + " → " + e.peer
 	}
-	return e.lane
+	return e.column
 }
 
 // slowAnswer is the response time above which a report also prints when the reply arrived.
@@ -162,9 +162,9 @@ func (e *entry) line(placeWidth int) string {
 	if e.alarm != "" {
 		alarm = "  !! " + clip(e.alarm, lineWidth*2/3)
 	}
-	room := max(lineWidth-utf8.RuneCountInString(head+alarm), lineWidth/2)
+	capacity := max(lineWidth-utf8.RuneCountInString(head+alarm), lineWidth/2)
 	if e.outcome != "" {
-		outcome = clip(" = "+e.outcome, max(room/2, room-utf8.RuneCountInString(e.text)))
+		outcome = clip(" = "+e.outcome, max(capacity/2, capacity-utf8.RuneCountInString(e.text)))
 	}
 	if e.outcome == "" && e.alarm == "" && e.remark == "" && (e.topic == topicRequest || e.topic == topicCall) {
 		outcome = " (no answer yet)"
@@ -173,7 +173,7 @@ func (e *entry) line(placeWidth int) string {
 		outcome += " (at " + seconds(e.until) + ")"
 	}
 	outcome += e.repetitions() + e.remark
-	return printable(head + clip(e.text, max(room-utf8.RuneCountInString(outcome), minText)) + outcome + alarm)
+	return printable(head + clip(e.text, max(capacity-utf8.RuneCountInString(outcome), minText)) + outcome + alarm)
 }
 
 // repetitions returns a suffix such as " (3 times, until 1.500s)" if identical requests were merged

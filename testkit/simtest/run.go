@@ -145,7 +145,7 @@ const maxHangs = 3
 
 // all runs seeds on several goroutines. After a failure it starts no more seeds, but those that
 // have begun finish, so the first failure in the list is always found.
-func (s *scenario) all(seeds []uint64, lanes int) {
+func (s *scenario) all(seeds []uint64, workers int) {
 	s.t.Helper()
 	var (
 		mu          sync.Mutex
@@ -155,7 +155,7 @@ func (s *scenario) all(seeds []uint64, lanes int) {
 		ended       []*outcome // outcomes of the seeds that didn't pass
 		wg          sync.WaitGroup
 	)
-	claim := func(last *outcome) (index int, ok bool) {
+	nextSeed := func(last *outcome) (index int, ok bool) {
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
@@ -174,13 +174,13 @@ func (s *scenario) all(seeds []uint64, lanes int) {
 		return next - 1, !stop && next <= len(seeds)
 	}
 	s.progress.expect(len(seeds))
-	for range min(lanes, len(seeds)) {
+	for range min(workers, len(seeds)) {
 		wg.Go(func() {
-			for i, ok := claim(nil); ok; {
+			for i, ok := nextSeed(nil); ok; {
 				o := s.verify(seeds[i], false)
 				o.index = i
 				s.progress.ended(o)
-				i, ok = claim(o)
+				i, ok = nextSeed(o)
 			}
 		})
 	}
@@ -225,8 +225,9 @@ func (s *scenario) verify(seed uint64, echo bool) *outcome {
 	return o
 }
 
-// conclude reports the seeds that didn't pass, in the order in which they ended: one failure in
-// full, and all hangs.
+// conclude fails the test if any of the given runs failed, hung or wasn't repeatable. It reports
+// one failure in full, followed by all hangs and unrepeatable seeds. Otherwise it skips the test if
+// one of the runs was skipped.
 func (s *scenario) conclude(ended []*outcome) {
 	s.t.Helper()
 	var failed []*outcome

@@ -64,7 +64,7 @@ func (s *Service[Req, Resp]) Call(ctx context.Context, request Req) (Resp, error
 	key := w.identify(name + text)
 	t := newTrip[Resp](w, name, key, cmp.Or(s.Latency, serviceLatency), cmp.Or(s.Timeout, serviceTimeout))
 	if w.chronicle.detailed {
-		t.entry = w.record(entry{topic: topicCall, lane: caller.node.name, peer: name, text: text})
+		t.entry = w.record(entry{topic: topicCall, column: caller.node.name, peer: name, text: text})
 	}
 	return t.run(ctx, func() {
 		if s.state.outages > 0 {

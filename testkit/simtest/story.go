@@ -193,17 +193,17 @@ func (s *story) essentials() map[*entry]bool {
 }
 
 // tell selects the most relevant entries for a report, and returns them in time order, with the
-// number of relevant steps that it omitted. It normally selects at most room entries. The limit
+// number of relevant steps that it omitted. It normally selects at most capacity entries. The limit
 // grows if the writes and moves that are always shown would take more than three quarters of it.
-func (s *story) tell(room int) (told []*entry, omitted int) {
-	chosen, detailed := s.essentials(), room > storyLines
-	maxAlarms, maxFaults := room/3, room/4
-	room = max(room, len(chosen)+room/4)
+func (s *story) tell(capacity int) (told []*entry, omitted int) {
+	chosen, detailed := s.essentials(), capacity > storyLines
+	maxAlarms, maxFaults := capacity/3, capacity/4
+	capacity = max(capacity, len(chosen)+capacity/4)
 	// add selects matching entries, newest first, and no more than most. The calls below are in
 	// order of priority.
 	add := func(most int, match func(e *entry) bool) {
 		for _, e := range slices.Backward(s.entries) {
-			if most > 0 && len(chosen) < room && !chosen[e] && match(e) {
+			if most > 0 && len(chosen) < capacity && !chosen[e] && match(e) {
 				chosen[e] = true
 				most--
 			}
@@ -218,23 +218,23 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	add(2, func(e *entry) bool { return e.rehandled && e.at <= s.to })
 	add(maxAlarms, func(e *entry) bool { return s.about[e] && e.remark != "" && len(s.subjects) > 0 })
 	add(maxFaults, fault)
-	add(room, func(e *entry) bool { return s.about[e] && e.main() })
-	add(room, fault)
-	add(room, func(e *entry) bool { return e.leap && e.at >= s.from && e.at <= s.to })
+	add(capacity, func(e *entry) bool { return s.about[e] && e.main() })
+	add(capacity, fault)
+	add(capacity, func(e *entry) bool { return e.leap && e.at >= s.from && e.at <= s.to })
 	if first := slices.IndexFunc(s.entries, func(e *entry) bool { return chosen[e] && fault(e) }); first >= 0 {
-		add(room, func(e *entry) bool { return e.topic == topicRepair && e.at > s.entries[first].at && e.at <= s.to })
+		add(capacity, func(e *entry) bool { return e.topic == topicRepair && e.at > s.entries[first].at && e.at <= s.to })
 	}
-	add(room, func(e *entry) bool { return s.related[e] })
-	add(room, func(e *entry) bool { return s.shrunk && (e.main() && e.topic != topicMove || e.alarm != "") })
+	add(capacity, func(e *entry) bool { return s.related[e] })
+	add(capacity, func(e *entry) bool { return s.shrunk && (e.main() && e.topic != topicMove || e.alarm != "") })
 	// Messages mostly repeat the requests and writes. Add them only to the HTML page, or if the
 	// report would otherwise show very little.
 	if thin := len(chosen) < 5 || len(s.subjects) > 0 && !slices.ContainsFunc(s.entries, func(e *entry) bool {
 		return chosen[e] && e.topic == topicStored
 	}); thin || detailed {
-		add(room, func(e *entry) bool { return s.about[e] && e.topic != topicProtocol })
+		add(capacity, func(e *entry) bool { return s.about[e] && e.topic != topicProtocol })
 	}
 	if !slices.ContainsFunc(s.entries, func(e *entry) bool { return chosen[e] && (e.topic == topicRequest || e.topic == topicCall) }) {
-		add(room, func(e *entry) bool { return s.about[e] })
+		add(capacity, func(e *entry) bool { return s.about[e] })
 	}
 	for _, e := range s.entries {
 		if chosen[e] {

@@ -9,18 +9,18 @@ import (
 )
 
 // strand is a reusable coroutine on which simulated code runs, one actor turn or function at a
-// time. When that code waits for a latch, the strand parks: it returns control to the event loop
-// until the latch opens.
+// time. When that code waits for a latch, the strand is suspended: it returns control to the event
+// loop until the latch opens.
 type strand struct {
-	w      *World
-	id     uint64
-	next   func() (struct{}, bool)
-	stop   func()
-	yield  func(struct{}) bool
-	job    func()
-	task   actor.Task
-	proc   *process
-	parked bool
+	w         *World
+	id        uint64
+	next      func() (struct{}, bool)
+	stop      func()
+	yield     func(struct{}) bool
+	job       func()
+	task      actor.Task
+	proc      *process
+	suspended bool
 	// ended is set if the process died while this coroutine was blocked. Only its deferred
 	// functions still run, and any tasks or timers that they start are ignored.
 	ended bool
@@ -67,12 +67,12 @@ func (s *strand) work() {
 	done = true
 }
 
-// park returns control to the world until the world resumes the strand.
-func (s *strand) park() {
+// suspend returns control from the coroutine s to the event loop, until [World.resume] continues s.
+func (s *strand) suspend() {
 	if s.ended {
 		runtime.Goexit()
 	}
-	s.parked = true
+	s.suspended = true
 	if !s.yield(struct{}{}) {
 		// The node is dead. End the job by Goexit and not by a panic, from which code
 		// under test may recover.
@@ -95,18 +95,18 @@ func (w *World) run(p *process, task actor.Task, job func()) {
 	w.resume(s)
 }
 
-// resume runs a strand until it parks or its job is done.
+// resume runs the coroutine s until it blocks or its job is done.
 func (w *World) resume(s *strand) {
 	outer := w.current
 	w.current = s
-	if s.parked {
-		s.parked = false
-		delete(s.proc.parked, s.id)
+	if s.suspended {
+		s.suspended = false
+		delete(s.proc.suspended, s.id)
 	}
 	s.next()
 	w.current = outer
-	if s.parked {
-		s.proc.parked[s.id] = s
+	if s.suspended {
+		s.proc.suspended[s.id] = s
 		return
 	}
 	s.proc, s.task, s.job = nil, nil, nil
@@ -161,7 +161,7 @@ func (w *World) wait(p *process, g *actor.Latch) {
 		runtime.Goexit()
 	}
 	g.Notify(func() { w.wake(s) })
-	s.park()
+	s.suspend()
 }
 
 func (w *World) wake(s *strand) {

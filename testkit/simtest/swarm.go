@@ -19,8 +19,8 @@ type Swarm struct {
 	// probability that the bytes of a write arrive in two pieces.
 	Stall, Split float64
 	// Rate is the bandwidth from one node to another, in bytes per second, which their connections
-	// share equally. Zero means no limit. [DrawSwarm] leaves Rate and the next four fields at zero;
-	// [Swarm.WithOverload] sets them.
+	// share equally. Zero means no limit. [DrawSwarm] leaves Rate, Connections, MemoryLimit,
+	// MailboxMax and MessageMax at zero; [Swarm.WithOverload] sets them.
 	Rate int
 	// Connections is the value of remote.Config.Connections for [Clustered] processes that don't
 	// set their own. Each process reads it when it starts.

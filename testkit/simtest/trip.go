@@ -78,7 +78,7 @@ func (t *trip[R]) run(ctx context.Context, serve func()) (R, error) {
 		t.entry.lose("the request was delayed")
 		w.after(delay, kindNet, t.name, 0, func() {
 			if sent := t.entry; sent != nil {
-				t.entry = w.record(entry{topic: sent.topic, lane: sent.lane, peer: sent.peer, text: sent.text,
+				t.entry = w.record(entry{topic: sent.topic, column: sent.column, peer: sent.peer, text: sent.text,
 					alarm: "the request of " + seconds(sent.at) + " arrived late"})
 			}
 			serve()
@@ -165,7 +165,7 @@ func (w *World) caller() *process {
 
 func (w *World) outsider() *process {
 	if w.clients == nil {
-		w.clients = newProcess(&Node{w: w, name: laneClients})
+		w.clients = newProcess(&Node{w: w, name: columnClients})
 	}
 	return w.clients
 }

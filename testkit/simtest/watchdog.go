@@ -91,7 +91,7 @@ func (d *watchdog) inspect() (hang string) {
 	world := descendants(all, *root)
 	busy := slices.IndexFunc(world, func(g goroutine) bool { return !g.blocked() })
 	if len(world) == 0 {
-		return "" // it has just ended
+		return "" // the run has just finished
 	}
 	if busy < 0 {
 		d.blocks++

@@ -20,9 +20,9 @@ const (
 	maxInstant = 1_000_000     // most events that may run without virtual time advancing
 )
 
-// World is one simulation: nodes, the network between them, a database, a clock and a
-// seed. Events run one after the other on the goroutine of the test, and the seed
-// determines every choice. [Run] makes worlds. A World is not safe for concurrent use.
+// World is one simulation: nodes, the network between them, a database, a clock and a random seed.
+// Events run one at a time, while the test script waits, and the seed determines every choice.
+// [Run] creates worlds. A World is not safe for concurrent use.
 type World struct {
 	t     testing.TB
 	seed  uint64
@@ -36,7 +36,7 @@ type World struct {
 	beat    atomic.Uint64 // progress counter, which the watchdog reads to detect hangs
 	reached atomic.Int64  // copy of the virtual time for the watchdog's goroutine
 	logs    logs
-	echo    bool // also write logs and notes to the test's output
+	echo    bool // also print logs and notes to standard output
 
 	nodes   []*Node // all nodes, in the order of creation
 	current *strand // the running coroutine; nil for the script and for timer functions
@@ -276,28 +276,28 @@ func (w *World) onlyScript(verb string) {
 // Note adds a note to the trace and the hash. The report of a failure shows the notes that name the
 // entity concerned.
 func (w *World) Note(format string, args ...any) {
-	lane := ""
+	column := ""
 	if w.current != nil {
-		lane = w.current.proc.node.name
+		column = w.current.proc.node.name
 	}
-	w.note(topicNote, lane, fmt.Sprintf(format, args...))
+	w.note(topicNote, column, fmt.Sprintf(format, args...))
 }
 
-// fault records an injected fault in the trace, the log and the report's timeline. lane names the
-// affected node, service or database, and is empty for a network fault.
-func (w *World) fault(lane, format string, args ...any) {
-	w.note(topicFault, lane, fmt.Sprintf(format, args...))
+// fault records an injected fault in the trace, the log and the report's timeline. column names the
+// affected node, service or database, and is empty for a fault between nodes.
+func (w *World) fault(column, format string, args ...any) {
+	w.note(topicFault, column, fmt.Sprintf(format, args...))
 }
 
 // repair records the end of a fault, or the start of a process, in the trace, the log and the
 // report's timeline.
-func (w *World) repair(lane, format string, args ...any) {
-	w.note(topicRepair, lane, fmt.Sprintf(format, args...))
+func (w *World) repair(column, format string, args ...any) {
+	w.note(topicRepair, column, fmt.Sprintf(format, args...))
 }
 
-func (w *World) note(t topic, lane, text string) {
+func (w *World) note(t topic, column, text string) {
 	w.trace.add(record{at: w.now, label: text, kind: kindNote}, nil)
-	w.record(entry{topic: t, lane: lane, text: text})
+	w.record(entry{topic: t, column: column, text: text})
 	w.line("world", text)
 }
 

@@ -39,7 +39,7 @@ func (n *Node) Uses(r *remote.Remote) { n.running().remote = r }
 // Resources returns the resources that the node's current process holds.
 func (n *Node) Resources() Resources {
 	p := n.running()
-	h := Resources{Blocked: len(p.parked)}
+	h := Resources{Blocked: len(p.suspended)}
 	if p.sys != nil {
 		h.Names = p.sys.TempNames()
 		for range p.sys.Tree() {
@@ -102,14 +102,14 @@ func (w *World) AtRest(nodes ...*Node) Cond {
 	}
 }
 
-// maxRest is the virtual time in which idle processes must release their resources.
-const maxRest = 90 * time.Second
+// releaseTimeout is the virtual time in which idle processes must release their resources.
+const releaseTimeout = 90 * time.Second
 
-// checkRest fails the seed unless every living process releases its resources after the
+// checkLeaks fails the seed unless every living process releases its resources after the
 // script has returned.
-func (w *World) checkRest() {
+func (w *World) checkLeaks() {
 	w.t.Helper()
-	w.Until("all resources are released at the end", maxRest, func() string {
+	w.Until("all resources are released at the end", releaseTimeout, func() string {
 		for _, n := range w.nodes {
 			if !n.Alive() || n.Paused() {
 				continue
