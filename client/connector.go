@@ -208,9 +208,9 @@ func (c *connector) lost(ctx *actor.Context, err error) {
 	c.failOver(ctx, err)
 }
 
-// failOver stops using the current connection and dials the next gateway, after a backoff if all
-// gateways have failed in a row. It doesn't close the old connection, on which replies may still
-// arrive.
+// failOver stops using the current connection and dials the next gateway, after a backoff if there
+// have been more consecutive failures than known gateways. It doesn't close the old connection, on
+// which replies may still arrive.
 func (c *connector) failOver(ctx *actor.Context, err error) {
 	if c.connected {
 		ctx.Log().Warn().Str("gateway", c.addr).Err(err).Msg("disconnected from the cluster")

@@ -90,7 +90,7 @@ func chooseDialects(reg *Registry, t *Type) error {
 		t.dec, t.newDecoder = func(s Scope, body []byte) (any, error) { return dec(s.WithDialect(DialectCurrent), body) }, nil
 		return nil
 	case t.id == IDWire || old.by != nil:
-		return nil // the same in both dialects
+		return nil // these encodings are the same in both dialects
 	}
 	// An error means that the type has changed since release 0.1; its old fields are still read.
 	_ = chooseLegacy(reg, &old)

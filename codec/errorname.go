@@ -16,12 +16,12 @@ const (
 	maxErrorName = 200
 )
 
-// RegisterError gives an existing error a stable name, so that errors.Is recognises it on
-// other nodes too: it arrives there as the error registered under the same name. For your
-// own errors, [NewError] does the same without a registration. RegisterError fails with
-// [ErrClash] if the name or the error is taken; the same pair may be registered again. A
-// registry accepts 1000 errors, with names of up to 200 bytes. The error must be
-// comparable, like those from errors.New.
+// RegisterError gives an existing error a stable name, so that errors.Is recognises it on other
+// nodes too: it arrives there as the error registered under the same name. Errors created with
+// [NewError] already have a name, and need no registration. RegisterError fails with [ErrClash] if
+// the name or the error is already registered differently; the same pair may be registered again. A
+// registry accepts 1000 errors, with names of up to 200 bytes. The error must be comparable, like
+// those from errors.New.
 func RegisterError(reg *Registry, name string, err error) error {
 	switch {
 	case err == nil || name == "" || len(name) > maxErrorName:
@@ -89,7 +89,7 @@ func (r *Registry) ErrorNames(err error) []string {
 	return slices.Compact(names)
 }
 
-// ownNames appends the names of those errors in err that [NewError] made.
+// ownNames appends to names the name of each error in err's tree that was created by [NewError].
 func ownNames(err error, names []string) []string {
 	switch e := err.(type) {
 	case *namedError:

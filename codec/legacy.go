@@ -151,7 +151,8 @@ func setInterface(v reflect.Value, value any) error {
 	return nil
 }
 
-// inUTC converts the times in a decoded value of type any.
+// inUTC converts all times in value, the decoded content of a field of type any, to UTC. It
+// modifies slices and maps in place.
 func inUTC(value any) any {
 	switch v := value.(type) {
 	case time.Time:

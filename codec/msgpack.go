@@ -38,7 +38,8 @@ func (w *packWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// WriteString saves msgpack a copy of the string.
+// WriteString implements io.StringWriter, so that the msgpack library needn't copy s to a byte
+// slice.
 func (w *packWriter) WriteString(s string) (int, error) {
 	if err := w.checkWrite(len(s)); err != nil {
 		return 0, err
@@ -124,7 +125,7 @@ func (p *packers) writer(s Scope, b []byte, sizeMax int) *packWriter {
 func (p *packers) done(w *packWriter) []byte {
 	b := w.buf
 	w.scope, w.buf = Scope{}, nil
-	clear(w.keys) // after an error some are left
+	clear(w.keys) // an error may have left keys on the stack
 	w.keys = w.keys[:0]
 	if cap(w.keys) > maxPooled/16 {
 		w.keys = nil

@@ -26,7 +26,7 @@ func (r *Registry) Append(s Scope, b []byte, msg any) ([]byte, error) {
 	start := len(b)
 	out := wire.AppendString(b, t.name)
 	mark := len(out)
-	out = append(out, 0) // most lengths fit into this byte; prefixLength makes room for longer ones
+	out = append(out, 0) // placeholder for the length; prefixLength widens it if necessary
 	out, err = t.Append(s, out, msg)
 	if err != nil {
 		return b[:start], err

@@ -13,7 +13,7 @@ type plan struct {
 	typ reflect.Type
 	reg *Registry // finds the types of values in fields of type any
 	enc func(w *packWriter, v reflect.Value) error
-	// Decodes the next value into v, which must be settable and zero.
+	// dec decodes the next msgpack value into v, which must be settable and zero.
 	dec   func(r *packReader, v reflect.Value) error
 	empty func(v reflect.Value) bool // reports whether omitempty omits v
 

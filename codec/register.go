@@ -145,7 +145,8 @@ func register(reg *Registry, typ reflect.Type, take func(slot any) any, name str
 	return reg.add(t)
 }
 
-// checkName requires printable names, because they appear in logs, journals and metrics.
+// checkName returns an error unless name is a valid wire name: 1 to 255 bytes of printable UTF-8
+// without spaces. Names must be printable because they appear in logs, journals and metrics.
 func checkName(name string) error {
 	if name == "" {
 		return fmt.Errorf("the name is empty")
@@ -223,7 +224,7 @@ func (t *Type) isPointer() bool { return t.goType.Kind() == reflect.Pointer }
 
 func notOf(msg any, typ reflect.Type) error { return fmt.Errorf("got a %T, want a %v", msg, typ) }
 
-// checkValue returns an error unless msg is of the type and can be encoded.
+// checkValue returns an error if msg doesn't have the Go type of t, or is a nil pointer.
 func (t *Type) checkValue(msg any) error {
 	if reflect.TypeOf(msg) != t.goType {
 		return notOf(msg, t.goType)

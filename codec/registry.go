@@ -80,7 +80,8 @@ type Type struct {
 	by       Serializer // the type's Serializer; nil if it is encoded without one
 	enc      func(s Scope, b []byte, msg any) ([]byte, error)
 	dec      func(s Scope, body []byte) (any, error)
-	// Decoder for legacy payloads; nil if no separate one is needed.
+	// legacy decodes payloads in the legacy [Dialect]. It is nil if the type needs no separate
+	// decoder for them.
 	legacy func(s Scope, body []byte) (any, error)
 	// newDecoder creates a faster decoding function that only one goroutine may use. It is nil if
 	// the type has none.

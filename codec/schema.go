@@ -28,10 +28,10 @@ type Describer interface {
 
 const schemaHead = "troupe schema 1"
 
-// Schema describes all registered types except the simple ones as text: a line for each
-// type with its encoding and options, followed by a line for each of its fields. It depends
-// only on the registrations, so you can keep it in a file and compare it with [Changes].
-// testkit.Schema does both.
+// Schema describes all registered types as text, except the basic ones such as string and int.
+// There is a line for each type with its encoding and options, followed by a line for each of its
+// fields. The text depends only on the registrations, so you can keep it in a file and compare it
+// with [Changes]. testkit.Schema does both.
 func (r *Registry) Schema() string {
 	var b strings.Builder
 	b.WriteString(schemaHead + "\n")

@@ -54,10 +54,10 @@ func (o by) apply(t *Type) error {
 	return nil
 }
 
-// Use makes s the encoding of all types that are registered later, pass its Check, and have
-// no encoding methods of their own. If several serializers fit a type, the one added first
-// is used. Use fails with [ErrClash] if the id is reserved or belongs to another
-// serializer. Repeating a call does no harm.
+// Use makes s the encoding of all types that are registered later and pass its Check, unless they
+// have [Appender] and [Decoder] methods or the option [WithSerializer]. If several serializers fit
+// a type, the one added first is used. Use fails with [ErrClash] if the id of s is reserved or
+// belongs to another serializer. Repeating a call does no harm.
 func (r *Registry) Use(s Serializer) error {
 	if r == nil || s == nil {
 		return errors.New("use serializer: the registry or the serializer is nil")

@@ -170,7 +170,8 @@ func unpackUint(r *packReader, v reflect.Value) error {
 	return nil
 }
 
-// unpackFloat accepts every number that the field can hold exactly.
+// unpackFloat decodes a msgpack float or integer into the floating-point value v. It fails if v
+// can't hold the number exactly.
 func unpackFloat(r *packReader, v reflect.Value) error {
 	f, ok := r.float()
 	if !ok {

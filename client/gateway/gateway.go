@@ -56,7 +56,7 @@ type Gateway struct {
 	open        bool
 	handshaking []*session          // sessions that haven't sent their Hello yet, oldest first
 	clients     map[*session]uint64 // accepted sessions, numbered from 1 in order of arrival
-	admitted    uint64
+	lastClient  uint64
 	contacts    string          // advertised addresses of all gateways, separated by commas
 	nodes       map[string]bool // the addresses of all nodes with a gateway
 	idle        *actor.Latch    // opens when the last session closes; nil unless Close is waiting
@@ -235,9 +235,9 @@ func (g *Gateway) accept(stream transport.Conn) {
 	s.start(stream)
 }
 
-// admit registers s as a connected client after its Hello frame. It fails if the gateway is closing
+// addClient registers s as a connected client after its Hello frame. It fails if the gateway is closing
 // or already has Config.ClientsMax clients.
-func (g *Gateway) admit(s *session) error {
+func (g *Gateway) addClient(s *session) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	at := slices.Index(g.handshaking, s)
@@ -248,8 +248,8 @@ func (g *Gateway) admit(s *session) error {
 		return fmt.Errorf("%d clients are connected to this gateway, and it takes no more", len(g.clients))
 	}
 	g.handshaking = slices.Delete(g.handshaking, at, at+1)
-	g.admitted++
-	g.clients[s] = g.admitted
+	g.lastClient++
+	g.clients[s] = g.lastClient
 	return nil
 }
 

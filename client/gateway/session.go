@@ -95,9 +95,11 @@ type session struct {
 	tunnels       map[string]*replyTunnel
 	streams       int // number of the client's open streams
 	subscriptions map[string]actor.PID
-	// Actors that watch on the client's behalf, by watch number.
+	// watchers holds the actors that watch on the client's behalf, keyed by the client's watch
+	// number.
 	watchers map[uint64]actor.PID
-	// Locations of the latest asks that the client may reply to.
+	// askers holds the encoded locations of the latest asks that were sent to the client. The
+	// client may reply to them regardless of Config.Allow.
 	askers *simplelru.LRU[string, struct{}]
 }
 
@@ -253,7 +255,7 @@ func (s *session) handshake(f core.Frame) error {
 	if f.Kind != core.Hello || f.Number != core.Version {
 		return errors.New("it doesn't begin with a hello")
 	}
-	if err := s.gateway.admit(s); err != nil {
+	if err := s.gateway.addClient(s); err != nil {
 		s.send(core.Frame{Kind: core.Refused, Text: err.Error()})
 		s.conn.CloseAfterFlush()
 		return nil

@@ -181,9 +181,9 @@ func narrow[M any](msg any) (M, error) {
 // providers distributes clients' messages among the actors that are registered under one service
 // key.
 type providers[M any] struct {
-	sys  *actor.System
-	refs atomic.Pointer[[]actor.Ref[M]] // registered actors; nil until the receptionist's first listing
-	turn atomic.Uint64
+	sys        *actor.System
+	refs       atomic.Pointer[[]actor.Ref[M]] // registered actors; nil until the receptionist's first listing
+	roundRobin atomic.Uint64
 
 	waiting *forward.Queue[envelope] // buffers messages until the receptionist's first listing
 }
@@ -229,7 +229,7 @@ func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err
 		return nil, notSent{errNoProvider}
 	}
 	e := ref.Envelope{Msg: m.carried.On(m.msg), From: m.from, MayBlock: m.mayBlock || queued}
-	first := int(p.turn.Add(1) % uint64(len(refs)))
+	first := int(p.roundRobin.Add(1) % uint64(len(refs)))
 	retry, err = ref.Pass(refs[first].PID(), e)
 	if retry == nil {
 		return nil, err

@@ -21,7 +21,7 @@ type tunnel struct {
 	to      []byte      // location of the client's actor, as encoded by the client
 	topic   core.Target // subscribed topic; zero if the tunnel carries direct messages
 	// key identifies this tunnel in session.tunnels, for the checks that stop an idle tunnel. It is
-	// empty if the tunnel serves a subscription, which doesn't expire.
+	// empty if the tunnel serves a subscription, because those tunnels don't expire.
 	key string
 
 	// front blocks local senders while the tunnel's mailbox is too full. It is nil for streams and

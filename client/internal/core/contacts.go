@@ -53,8 +53,8 @@ func (c *Contacts) rank(addr string) uint64 {
 func (c *Contacts) Succeeded() { c.failed = 0 }
 
 // Failed records a failed connection attempt or a lost connection. It returns the number of
-// consecutive rounds in which all addresses have failed. The client should back off only if that
-// number isn't zero.
+// consecutive rounds of failures, where a round is one failure more than there are addresses. The
+// client should back off only if that number isn't zero.
 func (c *Contacts) Failed() (rounds int) {
 	c.failed++
 	return c.failed / (len(c.All()) + 1)
