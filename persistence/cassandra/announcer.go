@@ -117,7 +117,8 @@ func (a *announcer) stepLocked(in tickets.Input) {
 	for _, e := range a.writer.Step(a.clock(), in) {
 		switch e := e.(type) {
 		case tickets.Operation:
-			// Close interrupts it by closing the session.
+			// The operation needs no cancellable context: Store.Close interrupts it by closing the
+			// session.
 			a.running.Go(func() { a.step(a.execute(context.Background(), e)) })
 		case tickets.Grant:
 			a.answer(e.Key, e)

@@ -13,9 +13,9 @@ const (
 	// claimCQL writes a new epoch to the head. It also raises the settled column to the current
 	// time, so that this process's earlier appends that are in doubt can no longer succeed.
 	claimCQL = `UPDATE @history SET fence = ?, settled = ?, provisional = 0 WHERE id = ? IF fence <= ? AND settled < ?`
-	// fenceCQL replaces claimCQL if the head's settled column is already late enough to block this
-	// process's earlier appends. Unlike claimCQL, its condition still holds if a former owner
-	// appends concurrently.
+	// fenceCQL writes a new epoch to the head, like claimCQL. It is used instead if the head's
+	// settled column is already late enough to block this process's earlier appends. Unlike that of
+	// claimCQL, its condition still holds if a former owner appends concurrently.
 	fenceCQL      = `UPDATE @history SET fence = ?, provisional = 0 WHERE id = ? IF fence <= ? AND settled >= ?`
 	removeHeadCQL = `DELETE highest, fence, settled, provisional FROM @history WHERE id = ? IF provisional = ? AND highest = 0`
 )

@@ -22,7 +22,7 @@ const (
 // and of system_auth, the settings of each server, and automatic trimming. It also reports servers
 // that refuse connections or whose settings can't be read.
 func (s *Store) Diagnose(ctx context.Context) ([]persistence.Diagnosis, error) {
-	k, err := s.viewKeyspace(ctx, s.keyspace)
+	k, err := s.queryKeyspace(ctx, s.keyspace)
 	if err != nil {
 		return nil, annotate("diagnose", err)
 	}
@@ -41,7 +41,7 @@ func (s *Store) Diagnose(ctx context.Context) ([]persistence.Diagnosis, error) {
 		all = append(all, persistence.Diagnosis{Code: "connection-refused", Problem: m.problem, Advice: m.advice})
 	}
 	if s.needsLogin(servers) {
-		auth, err := s.viewKeyspace(ctx, "system_auth")
+		auth, err := s.queryKeyspace(ctx, "system_auth")
 		if err != nil {
 			return nil, annotate("diagnose", err)
 		}

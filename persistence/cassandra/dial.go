@@ -99,7 +99,7 @@ func (d *dialer) dialTLS(ctx context.Context, address string, config *tls.Config
 	config.ServerName = name
 	conn := tls.Client(plain, config)
 	if err := conn.HandshakeContext(ctx); err != nil {
-		_ = plain.Close() // the handshake's error says more
+		_ = plain.Close() // the handshake's error is the one to report
 		return nil, err
 	}
 	return conn, nil

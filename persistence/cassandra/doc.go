@@ -57,6 +57,6 @@ package cassandra
 // Within a process, Store.locks serialises the writes to each persistence id. Import locks several
 // ids, in sorted order. An append acquires Store.permits after the id's lock. Store.mu only keeps
 // writes from starting after Close. announcer.mu guards the writer's state machine and isn't held
-// during I/O, whereas register.looking is held during reads so that concurrent readers share them.
+// during I/O, whereas register.refreshing is held during reads so that concurrent readers share them.
 //
 // Start reading with tables.go, then append.go and survey.go.

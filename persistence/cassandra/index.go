@@ -28,7 +28,8 @@ func (b bucket) minute() int64 { return int64(b / lanes) }
 const (
 	fanoutBits = 13
 	levels     = 3
-	// Highest bucket that the tree can hold; after tickets.TimeMax.
+	// lastBucket is the highest bucket number that the tree can hold. Its minute is later than
+	// tickets.TimeMax.
 	lastBucket = bucket(1)<<(levels*fanoutBits) - 1
 
 	addBucketCQL    = `INSERT INTO @buckets (level, parent, child) VALUES (?, ?, ?)`

@@ -49,9 +49,9 @@ func (t *pages) put(ctx context.Context, p tickets.Page) error {
 // false.
 func (t *pages) scan(ctx context.Context, from tickets.Time, visit func(tickets.Page) (bool, error)) error {
 	return t.index.walk(ctx, from, forwards, func(minute []bucket) (bool, error) {
-		all := make([]*lane, len(minute))
+		all := make([]*bucketCursor, len(minute))
 		for i, b := range minute {
-			all[i] = &lane{bucket: b, after: tickets.Page{Time: from}, limit: pagesFirst}
+			all[i] = &bucketCursor{bucket: b, after: tickets.Page{Time: from}, limit: pagesFirst}
 		}
 		if err := forEach(ctx, len(all), func(ctx context.Context, i int) error { return t.refill(ctx, all[i]) }); err != nil {
 			return false, err
@@ -60,15 +60,15 @@ func (t *pages) scan(ctx context.Context, from tickets.Time, visit func(tickets.
 	})
 }
 
-// lane is a buffered read position in one partition of the pages table.
-type lane struct {
+// bucketCursor is a buffered read position in one partition of the pages table.
+type bucketCursor struct {
 	bucket bucket
 	pages  []tickets.Page // pages that were read but not yet visited
 	after  tickets.Page   // last page read, after which the next query starts
 	limit  int            // row limit of the next query; 0 if no rows remain
 }
 
-func (t *pages) refill(ctx context.Context, l *lane) (err error) {
+func (t *pages) refill(ctx context.Context, l *bucketCursor) (err error) {
 	l.pages, err = t.query(ctx, cql.New(nextPagesCQL, int64(l.bucket), int64(l.after.Time), int32(l.after.Log), l.limit))
 	if len(l.pages) < l.limit {
 		l.limit = 0
@@ -78,13 +78,13 @@ func (t *pages) refill(ctx context.Context, l *lane) (err error) {
 	return err
 }
 
-func (t *pages) merge(ctx context.Context, all []*lane, visit func(tickets.Page) (bool, error)) (bool, error) {
+func (t *pages) merge(ctx context.Context, all []*bucketCursor, visit func(tickets.Page) (bool, error)) (bool, error) {
 	for {
-		all = slices.DeleteFunc(all, func(l *lane) bool { return len(l.pages) == 0 })
+		all = slices.DeleteFunc(all, func(l *bucketCursor) bool { return len(l.pages) == 0 })
 		if len(all) == 0 {
 			return true, nil
 		}
-		l := slices.MinFunc(all, func(a, b *lane) int { return a.pages[0].Compare(b.pages[0]) })
+		l := slices.MinFunc(all, func(a, b *bucketCursor) int { return a.pages[0].Compare(b.pages[0]) })
 		more, err := visit(l.pages[0])
 		l.pages = l.pages[1:]
 		if more && err == nil && len(l.pages) == 0 && l.limit > 0 {

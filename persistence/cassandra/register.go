@@ -57,25 +57,25 @@ type register struct {
 	clock  func() tickets.Time
 	sealed atomic.Uint64 // number of times this process gave up on a silent writer
 
-	begun   atomic.Uint64       // number of refreshes of the read limit started so far
-	looking *semaphore.Weighted // cancellable lock that guards watch, latest and number
-	watch   tickets.Watch
-	latest  tickets.Horizon
-	number  uint64 // serial number of the refresh that produced the field latest
+	begun      atomic.Uint64       // number of refreshes of the read limit started so far
+	refreshing *semaphore.Weighted // cancellable lock that guards watch, latest and number
+	watch      tickets.Watch
+	latest     tickets.Horizon
+	number     uint64 // serial number of the refresh that produced the field latest
 }
 
 func newRegister(db *cql.Session, clock func() tickets.Time) *register {
-	return &register{db: db, clock: clock, looking: semaphore.NewWeighted(1)}
+	return &register{db: db, clock: clock, refreshing: semaphore.NewWeighted(1)}
 }
 
-// look returns how far readers may read, based on a database read that started after the call did.
-// Concurrent calls share one read.
-func (r *register) look(ctx context.Context, request tickets.Look) (tickets.Horizon, error) {
+// refresh returns how far readers may read, based on a database read that started after the call
+// did. Concurrent calls share one read.
+func (r *register) refresh(ctx context.Context, request tickets.Look) (tickets.Horizon, error) {
 	before := r.begun.Load()
-	if err := r.looking.Acquire(ctx, 1); err != nil {
+	if err := r.refreshing.Acquire(ctx, 1); err != nil {
 		return tickets.Horizon{}, err
 	}
-	defer r.looking.Release(1)
+	defer r.refreshing.Release(1)
 	// Reuse only a result whose read began after this call. An earlier read might not include the
 	// caller's own finished appends.
 	if r.number > before && request.Raise <= r.latest.Top {
@@ -154,7 +154,7 @@ func (r *register) sealAll(ctx context.Context) error {
 func (r *register) awaitNoWriters(ctx context.Context) error {
 	first := map[tickets.Log]tickets.Time{}
 	for {
-		h, err := r.look(ctx, tickets.Look{})
+		h, err := r.refresh(ctx, tickets.Look{})
 		if err != nil || len(h.Rows) == 0 {
 			return err
 		}

@@ -90,9 +90,9 @@ func (s *Store) lastOfPage(ctx context.Context, id string, first, last uint64) (
 	last = min(last, first+maxSizes-1)
 	err := s.db.Read(ctx, cql.New(readSizesCQL, id, int64(first), int64(last)), func(rows cql.Rows) {
 		var seq uint64
-		for size, room := 0, storekit.PageBytes; room > 0 && rows.Scan(&seq, &size); {
-			room -= size
-			if room <= 0 {
+		for size, bytesLeft := 0, storekit.PageBytes; bytesLeft > 0 && rows.Scan(&seq, &size); {
+			bytesLeft -= size
+			if bytesLeft <= 0 {
 				last = seq
 			}
 		}

@@ -48,9 +48,9 @@ func readKeyspace(ctx context.Context, s server, name string) (keyspaceSettings,
 	return k, rows.Close()
 }
 
-// viewKeyspace asks all servers for the named keyspace's settings, and returns the first successful
+// queryKeyspace asks all servers for the named keyspace's settings, and returns the first successful
 // answer.
-func (s *Store) viewKeyspace(ctx context.Context, name string) (keyspaceSettings, error) {
+func (s *Store) queryKeyspace(ctx context.Context, name string) (keyspaceSettings, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := askServers(ctx, s.db, s.cfg.timeout()/2, func(ctx context.Context, one server) (keyspaceSettings, error) {
@@ -164,7 +164,7 @@ func (s *Store) blameReplication(ctx context.Context, cause, kind error) error {
 	if !lacksReplicas(cause) {
 		return cause
 	}
-	k, err := s.viewKeyspace(ctx, s.keyspace)
+	k, err := s.queryKeyspace(ctx, s.keyspace)
 	if err != nil || k.quorumProblem() == "" {
 		return cause
 	}

@@ -20,8 +20,8 @@ const (
 	agreeEvery = 100 * time.Millisecond
 )
 
-// schemaView describes which parts of the journal's schema exist on one server.
-type schemaView struct {
+// schemaState describes which parts of the journal's schema exist on one server.
+type schemaState struct {
 	hasKeyspace bool
 	missing     []table
 	unfit       error // set if a table has an option that is unsafe for the journal
@@ -31,63 +31,63 @@ type schemaView struct {
 // has all tables. After Config.Timeout, a majority of those servers is enough. It creates nothing
 // if any server already has all tables.
 func prepareSchema(ctx context.Context, db *cql.Session, at location, cfg Config) error {
-	views, err := viewSchemas(ctx, db, at.keyspace, cfg)
+	states, err := readSchemaStates(ctx, db, at.keyspace, cfg)
 	if err != nil {
 		return err
 	}
-	if len(views[0].value.missing) > 0 {
-		if err := completeSchema(ctx, views[0], at, cfg); err != nil {
+	if len(states[0].value.missing) > 0 {
+		if err := completeSchema(ctx, states[0], at, cfg); err != nil {
 			return err
 		}
 	}
 	for deadline := time.Now().Add(cfg.timeout()); ; {
-		behind := slices.IndexFunc(views, func(v answer[schemaView]) bool { return len(v.value.missing) > 0 })
+		behind := slices.IndexFunc(states, func(v answer[schemaState]) bool { return len(v.value.missing) > 0 })
 		late := time.Now().After(deadline)
 		switch {
-		case behind < 0 || late && 2*behind > len(views):
-			return views[0].value.unfit
+		case behind < 0 || late && 2*behind > len(states):
+			return states[0].value.unfit
 		case late:
 			return fmt.Errorf("%w: the server %v still lacks tables of the keyspace %s; check the schema versions with nodetool describecluster",
-				persistence.ErrUnavailable, views[behind].server, at.keyspace)
+				persistence.ErrUnavailable, states[behind].server, at.keyspace)
 		case !pause(ctx, agreeEvery):
 			return ctx.Err()
 		}
-		if views, err = viewSchemas(ctx, db, at.keyspace, cfg); err != nil {
+		if states, err = readSchemaStates(ctx, db, at.keyspace, cfg); err != nil {
 			return err
 		}
 	}
 }
 
-// viewSchemas returns the state of the schema on each responding server, the most complete first.
+// readSchemaStates returns the state of the schema on each responding server, the most complete first.
 // It fails if no server responds.
-func viewSchemas(ctx context.Context, db *cql.Session, keyspace string, cfg Config) ([]answer[schemaView], error) {
-	views := askServers(ctx, db, cfg.timeout()/2, func(ctx context.Context, s server) (schemaView, error) { return viewSchema(ctx, s, keyspace) })
+func readSchemaStates(ctx context.Context, db *cql.Session, keyspace string, cfg Config) ([]answer[schemaState], error) {
+	states := askServers(ctx, db, cfg.timeout()/2, func(ctx context.Context, s server) (schemaState, error) { return readSchemaState(ctx, s, keyspace) })
 	var cause error
-	views = slices.DeleteFunc(views, func(v answer[schemaView]) bool {
+	states = slices.DeleteFunc(states, func(v answer[schemaState]) bool {
 		cause = cmp.Or(cause, v.err)
 		return v.err != nil
 	})
-	if len(views) == 0 {
+	if len(states) == 0 {
 		return nil, cmp.Or(ctx.Err(), fmt.Errorf("%w: no server reports its schema: %v", persistence.ErrUnavailable, cause))
 	}
-	slices.SortStableFunc(views, func(a, b answer[schemaView]) int { return a.value.lacks() - b.value.lacks() })
-	return views, nil
+	slices.SortStableFunc(states, func(a, b answer[schemaState]) int { return a.value.lacks() - b.value.lacks() })
+	return states, nil
 }
 
 // lacks returns the number of missing tables, plus one if the keyspace is missing.
-func (v schemaView) lacks() int {
+func (v schemaState) lacks() int {
 	if !v.hasKeyspace {
 		return len(v.missing) + 1
 	}
 	return len(v.missing)
 }
 
-func viewSchema(ctx context.Context, s server, keyspace string) (schemaView, error) {
+func readSchemaState(ctx context.Context, s server, keyspace string) (schemaState, error) {
 	names := make([]string, len(tables))
 	for i, t := range tables {
 		names[i] = tablePrefix + t.name
 	}
-	v := schemaView{missing: slices.Clone(tables)}
+	v := schemaState{missing: slices.Clone(tables)}
 	rows := s.run(ctx, listTablesCQL, keyspace, names)
 	var name, readRepair string
 	for ttl := 0; rows.Scan(&name, &readRepair, &ttl); {
@@ -114,36 +114,37 @@ func checkOptions(table, readRepair string, ttl int) error {
 	return nil
 }
 
-// completeSchema creates the keyspace and tables that are missing in view. It sends all statements
-// to that view's server, so that no statement has to wait for schema agreement among the servers.
-func completeSchema(ctx context.Context, view answer[schemaView], at location, cfg Config) error {
+// completeSchema creates the keyspace and tables that one server has reported as missing in state.
+// It sends all statements to that server, so that no statement has to wait for schema agreement
+// among the servers.
+func completeSchema(ctx context.Context, state answer[schemaState], at location, cfg Config) error {
 	manual := cfg.ManualSchema || at.manualSchema
 	var statements []string
 	switch {
-	case manual && !view.value.hasKeyspace:
+	case manual && !state.value.hasKeyspace:
 		return fmt.Errorf("%w: the keyspace %q doesn't exist, and the schema is manual; create the keyspace, and %s", persistence.ErrInvalid, at.keyspace, scriptAdvice(at.keyspace))
 	case manual:
-		return fmt.Errorf("%w: the table %s%s doesn't exist, and the schema is manual; %s", persistence.ErrInvalid, tablePrefix, view.value.missing[0].name, scriptAdvice(at.keyspace))
-	case !view.value.hasKeyspace && at.replication == 0:
+		return fmt.Errorf("%w: the table %s%s doesn't exist, and the schema is manual; %s", persistence.ErrInvalid, tablePrefix, state.value.missing[0].name, scriptAdvice(at.keyspace))
+	case !state.value.hasKeyspace && at.replication == 0:
 		return fmt.Errorf("%w: the keyspace %q doesn't exist; create it, or add ?replication=3 to the URL (1 for a single server). A name with capitals needs double quotes",
 			persistence.ErrInvalid, at.keyspace)
-	case !view.value.hasKeyspace:
-		if err := checkNewKeyspace(ctx, view.server, at.keyspace, at.replication); err != nil {
+	case !state.value.hasKeyspace:
+		if err := checkNewKeyspace(ctx, state.server, at.keyspace, at.replication); err != nil {
 			return err
 		}
 		statements = append(statements, createKeyspace(at.keyspace, at.replication))
 	}
-	for _, t := range view.value.missing {
+	for _, t := range state.value.missing {
 		statements = append(statements, t.create(at.keyspace))
 	}
 	for _, text := range statements {
-		switch err := view.server.run(ctx, text).Close(); {
+		switch err := state.server.run(ctx, text).Close(); {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case isUnauthorized(err):
 			return fmt.Errorf("%w: create the schema: %v; grant the permission, or %s", persistence.ErrInvalid, err, scriptAdvice(at.keyspace))
 		case err != nil:
-			return fmt.Errorf("%w: create the schema on the server %v: %v; the next start continues", persistence.ErrUnavailable, view.server, err)
+			return fmt.Errorf("%w: create the schema on the server %v: %v; the next start continues", persistence.ErrUnavailable, state.server, err)
 		}
 	}
 	return nil

@@ -180,7 +180,7 @@ func (s *Store) Close() error {
 		s.mu.Lock()
 		s.closed = true
 		s.mu.Unlock()
-		// Deregister only after the last append has finished. Otherwise readers would stop waiting
+		// Deregister only after the last append has finished. Otherwise readers could stop waiting
 		// for those appends and void their tickets.
 		s.writes.Wait()
 		s.announcer.leave()

@@ -38,7 +38,7 @@ func (s *Store) horizon(ctx context.Context) (tickets.Horizon, error) {
 		return tickets.Horizon{}, err
 	}
 	for {
-		h, err := s.register.look(ctx, tickets.Look{})
+		h, err := s.register.refresh(ctx, tickets.Look{})
 		if err != nil || !slices.ContainsFunc(h.Unheard, func(log tickets.Log) bool { return log != s.journal.log }) {
 			return h, err
 		}
@@ -62,7 +62,7 @@ func (r *reader) survey(ctx context.Context, f persistence.Filter, after persist
 	if err := r.run(ctx, v); err != nil {
 		return storekit.Range{}, err
 	}
-	if v.stranded {
+	if v.orphaned {
 		if v, err = r.raiseAndRepeat(ctx, v); err != nil {
 			return storekit.Range{}, err
 		}
@@ -82,7 +82,7 @@ func (r *reader) raiseAndRepeat(ctx context.Context, v *survey) (*survey, error)
 	if err != nil {
 		return nil, err
 	}
-	h, err := r.register.look(ctx, tickets.Look{Raise: newest.Time})
+	h, err := r.register.refresh(ctx, tickets.Look{Raise: newest.Time})
 	if err != nil {
 		return nil, err
 	}
@@ -112,9 +112,9 @@ type survey struct {
 	events int  // number of events found after the starting offset
 	issued bool // set once the starting offset is known to be valid
 	beyond int  // number of inspected pages that aren't readable yet
-	// stranded is set if a page isn't readable yet and its writer is no longer registered; see
-	// [tickets.Horizon.Strands].
-	stranded bool
+	// orphaned is set if a page isn't readable yet and its writer is no longer registered; see
+	// [tickets.Horizon.IsOrphaned].
+	orphaned bool
 }
 
 func (r *reader) run(ctx context.Context, v *survey) error {
@@ -156,7 +156,7 @@ func (v *survey) visit(p tickets.Page) bool {
 // append that may match the filter. It reports whether the scan should continue.
 func (v *survey) visitHeld(p tickets.Page) bool {
 	v.beyond++
-	v.stranded = v.stranded || v.horizon.IsOrphaned(p)
+	v.orphaned = v.orphaned || v.horizon.IsOrphaned(p)
 	for _, t := range p.Tickets {
 		if v.Held.IsZero() && t.MaySelect(v.filter, time.Time{}) {
 			v.Held = t.Since()

@@ -14,7 +14,7 @@ type Actor struct {
 	Busy          bool    `json:"busy"`
 	Processed     uint64  `json:"processed"`
 	Restarts      int     `json:"restarts"`
-	// Number of child actors; set only in listings in tree order.
+	// Children is the actor's number of children. It is set only in listings in tree order.
 	Children int `json:"children,omitempty"`
 }
 
@@ -36,7 +36,7 @@ type Inspection struct {
 	Behaviours int             `json:"behaviours"`
 	State      json.RawMessage `json:"state,omitempty"`
 	StateError string          `json:"stateError,omitempty"`
-	// Notes on the parts that were omitted from State.
+	// StateNotes describes the parts of the actor's state that were omitted from the field State.
 	StateNotes []string `json:"stateNotes,omitempty"`
 }
 
@@ -77,7 +77,7 @@ type DeadLetters struct {
 type Reply struct {
 	Type   string          `json:"type"` // wire name of the reply, or its Go type if unregistered
 	Answer json.RawMessage `json:"answer,omitempty"`
-	// Why the reply couldn't be included as Answer.
+	// AnswerError explains why the actor's reply couldn't be included in the field Answer.
 	AnswerError string `json:"answerError,omitempty"`
 }
 

@@ -52,7 +52,7 @@ type Lease struct {
 	Held   bool       `json:"held"` // whether this node holds the lease
 	Token  string     `json:"token,omitempty"`
 	Until  *time.Time `json:"until,omitempty"`  // when the lease expires unless it is renewed
-	HeldBy string     `json:"heldBy,omitempty"` // holder that this node last saw when trying to acquire it
+	HeldBy string     `json:"heldBy,omitempty"` // lease holder that this node saw at its last attempt
 }
 
 // Leases lists the leases of a node.
@@ -128,9 +128,9 @@ type DomainEvent struct {
 	Member *EventMember `json:"member,omitempty"`
 	Role   string       `json:"role,omitempty"`
 	Text   string       `json:"text"`
-	// Address of the new leader, for a change of leader.
+	// Address is the address of the new leader, if the event is a change of leader.
 	Address string `json:"address,omitempty"`
-	// Status that a removed member had before its removal.
+	// PreviousStatus is the status that a removed member had before its removal.
 	PreviousStatus string `json:"previousStatus,omitempty"`
 	DataCenter     string `json:"dataCenter,omitempty"` // the zone whose reachability has changed
 }

@@ -45,7 +45,7 @@ type EntityState struct {
 
 // EntityReminders lists the upcoming reminders of an entity.
 type EntityReminders struct {
-	// Up to 100 reminders, sorted by their next delivery attempt.
+	// Reminders holds up to 100 of the entity's reminders, sorted by their next delivery attempt.
 	Reminders []EntityReminder `json:"reminders"`
 	Total     int              `json:"total"`
 	Error     string           `json:"error,omitempty"`
@@ -79,9 +79,10 @@ type StuckMessage struct {
 // EntityHistory is one page of an entity's stored events, without Troupe's internal records.
 type EntityHistory struct {
 	Events []StoredEvent `json:"events"` // the events of this page, oldest first
-	// Highest sequence number that the entity has ever stored.
+	// Highest is the highest sequence number that the entity has ever stored.
 	Highest uint64 `json:"highest"`
-	// Value of the parameter "before" for the previous page.
+	// Earlier is the value to pass as the parameter "before" in order to get the page of older
+	// events.
 	Earlier uint64 `json:"earlier,omitempty"`
 	// Deleted is the sequence number up to which the entity's events have been deleted. It is set
 	// only on the oldest page.

@@ -4,7 +4,7 @@ package adminapi
 type Feed struct {
 	Name string `json:"name"`
 	Node string `json:"node"`
-	// Error from the message broker; empty if it is usable.
+	// Broker is the error text from the message broker. It is empty if the broker is usable.
 	Broker     string          `json:"broker,omitempty"`
 	Partitions []FeedPartition `json:"partitions"`
 }

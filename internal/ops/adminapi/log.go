@@ -16,7 +16,8 @@ type LiveLog struct {
 // LogLine is a line of a node's log.
 type LogLine struct {
 	Time time.Time `json:"time"`
-	// Node that logged the line; set only in merged logs.
+	// Node is the node that logged the line. It is set only if the logs of several nodes are
+	// merged.
 	Node    string                     `json:"node,omitempty"`
 	Level   string                     `json:"level"`
 	Logger  string                     `json:"logger,omitempty"` // path of the actor that logged the line

@@ -13,9 +13,10 @@ type Courier struct {
 type Outbox struct {
 	Courier
 	Paused bool `json:"paused"`
-	// Number of messages read from the journal and in delivery.
+	// Moving is the number of messages that have been read from the journal and are being
+	// delivered.
 	Moving int `json:"moving"`
-	// Delivery lag, ignoring messages for stuck receivers.
+	// LagSeconds is the delivery lag in seconds, ignoring the messages for stuck receivers.
 	LagSeconds     float64         `json:"lagSeconds"`
 	StuckReceivers int             `json:"stuckReceivers"`
 	StuckMessages  uint64          `json:"stuckMessages"`
@@ -52,7 +53,7 @@ type DurableMessage struct {
 	Command string    `json:"command"` // wire name of the command that the message carries
 	Time    time.Time `json:"time"`    // when the message was stored, or refused if it is a dead letter
 	Offset  string    `json:"offset"`
-	Reason  string    `json:"reason,omitempty"` // why it was refused, for a dead letter or returned message
+	Reason  string    `json:"reason,omitempty"` // why a dead letter or returned message was refused
 }
 
 // MessageQueue lists either the first messages that one courier holds for a receiver, or the

@@ -58,9 +58,9 @@ type Projection struct {
 	BehindSeconds float64 `json:"behindSeconds"`
 	Handled       uint64  `json:"handled"`
 	Skipped       uint64  `json:"skipped"`
-	// Why the projection makes no progress or doesn't answer.
+	// Trouble explains why the projection makes no progress or doesn't answer.
 	Trouble string `json:"trouble,omitempty"`
-	// Whether the projection has halted until an operator acts.
+	// Stopped reports whether the projection has halted until an operator acts.
 	Stopped    bool   `json:"stopped,omitempty"`
 	Missed     uint64 `json:"missed,omitempty"`
 	FailingID  string `json:"failingId,omitempty"`

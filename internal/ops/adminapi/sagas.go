@@ -31,7 +31,7 @@ type Saga struct {
 	ID     string `json:"id"`
 	Status string `json:"status"` // a status from package saga, SagaDeleted or SagaUnreadable
 	Step   string `json:"step,omitempty"`
-	// Number of failed attempts of the saga's current step.
+	// Failures is the number of failed attempts of the saga's current step.
 	Failures     int       `json:"failures,omitempty"`
 	Error        string    `json:"error,omitempty"`
 	Incompatible bool      `json:"incompatible,omitempty"`
@@ -60,7 +60,7 @@ type SagaDetails struct {
 	Saga
 	Steps []string `json:"steps"`
 	Path  []string `json:"path,omitempty"` // steps that a branching saga has visited, in order
-	// The saga's state; only if the node exposes stored events.
+	// State is the saga's state. It is included only if the node exposes stored events.
 	State   json.RawMessage `json:"state,omitempty"`
 	History []SagaEvent     `json:"history"`
 	Writes  bool            `json:"writes"` // whether the node allows clients to change the saga

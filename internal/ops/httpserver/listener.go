@@ -51,7 +51,8 @@ func (l *listener) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// end makes Accept return the remaining connections, and then an error.
+// end begins to close the listener. It blocks new connections where the platform can, and makes
+// Accept return the queued connections and then net.ErrClosed.
 func (l *listener) end() {
 	l.ending.Store(true)
 	until := time.Now()

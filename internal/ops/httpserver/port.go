@@ -18,7 +18,7 @@ type Refusal int
 
 // The reasons for refusing a request.
 const (
-	admitted Refusal = iota - 1
+	notRefused Refusal = iota - 1
 	// TooManyConnections means that almost all allowed connections have requests in progress.
 	TooManyConnections
 	// TooManyRequests means that the request limit is reached, or that the request's URL path has
@@ -130,9 +130,9 @@ func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 	t := &ticket{port: p, path: maphash.String(p.seed, r.URL.Path), kind: p.kindOf(r), ownsConnection: r.ProtoMajor == 1}
 	why := TooManyConnections
 	if !evicted && !full {
-		why = p.admit(t)
+		why = p.acquireSlot(t)
 	}
-	if why != admitted {
+	if why != notRefused {
 		p.refuse(w, r, why)
 		return
 	}
@@ -152,7 +152,7 @@ func isProbe(r *http.Request) bool {
 	return r.URL.Path == "/grpc.health.v1.Health/Check"
 }
 
-func (p *Port) admit(t *ticket) Refusal {
+func (p *Port) acquireSlot(t *ticket) Refusal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cfg.Now != nil {
@@ -166,7 +166,7 @@ func (p *Port) admit(t *ticket) Refusal {
 	case same >= max(most/16, leastDerived)-p.requests-p.waiting && p.hasLessFreeThanOneIn(10):
 		return ShortOfMemory
 	}
-	if why := p.refusalByWaiting(t); why != admitted {
+	if why := p.refusalByWaiting(t); why != notRefused {
 		return why
 	}
 	p.requests++
@@ -175,7 +175,7 @@ func (p *Port) admit(t *ticket) Refusal {
 	if p.cfg.Now != nil {
 		t.recent = p.recent.PushBack(t)
 	}
-	return admitted
+	return notRefused
 }
 
 // hasLessFreeThanOneIn reports whether less than 1/parts of the memory limit is free. It returns
@@ -291,7 +291,7 @@ type Stats struct {
 	Name                           string
 	Limits                         Limits
 	Connections, Requests, Streams int
-	// Number of idle connections closed in favour of new ones.
+	// Evicted is the number of idle connections that were closed in favour of new ones.
 	Evicted uint64
 	Refused [refusals]uint64 // number of refused requests, indexed by Refusal
 }

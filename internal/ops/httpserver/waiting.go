@@ -50,19 +50,19 @@ func (p *Port) noteWaiting(now time.Time) {
 }
 
 // refusalByWaiting checks whether the long-running requests of t's route already hold too many
-// connections or too much memory. It returns the reason to refuse t, or admitted if there is none.
-// The caller holds p.mu.
+// connections or too much memory. It returns the reason to refuse t, or notRefused if there is
+// none. The caller holds p.mu.
 func (p *Port) refusalByWaiting(t *ticket) Refusal {
 	alike, limits := p.waitingByKind[t.kind], p.cfg.Limits
 	switch {
 	case alike == 0:
-		return admitted
+		return notRefused
 	case t.ownsConnection && alike/waitingPerFree >= max(p.freeConnections(), 1):
 		return TooManyConnections
 	case alike >= limits.Requests/2 && p.hasLessFreeThanOneIn(3):
 		return ShortOfMemory
 	}
-	return admitted
+	return notRefused
 }
 
 // freeConnections returns how many more connections may carry requests, excluding the eighth that

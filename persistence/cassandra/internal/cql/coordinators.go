@@ -15,16 +15,16 @@ import (
 // of each probe.
 const probeEvery = time.Second
 
-// coordinators chooses the server that executes a statement. It prefers the replicas of the
-// statement's partition, and offers a server that has failed only after all others. The driver
-// alone would need minutes to give up on a frozen server, and never gives up on a server that is
-// cut off from its peers.
+// coordinators chooses the server that executes a statement, which Cassandra calls the coordinator.
+// It prefers the replicas of the statement's partition, and offers a server that has failed only
+// after all others. The driver alone would need minutes to give up on a frozen server, and never
+// gives up on a server that is cut off from its peers.
 type coordinators struct {
 	gocql.HostSelectionPolicy
-	// inTurn is the round-robin policy that is used while any server is being avoided. The embedded
+	// roundRobin is the round-robin policy that is used while any server is being avoided. The embedded
 	// token-aware policy keeps its list of servers up to date.
-	inTurn gocql.HostSelectionPolicy
-	probe  func(ctx context.Context, hostID string) error
+	roundRobin gocql.HostSelectionPolicy
+	probe      func(ctx context.Context, hostID string) error
 
 	avoided sync.Map // set of the host ids of failed servers, which are tried last
 	count   atomic.Int32
@@ -36,8 +36,8 @@ type coordinators struct {
 }
 
 func newCoordinators(probe func(ctx context.Context, hostID string) error) *coordinators {
-	inTurn := gocql.RoundRobinHostPolicy()
-	c := &coordinators{HostSelectionPolicy: gocql.TokenAwareHostPolicy(inTurn), inTurn: inTurn, probe: probe}
+	roundRobin := gocql.RoundRobinHostPolicy()
+	c := &coordinators{HostSelectionPolicy: gocql.TokenAwareHostPolicy(roundRobin), roundRobin: roundRobin, probe: probe}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
 }
@@ -49,7 +49,7 @@ func (c *coordinators) Pick(st gocql.ExecutableStatement) gocql.NextHost {
 	}
 	// Bypass token-aware routing. To find the replicas for a new statement, the driver queries an
 	// arbitrary server, which may be the unresponsive one.
-	next := c.inTurn.Pick(st)
+	next := c.roundRobin.Pick(st)
 	var preferred, avoided []gocql.SelectedHost
 	for host := next(); host != nil; host = next() {
 		if _, avoid := c.avoided.Load(host.Info().HostID()); avoid {

@@ -3,19 +3,20 @@
 //
 // # Guarantees
 //
-//   - A statement that fails for a temporary reason is repeated, on another coordinator if there is
-//     one. A coordinator that has failed gets no further statements while others work, until it
-//     answers again.
+//   - A statement that fails for a temporary reason is repeated, on another Cassandra server if
+//     there is one. While other servers work, a server that has failed receives no further
+//     statements until it answers a probe.
 //   - A slow statement isn't repeated while the other statements are about as slow, so that retries
 //     don't add to an overload.
-//   - Every call ends within the session's timeout, plus an allowance for a large statement.
+//   - Every call returns within the session's timeout, plus an allowance for a large statement.
 //   - An error wraps persistence.ErrInDoubt if a conditional write may have been applied. Every
 //     other error is the context's error, or wraps persistence.ErrClosed or
 //     persistence.ErrUnavailable.
 //
 // # Duties
 //
-//   - Every statement must do no harm if it is executed twice, or long after its call has ended.
+//   - Every statement must be harmless if it is executed twice, or long after its call has
+//     returned.
 package cql
 
 // Session wraps the gocql driver and replaces its retry policy. Every call goes through

@@ -13,8 +13,8 @@ const (
 
 // Horizon describes how far readers may read without missing an append that is still in progress.
 type Horizon struct {
-	// Time is the journal time up to which readers may read: no further append can be announced at
-	// or before it.
+	// Time is the journal time up to which readers may read. Every append at or before this time
+	// that can still succeed already has its ticket stored.
 	Time Time
 	// Top is the high-water mark of the table of active writers: it is at least as late as every
 	// [Row.Promise] published so far. Rows lists the currently registered writers.

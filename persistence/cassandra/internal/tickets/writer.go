@@ -20,12 +20,12 @@ const (
 type logState uint8
 
 const (
-	resting  logState = iota // not registered, so readers don't wait for this writer
-	joining                  // adding its row to the table of active writers
-	aligning                 // reading the high-water mark, to advance its clock past it
-	open                     // registered, and ready to write the next page
-	writing                  // a page is being written
-	checking                 // page stored; checking that readers haven't given up on it
+	unregistered logState = iota // not registered, so readers don't wait for this writer
+	joining                      // adding its row to the table of active writers
+	aligning                     // reading the high-water mark, to advance its clock past it
+	open                         // registered, and ready to write the next page
+	writing                      // a page is being written
+	checking                     // page stored; checking that readers still wait for this writer
 )
 
 // Writer is the state machine that announces one process's appends. It stores their tickets in
@@ -73,7 +73,7 @@ func (w *Writer) Step(now Time, in Input) []Effect {
 	case Tick:
 		w.tick(now)
 	case Leave:
-		w.rest(now)
+		w.deregister(now)
 	case Published:
 		w.onPublished(now, in)
 	case TopRead:
@@ -95,7 +95,7 @@ func (w *Writer) emit(e Effect) { w.effects = append(w.effects, e) }
 func (w *Writer) advance(now Time, isTick bool) {
 	switch {
 	case len(w.waiting) == 0:
-	case w.state == resting:
+	case w.state == unregistered:
 		row := w.row(now)
 		w.state, w.joined = joining, row.Beat
 		w.emit(Publish{row})
@@ -126,7 +126,7 @@ func (w *Writer) row(now Time) Row {
 func (w *Writer) tick(now Time) {
 	switch {
 	case w.state == open && len(w.held) == 0 && now-w.usedAt >= withdrawAfter:
-		w.rest(now)
+		w.deregister(now)
 	case w.state >= open:
 		w.beat(now)
 	}
@@ -141,10 +141,10 @@ func (w *Writer) beat(now Time) {
 	w.emit(Publish{row})
 }
 
-// rest removes the writer from the table of active writers, so that readers stop waiting for it.
-func (w *Writer) rest(now Time) {
-	if w.state != resting {
-		w.state = resting
+// deregister removes the writer from the table of active writers, so that readers stop waiting for it.
+func (w *Writer) deregister(now Time) {
+	if w.state != unregistered {
+		w.state = unregistered
 		w.emit(Withdraw{w.row(now)})
 	}
 }
@@ -188,7 +188,7 @@ func (w *Writer) onTop(now Time, result TopRead) {
 func (w *Writer) abandonJoin(now Time, err error) {
 	w.refuse(w.waiting, err)
 	w.waiting = nil
-	w.rest(now)
+	w.deregister(now)
 }
 
 func (w *Writer) refuse(requests []Request, err error) {
@@ -200,10 +200,10 @@ func (w *Writer) refuse(requests []Request, err error) {
 
 func (w *Writer) writePage(now Time) {
 	w.page = Page{Time: w.Clock.Next(now), Log: w.log}
-	room := PageBytesMax - 16
+	bytesLeft := PageBytesMax - 16
 	for _, r := range w.waiting[:min(len(w.waiting), maxPageTickets)] {
-		room -= r.Ticket.sizeMax()
-		if room < 0 {
+		bytesLeft -= r.Ticket.sizeMax()
+		if bytesLeft < 0 {
 			break
 		}
 		w.page.add(r.Ticket)
@@ -258,7 +258,7 @@ func (w *Writer) rejoin(now Time) {
 		}
 	}
 	w.waiting = append(again, w.waiting...)
-	w.rest(now)
+	w.deregister(now)
 }
 
 func (w *Writer) finish(now Time, key Key) {
