@@ -124,7 +124,7 @@ type Cluster struct {
 	contacts *contacts
 	counters counters
 
-	// view holds the current *membership.View, and is written with feedsMu held. It isn't an
+	// view holds the current *membership.View, and is written with eventsMu held. It isn't an
 	// atomic.Pointer, because that instantiation would make importers compile 90 more functions.
 	view atomic.Value
 	// last is the event that ended this node's membership, or nil until then. It is written once,
@@ -150,8 +150,8 @@ type Cluster struct {
 	stopped         actor.Latch // opens when the cluster daemon has stopped
 	spawned         actor.Latch // opens when the daemon field has been set and may be read
 
-	feedsMu sync.Mutex
-	feeds   []*feed
+	eventsMu    sync.Mutex
+	eventQueues []*eventQueue
 }
 
 // crossingLinks is implemented by *crossing.Links, which forwards messages between zones. The

@@ -38,8 +38,8 @@ type comparison struct {
 	peers  []comparedPeer // members that have sent their declarations, sorted by node
 	open   []difference   // unresolved differences, as of the last call of evaluate
 	// dirty is set if the view or any declaration has changed since the last comparison.
-	dirty bool
-	turn  int // index of the member that withNext selected last
+	dirty  bool
+	cursor int // index of the last member chosen round-robin for comparison
 }
 
 // comparedPeer is a node that has sent its declarations.
@@ -113,8 +113,8 @@ func (a *comparison) withNext(neighbours []membership.Node) []membership.Node {
 	if len(members) == 0 {
 		return neighbours
 	}
-	a.turn = (a.turn + 1) % len(members)
-	next := members[a.turn].Node
+	a.cursor = (a.cursor + 1) % len(members)
+	next := members[a.cursor].Node
 	if next == a.self || slices.Contains(neighbours, next) {
 		return neighbours
 	}

@@ -32,7 +32,8 @@ type Declaration struct {
 	Must, Should []membership.Setting
 }
 
-// Limits on what a node may declare.
+// Limits on the number of a node's declarations, the bytes in a kind or name, the number of
+// settings in a list, and the bytes in one setting.
 const (
 	maxDeclarations = 256
 	maxDeclared     = 128

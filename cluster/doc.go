@@ -90,7 +90,7 @@ package cluster
 //
 // Cluster is the handle for all other goroutines. Its methods send messages to the daemon, or read
 // the atomic values and latches that the actors have set. It has two locks, which are never held
-// together. checksMu guards the list of readiness checks. feedsMu guards the queues of
+// together. checksMu guards the list of readiness checks. eventsMu guards the queues of
 // Cluster.Events, and is also held while a new view is stored, so that a new reader neither misses
 // a change nor sees it twice.
 //

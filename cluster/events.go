@@ -36,7 +36,8 @@ func (c *Cluster) Subscribe(who actor.Addressable, opts ...SubscribeOption) {
 
 // notify delivers c even if the subscriber's mailbox is full. A Change must not be dropped, because
 // later ones don't repeat its events.
-func notify(who actor.PID, c Change) { _ = who.Offer(overload.Notice{Msg: c}, nil) } // Offer counts drops
+// notify ignores the error of Offer, which itself counts a message that it drops.
+func notify(who actor.PID, c Change) { _ = who.Offer(overload.Notice{Msg: c}, nil) }
 
 // Unsubscribe ends a subscription made with [Cluster.Subscribe]. The actor still receives
 // changes that are already in its mailbox.
@@ -52,16 +53,16 @@ func (c *Cluster) lastChange(from subscribeOptions) Change {
 	return Change{View: c.State(), Events: append(from.of(c.State()), ended)}
 }
 
-// maxFeed is how many events may wait for a slow reader of [Cluster.Events].
-const maxFeed = 4096
+// maxQueuedEvents is how many events may wait for a slow reader of [Cluster.Events].
+const maxQueuedEvents = 4096
 
-// Events yields the current state as a [membership.Snapshot], then all events until ctx
-// is done or this node has ended; [membership.Ended] is then the last event. A reader
-// that is too slow misses events and gets another Snapshot instead. Events blocks between
-// events; actors use [Cluster.Subscribe] instead.
+// Events yields the current state as a [membership.Snapshot], and then all events until ctx is done
+// or this node's membership has ended. In the latter case, [membership.Ended] is the last event. A
+// reader that is too slow misses events, and receives another Snapshot instead. Events blocks
+// between events; actors use [Cluster.Subscribe] instead.
 func (c *Cluster) Events(ctx context.Context, opts ...SubscribeOption) iter.Seq[membership.Event] {
 	return func(yield func(membership.Event) bool) {
-		f := &feed{from: applyOptions(opts)}
+		f := &eventQueue{from: applyOptions(opts)}
 		c.follow(f)
 		defer c.unfollow(f)
 		for {
@@ -83,28 +84,28 @@ func (c *Cluster) Events(ctx context.Context, opts ...SubscribeOption) iter.Seq[
 
 // follow queues the current state for a new reader of [Cluster.Events], and registers the reader's
 // queue f for later events.
-func (c *Cluster) follow(f *feed) {
-	c.feedsMu.Lock()
-	defer c.feedsMu.Unlock()
+func (c *Cluster) follow(f *eventQueue) {
+	c.eventsMu.Lock()
+	defer c.eventsMu.Unlock()
 	f.queue = f.from.of(c.State())
 	if last := opaque.Load(&c.last); last != nil {
 		f.queue = append(f.queue, *last)
 		return
 	}
-	c.feeds = append(c.feeds, f)
+	c.eventQueues = append(c.eventQueues, f)
 }
 
-func (c *Cluster) unfollow(f *feed) {
-	c.feedsMu.Lock()
-	defer c.feedsMu.Unlock()
-	c.feeds = slices.DeleteFunc(c.feeds, func(o *feed) bool { return o == f })
+func (c *Cluster) unfollow(f *eventQueue) {
+	c.eventsMu.Lock()
+	defer c.eventsMu.Unlock()
+	c.eventQueues = slices.DeleteFunc(c.eventQueues, func(o *eventQueue) bool { return o == f })
 }
 
 // take removes and returns the events queued in f. If there are none, it returns a latch that opens
 // at the next change.
-func (c *Cluster) take(f *feed) ([]membership.Event, *actor.Latch) {
-	c.feedsMu.Lock()
-	defer c.feedsMu.Unlock()
+func (c *Cluster) take(f *eventQueue) ([]membership.Event, *actor.Latch) {
+	c.eventsMu.Lock()
+	defer c.eventsMu.Unlock()
 	if events := f.queue; len(events) > 0 {
 		f.queue = nil
 		return events, nil
@@ -115,12 +116,12 @@ func (c *Cluster) take(f *feed) ([]membership.Event, *actor.Latch) {
 
 // publish makes v the current view, and queues the events for all readers of [Cluster.Events].
 func (c *Cluster) publish(v membership.View, events []membership.Event) {
-	c.feedsMu.Lock()
+	c.eventsMu.Lock()
 	c.view.Store(&v)
 	var woken []*actor.Latch
-	for _, f := range c.feeds {
+	for _, f := range c.eventQueues {
 		f.queue = append(f.queue, events...)
-		if len(f.queue) > maxFeed {
+		if len(f.queue) > maxQueuedEvents {
 			f.queue = append([]membership.Event{membership.Snapshot{View: v}}, endOf(events)...)
 		}
 		if f.wake != nil {
@@ -128,8 +129,8 @@ func (c *Cluster) publish(v membership.View, events []membership.Event) {
 			f.wake = nil
 		}
 	}
-	c.feedsMu.Unlock()
-	for _, g := range woken { // Open the latches outside the lock, because opening a latch runs callbacks.
+	c.eventsMu.Unlock()
+	for _, g := range woken { // outside the lock, because opening a latch runs callbacks
 		g.Open()
 	}
 }

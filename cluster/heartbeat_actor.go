@@ -37,7 +37,7 @@ type (
 	zoneUnconnected struct{ addr string }
 )
 
-// lateEvery bounds how often late heartbeats are logged.
+// lateEvery is the minimum interval between log messages about late heartbeats.
 const lateEvery = time.Minute
 
 func (h *heartbeatActor) PreStart(ctx *actor.Context) error {
@@ -159,7 +159,7 @@ func (h *heartbeatActor) heard(ctx *actor.Context, n membership.Node, seq uint64
 	}
 }
 
-// logReceived logs a message of another node, if Config.LogHeartbeats is set.
+// logReceived logs a heartbeat or an answer from another node, if Config.LogHeartbeats is set.
 func (h *heartbeatActor) logReceived(ctx *actor.Context, text string, from membership.Node, seq uint64) {
 	if h.c.cfg.LogHeartbeats {
 		ctx.Log().Info().Stringer("from", from).Uint64("seq", seq).Msg(text)

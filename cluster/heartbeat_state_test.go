@@ -456,15 +456,15 @@ func TestReaderThatIsTooSlowGetsAnotherSnapshot(t *testing.T) {
 	c := &Cluster{}
 	v := viewOf("ab")
 	c.publish(v, nil)
-	f := &feed{}
+	f := &eventQueue{}
 	c.follow(f)
 	e := membership.MemberUp{Member: v.Members()[0]}
-	for range maxFeed {
+	for range maxQueuedEvents {
 		c.publish(v, []membership.Event{e})
 	}
 	events, _ := c.take(f)
 	require.Equal(t, []membership.Event{membership.Snapshot{View: v}}, events)
-	for range maxFeed {
+	for range maxQueuedEvents {
 		c.publish(v, []membership.Event{e})
 	}
 	c.publish(v, []membership.Event{e, membership.Ended{Reason: membership.Left}})
@@ -475,7 +475,7 @@ func TestReaderThatIsTooSlowGetsAnotherSnapshot(t *testing.T) {
 	c.publish(v, []membership.Event{e})
 	require.True(t, wake.IsOpen())
 	c.unfollow(f)
-	require.Empty(t, c.feeds)
+	require.Empty(t, c.eventQueues)
 }
 
 func TestFixedDetector(t *testing.T) {

@@ -55,14 +55,15 @@ func (c Config) lag() lag {
 		return lag{off: true}
 	}
 	l := lag{
-		// The worst case: one side's last answer has just arrived, while the other side's
-		// is Every old; a node that has never answered gets another heartbeat before its
-		// silence counts; and silence is only noticed at the next check.
+		// The worst case adds up these delays. One side has just received an answer, while the
+		// other side's last answer is one interval old. A node that has never answered is allowed
+		// FirstAnswer, and up to another interval, before its silence counts. And silence is only
+		// noticed at the next check.
 		detector: 2*h.Every + h.FirstAnswer + h.ReapEvery,
 		gossip:   cmp.Or(c.Membership.GossipEvery, 500*time.Millisecond),
 	}
 	if !h.Fixed {
-		l.detector += h.Every / 4 // the sides may have learned different intervals
+		l.detector += h.Every / 4 // the two sides' detectors may have measured different intervals
 	}
 	if majority, ok := c.downing().(downing.LeaseMajority); ok {
 		l.lease = cmp.Or(majority.MinorityDelay, downing.MinorityDelay) + c.Lease.timeout()

@@ -46,7 +46,8 @@ type presence struct {
 	// prevents further renewals.
 	ended atomic.Bool
 
-	// The following fields are used only within the actor's turns.
+	// busy is set while a request to the lease store is in progress. This field and those below it
+	// are used only within the actor's turns.
 	busy      bool
 	confirmed bool // whether the presence record has ever named this cluster
 	seen      lease.Record
@@ -111,7 +112,7 @@ func (p *presence) Receive(ctx *actor.Context) {
 		}
 		p.observe(ctx.Now(), r)
 		due := leads || deputy && r.Owner == ownerOf(v) && p.unchanged >= presenceOverdue
-		if p.admits(r, ownerOf(v)) && due && !p.ended.Load() {
+		if p.mayWrite(r, ownerOf(v)) && due && !p.ended.Load() {
 			p.renew(ctx, r, ownerOf(v))
 		}
 	})
@@ -131,9 +132,9 @@ func (p *presence) observe(now time.Time, r lease.Record) {
 	p.readAt = now
 }
 
-// admits updates this node's readiness from the presence record r, and reports whether this cluster
+// mayWrite updates this node's readiness from the presence record r, and reports whether this cluster
 // may write the record. It may if the record is free, has expired, or has own as its owner.
-func (p *presence) admits(r lease.Record, own string) bool {
+func (p *presence) mayWrite(r lease.Record, own string) bool {
 	p.confirmed = p.confirmed || r.Owner == own
 	vacant := r.Owner == "" || r.Owner == own || p.unchanged >= presenceTTL
 	if vacant || p.confirmed {

@@ -55,7 +55,7 @@ type suspicionPeer struct {
 	// needs is the lowest heartbeat number whose answer clears the suspicion. It is set when a
 	// connection breaks, so that answers to earlier heartbeats are ignored, and is 0 otherwise.
 	needs uint64
-	// Rechecked is set when a heartbeat from the suspected peer has triggered an extra heartbeat to
+	// rechecked is set when a heartbeat from the suspected peer has triggered an extra heartbeat to
 	// it. This happens at most once per round.
 	rechecked bool
 	traffic   traffic // message counters for the peer at the last heartbeat round

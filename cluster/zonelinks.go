@@ -11,8 +11,8 @@ import (
 const (
 	// zoneLinksEvery is the time between two heartbeats to a node of another zone.
 	zoneLinksEvery = time.Second
-	// maxZoneStrikes is how many heartbeats in a row a node of another zone may miss, while other nodes
-	// of its zone answer, before messages avoid the node.
+	// maxZoneStrikes is the number of consecutive heartbeats that a node of another zone must miss,
+	// while other nodes of its zone answer, before messages are routed around that node.
 	maxZoneStrikes = 4
 )
 
@@ -92,7 +92,8 @@ func (z *zoneLinks) round(zones []membership.Zone, inUse func(membership.Node) b
 	return targets
 }
 
-// broken returns the nodes that messages should avoid, sorted.
+// broken returns the nodes of other zones that this node can't reach although their zones answer,
+// sorted.
 func (z *zoneLinks) broken() []membership.Node {
 	nodes := slices.SortedFunc(maps.Keys(z.links), membership.Node.Compare)
 	return slices.DeleteFunc(nodes, func(n membership.Node) bool { return z.links[n].strikes < maxZoneStrikes })

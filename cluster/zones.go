@@ -6,15 +6,16 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// zoneGiveUpAfter is how long remoting waits for a node before it declares it gone permanently, in a
-// cluster with zones: a zone that is cut off for a day must be able to come back.
+// zoneGiveUpAfter is the default of remote.Config.GiveUpAfter in a cluster with zones: how long a
+// peer may leave system messages unacknowledged before it is quarantined. It lets a zone that was
+// cut off for up to a day reconnect.
 const zoneGiveUpAfter = 24 * time.Hour
 
 // zoned reports whether the configuration uses zones.
 func (c Config) zoned() bool { return c.Zone != "" || len(c.OtherZones) > 0 }
 
-// Scope returns the name of the cluster, followed by a dot and the zone if this node has one.
-// Use it to name what exists once in each zone, such as a lease.
+// Scope returns the name of the cluster, followed by a dot and the zone if this node has one. Use
+// it to name resources that exist once in each zone, such as a lease.
 func (c *Cluster) Scope() string { return c.cfg.scope(c.name) }
 
 func (c Config) scope(name string) string {

@@ -65,7 +65,7 @@ func (a *acceptor) accept(conn transport.Conn) {
 		}
 	})
 	conn.Start(i)
-	// Close may have gone through the connections before this one was registered.
+	// A concurrent Close may have listed the connections before this one was registered.
 	if a.over.Load() {
 		i.kill()
 	} else if a.closing.Load() {
@@ -175,8 +175,9 @@ func (a *acceptor) welcome(conn uint64) {
 	if i == nil {
 		return
 	}
-	if !i.peer.admit(i.who.UID, i.class) { // the incarnation has meanwhile connected with more permissions
-		// The error only tells a reader to stop.
+	if !i.peer.recordClass(i.who.UID, i.class) { // the incarnation has meanwhile connected with more permissions
+		// refuseDialer always returns errNoMore, which only matters to a caller that is reading
+		// frames.
 		_ = i.refuseDialer(&dialerRefusal{who: i.who, why: a.otherClass()})
 		return
 	}
@@ -197,9 +198,9 @@ func (a *acceptor) welcome(conn uint64) {
 	}
 }
 
-// admitLifeline implements inboundOwner. It closes the dialer's earlier lifelines, which the dialer
+// allowLifeline implements inboundOwner. It closes the dialer's earlier lifelines, which the dialer
 // has abandoned, and reports whether the limit on lifelines allows i.
-func (a *acceptor) admitLifeline(i *inbound) bool {
+func (a *acceptor) allowLifeline(i *inbound) bool {
 	others := 0
 	for _, old := range a.sortedConns() {
 		switch {

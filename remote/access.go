@@ -174,7 +174,7 @@ const (
 	// pathGuardian is /user or /user/spawned, which receive selections and spawn requests. Those
 	// message types require their own permissions.
 	pathGuardian
-	pathInternal // the runtime's actors, and everything else
+	pathInternal // Troupe's own actors, and any path that fits no other kind
 	pathKindCount
 )
 

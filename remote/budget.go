@@ -19,8 +19,8 @@ type reservation struct {
 	then  func()
 }
 
-// reserve reserves n bytes for the connection owner, and reports whether it could do so
-// immediately. If not, the request is queued, and the function then is called once the bytes are
+// reserve reserves n bytes for the connection whose id is owner, and reports whether it could do so
+// immediately. If not, the request is queued. The callback named then runs once the bytes are
 // reserved, on the goroutine that freed them.
 func (b *budget) reserve(owner uint64, n int, then func()) bool {
 	b.mu.Lock()
@@ -50,7 +50,8 @@ func (b *budget) load(total int) (taken, waiting int) {
 	return total - b.free, len(b.waiting)
 }
 
-// withdraw cancels the queued request of the connection owner, and reports whether there was one.
+// withdraw cancels the queued request of the connection whose id is owner, and reports whether
+// there was one.
 func (b *budget) withdraw(owner uint64) bool {
 	b.mu.Lock()
 	n := len(b.waiting)

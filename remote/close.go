@@ -151,8 +151,8 @@ func (r *endpoint) abandonConnections() {
 }
 
 // finishSoon completes the shutdown if all peers have been notified and have closed their
-// connections to this node. Waiting for those connections ensures that messages sent before the
-// notification are still read.
+// connections to this node. Waiting for those connections ensures that this node still reads the
+// messages that the peers sent before they were notified.
 func (r *endpoint) finishSoon() {
 	r.leavingMu.Lock()
 	said := r.flushTimer != nil && r.leaving == 0

@@ -17,7 +17,7 @@ const (
 // keyReloader watches the files of Config.Keys.
 type keyReloader struct {
 	watch  *transport.KeyWatch
-	failed string // the last logged error
+	failed string // last logged error from reloading the keys, to avoid repeats
 }
 
 // pollKeys reloads the TLS keys if their files have changed, and schedules the next check. It is

@@ -39,7 +39,7 @@ type delivery struct {
 	senders   names[actor.PID]
 	types     names[*codec.Decoding]
 	indexes   indexes
-	port      actor.Port // private copy of the port, to batch this connection's messages
+	port      actor.Port // this connection's handle for batched delivery to local actors
 	key       []byte     // reusable buffer for building cache keys
 	ask       receiver   // reusable receiver value for messages addressed to asks
 	links     []link     // preallocated links for replying to the next incoming asks
@@ -307,11 +307,12 @@ func (d *delivery) decode(t *codec.Decoding, to *receiver, m *proto.Message) (ms
 	if t.Type().Permissions()&codec.PermissionStop != 0 && !access.permits(d.class, opStop, to.name()) {
 		return nil, access.lacking(d.class, opStop, to.name())
 	}
-	scope := d.node.scope.WithDialect(codec.DialectCurrent) // only stores hold the legacy dialect
+	// The legacy encoding only occurs in stored data.
+	scope := d.node.scope.WithDialect(codec.DialectCurrent)
 	scope.Denied = d.denied
 	returned := false
 	defer func() {
-		if !returned { // runtime.Goexit: the codec turns panics into errors
+		if !returned { // only after runtime.Goexit, because the codec recovers panics
 			d.exit = &decoderExit{fatal: d.reject(m, d.undecodable(m, to, errDecoderExit))}
 		}
 	}()
@@ -415,12 +416,12 @@ func (d *delivery) countUndecodable(err error) error {
 }
 
 // isRefused reports whether a large message must be refused because this node is low on memory.
-// head is the start of the message; if it is too short to decide, the result is false.
-func (d *delivery) isRefused(head []byte) bool {
+// prefix is the start of the message; if it is too short to decide, the result is false.
+func (d *delivery) isRefused(prefix []byte) bool {
 	if !d.refusing {
 		return false
 	}
-	e, err := proto.ReadEnvelopeHead(head)
+	e, err := proto.ReadEnvelopeHead(prefix)
 	if err != nil || wire.IsAskPath(string(e.Path)) {
 		return false // an answer completes work instead of starting it
 	}
@@ -428,11 +429,11 @@ func (d *delivery) isRefused(head []byte) bool {
 	return err != nil || !mayPassShortage(t)
 }
 
-// refused reports a dead letter for a large message that was refused because of low memory. head is
-// the start of the message; the rest was discarded.
-func (d *delivery) refused(head []byte) error {
+// refused reports a dead letter for a large message that was refused because of low memory. prefix
+// is the start of the message; the rest was discarded.
+func (d *delivery) refused(prefix []byte) error {
 	var m proto.Message
-	if err := m.Read(head[1:]); err != nil {
+	if err := m.Read(prefix[1:]); err != nil {
 		return err
 	}
 	d.got++

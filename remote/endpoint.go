@@ -34,7 +34,7 @@ func (r *endpoint) Addr() string { return r.self.Addr }
 // Bound implements [Remote.Bound].
 func (r *endpoint) Bound() string { return r.listener.Addr() }
 
-// met implements peerHost.
+// met implements peerOwner.
 func (r *endpoint) met(addr string) { r.lifelines.met(addr) }
 
 var errEarlierSelf = errors.New("the ref is of an earlier incarnation of this node")

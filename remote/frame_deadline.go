@@ -27,7 +27,8 @@ type frameDeadline struct {
 }
 
 // note records, after a read, the ordinal of the frame that is partly received, or 0 if there is
-// none. If the same frame stays incomplete for longer than within, late is called.
+// none. If the same frame stays incomplete for longer than the duration within, the callback late
+// is called.
 func (d *frameDeadline) note(clock actor.Clock, frame uint64, within time.Duration, late func()) {
 	if d.frame.Load() != frame {
 		d.frame.Store(frame)

@@ -35,7 +35,7 @@ type inbound struct {
 	mu         sync.Mutex
 	busy       bool       // set while a call of Data is running
 	successors []*inbound // replacement connections that wait for Data to return
-	stopping   bool       // set once stop has ended reading; the dialer must be notified
+	stopping   bool       // set once inbound.stop has been called to stop reading
 	last       []byte     // refusal frame to send last, after reading has stopped
 	linger     actor.Timer
 	over       bool
@@ -74,9 +74,9 @@ type inboundOwner interface {
 	peerAt(addr string, class Class) (*peer, bool)
 	// welcome completes the handshake of the inbound connection with the id conn.
 	welcome(conn uint64)
-	// admitLifeline closes the earlier lifelines of i's dialer. It returns false if there are too
+	// allowLifeline closes the earlier lifelines of i's dialer. It returns false if there are too
 	// many lifelines to accept i.
-	admitLifeline(i *inbound) bool
+	allowLifeline(i *inbound) bool
 	// closed unregisters a connection that has closed.
 	closed(i *inbound)
 }
@@ -423,7 +423,7 @@ func (i *inbound) greet(kind proto.Kind, body []byte) error {
 func (i *inbound) acceptLifeline(h *proto.Hello) error {
 	n := i.node
 	i.who, i.lane, i.class = h.From, h.Lane, i.greeting.classOf()
-	if !n.acceptsLifelines.Load() || h.Lifeline != n.self.UID || i.class != Member || !i.owner.admitLifeline(i) {
+	if !n.acceptsLifelines.Load() || h.Lifeline != n.self.UID || i.class != Member || !i.owner.allowLifeline(i) {
 		i.refuse(proto.Refusal{Code: proto.RefusedLifeline, UID: n.self.UID, Text: "this node declines the lifeline"})
 		return errNoMore
 	}
@@ -450,7 +450,7 @@ func (i *inbound) requestWelcome(h *proto.Hello) error {
 		i.refuse(proto.Refusal{Code: proto.RefusedBusy, UID: i.node.self.UID, Text: "too many peers"})
 		return errNoMore
 	}
-	if p.admitted.Load().forbids(h.From.UID, i.class) {
+	if p.lastAccepted.Load().forbids(h.From.UID, i.class) {
 		return i.refuseDialer(&dialerRefusal{who: h.From, why: i.node.otherClass()})
 	}
 	if p.undecodable.isThrottled(i.node.clock.Now(), h.From.UID, h.Lane) {
@@ -513,8 +513,8 @@ func (i *inbound) finish() {
 	i.closeWritten()
 }
 
-// flushPosition publishes how many user messages have been read on this connection's lane, for the
-// system messages that must not overtake them.
+// flushPosition tells the peer value how many user messages have been read on this connection's
+// lane, so that system messages which wait for those messages can be delivered.
 func (i *inbound) flushPosition() {
 	if i.lane.CarriesMessages() && i.open.Load() {
 		i.peer.arrived(i.who.UID, i.lane, i.got)

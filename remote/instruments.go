@@ -160,7 +160,8 @@ func (t *Traffic) add(o Traffic) {
 // sampleEvery is the sampling interval for timing codecs: one in this many messages is timed.
 const sampleEvery = 256
 
-// sampling decides which messages are timed. One goroutine at a time uses it.
+// sampling is a counter that selects the messages whose encoding or decoding is timed. It is not
+// safe for concurrent use.
 type sampling uint32
 
 func (s *sampling) due() bool {
@@ -168,7 +169,7 @@ func (s *sampling) due() bool {
 	return *s%sampleEvery == 1
 }
 
-// stopwatch collects timings.
+// stopwatch accumulates measured encoding or decoding times. It is safe for concurrent use.
 type stopwatch struct {
 	mu sync.Mutex
 	t  Timing

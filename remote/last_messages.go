@@ -20,7 +20,7 @@ const probeIDBase = 0xf3a9_6c1d << 32
 // that actor, whichever connections they use. The answer to an ordinary ask could overtake them.
 // Every release answers an Identify, so the owner's node needs no knowledge of probes.
 type lastMessages struct {
-	active atomic.Bool // set once the node stops, so that deliveries take no lock before then
+	active atomic.Bool // set once the shutdown probes owners; until then, deliveries skip the lock
 
 	mu     sync.Mutex
 	byName map[string]*ownerTraffic // traffic from the owner's node, by name of the spawned actor
@@ -45,9 +45,10 @@ func spawnedNameOf(path string) string {
 	return name
 }
 
-// nextProbe creates a probe for a spawned actor. needed is false if the actor's last messages have
-// been acknowledged. The probe's ID includes the current count of messages, so its answer is
-// recognised as outdated if another message arrives first.
+// nextProbe creates the next actor.Identify to send to the owner of the actor spawned. needed is
+// false if an earlier answer has shown that all messages from the owner's node have arrived. The
+// probe's ID includes the current count of messages, so its answer is recognised as outdated if
+// another message arrives first.
 func (l *lastMessages) nextProbe(spawned, owner actor.PID) (probe actor.Identify, needed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -43,7 +43,7 @@ func (l *link) init(p *peer, to *actor.Location) {
 func (l *link) Send(msg any, from actor.PID, mayBlock bool) (retry *actor.Latch, err error) {
 	p := l.peer
 	r := p.node
-	var d draft // a composite literal would be built elsewhere, and copied
+	var d draft // filled in place, because a composite literal would be copied
 	msg, d.carried = wire.Split(msg)
 	d.order = l.to.Path
 	if marker, ok := msg.(wire.Behind); ok {
@@ -120,7 +120,8 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 	} else if d.sender == 0 {
 		d.ask = r.port.AskNumber(from)
 	}
-	// Other senders are too short-lived to be cached.
+	// Headers are only cached for messages from a local actor, from a local ask, or without a
+	// sender.
 	if d.sender != 0 || d.answer || d.ask != 0 || from.IsZero() {
 		if h := l.cache(d.ask != 0).Find(d.sender, msg); h != nil && (d.ask == 0 || !l.ask) {
 			d.typ, d.kind, d.lane, d.form, d.header = h.Type, h.Lane.ID, h.Lane, h.Form, h
@@ -376,7 +377,8 @@ func (d *deadLink) SendSystem(kind byte, _ actor.PID) {
 // the sender.
 func (p *peer) drop(to actor.Location, msg any, from actor.PID, reason actor.DropReason, cause error) error {
 	p.instruments.drop(reason)
-	p.post(func(*assoc.Association, time.Time) {}) // so that the peer is remembered, and appears in the statistics
+	// Posting an empty input registers the peer, so that it appears in the statistics.
+	p.post(func(*assoc.Association, time.Time) {})
 	return p.node.drop(to, msg, from, reason, cause)
 }
 
@@ -384,7 +386,7 @@ func (p *peer) refuseToEncode(to actor.Location, msg any, from actor.PID, err er
 	r := p.node
 	typ := reflect.TypeOf(msg)
 	if missing, ok := errors.AsType[*codec.UnregisteredError](err); ok && missing.Type != nil {
-		typ = missing.Type // msg may be a wrapper around many different types
+		typ = missing.Type // log once per unregistered type, even if msg only wraps it
 	}
 	r.warnOnce(fmt.Sprintf("encode %v", typ), func() {
 		r.log().Warn().Stringer("to", to).Err(err).Msg("message can't be sent to another node")

@@ -79,7 +79,8 @@ func newNode(sys *actor.System, cfg Config) *node {
 	return n
 }
 
-// warnOnce logs a warning the first time for each key.
+// warnOnce calls warn, unless it has already done so for key. It remembers only the maxWarned most
+// recently used keys.
 func (n *node) warnOnce(key string, warn func()) {
 	if _, seen := n.warned.Get(key); seen {
 		return
@@ -133,7 +134,7 @@ func (n *node) after(d time.Duration, f func()) {
 	}).Stop
 }
 
-// stopTimers cancels the calls that after has scheduled.
+// stopTimers cancels the calls that node.after has scheduled, and prevents new ones.
 func (n *node) stopTimers() {
 	n.timersMu.Lock()
 	defer n.timersMu.Unlock()
@@ -182,7 +183,8 @@ type Undecodable struct {
 }
 
 // deadLetters reports encoded messages as dead letters, and decodes them for that purpose if
-// possible. The node author has encoded the envelopes, and they are addressed to the node at addr.
+// possible. author is the identity of the node that encoded the envelopes, and addr is the address
+// of the node that they were sent to.
 func (n *node) deadLetters(addr string, envelopes []proto.Envelope, author proto.Identity, reason actor.DropReason, cause error) {
 	msgs := make([]any, len(envelopes))
 	// Isolate the decoders: a runtime.Goexit in one of them must not kill the goroutine that
@@ -216,8 +218,8 @@ func (n *node) deny(who proto.Identity, class Class, what string, path string, w
 	})
 }
 
-// liveCount counts connections, attempts to connect, and remaining work, so that Close
-// can wait for the last.
+// liveCount counts open connections, dials in progress and cleanup work, so that Close can wait
+// until none are left.
 type liveCount struct {
 	mu   sync.Mutex
 	n    int

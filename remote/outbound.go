@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// outboundHost is the interface through which an outbound connection reports to the peer value that
+// outboundOwner is the interface through which an outbound connection reports to the peer value that
 // owns it.
-type outboundHost interface {
+type outboundOwner interface {
 	post(input func(*assoc.Association, time.Time))
 	laneUp(o *outbound, who proto.Identity)
 	laneDown(o *outbound, err error)
@@ -31,7 +31,7 @@ type outboundHost interface {
 // to a peer. It implements transport.Handler. The peer only sends back handshake frames and
 // acknowledgements.
 type outbound struct {
-	host   outboundHost
+	owner  outboundOwner
 	queues *sendQueues
 	open   *openStreams
 	kind   proto.LaneID
@@ -58,7 +58,7 @@ type outbound struct {
 	rest   unwritten
 	over   actor.Latch // opens when the connection has closed or the dial has failed
 
-	// The remaining fields are only used within peer.run, and need no lock.
+	// to and the fields below it are only used within peer.run, and need no lock.
 	to      uint64 // peer's incarnation, set when the lane opens
 	broken  bool   // set if the connection failed after it had opened
 	settled bool   // set once the connection's lost messages have been reported
@@ -66,8 +66,8 @@ type outbound struct {
 
 // newOutbound returns a connection for lane that hasn't been dialed yet. Unless secret is zero,
 // this node authenticates with it; class is the access class of that secret.
-func newOutbound(host outboundHost, queues *sendQueues, open *openStreams, lane proto.LaneID, secret Secret, class Class) *outbound {
-	o := &outbound{host: host, queues: queues, open: open, kind: lane, class: class, frames: proto.Splitter{Max: proto.SmallFrameMax}}
+func newOutbound(owner outboundOwner, queues *sendQueues, open *openStreams, lane proto.LaneID, secret Secret, class Class) *outbound {
+	o := &outbound{owner: owner, queues: queues, open: open, kind: lane, class: class, frames: proto.Splitter{Max: proto.SmallFrameMax}}
 	o.introduction, o.greet = introduce(queues.node, secret, proto.Hello{Lane: lane, To: queues.addr})
 	return o
 }
@@ -87,8 +87,8 @@ func (o *outbound) dial() {
 
 func (o *outbound) dialed(conn transport.Conn, err error) {
 	if err != nil {
-		o.host.laneDown(o, err)
-		o.host.post(func(*assoc.Association, time.Time) { o.host.streamEnded(o) })
+		o.owner.laneDown(o, err)
+		o.owner.post(func(*assoc.Association, time.Time) { o.owner.streamEnded(o) })
 		return
 	}
 	o.mu.Lock()
@@ -152,9 +152,9 @@ func (o *outbound) Data(b []byte) {
 		return
 	}
 	if no, ok := errors.AsType[*acceptorRefusal](err); ok {
-		o.host.laneRefused(o, no.why)
+		o.owner.laneRefused(o, no.why)
 	} else {
-		o.host.laneDown(o, err)
+		o.owner.laneDown(o, err)
 	}
 	o.close()
 }
@@ -170,7 +170,7 @@ func (o *outbound) frame(b []byte) error {
 		if err != nil {
 			return err
 		}
-		o.host.post(func(a *assoc.Association, now time.Time) {
+		o.owner.post(func(a *assoc.Association, now time.Time) {
 			if kind == proto.KindPong {
 				o.pong(a, now)
 				return
@@ -189,7 +189,7 @@ func (o *outbound) frame(b []byte) error {
 	case proto.KindTable:
 		return o.table(body)
 	case proto.KindGoodbyeAck:
-		o.host.post(func(a *assoc.Association, now time.Time) { a.GoodbyeAcked(now, o.kind) })
+		o.owner.post(func(a *assoc.Association, now time.Time) { a.GoodbyeAcked(now, o.kind) })
 	case proto.KindRefusal:
 		return o.refused(body)
 	}
@@ -217,7 +217,7 @@ func (o *outbound) credit(body []byte) error {
 }
 
 // answer handles a handshake frame from the peer. It answers a challenge, or reports the completed
-// handshake to o.host. A refusal is returned as an error.
+// handshake to o.owner. A refusal is returned as an error.
 func (o *outbound) answer(kind proto.Kind, body []byte) error {
 	who, proof, err := o.next(o.conn, kind, body)
 	switch {
@@ -225,7 +225,7 @@ func (o *outbound) answer(kind proto.Kind, body []byte) error {
 		return err
 	case who != nil:
 		o.uid = who.UID
-		o.host.laneUp(o, *who)
+		o.owner.laneUp(o, *who)
 	default:
 		o.mu.Lock()
 		o.greet = proof
@@ -240,8 +240,8 @@ func (o *outbound) Closed(err error) {
 		err = errNoMore
 	}
 	o.open.remove(o)
-	o.host.laneDown(o, err)
-	o.host.post(func(*assoc.Association, time.Time) { o.host.streamEnded(o) })
+	o.owner.laneDown(o, err)
+	o.owner.post(func(*assoc.Association, time.Time) { o.owner.streamEnded(o) })
 }
 
 // pong handles the peer's answer to a ping on this connection. It is only called within peer.run.
@@ -255,7 +255,7 @@ func (o *outbound) pong(a *assoc.Association, now time.Time) {
 		o.queues.lanes[o.kind].Answered(&o.stream, pongs)
 	}
 	if last {
-		o.host.drained(a, now, o)
+		o.owner.drained(a, now, o)
 	}
 }
 

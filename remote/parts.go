@@ -36,7 +36,7 @@ type parts struct {
 // caller must call next when it has handled that message. isRefused is called with the start of
 // each message. If it returns true, the remaining parts are discarded, only the start is returned,
 // and whole is false.
-func (p *parts) add(body []byte, isRefused func(head []byte) bool) (message []byte, whole bool, err error) {
+func (p *parts) add(body []byte, isRefused func(prefix []byte) bool) (message []byte, whole bool, err error) {
 	p.mu.Lock()
 	if p.assembly == nil {
 		p.assembly = proto.NewAssembly(p.node.self.Capabilities.LargeMax)

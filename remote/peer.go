@@ -26,8 +26,8 @@ import (
 type peer struct {
 	sendQueues
 	peerClass
-	host peerHost
-	open openStreams
+	owner peerOwner
+	open  openStreams
 
 	inputMu sync.Mutex
 	inputs  []func(*assoc.Association, time.Time)
@@ -36,8 +36,10 @@ type peer struct {
 	// unacknowledged is the number of system messages that the peer hasn't acknowledged. run copies
 	// it from the association, so that other goroutines can read it.
 	unacknowledged atomic.Int64
-	flushed        atomic.Uint64 // acknowledged system messages, updated only while Flush or Close waits for them
-	phi            atomic.Uint64 // failure detector's suspicion level, as math.Float64bits
+	// flushed is the number of system messages that the peer has acknowledged. Flush and Close use
+	// it to detect progress, so it is only updated while one of them is waiting.
+	flushed atomic.Uint64
+	phi     atomic.Uint64 // failure detector's suspicion level, as math.Float64bits
 
 	undecodable undecodableQuotas
 
@@ -64,9 +66,9 @@ type peer struct {
 	postponed    postponed
 }
 
-// peerHost is the interface through which a peer calls the endpoint, which owns the table of peers
+// peerOwner is the interface through which a peer calls the endpoint, which owns the table of peers
 // and the inbound connections.
-type peerHost interface {
+type peerOwner interface {
 	remember(p *peer)
 	forget(p *peer)
 	met(addr string) // called when a new incarnation becomes known at addr
@@ -84,8 +86,8 @@ type peerHost interface {
 	left() // called when the shutdown handshake with a peer has finished
 }
 
-func newPeer(n *node, host peerHost, addr string) *peer {
-	p := &peer{host: host, assoc: assoc.New(n.self, addr, n.limits, n.sys.Rand("remote/"+addr))}
+func newPeer(n *node, owner peerOwner, addr string) *peer {
+	p := &peer{owner: owner, assoc: assoc.New(n.self, addr, n.limits, n.sys.Rand("remote/"+addr))}
 	p.sendQueues.init(n, addr)
 	p.announcer = announcer{queues: &p.sendQueues}
 	p.streams = make([]*outbound, len(p.lanes))
@@ -210,7 +212,7 @@ func (p *peer) shellState() assoc.ShellState {
 func (p *peer) dial(lane proto.LaneID) {
 	secret, class := p.secret(p.node.secrets.Load())
 	if lane == proto.LaneProbe {
-		secret, class = p.probeSecret(p.node.secrets.Load(), p.host.classesOf(p.assoc.PendingInbounds()))
+		secret, class = p.probeSecret(p.node.secrets.Load(), p.owner.classesOf(p.assoc.PendingInbounds()))
 	}
 	if lane != proto.LaneProbe {
 		p.connectErr.CompareAndSwap(nil, &NotConnectedError{Addr: p.addr, Cause: CauseSilent, Text: textDialing})
@@ -221,7 +223,7 @@ func (p *peer) dial(lane proto.LaneID) {
 	o.dial()
 }
 
-// laneUp implements outboundHost: it tells the association that the handshake on o has succeeded.
+// laneUp implements outboundOwner: it tells the association that the handshake on o has succeeded.
 // Like laneDown and laneRefused, it ignores a connection that has been abandoned.
 func (p *peer) laneUp(o *outbound, who proto.Identity) {
 	p.post(func(a *assoc.Association, now time.Time) {
@@ -314,7 +316,7 @@ func (p *peer) laneRefused(o *outbound, r proto.Refusal) {
 	})
 }
 
-// streamEnded implements outboundHost. It reports the lost messages of o, which has closed or
+// streamEnded implements outboundOwner. It reports the lost messages of o, which has closed or
 // failed to connect, and unregisters o.
 func (p *peer) streamEnded(o *outbound) {
 	o.settle()
@@ -347,7 +349,8 @@ func (p *peer) leaveStream(lane proto.LaneID) {
 	pings := p.lanes[lane].Pings()
 	p.closeLane(lane)
 	o.pingLast(o.to, pings+1)
-	p.node.after(p.node.cfg.StreamTimeout, o.close) // up to Config.BufferMax bytes are read before the answer
+	// The peer may have to read Config.BufferMax bytes before it answers.
+	p.node.after(p.node.cfg.StreamTimeout, o.close)
 }
 
 // end closes all outbound connections to the peer, and drops the queued messages.
@@ -393,7 +396,7 @@ func (p *peer) drain(lane proto.LaneID) {
 	})
 }
 
-// drained implements outboundHost. The peer has read everything on o, so o is closed, and replaced
+// drained implements outboundOwner. The peer has read everything on o, so o is closed, and replaced
 // if it is still its lane's connection. During a shutdown, the lane resumes using o instead.
 func (p *peer) drained(a *assoc.Association, now time.Time, o *outbound) {
 	switch {
@@ -434,18 +437,18 @@ func (p *peer) carryOut(now time.Time, e assoc.Effect) {
 			r.stats.controlFull.Add(1) // the association keeps system messages, and resends them later
 		}
 	case assoc.Reply:
-		p.host.reply(e.Conn, e.Frame)
+		p.owner.reply(e.Conn, e.Frame)
 	case assoc.Welcome:
-		p.host.welcome(e.Conn)
+		p.owner.welcome(e.Conn)
 	case assoc.Refuse:
-		p.host.refuse(e.Conn, proto.Refusal{Code: e.Code, UID: r.self.UID, Text: e.Text})
+		p.owner.refuse(e.Conn, proto.Refusal{Code: e.Code, UID: r.self.UID, Text: e.Text})
 	case assoc.Deliver:
 		p.deliverSystem(e)
 	case assoc.Left:
-		p.host.left()
+		p.owner.left()
 	case assoc.Forget:
 		p.remembered, p.postponed = false, nil
-		p.host.forget(p)
+		p.owner.forget(p)
 		p.publishKnown(proto.Identity{})
 	default:
 		p.announce(e)
@@ -496,7 +499,7 @@ func (p *peer) announce(e assoc.Effect) {
 		p.publishKnown(e.Peer)
 		p.met(e.Peer)
 		p.postponed.run()
-		p.host.met(p.addr)
+		p.owner.met(p.addr)
 	case assoc.Ended:
 		p.ended(e)
 	case assoc.DeclaredDead:
@@ -512,7 +515,7 @@ func (p *peer) ended(e assoc.Ended) {
 	was := p.known.Load().present
 	p.publishKnown(p.assoc.Peer())
 	if e.UID != 0 {
-		p.host.closeInbound(p.addr, e.UID, e.Why == assoc.Stopped)
+		p.owner.closeInbound(p.addr, e.UID, e.Why == assoc.Stopped)
 		for _, l := range p.lanes {
 			if l != nil {
 				p.dropFrames(l.Drop(e.UID), actor.DropQuarantined, nil)
@@ -585,7 +588,7 @@ func (p *peer) remember(now time.Time) {
 	if !p.remembered {
 		p.remembered = true
 		p.assoc.Used(now)
-		p.host.remember(p)
+		p.owner.remember(p)
 	}
 }
 
@@ -594,16 +597,16 @@ func (p *peer) remember(now time.Time) {
 // would detect.
 func (p *peer) knownAlive() bool {
 	uid := p.assoc.Peer().UID
-	return p.node.cfg.IgnoreFailures && p.isMember(uid) || p.host.hasInbound(p.addr, uid)
+	return p.node.cfg.IgnoreFailures && p.isMember(uid) || p.owner.hasInbound(p.addr, uid)
 }
 
-// admit records the access class of a new connection from the incarnation uid, and reports whether
+// recordClass records the access class of a new connection from the incarnation uid, and reports whether
 // the connection may be accepted. It closes less privileged connections that have claimed the same
 // uid.
-func (p *peer) admit(uid uint64, class Class) bool {
-	ok, impostor := p.peerClass.admit(uid, class)
+func (p *peer) recordClass(uid uint64, class Class) bool {
+	ok, impostor := p.peerClass.recordClass(uid, class)
 	if impostor {
-		p.host.closeLessPrivileged(p.addr, uid, class)
+		p.owner.closeLessPrivileged(p.addr, uid, class)
 	}
 	return ok
 }

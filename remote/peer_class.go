@@ -9,19 +9,19 @@ import (
 // peerClass tracks the access class of the node at one address, and chooses the secret for dialing
 // that address. It also keeps a client or an observer from impersonating a member.
 type peerClass struct {
-	admitted atomic.Pointer[admitted] // most recent incarnation whose connection was accepted
+	lastAccepted atomic.Pointer[lastAccepted] // most recent incarnation whose connection was accepted
 	// trimSecret is set if the peer has refused the untrimmed secret. The next handshake then uses
 	// the secret without leading and trailing white space.
 	trimSecret atomic.Bool
 
-	// The remaining fields are only used within peer.run, and need no lock.
+	// probes and answered are only used within peer.run, and need no lock.
 	probes   int    // number of probe connections dialed to the address
 	answered uint64 // the incarnation that last answered when this node dialed
 }
 
-// admitted is an incarnation whose inbound connection was accepted, together with the access class
+// lastAccepted is an incarnation whose inbound connection was accepted, together with the access class
 // that it authenticated as.
-type admitted struct {
+type lastAccepted struct {
 	uid   uint64
 	class Class
 }
@@ -29,24 +29,24 @@ type admitted struct {
 // forbids reports whether to refuse a connection that claims the incarnation uid with the given
 // class, because uid has already connected with more permissions. This keeps a node that knows a
 // less privileged secret from impersonating that incarnation. a may be nil.
-func (a *admitted) forbids(uid uint64, class Class) bool {
+func (a *lastAccepted) forbids(uid uint64, class Class) bool {
 	return a != nil && a.uid == uid && a.class < class
 }
 
-// admit records the class of a connection from the incarnation uid. It must only be called once the
+// recordClass records the class of a connection from the incarnation uid. It must only be called once the
 // association has accepted the claimed identity. ok is false if uid has connected with more
 // permissions before. impostor is true if uid has connected with fewer permissions before; the
 // caller must then close those earlier connections.
-func (c *peerClass) admit(uid uint64, class Class) (ok, impostor bool) {
+func (c *peerClass) recordClass(uid uint64, class Class) (ok, impostor bool) {
 	for {
-		was := c.admitted.Load()
+		was := c.lastAccepted.Load()
 		same := was != nil && was.uid == uid
 		switch {
 		case was.forbids(uid, class):
 			return false, false
 		case same && was.class == class:
 			return true, false
-		case c.admitted.CompareAndSwap(was, &admitted{uid: uid, class: class}):
+		case c.lastAccepted.CompareAndSwap(was, &lastAccepted{uid: uid, class: class}):
 			return true, same
 		}
 	}
@@ -55,7 +55,7 @@ func (c *peerClass) admit(uid uint64, class Class) (ok, impostor bool) {
 // classOf returns the access class of the incarnation uid. If none is recorded, it returns
 // Observer, the least privileged class.
 func (c *peerClass) classOf(uid uint64) Class {
-	if a := c.admitted.Load(); a != nil && a.uid == uid {
+	if a := c.lastAccepted.Load(); a != nil && a.uid == uid {
 		return a.class
 	}
 	return Observer
@@ -64,7 +64,7 @@ func (c *peerClass) classOf(uid uint64) Class {
 // isMember reports whether the incarnation uid has the class Member, which is assumed unless it has
 // connected with another class.
 func (c *peerClass) isMember(uid uint64) bool {
-	a := c.admitted.Load()
+	a := c.lastAccepted.Load()
 	return a == nil || a.uid != uid || a.class == Member
 }
 
@@ -85,7 +85,7 @@ func (c *peerClass) secretVariant(secret Secret) Secret {
 
 // last returns the class of the most recently accepted incarnation, or Member if there is none.
 func (c *peerClass) last() Class {
-	if a := c.admitted.Load(); a != nil {
+	if a := c.lastAccepted.Load(); a != nil {
 		return a.class
 	}
 	return Member
@@ -115,7 +115,7 @@ func (c *peerClass) probeSecret(table *secretTable, pendingInbounds []Class) (Se
 // has never responded at the address, forgetImpostor deletes the record and returns true. The next
 // dial then uses the members' secret.
 func (c *peerClass) forgetImpostor(lane proto.LaneID, as Class, answers uint64) bool {
-	a := c.admitted.Load()
+	a := c.lastAccepted.Load()
 	return lane != proto.LaneProbe && as != Member && a != nil && a.class != Member && a.uid != answers && a.uid != c.answered &&
-		c.admitted.CompareAndSwap(a, nil)
+		c.lastAccepted.CompareAndSwap(a, nil)
 }

@@ -22,7 +22,7 @@ var errTooManyPeers = fmt.Errorf("%d addresses are known already, which is the l
 // peers is the table of the other nodes that this node knows, by address.
 type peers struct {
 	*node
-	host peerHost
+	owner peerOwner
 
 	// all maps each address to its unique peer value. An entry disappears when nothing else refers
 	// to the peer.
@@ -50,7 +50,7 @@ func (d *peers) peer(addr string, class Class) (*peer, bool) {
 		d.evictIdle()
 		return nil, false
 	}
-	return d.all.GetOrMake(addr, func() *peer { return newPeer(d.node, d.host, addr) }), true
+	return d.all.GetOrMake(addr, func() *peer { return newPeer(d.node, d.owner, addr) }), true
 }
 
 // known returns the peer at addr, or nil if that peer has never been used or has been forgotten.

@@ -32,8 +32,9 @@ func (p *peer) receipts() *actor.Latch {
 	return allOf(each)
 }
 
-// controlReceipt returns a latch that opens when the control messages sent to the peer so far were
-// read, or the current control connection has ended. The latch doesn't wait for another connection.
+// controlReceipt returns a latch that opens when the peer has read the control messages sent so
+// far, or when the current control connection has closed. The latch doesn't wait for another
+// connection.
 func (p *peer) controlReceipt() *actor.Latch {
 	settled := &actor.Latch{}
 	p.post(func(*assoc.Association, time.Time) {

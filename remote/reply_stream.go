@@ -30,13 +30,13 @@ func (w *replyStream) reply(frames []byte) bool {
 		w.greeted = true
 		w.back = append(w.back, proto.Magic...)
 	}
-	room := len(w.back)+len(frames) <= maxReplyBuffer
-	if room {
+	fits := len(w.back)+len(frames) <= maxReplyBuffer
+	if fits {
 		w.back = append(w.back, frames...)
 	}
 	w.replyMu.Unlock()
 	w.conn.Flush()
-	return room
+	return fits
 }
 
 // closeWritten closes the connection once all queued replies are written.

@@ -26,7 +26,7 @@ func (r *endpoint) Offer(kind string, construct Constructor, opts ...actor.Spawn
 		}
 		_, _ = transit.AddStopTask(r.sys, actor.PhaseClusterExiting, "finish the work of spawned actors", func(ctx context.Context) error {
 			return drainOwned(ctx, r.sys, parent, &r.lastMessages)
-		}) // fails only if the phase has begun
+		}) // fails only if that shutdown phase has already begun
 		r.offers.kinds = map[string]offer{}
 	}
 	r.offers.kinds[kind] = offer{construct, opts}

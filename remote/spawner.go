@@ -198,8 +198,9 @@ func (s *spawner) listOwned() (owned []ownedActor) {
 	return owned
 }
 
-// drainOwned stops the actors that have an owner when they have finished their work. Owners such as
-// the pools of a cluster stop sending when the node begins to leave, so no accepted message is lost.
+// drainOwned runs during a shutdown. It lets the spawned actors that have an owner finish their
+// work, and then stops them. Owners such as the pools of a cluster stop sending when the node
+// begins to leave, so no accepted message is lost.
 func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID, last *lastMessages) error {
 	owned, err := actor.Ask(ctx, spawner, listOwned{})
 	if err != nil || len(owned) == 0 {
@@ -238,9 +239,10 @@ func stopOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error 
 	return nil
 }
 
-// awaitLastMessages waits until each actor with an owner has stopped, or the owner's node has
-// acknowledged the actor's last messages; see [lastMessages]. The number of rounds is limited,
-// because an owner may never stop sending. The caller ends ctx if the owners' nodes fall silent.
+// awaitLastMessages waits until each spawned actor that has an owner has either stopped, or
+// received all messages that the owner's node has sent to it; see [lastMessages]. The number of
+// rounds is limited, because an owner may never stop sending. The caller cancels ctx if no more
+// data arrives from the owners' nodes.
 func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID, last *lastMessages, arrivals func() uint64) {
 	for round := range int(transit.DefaultStall(sys, actor.PhaseClusterExiting) / lastMessagesWait) {
 		owned, err := actor.Ask(ctx, spawner, listOwned{})
@@ -249,7 +251,7 @@ func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID
 		}
 		congested := pingOwners(ctx, sys, owned) >= lastMessagesWait
 		probes := neededProbes(last, owned)
-		if round > 0 && len(probes) == 0 { // owners on this node get the first pause too
+		if round > 0 && len(probes) == 0 { // always pause once, for local owners, which aren't probed
 			return
 		}
 		before := arrivals()
@@ -297,7 +299,8 @@ func pingOwners(ctx context.Context, sys *actor.System, owned []ownedActor) time
 	for _, o := range owned {
 		if addr := o.owner.Location().Addr; !asked[addr] {
 			asked[addr] = true
-			_, _ = actor.AskAs[actor.ActorIdentity](ctx, o.owner, any(actor.Identify{})) // an error ends the round trip too
+			// Only the elapsed time matters, not the result.
+			_, _ = actor.AskAs[actor.ActorIdentity](ctx, o.owner, any(actor.Identify{}))
 		}
 	}
 	return sys.Clock().Now().Sub(began)

@@ -105,6 +105,6 @@ func newEndpoint(sys *actor.System, cfg Config) *endpoint {
 	r.acceptor = &acceptor{node: n, others: r.peers, ended: r.finishSoon, conns: map[uint64]*inbound{}, gate: newGate(cfg.AcceptRate)}
 	r.lifelines = &lifelines{node: n, peers: r.peers}
 	r.large.free = cfg.largeCapacity()
-	r.peers.host = r
+	r.peers.owner = r
 	return r
 }

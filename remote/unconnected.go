@@ -72,7 +72,7 @@ func causeOf(err error) (Cause, string) {
 	var dns *net.DNSError
 	var timeout net.Error
 	var alert tls.AlertError
-	var op *net.OpError // an alert of the other end, which has refused this node's certificate
+	var op *net.OpError // how package tls reports that the peer refused this node's certificate
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return CauseRefused, "refuses the connection: nothing listens there"

@@ -55,11 +55,11 @@ func (m report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 }
 
 func (m *report) DecodeWire(_ codec.Scope, b []byte) error {
-	from, reset, err := membership.DecodeNode(b)
+	from, rest, err := membership.DecodeNode(b)
 	if err != nil {
 		return err
 	}
-	r := wire.NewReader(reset)
+	r := wire.NewReader(rest)
 	*m = report{From: from, Round: r.Uvarint(), What: r.String()}
 	n := r.Count(1 + 8 + 1 + 1)
 	if n > maxReport {

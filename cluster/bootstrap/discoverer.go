@@ -50,7 +50,7 @@ func (s *discoverer) Receive(ctx *actor.Context) {
 	case lookUp:
 		s.lookUp(ctx)
 	case askAll:
-		s.decide(ctx) // even if nobody has answered
+		s.decide(ctx) // decide in every round, even if no probe or lookup has finished
 		s.logPending(ctx)
 		s.askAll(ctx)
 	case askedBy:

@@ -19,7 +19,8 @@ import (
 // maxAnswerBytes is the maximum size of the response to a probe.
 const maxAnswerBytes = 1 << 20
 
-// errLate is the cancellation cause of a context from within whose timeout has expired.
+// errLate is the cancellation cause of a context whose timeout, set by the function within, has
+// expired.
 var errLate = errors.New("no answer in time")
 
 // within is like context.WithTimeout, but measures d with clock, which may be virtual.
@@ -42,8 +43,8 @@ type limit struct {
 
 type limitKey struct{}
 
-// share returns a context whose timeout is 1/n of the timeout that within set on ctx. If ctx has no
-// such timeout, share returns ctx.
+// share returns a context whose timeout is 1/n of the timeout that the function within has set on
+// ctx. If ctx has no such timeout, share returns ctx.
 func share(ctx context.Context, n int) (context.Context, func()) {
 	l, ok := ctx.Value(limitKey{}).(limit)
 	if !ok {

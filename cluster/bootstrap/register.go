@@ -121,8 +121,8 @@ func (r *registration) delete(ctx *actor.Context) {
 	})
 }
 
-// ask runs request on another goroutine with the timeout registerLimit, and passes its error to
-// then in a later turn of the actor.
+// ask runs request on another goroutine with the timeout registerLimit. In a later turn of the
+// actor, the callback named then receives the request's error.
 func (r *registration) ask(ctx *actor.Context, request func(context.Context) error, then func(error)) {
 	clock := ctx.System().Clock()
 	actor.Go(ctx, func(work context.Context) (struct{}, error) {

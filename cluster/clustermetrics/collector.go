@@ -85,7 +85,8 @@ func (c *collector) Receive(ctx *actor.Context) {
 	case subscribe:
 		if !slices.Contains(c.subscribers, m.who) {
 			c.subscribers = append(c.subscribers, m.who)
-			// Watching an entity's ref would unsubscribe it at once.
+			// Don't watch a virtual ref, such as an entity's: the watch would fire at once and
+			// cancel the subscription.
 			if m.who.IsWatchable() || m.who.IsZero() {
 				ctx.WatchWith(m.who, unsubscribe(m))
 			}
@@ -165,6 +166,6 @@ func (c *collector) publish() {
 // notify sends the current loads to the subscriber who. If its mailbox is full, it receives only
 // the latest update.
 func (c *collector) notify(who actor.PID) {
-	// Offer has already counted a dropped message.
+	// The error can be ignored, because Offer itself counts a message that it drops.
 	_ = who.Offer(overload.Notice{Msg: Changed{c.m.Loads()}, Key: c}, nil)
 }

@@ -18,7 +18,8 @@ type Metrics struct {
 	cfg       Config
 	collector actor.PID
 	loads     atomic.Pointer[[]NodeLoad]
-	// dispatchers is System.Dispatchers, except in tests.
+	// dispatchers returns the statistics from which the run queue length is computed. It is
+	// actor.System.Dispatchers, unless a test replaces it.
 	dispatchers func() []actor.DispatcherStats
 }
 

@@ -52,7 +52,8 @@ func machineUsage(stat string) (u usage) {
 
 // processUsage parses the contents of /proc/self/stat, and returns the CPU time of this process.
 func processUsage(stat string, processors int) usage {
-	// The name of the program, in parentheses, may contain anything.
+	// Skip the program's name, which is in parentheses and may itself contain spaces and
+	// parentheses.
 	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
 	if len(fields) < 13 {
 		return usage{}

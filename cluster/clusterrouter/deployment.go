@@ -35,12 +35,15 @@ type deployment struct {
 	nodes    []membership.Node // members that are eligible to run routees, oldest first
 	slots    []*slotState
 	refusing map[membership.Node]bool // nodes on which the last attempt to start a routee failed
-	// removed routees that haven't stopped yet, with their nodes.
+	// retiring maps each routee that has been removed from the pool, but hasn't stopped yet, to its
+	// node.
 	retiring map[actor.PID]membership.Node
-	// Set once the router has received its first list of routees.
+	// published is set once the router has received its first list of routees, or maxStartWait has
+	// passed.
 	published      bool
 	publishPending bool // set while a publishDue timer is running
-	// Called when all routees have stopped; nil unless draining.
+	// drained is the callback to run when all routees have stopped. It is nil until pool.Drain is
+	// called.
 	drained func()
 }
 
@@ -130,7 +133,7 @@ func (d *deployment) checkDrained() {
 		}
 	}
 	d.drained()
-	// Not nil, or reconcile would start new routees.
+	// Keep the field non-nil, because reconcile would otherwise start new routees.
 	d.drained = func() {}
 }
 
@@ -210,8 +213,8 @@ func (d *deployment) grow(ctx *actor.Context, n int) {
 	}
 }
 
-// removeSlots removes the slots that the function which selects, and returns their number. Their
-// routees stop after they have handled the messages in their mailboxes.
+// removeSlots removes the slots for which the given predicate returns true, and returns their
+// number. Their routees stop after they have handled the messages in their mailboxes.
 func (d *deployment) removeSlots(ctx *actor.Context, which func(*slotState) bool) int {
 	before := len(d.slots)
 	d.slots = slices.DeleteFunc(d.slots, func(s *slotState) bool {

@@ -144,7 +144,7 @@ func (s *nodeSelector) warn(ctx *actor.Context, why string, dropping bool) {
 // withdraws that report.
 func (s *nodeSelector) report(ctx *actor.Context, why error) {
 	if s.reported || why != nil {
-		// The router's name alone isn't unique.
+		// Include this actor's name in the key, because the router's name alone isn't unique.
 		condition.Of(ctx.System()).Set(condition.RouterEmpty, s.name+" "+ctx.Name(), why)
 	}
 	s.reported = why != nil

@@ -24,10 +24,12 @@ type slot struct {
 	node membership.Node
 
 	failures int
-	since    time.Time      // when the routee was started
-	routee   actor.PID      // the slot's routee; zero while none is running
-	warned   bool           // set after warning of a failed start, until a start succeeds
-	flush    *actor.Promise // awaits the routee's reply to retire; nil before that
+	since    time.Time // when the routee was started
+	routee   actor.PID // the slot's routee; zero while none is running
+	warned   bool      // set after warning of a failed start, until a start succeeds
+	// flush awaits the routee's reply to the Identify that is sent when the slot is removed from
+	// the pool. It is nil until then.
+	flush *actor.Promise
 }
 
 type (

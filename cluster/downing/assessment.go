@@ -22,8 +22,9 @@ type assessment struct {
 	cannotSurvive bool
 }
 
-// assess returns the assessment of a view. It only asks the strategy if something has
-// changed, since the search for the largest group may take long.
+// assess evaluates which links are broken in v, and which members the strategy would keep. It
+// reuses the previous result if nothing relevant has changed, because the search for the largest
+// connected group can be slow.
 func (r *Resolver) assess(v membership.View) assessment {
 	if r.seen.graph.isOf(v) {
 		return r.seen

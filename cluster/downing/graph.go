@@ -200,7 +200,7 @@ func (s *search) run(at int, in, barred []bool, weight int) {
 		return
 	}
 	for at < len(s.classes) && (barred[at] || s.free(at, barred)) {
-		if !barred[at] { // no conflict left: including it can only help
+		if !barred[at] { // a class without remaining conflicts can only enlarge the group
 			in[at] = true
 			weight += s.classes[at].weight
 		}

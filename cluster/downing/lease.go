@@ -154,7 +154,9 @@ func (l *leasing) giveUp() {
 	}
 }
 
-// free reports whether to give the lease back now. It returns true only once.
+// free reports whether it is time to release the lease: the members downed under it have been
+// removed from v, and ReleaseAfter has passed since. It returns true only once for each
+// acquisition.
 func (l *leasing) free(now time.Time, v membership.View) bool {
 	if l.phase != leaseHeld {
 		return false

@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Resolver follows the views of one node and asks a strategy when a decision is due. It
-// has no clock and no lock; its owner drives it. Create one with [NewResolver]. It is not
-// safe for concurrent use.
+// Resolver tracks one node's views of the cluster, determines when a downing decision is due, and
+// obtains that decision from a [Strategy]. It has no clock or timers; its owner passes in the
+// current time. Create one with [NewResolver]. It is not safe for concurrent use.
 //
 // Resolver is for Troupe's own packages. It keeps working, but programs don't need it.
 type Resolver struct {

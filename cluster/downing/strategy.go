@@ -68,12 +68,13 @@ func (t Timing) unstableAfter(members int) time.Duration {
 	return stable + stable*3/4
 }
 
-// KeepMajority keeps the side with more than half of the members or, of two equal halves,
-// the one with the lowest address. It is the default, with zero settings, and suits
-// clusters whose size changes. If no side has half of the members, all go down.
+// KeepMajority keeps the side of a partition that has more than half of the members or, of two
+// equal halves, the one with the lowest address. Its zero value is the default strategy, and it
+// suits clusters whose size changes. If no side has at least half of the members, all members are
+// downed.
 //
-// With two members, the one with the lower address survives a partition, and also a crash
-// of the other. If it crashes itself, the other goes down as well.
+// In a cluster of two, the member with the lower address survives both a partition and a crash of
+// the other member. If the member with the lower address crashes, the other member downs itself.
 type KeepMajority struct {
 	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration

@@ -136,7 +136,7 @@ func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 		l.mu.Unlock()
 		return token, nil
 	}
-	l.expire() // an earlier hold may have expired unnoticed
+	l.expire() // report the loss first, if the lease has expired before its timer fired
 	// Measure the validity from before the write. Other owners may see the new record, and start to
 	// wait out its TTL, long before the store's answer arrives here.
 	start := l.sys.Clock().Now()

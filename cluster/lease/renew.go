@@ -24,7 +24,8 @@ func (l *Lease) extend(start time.Time) {
 	l.end = clock.AfterFunc(l.until.Sub(clock.Now()), l.expire)
 }
 
-// renewSoon renews the lease on a goroutine of the system, because timers must not block.
+// renewSoon renews the lease on a goroutine of the system's executor, because it is called by a
+// timer and must not block.
 func (l *Lease) renewSoon() {
 	if !l.sys.Stopped().IsOpen() {
 		l.sys.Executor().Go(l.renewNow)

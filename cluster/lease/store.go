@@ -35,11 +35,11 @@ type Record struct {
 	// Version counts the writes of the record, including renewals. It is 0 if the record has never
 	// been written.
 	Version uint64
-	// Owner holds the lease. It is empty if the lease is free.
+	// Owner is the name of the owner that holds the lease. It is empty if the lease is free.
 	Owner string
-	// Token is the token of the latest owner.
+	// Token is the fencing token of the lease's current or most recent holder.
 	Token Token
-	// TTL is how long the owner can go without a renewal.
+	// TTL is how long the lease stays valid without a renewal.
 	TTL time.Duration
 }
 

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Limits for what a joining node may send.
+// Limits on the data that a joining node sends: the number of settings, the bytes in one setting,
+// and the bytes in the cluster's name.
 const (
 	maxSettings    = 128
 	maxSettingSize = 1024

@@ -18,7 +18,7 @@ type Core struct {
 	out    []Effect  // effects collected during the current call of Step
 	state  State
 	view   *View  // cached result of Core.View, or nil if it must be recomputed
-	led    *View  // last view in which lead found no work; lead skips this view
+	led    *View  // last view that needed no leader actions, cached to skip the check
 	hash   uint64 // cached digest of the state, or 0 if it must be recomputed
 	past   trail
 	shown  View // view that was published in the last Changed effect
@@ -171,7 +171,7 @@ func (c *Core) Next() time.Time {
 	}
 	next := c.seeding.next(c.cfg, c.now)
 	if c.joined() {
-		next = earliest(earliest(next, c.round), c.nextLook())
+		next = earliest(earliest(next, c.round), c.nextSeedProbe())
 		if c.pushesLeft > 0 {
 			next = earliest(next, c.pushed.Add(c.cfg.PushEvery))
 		}
@@ -234,7 +234,7 @@ func (c *Core) settle() {
 	c.acknowledge()
 	c.push()
 	c.gossipRound()
-	c.look()
+	c.probeSeeds()
 }
 
 // change makes s the current state as a local change: it advances this node's entry in the vector
@@ -245,7 +245,8 @@ func (c *Core) change(s State) { c.adopt(s.changedBy(c.me.Node)) }
 // changed.
 func (c *Core) adopt(s State) {
 	news := !s.equalValue(c.state)
-	// A value whose digest was never computed was never sent, so no delta can be based on it.
+	// Keep the old state as a base for deltas only if its digest has already been computed. A
+	// member that has no stored base is sent the whole state instead.
 	if news && c.hash != 0 {
 		c.past.add(c.hash, c.state)
 	}
@@ -498,7 +499,8 @@ func (c *Core) quarantined(n Node) {
 }
 
 // quarantinedBy handles the report that n has quarantined this node. If n is a member and isn't
-// Down, this node downs itself.
+// Down, this node downs itself. If this node hasn't joined yet, it may shut down instead; see
+// [Core.refusedForGood].
 func (c *Core) quarantinedBy(n Node) {
 	if !c.joined() {
 		c.refusedForGood(n)

@@ -76,9 +76,9 @@ type (
 	// Quarantined reports that this node's association with Node has closed permanently. The core
 	// marks Node as Terminated, unless it is Exiting and may simply have left.
 	Quarantined struct{ Node Node }
-	// QuarantinedBy reports that Node has quarantined this node. If Node is a member, this node
-	// downs itself, because the cluster has continued without it. A node that is still joining
-	// shuts down.
+	// QuarantinedBy reports that Node has quarantined this node. If Node is a member and isn't
+	// Down, this node downs itself, because the cluster has continued without it. A node that
+	// hasn't joined yet shuts down if Node is a seed, or the member that it has asked to admit it.
 	QuarantinedBy struct{ Node Node }
 	// Leave asks the member at Addr, often this node itself, to leave.
 	Leave struct{ Addr string }

@@ -67,9 +67,10 @@ func (c *Core) isForUs(from, to Node, created int64) bool {
 	return true
 }
 
-// knows reports whether gossip from the node from should be accepted. The sender must be a member
-// that this node can reach, or its state theirs must prove that it has newly joined. A sender that
-// has been removed is sent a [Farewell].
+// knows reports whether to accept gossip from a sender. The parameter from is that sender, and
+// theirs is its state, or zero if the message has none. The sender must be a member that this node
+// can reach, or theirs must prove that it has newly joined. A sender that has been removed is sent
+// a [Farewell].
 func (c *Core) knows(from Node, theirs State) bool {
 	if c.state.has(from) {
 		// Consider only this node's own failure detector. If the reports of other members counted,
@@ -121,9 +122,9 @@ func (c *Core) knowsOrAsks(from Node) bool {
 	return false
 }
 
-// receiveState merges theirs, the state of the member from, into this node's state. It replies with
-// any changes that the sender lacks, or with an acknowledgement. hash is the digest of theirs, or 0
-// if unknown.
+// receiveState merges the state that another member has sent into this node's state. from is the
+// sender, theirs is its state, and hash is the digest of theirs, or 0 if unknown. receiveState
+// replies with any changes that the sender lacks, or with an acknowledgement.
 func (c *Core) receiveState(from Node, theirs State, hash uint64) {
 	if theirs.Buried(c.me.Node) {
 		c.evicted()
@@ -198,7 +199,7 @@ func (c *Core) value(hash uint64) (State, bool) {
 func (c *Core) receiveDigest(m Digest) {
 	switch i := c.past.find(m.Value); {
 	case m.Value == c.valueHash():
-		c.adopt(c.state.seenBy(m.From)) // the sender has this value, so it has seen it
+		c.adopt(c.state.seenBy(m.From)) // equal digests show that the sender has seen this state
 		if m.SeenBy != c.state.seenDigest() {
 			c.sendSeenTable(m.From)
 		}

@@ -53,13 +53,13 @@ func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 const (
 	inviteEvery = 5 * time.Second // the minimum time between two invitations to the same incarnation
 	maxInvited  = 128
-	// lookEvery is the average interval at which the cluster as a whole probes the first seed's
+	// firstSeedProbeEvery is the average interval at which the cluster as a whole probes the first seed's
 	// address while that seed isn't a member. It is much shorter than ListenFor, because a
 	// restarted first seed must learn of the cluster before it forms another.
-	lookEvery = 50 * time.Millisecond
-	// lookSeldom is the average interval at which the cluster probes a missing seed other than the
+	firstSeedProbeEvery = 50 * time.Millisecond
+	// otherSeedProbeEvery is the average interval at which the cluster probes a missing seed other than the
 	// first. Those seeds never form a cluster, so finding them is less urgent.
-	lookSeldom = time.Second
+	otherSeedProbeEvery = time.Second
 	// lostFor is how long a seed that is still a member is probed after a connection to it was lost
 	// or refused. The seed may be restarting.
 	lostFor = 2 * time.Second
@@ -203,9 +203,9 @@ func (c *Core) receiveInvite(m Invite) {
 	}
 }
 
-// look probes the seeds that aren't members or can't be reached. The interval is multiplied by the
+// probeSeeds probes the seeds that aren't members or can't be reached. The interval is multiplied by the
 // number of members, so that the total rate of probes doesn't grow with the cluster.
-func (c *Core) look() {
+func (c *Core) probeSeeds() {
 	if !c.representsCluster() {
 		return
 	}
@@ -218,13 +218,13 @@ func (c *Core) look() {
 		if c.now.Before(w.due) {
 			continue
 		}
-		every := lookSeldom
+		every := otherSeedProbeEvery
 		switch {
 		case !w.met.IsZero():
 			every = inviteEvery
 			c.invite(w.met)
 		case w.addr == c.cfg.Seeds[0]:
-			every = lookEvery
+			every = firstSeedProbeEvery
 		}
 		every *= time.Duration(len(c.state.members))
 		w.due = c.now.Add(every/2 + time.Duration(c.cfg.Rand.Int64N(int64(every))))
@@ -232,8 +232,8 @@ func (c *Core) look() {
 	}
 }
 
-// nextLook returns when the next probe of a missing seed is due, or the zero time if none is.
-func (c *Core) nextLook() (next time.Time) {
+// nextSeedProbe returns when the next probe of a missing seed is due, or the zero time if none is.
+func (c *Core) nextSeedProbe() (next time.Time) {
 	if !c.representsCluster() {
 		return next
 	}

@@ -80,7 +80,7 @@ func LeaderActions(v View, quorum Minimum) []Change {
 				out = append(out, Change{m.Node, m.Status, Down, 0})
 			}
 		case Up:
-			if v.Closing { // became Up before it heard of the shutdown
+			if v.Closing { // the member became Up concurrently with the shutdown announcement
 				out = append(out, Change{m.Node, Up, PreparingForShutdown, 0})
 			}
 		case PreparingForShutdown:

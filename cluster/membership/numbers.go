@@ -24,7 +24,8 @@ import "math"
 // The argument requires that all other members knew p as Up. That is why only a member with a
 // converged view makes reservations.
 
-// claim is the leader's decision about the up-number that is reserved for a joining member.
+// claim is the status of a joining member's claim to the up-number that is reserved for it, as the
+// leader judges it. It is unrelated to a claim in a journal.
 type claim uint8
 
 const (
@@ -126,7 +127,7 @@ func (v View) claim(m Member) claim {
 // the nodes has been assigned the number.
 func (v View) competingNodes(m Member) (out []Member, taken bool) {
 	for _, o := range v.members {
-		if number, given := claimOf(o); o.Node != m.Node && number == m.promised {
+		if number, given := upNumberOf(o); o.Node != m.Node && number == m.promised {
 			out, taken = append(out, o), taken || given
 		}
 	}

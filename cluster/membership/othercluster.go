@@ -89,9 +89,9 @@ func (o *otherCluster) heardFrom(n Node) {
 	o.contacts = o.contacts[max(len(o.contacts)-maxContacts, 0):]
 }
 
-// contact handles a node that belongs to another cluster with the same name. The two
-// clusters never merge, and each has its own singletons and entities, so every member must
-// hear of it.
+// contact handles a message from a node of another cluster with the same name. other is that node,
+// and created is its cluster's creation stamp. The two clusters never merge, and each runs its own
+// singletons and entities, so all members are informed.
 func (c *Core) contact(other Node, created int64) {
 	if created == c.state.Created {
 		return
@@ -106,9 +106,9 @@ func (c *Core) contact(other Node, created int64) {
 	}
 }
 
-// split reports a second cluster if the running node other was removed from this cluster more than
-// splitAfter ago. In that case, the two sides of a partition have downed each other, and both have
-// kept running.
+// split handles contact with a running node, other, that this cluster has removed. If the removal
+// was more than splitAfter ago, split reports a second cluster: the two sides of a partition have
+// downed each other, and both have kept running.
 func (c *Core) split(other Node) {
 	at := slices.IndexFunc(c.state.tombs, func(t Tombstone) bool { return t.Node == other })
 	if at >= 0 && c.now.Sub(time.Unix(0, c.state.tombs[at].At)) > splitAfter && c.learnOtherCluster(other, c.state.Created) {

@@ -305,10 +305,10 @@ func (c *Core) receiveInitJoin(m InitJoin) {
 		return
 	}
 	if status := c.View().SelfMember().Status; status == Down || status == Exiting || c.state.Closing {
-		return // another member must answer, if one can
+		return // this node admits nobody, so leave the answer to other members
 	}
 	if old, ok := c.state.At(m.From.Addr); ok && old.Node != m.From && !c.mayReplace() {
-		return // another member must answer, if one can
+		return // only an active member may replace the sender's old incarnation
 	}
 	why := ""
 	if m.Cluster == c.cfg.Cluster && c.cfg.Compatibility != Ignore {

@@ -44,9 +44,9 @@ type Tombstone struct {
 	given  bool
 }
 
-// claimOf returns m's up-number and true if m has been assigned one. Otherwise it returns the
+// upNumberOf returns m's up-number and true if m has been assigned one. Otherwise it returns the
 // number that is reserved for m, and false.
-func claimOf(m Member) (number uint64, given bool) {
+func upNumberOf(m Member) (number uint64, given bool) {
 	if m.UpNumber > 0 {
 		return m.UpNumber, true
 	}
@@ -55,12 +55,12 @@ func claimOf(m Member) (number uint64, given bool) {
 
 func mergeTombstones(a, b Tombstone) Tombstone {
 	a.At = max(a.At, b.At)
-	return a.claiming(b.number, b.given)
+	return a.withUpNumber(b.number, b.given)
 }
 
-// claiming returns t merged with another node's information about the removed member's up-number.
+// withUpNumber returns t merged with another node's information about the removed member's up-number.
 // An assigned number (given is true) takes precedence over a reserved one.
-func (t Tombstone) claiming(number uint64, given bool) Tombstone {
+func (t Tombstone) withUpNumber(number uint64, given bool) Tombstone {
 	switch {
 	case given && (!t.given || number < t.number):
 		t.number, t.given = number, true
@@ -182,7 +182,7 @@ func Merge(a, b State) State {
 func (s State) recordRemoved(m Member) bool {
 	i, ok := slices.BinarySearchFunc(s.tombs, Tombstone{Node: m.Node}, compareTombstones)
 	if ok {
-		s.tombs[i] = s.tombs[i].claiming(claimOf(m))
+		s.tombs[i] = s.tombs[i].withUpNumber(upNumberOf(m))
 	}
 	return ok
 }
@@ -255,7 +255,7 @@ func (s State) without(n Node, at int64) State {
 	// A tombstone dated at or before the horizon would be cleared by the next merge.
 	at = max(at, s.Horizon+1)
 	m, _ := s.Member(n)
-	number, given := claimOf(m)
+	number, given := upNumberOf(m)
 	s.tombs = mergeSorted(s.tombs, []Tombstone{{n, at, number, given}}, compareTombstones, func(a, _ Tombstone) Tombstone { return a })
 	s.members = slices.DeleteFunc(slices.Clone(s.members), func(m Member) bool { return m.Node == n })
 	s.forgetPromisers()
@@ -265,8 +265,8 @@ func (s State) without(n Node, at int64) State {
 	return s
 }
 
-// declaredDead returns s with the member n marked as Down, and reported as Terminated by the member
-// by.
+// declaredDead returns s with the member n marked as Down and reported as Terminated. The parameter
+// by is the reporting member.
 func (s State) declaredDead(by, n Node) State {
 	m, _ := s.Member(n)
 	return s.withReach(s.reach.Change(by, n, Terminated)).apply(by, []Change{{Node: n, From: m.Status, To: Down}}, 0)

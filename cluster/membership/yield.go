@@ -219,8 +219,8 @@ func (c *Core) giveWay(p *poll) {
 	if v == stays || at < 0 || len(p.theirs) == 0 {
 		return
 	}
-	// A cluster with other settings may have another journal, whose stamp says nothing about this
-	// cluster.
+	// If the other cluster's settings differ, it may use a different journal, whose stamp is no
+	// evidence that this cluster is fenced.
 	if why := c.refusal(p); why != "" && (c.cfg.Compatibility == Enforce || v == fenced) {
 		c.otherClusters[at].refusedUntil = c.now.Add(refusedFor)
 		c.warn("this cluster doesn't give way to the cluster of %v, which would refuse its nodes: %s; "+

@@ -48,8 +48,9 @@ func (v View) WithZones(own string, others []Zone) View {
 // the view belong to it.
 func (v View) Zone() string { return v.zone }
 
-// Zones returns the other zones of the cluster, sorted by name, without those that have ended. It
-// returns nil if this node has never heard of another zone. The caller must not change the slice.
+// Zones returns the other zones of the cluster, sorted by name, without those that have been shut
+// down or forgotten. It returns nil if this node has never learned of another zone. The caller must
+// not change the slice.
 func (v View) Zones() []Zone { return v.zones }
 
 // InZone returns a view of the members of the named zone, which may be this node's own zone. It
@@ -103,8 +104,9 @@ func zoneText(name string) string {
 // state.
 const maxObservers = 5
 
-// Observers returns the five oldest members that have the role ("" for all), are reachable, and are
-// neither Exiting nor Down, oldest first. These members communicate with the other zones.
+// Observers returns the five oldest members that have the role ("" for all), have become Up, are
+// reachable, and are neither Exiting nor Down, oldest first. These members communicate with the
+// other zones.
 func (v View) Observers(role string) []Node {
 	unreachable := v.Unreachable()
 	var out []Node

@@ -106,8 +106,8 @@ func NewZoneTable(cfg ZoneConfig) *ZoneTable {
 	return t
 }
 
-// Zones returns the other zones, sorted by name, without those that have ended. It returns nil if
-// the node has never heard of another zone.
+// Zones returns the other zones, sorted by name, without those that have been shut down or
+// forgotten. It returns nil if the node has never learned of another zone.
 func (t *ZoneTable) Zones() []Zone {
 	if len(t.zones) == 0 {
 		return nil
@@ -408,7 +408,7 @@ func (s State) forgotten(now time.Time) State {
 	at := max(now.UnixNano(), s.Horizon+2)
 	out := State{Created: s.Created, LastUp: s.LastUp, Horizon: at - 1, Closing: true}
 	for _, m := range s.members {
-		number, given := claimOf(m)
+		number, given := upNumberOf(m)
 		out.tombs = append(out.tombs, Tombstone{m.Node, at, number, given})
 	}
 	return out

@@ -14,7 +14,7 @@ const rememberFor = 15 * time.Minute
 
 // Gone is a host that is no longer a member.
 type Gone struct {
-	// Member is the host as last seen.
+	// Member is the removed host's entry in the last view that contained it.
 	membership.Member
 	// Since is the time from which the host's removal margin is measured: when it was first seen
 	// Down or, failing that, first found missing.
@@ -168,7 +168,7 @@ func (r *Roster) Present() []membership.Node {
 // those that are Down. The caller must not change the slice.
 func (r *Roster) Hosts() []membership.Member { return r.hosts }
 
-// Host returns the host that runs on n; false if there is none.
+// Host returns the member n if it is one of the roster's hosts, and false otherwise.
 func (r *Roster) Host(n membership.Node) (membership.Member, bool) {
 	for _, m := range r.hosts {
 		if m.Node == n {

@@ -72,7 +72,7 @@ func (c *tcpConn) Start(h Handler) {
 func (c *tcpConn) Flush() {
 	select {
 	case c.wake <- struct{}{}:
-	default: // the writer is about to run anyway
+	default: // the writing goroutine already has a wake-up pending
 	}
 }
 

@@ -5,9 +5,9 @@ package transport
 //go:fix inline
 func (k *Keys) Revocations(file string) error { return k.SetRevocationList(file) }
 
-// The connections of TCP also implement the deprecated interfaces of package remote. A
-// transport that wraps TCP looks for them by type assertion, and would otherwise take a TLS
-// connection for a plain one.
+// The connections of TCP also implement the deprecated interfaces of package remote. A transport
+// that wraps TCP detects those interfaces by type assertion, and would otherwise mistake a TLS
+// connection for an unencrypted one.
 
 func (c *tcpConn) FlushNow()                  { c.FlushInline() }
 func (c *tlsConn) Binding() []byte            { return c.ChannelBinding() }

@@ -61,7 +61,8 @@ func newNonblockingIO(c net.Conn) *nonblockingIO {
 		return true
 	}
 	s.doWrite = func(fd uintptr) bool {
-		s.put, _ = syscall.Write(int(fd), s.out) // the blocking write reports an error
+		// After an error, the blocking write retries and reports it.
+		s.put, _ = syscall.Write(int(fd), s.out)
 		return true
 	}
 	return s

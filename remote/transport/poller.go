@@ -8,7 +8,8 @@ import (
 
 const (
 	pollAdaptive = 100 * time.Microsecond // how long adaptive polling waits for more input
-	// Caps the backoff after failed polls at one poll in 1024 reads.
+	// maxPollFailures limits the exponential backoff after polls that found no input. At the limit,
+	// one read in 1024 polls.
 	maxPollFailures = 10
 	// pollSuccesses is the number of successful polls after which one read blocks instead of
 	// polling, so that the thread also serves other connections.

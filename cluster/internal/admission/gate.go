@@ -56,8 +56,9 @@ func isKnown(v membership.View, applicant membership.Node) bool {
 	return member || v.Buried(applicant)
 }
 
-// required returns the members that an applicant must reach, in the order of [compareGates]. An
-// unreachable member isn't among them, because its silence says nothing about the applicant.
+// required returns the members that an applicant must reach, in the order of [compareGates]. It
+// omits members that are Exiting or Down, and those at the applicant's own address. It also omits
+// unreachable members, because their silence is no evidence of a problem with the applicant.
 func required(v membership.View, applicant membership.Node) (nodes []membership.Node) {
 	unreachable := map[membership.Node]bool{}
 	for _, m := range v.Unreachable() {

@@ -47,7 +47,8 @@ func (k *connector) acquire() (c *connection, fresh bool, err error) {
 	return k.current, fresh, nil
 }
 
-// share returns the current connection with one more reference, or nil.
+// share returns the current connection and increments its reference count, or returns nil if there
+// is none. Unlike acquire, it never dials.
 func (k *connector) share() *connection {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -84,7 +85,7 @@ func (k *connector) close() {
 // once for each concurrent request that finds the token expired.
 func (k *connector) dial() (*clientv3.Client, error) {
 	reconnect := backoff.DefaultConfig
-	// The default of 2 min is longer than a lease's TTL.
+	// gRPC's default maximum delay of 2 min is longer than a lease's default TTL.
 	reconnect.BaseDelay, reconnect.MaxDelay = 100*time.Millisecond, time.Second
 	cfg := clientv3.Config{
 		Endpoints: k.cfg.Endpoints, TLS: k.cfg.TLS, Logger: zap.NewNop(),

@@ -48,7 +48,8 @@ func (s *Store) retry(ctx context.Context, op operation) error {
 			return errors.New("etcd is full (alarm NOSPACE) and refuses all writes: run etcdctl compact, etcdctl defrag and " +
 				"etcdctl alarm disarm, and start etcd with --auto-compaction-retention=1h")
 		case errors.Is(err, errNoAnswer):
-			attemptTimeout = s.cfg.Timeout // all members may be slow
+			// Allow the full time from now on, in case all members of etcd are slow.
+			attemptTimeout = s.cfg.Timeout
 		case etcdtoken.IsRefusal(err) && renewals < maxRenewals:
 			renewals++
 			continue
@@ -117,7 +118,8 @@ func timedOut(err error) bool {
 // temporary reports whether another attempt, perhaps at another member, may succeed.
 func temporary(err error) bool {
 	return code(err) == codes.Unavailable || errors.Is(err, rpctypes.ErrTooManyRequests) ||
-		strings.Contains(err.Error(), "not supported for learner") // its code depends on the version of etcd
+		// Match the text, because the status code depends on etcd's version.
+		strings.Contains(err.Error(), "not supported for learner")
 }
 
 func code(err error) codes.Code {

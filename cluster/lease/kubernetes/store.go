@@ -120,7 +120,7 @@ func (s *Store) create(ctx context.Context, name string, first lease.Record) err
 	}
 	err = s.write(ctx, http.MethodPost, "leases", name, made)
 	if platform.Refused(err, http.StatusConflict) {
-		return lease.ErrChanged // it exists already
+		return lease.ErrChanged // the Lease object already exists
 	}
 	return err
 }

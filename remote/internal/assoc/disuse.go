@@ -26,7 +26,8 @@ func (a *Association) disusedAt() time.Time {
 	case a.usedAt.IsZero() || !a.quiet():
 		return time.Time{}
 	case a.peer.UID == 0 && len(a.gone) > 0:
-		// Gives quarantined nodes that still run time to dial and be refused.
+		// Remember dead incarnations for longer, so that a quarantined node that is still running
+		// has time to dial and be refused.
 		return a.usedAt.Add(2 * a.lim.Forget)
 	}
 	return a.usedAt.Add(a.lim.Forget)

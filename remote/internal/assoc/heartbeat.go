@@ -41,7 +41,7 @@ func (a *Association) startHeartbeat(now time.Time) {
 		return
 	}
 	a.watch = heartbeat{on: true, uid: a.peer.UID, next: now, phi: phi.New(a.lim.Phi)}
-	a.watch.phi.Heartbeat(now) // the handshake was its first sign of life
+	a.watch.phi.Heartbeat(now) // count the handshake as the first heartbeat
 }
 
 // Pong records that the incarnation uid has answered a ping on lane. An answer on the control lane

@@ -28,8 +28,8 @@ type lane struct {
 	failing        time.Time // start of the current series of connection failures, or zero
 	goodbyePending bool      // set while the lane's goodbye frame is unacknowledged
 
-	// The remaining fields detect a dead connection. They only apply to open lanes for user
-	// messages.
+	// pingAt, pinged and awaitingPong are used to detect a dead connection. They only apply to open
+	// lanes for user messages.
 	pingAt       time.Time // when to send the next ping, or time out the last one
 	pinged       uint64    // the lane's message count when the last ping was sent
 	awaitingPong bool      // set while the lane's last ping is unanswered
@@ -120,7 +120,7 @@ func (a *Association) opened(now time.Time, id proto.LaneID, uid uint64) {
 	}
 	a.emit(Open{Lane: id, UID: uid, Again: again})
 	if id == proto.LaneControl {
-		a.Pong(now, uid, id) // a handshake is a sign of life; the next heartbeat may come too late to be one
+		a.Pong(now, uid, id) // count the handshake as a heartbeat; the next pong may arrive too late
 		a.write(a.out.reopened(now, a.lim.Window))
 	}
 }
@@ -308,7 +308,8 @@ func (a *Association) checkSignOfLife(now time.Time, lane proto.LaneID, s ShellS
 	}
 }
 
-// deliverAt is when messages have waited too long for a connection.
+// deliverAt returns when the messages queued on lane are dropped because no connection could be
+// opened for Limits.DeliverBy. It returns zero unless attempts to connect are failing.
 func (a *Association) deliverAt(lane proto.LaneID) time.Time {
 	if l := &a.lanes[lane]; !l.failing.IsZero() && (l.phase == laneDialing || l.phase == laneWaiting) {
 		return l.failing.Add(a.lim.DeliverBy)

@@ -183,7 +183,8 @@ func (a *Association) Acked(now time.Time, uid, seq uint64, missing bool) {
 	} else {
 		due = a.out.ack(now, a.lim.Window, seq)
 	}
-	// Otherwise the whole window is sent on the next connection.
+	// Without an open control connection there is nothing to do: the whole window is sent when the
+	// next one opens.
 	if a.lanes[proto.LaneControl].phase == laneOpen {
 		a.write(due)
 	}

@@ -54,7 +54,7 @@ type WindowLimits struct {
 	Count      int           // maximum number of system messages in flight
 	Bytes      int           // maximum bytes in flight; a larger message is sent alone
 	Resend     actor.Backoff // backoff between resends of unacknowledged messages
-	ResendSize int           // bytes that are sent again when an acknowledgement is late
+	ResendSize int           // byte limit for one resend after a late acknowledgement
 
 	// Backlog is the limit in bytes for system messages that wait for the send window or for a
 	// handshake. Beyond it, the incarnation is declared gone.

@@ -11,7 +11,8 @@ import (
 const (
 	LargeMessageMax = 1 << 30  // upper bound for any node's limit on the message size
 	InitialCredit   = 64 << 10 // bytes that may be sent before the receiver grants credit
-	// Bytes allowed in flight once the receiver has reserved memory.
+	// CreditWindow is how many bytes may be in flight once the receiving node has reserved memory
+	// for the message.
 	CreditWindow  = 1 << 20
 	PartMax       = 64 << 10                  // maximum number of message bytes in one part
 	PartHeaderMax = 1 + binary.MaxVarintLen64 // maximum size of a part's flags and length fields
@@ -53,7 +54,7 @@ type Assembly struct {
 	reserved bool // set once the sender may send the whole current message
 	discards bool // set if the rest of the current message is being discarded
 
-	// The flow-control counters cover all messages on the connection.
+	// got and granted implement flow control, and cover all messages on the connection.
 	got     uint64 // total payload bytes received on the connection
 	granted uint64 // total payload bytes that the sender is allowed to send
 }
@@ -132,7 +133,7 @@ func (a *Assembly) Head() []byte { return a.buf }
 // Length returns the length of the message that is arriving, 0 if there is none.
 func (a *Assembly) Length() int { return a.total }
 
-// Received returns how many bytes of parts have arrived on the stream.
+// Received returns the total number of payload bytes that have arrived on the connection.
 func (a *Assembly) Received() uint64 { return a.got }
 
 // Reserve records that memory has been reserved for the current message, so that Grant allows the

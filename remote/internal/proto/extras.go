@@ -33,8 +33,8 @@ func AppendExtras(b []byte, t actor.Trace, timeout time.Duration) []byte {
 		b[at] = byte(len(b) - at - 1) // the length fits into one byte
 		return b
 	}
-	var room [wire.TraceMax + 2*binary.MaxVarintLen64]byte
-	extras := wire.AppendString(append(room[:0], extraTrace), string(t))
+	var stackBuf [wire.TraceMax + 2*binary.MaxVarintLen64]byte
+	extras := wire.AppendString(append(stackBuf[:0], extraTrace), string(t))
 	if timeout > 0 {
 		extras = appendTimeout(extras, timeout)
 	}
@@ -56,8 +56,8 @@ func AppendForwardedExtras(b []byte, t actor.Trace, timeout time.Duration) []byt
 // set, but also appends the metadata in c.
 func AppendExtrasWithMetadata(b []byte, c wire.Carried, timeout time.Duration, forwarded bool) []byte {
 	b[HeaderSize+1] |= withExtras
-	var room [maxExtras]byte
-	extras := room[:0]
+	var stackBuf [maxExtras]byte
+	extras := stackBuf[:0]
 	if forwarded {
 		extras = append(extras, extraHandled, 0)
 	}

@@ -30,7 +30,7 @@ const (
 	KindRefusal    Kind = 3  // the acceptor's reason for refusing the connection
 	KindChallenge  Kind = 4  // the acceptor's request for proof of the shared secret
 	KindProof      Kind = 5  // the dialer's proof that it knows the shared secret
-	KindPosition   Kind = 9  // number of the lane's messages that precede this connection
+	KindPosition   Kind = 9  // number of the lane's messages sent or dropped before this connection
 	KindMessage    Kind = 10 // a message for an actor
 	KindSystem     Kind = 11 // a system message with its sequence number
 	KindAck        Kind = 12 // reply that acknowledges system messages up to a number

@@ -222,7 +222,8 @@ func (s *Sender) Read(m *Message) error {
 	return r.Err()
 }
 
-// Unpack decompresses a body. It fails if the result has more than most bytes.
+// Unpack decompresses a message body. The parameter most limits the size of the result, in bytes; a
+// larger result is an error.
 func Unpack(body []byte, most int) ([]byte, error) {
 	n, err := s2.DecodedLen(body)
 	switch {

@@ -61,7 +61,7 @@ func (q *backlog) chunkFor(n int) *[]byte {
 		if c := &q.chunks[last]; len(*c)+n <= maxChunk {
 			return c
 		}
-		first = maxChunk // there is a lot to send
+		first = maxChunk // one buffer is already full, so start the next at full size
 	}
 	b := q.find(n)
 	if b == nil {
@@ -89,7 +89,7 @@ func (q *backlog) take(flight [][]byte) [][]byte {
 func (q *backlog) written(b []byte) {
 	q.spare = append(q.spare, b[:0])
 	q.kept += cap(b)
-	// A quarter extra, because buffers are rarely full.
+	// Keep a quarter more than the high-water mark, because buffers are rarely filled completely.
 	for most := max(q.high+q.high/4, chunkKept); q.kept > most; {
 		q.kept -= cap(q.spare[0])
 		q.spare = slices.Delete(q.spare, 0, 1)

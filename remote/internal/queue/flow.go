@@ -3,8 +3,8 @@ package queue
 import "sync/atomic"
 
 const (
-	maxDefer  = 8 << 10 // queued bytes at which a write stops waiting for the reader
-	turnEvery = 32      // messages read between pauses that let the receivers run
+	maxDefer   = 8 << 10 // queued bytes at which a write stops waiting for the reader
+	pauseEvery = 32      // messages read between pauses that let the receivers run
 	// idleEvery is the number of messages that a reader processes between yields if nothing is
 	// being sent back. With a larger number, messages would leave the CPU cache before they are
 	// handled.
@@ -125,7 +125,7 @@ func (p *ReadPacer) Begin() {
 
 // PauseDue reports whether the reader should pause after the connection's nth message. It counts
 // from the last pause, so that the answers to a small read are sent in one write.
-func (p *ReadPacer) PauseDue(n uint64) bool { return n-p.pausedAt >= turnEvery }
+func (p *ReadPacer) PauseDue(n uint64) bool { return n-p.pausedAt >= pauseEvery }
 
 // Pause lets the receiving actors run if that is worthwhile, and then writes the deferred messages.
 // n is the number of messages read on the connection so far. The function yield must deliver those

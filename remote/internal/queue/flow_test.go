@@ -36,10 +36,10 @@ func TestFlowDecisions(t *testing.T) {
 
 func TestAPauseIsDueAFixedNumberOfMessagesAfterTheLast(t *testing.T) {
 	reader := (&Flow{}).Reader()
-	require.True(t, reader.PauseDue(turnEvery))
-	reader.Pause(turnEvery-2, func() {})
-	require.False(t, reader.PauseDue(turnEvery), "a small piece isn't divided")
-	require.True(t, reader.PauseDue(2*turnEvery-2))
+	require.True(t, reader.PauseDue(pauseEvery))
+	reader.Pause(pauseEvery-2, func() {})
+	require.False(t, reader.PauseDue(pauseEvery), "a small piece isn't divided")
+	require.True(t, reader.PauseDue(2*pauseEvery-2))
 }
 
 func TestAReaderYieldsOnceMoreIfOnlySomeReceiversHaveAnswered(t *testing.T) {

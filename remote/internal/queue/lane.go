@@ -76,7 +76,7 @@ func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) (done Result) {
 	default:
 		return Result{Status: Full}
 	}
-	done.Status = Queued // in place: copying a struct whose small fields were just written stalls the processor
+	done.Status = Queued // set in place: copying a struct just after writing its fields stalls the CPU
 	first := l.pending.bytes == 0
 	done.Buffer, done.Kept = l.pending.own(frame)
 	if mode&Ask != 0 {
@@ -104,7 +104,8 @@ func (l *Lane) fits(size int, mode Mode) bool {
 func (l *Lane) Write(frame []byte) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.over || l.ID == proto.LaneControl && l.pending.bytes+len(frame) > l.max { // on other lanes such frames are few and small
+	// Other lanes need no limit, because their protocol frames are few and small.
+	if l.over || l.ID == proto.LaneControl && l.pending.bytes+len(frame) > l.max {
 		return false
 	}
 	l.write(frame)
@@ -286,7 +287,7 @@ func (l *Lane) Close() (waiting bool, dropped [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.leave()
-	// Not recycled, because the transport may still be writing.
+	// Don't recycle the buffers of the write in progress, because the transport may still use them.
 	l.first, l.flight, l.pieces, l.pings = nil, nil, nil, 0
 	// Name tables and protocol frames are only valid on the closed connection. Expand the indexes,
 	// and keep only the messages.
@@ -476,5 +477,6 @@ func (l *Lane) exceeds(frameMax int) (found bool) {
 	return found
 }
 
-// longer reports whether a frame is longer than most bytes; 0 means no limit.
+// longer reports whether frame, without its length prefix, exceeds the limit most, in bytes. A
+// limit of 0 means no limit.
 func longer(frame []byte, most int) bool { return most > 0 && len(frame)-proto.HeaderSize > most }

@@ -12,13 +12,13 @@ import (
 const (
 	// maxLargeCount is how many messages may wait in a Large to be sent in parts.
 	maxLargeCount = 256
-	// followerOverhead is the memory, in addition to its frame, that is charged for a small message
+	// divertedOverhead is the memory, in addition to its frame, that is charged for a small message
 	// queued behind a large one.
-	followerOverhead = 64
-	// maxFollowers is how many consecutive small messages may be diverted to the queue for large
+	divertedOverhead = 64
+	// maxDiverted is how many consecutive small messages may be diverted to the queue for large
 	// messages before their senders wait for the peer's confirmation. Without that pause, a steady
 	// flow would always have an unconfirmed message, and never return to its ordinary connection.
-	maxFollowers = 1024
+	maxDiverted = 1024
 )
 
 // Large is the send queue for the connection that carries large messages. The messages are sent one
@@ -27,7 +27,7 @@ const (
 // Two rules keep a receiver's messages in order across connections. A large message isn't sent
 // until the peer has confirmed the earlier messages on the receiver's ordinary connection. And
 // until the peer has confirmed the large message, later small messages for that receiver are
-// diverted to this queue, and sent as whole frames. These small messages are called followers.
+// diverted to this queue, and sent as whole frames.
 type Large struct {
 	max       int                // capacity for large messages, in bytes
 	maxFollow int                // capacity in bytes for small messages behind large ones
@@ -65,7 +65,7 @@ type Large struct {
 type largeEntry struct {
 	frame    []byte
 	after    *actor.Latch // latch that must open before the message is sent; may be nil
-	follower bool
+	diverted bool
 	ask      bool
 }
 
@@ -76,7 +76,7 @@ type load struct{ messages, bytes int }
 // -1.
 func (l *Large) count(e largeEntry, sign int) {
 	of := &l.inParts
-	if e.follower {
+	if e.diverted {
 		of = &l.follow
 	}
 	of.messages += sign
@@ -134,14 +134,14 @@ func (l *Large) Follow(frame []byte, to Receiver, mode Mode) Result {
 	if l.unsettled.last[to] == 0 {
 		return Result{Status: Unrelated}
 	}
-	if mode&MayBlock != 0 && l.lastBig <= l.receipts.settled && l.messages-l.lastBig >= maxFollowers {
+	if mode&MayBlock != 0 && l.lastBig <= l.receipts.settled && l.messages-l.lastBig >= maxDiverted {
 		if retry := l.returning.Wait(&l.mu, l.timeout); retry != nil {
 			return Result{Retry: retry}
 		}
 	}
-	fits := l.follow.bytes+l.follow.messages*followerOverhead+len(frame) <= l.maxFollow
-	fits = fits || mode.fitsShareOfAsks(len(frame), l.asks.bytes+l.asks.messages*followerOverhead, l.maxFollow)
-	return l.put(largeEntry{frame: bytes.Clone(frame), follower: true}, to, fits, mode)
+	fits := l.follow.bytes+l.follow.messages*divertedOverhead+len(frame) <= l.maxFollow
+	fits = fits || mode.fitsShareOfAsks(len(frame), l.asks.bytes+l.asks.messages*divertedOverhead, l.maxFollow)
+	return l.put(largeEntry{frame: bytes.Clone(frame), diverted: true}, to, fits, mode)
 }
 
 func (l *Large) put(e largeEntry, to Receiver, fits bool, mode Mode) Result {
@@ -158,7 +158,7 @@ func (l *Large) put(e largeEntry, to Receiver, fits bool, mode Mode) Result {
 	l.waiting = append(l.waiting, e)
 	l.count(e, 1)
 	l.messages++
-	if !e.follower {
+	if !e.diverted {
 		l.lastBig = l.messages
 	}
 	if to != (Receiver{}) {
@@ -267,7 +267,7 @@ func (l *Large) convert(can proto.Capabilities) (tooLarge [][]byte) {
 		if can.Features&proto.FeatureS2 == 0 && e.frame[proto.HeaderSize+1]&proto.BodyS2 != 0 {
 			again, ok = proto.Rewrite(e.frame, nil, can)
 		}
-		if !ok || longer(again, can.LargeMax) && (!e.follower || longer(again, l.peer.FrameMax)) {
+		if !ok || longer(again, can.LargeMax) && (!e.diverted || longer(again, l.peer.FrameMax)) {
 			tooLarge = append(tooLarge, e.frame[proto.HeaderSize:])
 			return false
 		}
@@ -473,7 +473,7 @@ func (l *Large) next() []byte {
 // isWholeNext reports whether the first queued message is a small one that is sent as a single
 // frame instead of in parts.
 func (l *Large) isWholeNext() bool {
-	return len(l.waiting) > 0 && l.waiting[0].follower && !longer(l.waiting[0].frame, l.peer.FrameMax)
+	return len(l.waiting) > 0 && l.waiting[0].diverted && !longer(l.waiting[0].frame, l.peer.FrameMax)
 }
 
 func (l *Large) pop() {

@@ -20,7 +20,7 @@ func Run(t *testing.T, open Open) {
 	t.Helper()
 	for _, c := range []struct {
 		title string
-		want  uint64 // how many numbers each end waits for
+		want  uint64 // number of integers that each end of the connection expects
 		check func(t *testing.T, p *pair)
 	}{
 		{"bytes arrive in order, in both directions at once", many, checkOrder},

@@ -34,9 +34,9 @@ func (b subscribeOptions) of(v membership.View) []membership.Event {
 	return []membership.Event{membership.Snapshot{View: v}}
 }
 
-// feed is the queue of events between the daemon and one reader of [Cluster.Events].
-// Cluster.feedsMu guards it.
-type feed struct {
+// eventQueue is the queue of events between the daemon and one reader of [Cluster.Events].
+// Cluster.eventsMu guards it.
+type eventQueue struct {
 	from  subscribeOptions
 	queue []membership.Event
 	wake  *actor.Latch // wakes the reader when events arrive; nil unless the reader is waiting
