@@ -153,13 +153,14 @@ type Config[M any] struct {
 	// slowly. A new entity starts only after the store has recorded it, and idle entities aren't
 	// stopped.
 	Remember EntityStore
-	// Leases is an optional lease store; if it is set, a node hosts shards only while it holds a
-	// lease. The shards of a dead node then start elsewhere when its lease expires, instead of
-	// after RemovalMargin. The lease is checked before each message. So if all nodes use the same
-	// store, an entity doesn't begin to handle a message after its successor has started, even if
-	// the old process was paused for a long time or has formed its own cluster. The drawback is
-	// that sharding depends on the store: a node stops its shards if its lease expires while the
-	// store is unreachable. Set Leases on all nodes or on none, unless LeaseFailover is also set.
+	// Leases is an optional lease store; if it is set, each node hosts shards only while it holds a
+	// lease of its own. The shards of a dead node then start elsewhere when its lease expires,
+	// instead of after RemovalMargin. The lease is checked before each message. So if all nodes use
+	// the same store, an entity doesn't begin to handle a message after its successor has started,
+	// even if the old process was paused for a long time or has formed its own cluster. The
+	// drawback is that sharding depends on the store: a node stops its shards if its lease expires
+	// while the store is unreachable. Set Leases on all nodes or on none, unless LeaseFailover is
+	// also set.
 	Leases lease.Store
 	// LeaseFailover reassigns the shards of an unresponsive host as soon as its lease expires,
 	// without waiting for downing. Failover then takes 3.3 s, unless the host runs the coordinator.

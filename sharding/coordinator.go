@@ -34,8 +34,8 @@ type coordinator struct {
 // PreStart creates the coordinator's state machine, which begins by asking the regions for their
 // shards.
 func (c *coordinator) PreStart(ctx *actor.Context) error {
-	// The region stores a view before it checks for a coordinator, so a view that is
-	// newer than the one read here arrives as a message.
+	// Publish this coordinator before reading the view. The region stores each new view before it
+	// checks for a coordinator, so any view newer than the one read here arrives as a message.
 	self := ctx.Self()
 	c.coordinator.Store(&self)
 	v := c.view.Load()
@@ -47,9 +47,9 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 		Self: c.self, Term: c.term, Shards: uint32(c.config.Shards), Margin: c.config.RemovalMargin, Leased: c.leases != nil, Retry: c.config.RetryEvery,
 		RebalanceEvery: c.config.RebalanceEvery, Settle: 2 * c.config.RetryEvery, HoldMax: c.config.HandOffTimeout, HandOffsMin: handOffsMin,
 		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(), Gentle: c.movesGently(), Others: c.tally, Failover: c.config.LeaseFailover,
-		// Start at the term's Count or above. If this node has yielded the singleton before, its
-		// epochs have the same Node part as those of earlier coordinators, so only Count makes them
-		// newer.
+		// Number the grants from the term's Count or above. If this node has given up the
+		// coordinator before, its epochs may have the same Node part as those of another node's
+		// coordinator, so only Count makes them newer.
 		Count: max(c.lastGrant.Load(), c.term.Count-1),
 	}, v.roster, c.retirees())
 	c.state.Members(ctx.Now(), v.roster, v.unreachable)

@@ -20,7 +20,7 @@ type engine struct {
 	zones        *zoneRouter
 	registration registration
 	workers      *workers      // the daemon's state on this node; nil for ordinary entities
-	need         *fitness.Need // detects whether the node's readiness checks inspect its shards
+	need         *fitness.Need // detects whether this node's readiness depends on hosting shards
 	ended        actor.Latch   // opens when the region stops because the actor system stops
 }
 

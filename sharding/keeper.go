@@ -112,7 +112,7 @@ func (k *keeper) enter(ctx *actor.Context, phase keeperPhase) {
 	k.poll(ctx)
 	if phase == steady {
 		for i := range k.scale.Count {
-			// A dropped message is already counted.
+			// Ignore the error: a dropped message has already been reported as a dead letter.
 			_ = k.host.Send(host.Message{ID: k.scale.id(i), Msg: host.Wake{}, From: ctx.Self()})
 		}
 	}
@@ -192,7 +192,7 @@ func (k *keeper) change(ctx *actor.Context, count int, former []generation) {
 // halt sends a stop request to each old worker that hasn't confirmed its stop.
 func (k *keeper) halt(ctx *actor.Context) {
 	for _, id := range slices.Sorted(maps.Keys(k.running)) {
-		// A dropped message is already counted.
+		// Ignore the error: the next tick repeats the request.
 		_ = k.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()})
 	}
 }

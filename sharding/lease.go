@@ -23,8 +23,8 @@ type leases struct {
 	mine       atomic.Pointer[session]
 	ended      atomic.Bool // the node has left, and must not acquire a lease again
 
-	// sessions is the number of times that this node has acquired a lease. It and the following
-	// timestamps are used only during the region's turn.
+	// sessions is the number of times that this node has acquired a lease. The fields sessions,
+	// nextAt, readAt, logAt and failed are used only during the region's turn.
 	sessions uint64
 	nextAt   time.Time
 	readAt   time.Time // when the latest read of all leases began

@@ -64,12 +64,13 @@ type region struct {
 	neverIdleAt  time.Time // when the region last checked for long-lingering entities
 	hasNeverIdle bool
 
-	// Latest request to begin a hand-off of this node's shards.
+	// handOff is the coordinator's latest request to begin a hand-off of this node's shards.
 	handOff core.BeginHandOff
-	// When BeginHandOff last arrived for another node's shards.
+	// heldAt is when the coordinator last asked this region to buffer messages for a hand-off of
+	// another node's shards.
 	heldAt time.Time
-	// arrivals detects from which nodes data is still arriving, while this leaving node waits for
-	// their LastSent markers.
+	// arrivals detects from which nodes data is still arriving. It is used while this node is
+	// leaving, and waits for the other nodes to confirm that they have sent their last messages.
 	arrivals   map[membership.Node]*backpressure.Progress
 	departures backpressure.Progress
 	markers    []marker // LastSent messages that must wait until earlier user messages are sent
@@ -194,8 +195,9 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 		r.host.Open(e.Shard, target)
 		r.askWhoDeduplicates(ctx)
 	case core.Close:
-		// The cluster is shutting down, so no successor will take over. Send the held messages to
-		// their suspected host, which may still be running.
+		// Unless this node was declared dead, Close means that no other host can take over. Send
+		// the messages that were held back for a suspected host to that host, which may still be
+		// running.
 		if v := r.view.Load(); v != nil && !v.roster.SelfEnded() {
 			r.host.StopHolding()
 		}
@@ -256,7 +258,8 @@ func (r *region) stopped(ctx *actor.Context, shard uint32) {
 	r.wantIfWaiting(ctx, shard)
 }
 
-// wantIfWaiting looks for the home of a shard if messages wait for it.
+// wantIfWaiting asks the coordinator for the home of shard, if messages for that shard are
+// buffered.
 func (r *region) wantIfWaiting(ctx *actor.Context, shard uint32) {
 	if r.host.Wanted(shard) {
 		r.core.Want(ctx.Now(), shard)

@@ -17,7 +17,8 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// answerMargin is the time that an answer may need to reach another node.
+// answerMargin is the time allowed for a reply to reach another node. It lets this node refuse a
+// buffered ask early enough for the asker to learn the reason before its timeout.
 const answerMargin = 50 * time.Millisecond
 
 func (r *region) PreStart(ctx *actor.Context) error {
@@ -153,8 +154,8 @@ func (r *region) requestScale(ctx *actor.Context) {
 	}
 }
 
-// toCoordinator forwards a message to the coordinator on this node. If there is none, the
-// message is ignored: regions repeat what isn't answered.
+// toCoordinator forwards the current message to the coordinator on this node. If there is none, the
+// message is dropped, which is safe because regions repeat unanswered requests.
 func (r *region) toCoordinator(ctx *actor.Context) {
 	if c := r.coordinator.Load(); c != nil {
 		ctx.Forward(*c)

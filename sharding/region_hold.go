@@ -18,8 +18,9 @@ func (r *region) reviewHeld(ctx *actor.Context, now time.Time) {
 	}
 }
 
-// noteMembers forgets the hosts that are Down or removed in v. If this node is leaving and is
-// holding back messages, that counts as progress and extends the shutdown's timeout.
+// noteMembers forgets the hosts that are Down or removed in v. If there were any, and this node is
+// leaving while it holds back messages for a suspected host, that counts as progress and extends
+// the shutdown's timeout.
 func (r *region) noteMembers(v membership.View) {
 	if r.host.Peers().Members(v) && r.host.IsHolding() {
 		r.leaves.Moved()

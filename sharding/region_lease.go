@@ -171,8 +171,9 @@ func (r *region) releaseShard(ctx *actor.Context, shard uint32) {
 	})
 }
 
-// probeStore finds out whether this node can write to the store of leases. If it can't for so long that
-// leases have missed several renewals, the node gives up its shards: other nodes may reach the store.
+// probeStore tests in the background whether this node can write to the lease store, and repeats
+// the test until it succeeds. If the outage lasts for several lease renewals, the node gives up its
+// shards, because other nodes may still reach the store.
 func (r *region) probeStore(ctx *actor.Context) {
 	l := r.shardLeases
 	if l.asking {

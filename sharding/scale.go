@@ -66,7 +66,8 @@ func (getScale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, 
 
 func (*getScale) DecodeWire(codec.Scope, []byte) error { return nil }
 
-// AppendWire appends the revision and the count, and then a 1 and the fields that older releases skip.
+// AppendWire appends Revision and Count. If Configured is set, a 1 and the remaining fields follow,
+// which older releases skip.
 func (s scale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(wire.AppendUvarint(b, s.Revision), uint64(s.Count))
 	if s.Configured == 0 {

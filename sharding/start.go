@@ -95,8 +95,9 @@ func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, message
 	if err != nil {
 		return fail(err)
 	}
-	_ = started.Put(e.sys, e.name, e.host.AskStats())  // an error only means that these metrics are missing
-	_ = states.SetDescriber(e.sys, e.name, e.describe) // fails only if the system has stopped
+	_ = started.Put(e.sys, e.name, e.host.AskStats()) // an error only means that these metrics are missing
+	// Ignore the error, which occurs only if the wait for the registry's creation times out.
+	_ = states.SetDescriber(e.sys, e.name, e.describe)
 	return e, nil
 }
 

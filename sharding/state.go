@@ -198,7 +198,8 @@ type Stats struct {
 	// still waiting for its entity when the shard moves is counted on both nodes.
 	Delivered uint64
 	// Activated counts the entity starts on this node. Passivated counts the entities that were
-	// stopped because they were idle or asked to be, and Failed counts those that failed.
+	// stopped because they were idle, asked to be, or had to make way for others. Failed counts
+	// those that failed.
 	Activated, Passivated, Failed uint64
 	// ShardsStarted and ShardsStopped count how often this node has started and stopped hosting a
 	// shard. ShardsStuck counts the shards that couldn't be stopped.

@@ -23,14 +23,14 @@ type tallies struct{ entities, workers, failover tally }
 
 // tally counts the shards on each host over several entity types. It is safe for concurrent use.
 type tally struct {
-	mu     sync.Mutex
-	shards map[membership.Node]int
-	turnAt time.Time
+	mu         sync.Mutex
+	shards     map[membership.Node]int
+	nextMoveAt time.Time
 }
 
-// turnEvery is the minimum interval between two moves that balance the totals of all entity types.
-// It is long enough for a shard to move and be counted at its new host.
-const turnEvery = time.Second
+// balanceTotalsEvery is the minimum interval between two moves that balance the hosts' shard totals
+// over all entity types. It is long enough for a shard to move and be counted at its new host.
+const balanceTotalsEvery = time.Second
 
 // tallyEntry is one coordinator's contribution to the shard totals per host, and implements
 // core.Others. It is used only during that coordinator's turn.
@@ -42,7 +42,7 @@ type tallyEntry struct {
 
 func newTallyEntry(sys *actor.System, daemon, failover bool) *tallyEntry {
 	all, err := actor.Extension(sys, func(*actor.System) (*tallies, error) { return &tallies{}, nil })
-	if err != nil { // the system has stopped
+	if err != nil { // timed out while another goroutine was creating the extension
 		all = &tallies{}
 	}
 	switch {
@@ -95,9 +95,9 @@ func (e *tallyEntry) Shards(hosts []Host) []int {
 func (t *tally) TakeTurn(now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if now.Before(t.turnAt) {
+	if now.Before(t.nextMoveAt) {
 		return false
 	}
-	t.turnAt = now.Add(turnEvery)
+	t.nextMoveAt = now.Add(balanceTotalsEvery)
 	return true
 }

@@ -77,7 +77,8 @@ func Register(reg *codec.Registry) error {
 
 const (
 	maxEnvelope = 64 << 20
-	// Size limit for a message with a linger group's states and ids.
+	// maxLingering is the size limit in bytes for a message that carries the ids and states of
+	// lingering entities.
 	maxLingering = 2*warm.ShardSizeMax + 4<<20
 )
 

@@ -31,11 +31,13 @@ const maxWorkersBuffer = 10_000
 type workers struct {
 	*node
 	host *host.Host
-	// Newest known number and revision of the workers, or nil.
+	// scale holds the newest known number and revision of the daemon's workers, or nil if none is
+	// known yet.
 	scale atomic.Pointer[scale]
-	// Opens when this node first learns the number of workers.
+	// learned opens when this node first learns the number of workers.
 	learned actor.Latch
-	// Returns a worker's ref; nil until StartDaemon has succeeded.
+	// ref holds the function that returns the ref to a worker. It is nil until StartDaemon has
+	// succeeded.
 	ref atomic.Pointer[func(index int) actor.PID]
 
 	routable atomic.Pointer[generation] // workers that messages go to; nil while messages are buffered
@@ -120,6 +122,9 @@ func (w *workers) receive(ctx *actor.Context) {
 	}
 }
 
+// learn switches this node to the newer scale s. If s.Count is 0, a rescale is in progress, and
+// messages for the workers are buffered. Otherwise the buffered messages are sent to the new
+// workers.
 func (w *workers) learn(ctx *actor.Context, s scale) {
 	w.waiting.Hold()
 	w.routable.Store(nil)
@@ -133,7 +138,7 @@ func (w *workers) learn(ctx *actor.Context, s scale) {
 	for shard := range uint32(maxWorkers) {
 		for _, id := range w.host.EntityIDs(shard) {
 			if w.isOutdated(id) {
-				// A dropped message is already counted.
+				// Ignore the error: a dropped message has already been reported as a dead letter.
 				_ = w.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()})
 			}
 		}

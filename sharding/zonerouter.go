@@ -83,7 +83,7 @@ type regionProbe struct {
 	answered, absent, asking bool
 	confirmed                bool // the node's region has replied, so it certainly exists
 	at                       time.Time
-	// Number of sends in progress that use this node as their entrance.
+	// sending is the number of sends in progress that use the probed node as their entrance.
 	sending atomic.Int64
 	// flushed opens when the leaving entrance has forwarded all messages from this node. It is nil
 	// until a flush is requested.
@@ -172,7 +172,8 @@ func isUnreachable(view membership.View, n membership.Node) bool {
 	return slices.ContainsFunc(view.Unreachable(), func(m membership.Member) bool { return m.Node == n })
 }
 
-// buffer puts a message into the queue of its zone. The caller holds the lock.
+// buffer appends m to the queue of messages that wait to be sent to zone. The caller must hold
+// z.mu.
 func (z *zoneRouter) buffer(zone string, m host.Message) (*actor.Latch, error) {
 	if z.buffered[zone] == nil {
 		z.buffered[zone] = z.newQueue(maxZoneQueue, z.stall)

@@ -32,8 +32,8 @@ type balancer struct {
 	// counts towards this node's load.
 	first  bool
 	moving bool // the local instance is stopping in order to move
-	// dueAt is the time of the next survey of the hosts' load, or the deadline for the answers to
-	// the survey or claim in progress.
+	// dueAt is the time of the next survey of the hosts' load. While the balancer waits for answers
+	// from other hosts, it is the deadline for those answers.
 	dueAt    time.Time
 	attempts int
 
@@ -78,7 +78,7 @@ func (b *balancer) load(now time.Time) spread.Load {
 	return spread.Load{Instances: b.tally.Instances(now), WasReady: b.wasReady.IsOpen()}
 }
 
-// pause ends any survey or claim in progress, and schedules the next survey of the hosts' load.
+// pause stops waiting for answers from other hosts, and schedules the next survey of their load.
 func (b *balancer) pause(now time.Time) {
 	b.offers, b.claimed = nil, membership.Node{}
 	b.tally.EndTurn(b.name)

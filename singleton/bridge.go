@@ -116,7 +116,7 @@ func (b *bridge) requeueDue(buffer *forward.Queue[envelope], host *failover.Peer
 	var again []envelope
 	for _, due := range b.kept.TakeDue(b.replaced) {
 		e := due.Message
-		e.admitted, e.ticket = true, access.System(b.sys).Asks.Withhold(e.from)
+		e.accepted, e.ticket = true, access.System(b.sys).Asks.Withhold(e.from)
 		again = append(again, e)
 	}
 	b.replaced = false

@@ -16,9 +16,9 @@ import (
 type envelope struct {
 	msg  any
 	from actor.PID
-	// admitted is set once the message has been buffered on this node. The node has then accepted
+	// accepted is set once the message has been buffered on this node. The node has then accepted
 	// it, so its overload limits must not refuse it later.
-	admitted bool
+	accepted bool
 	// ticket records that an ask is waiting unsent in the proxy's buffer, so that a timeout can
 	// withdraw it. It may be nil.
 	ticket *askstate.Ticket
@@ -55,8 +55,8 @@ type life struct {
 	// moves is set when the manager stops the instance so that it can start on another node.
 	moves atomic.Bool
 
-	// The following fields may be used only during the instance's turn, until the manager has
-	// received Terminated for the instance.
+	// The fields inherited, state and unhandled belong to the instance's turn. The manager may read
+	// them only after it has received Terminated for the instance.
 	inherited []byte // previous instance's encoded state; nil once decoded
 	state     warm.State
 	unhandled []envelope
@@ -85,7 +85,7 @@ func (l *life) send(e envelope, early bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	open := (l.started || early) && !l.stopped
-	if open && e.admitted {
+	if open && e.accepted {
 		_ = l.pid.Offer(overload.Admitted{Msg: e.msg}, e.from) // a dropped message is already counted
 	} else if open {
 		_ = l.pid.TellFrom(e.msg, e.from) // a dropped message is already counted

@@ -380,8 +380,8 @@ func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 	}
 }
 
-// checkFitness tests whether this node could run the instance, and sends the result to the host
-// asker.
+// checkFitness tests whether this node could run the instance, and sends the result to asker, the
+// host that wants to give up the instance.
 func (m *manager) checkFitness(ctx *actor.Context, asker membership.Node) {
 	if m.leasing {
 		return // a probe would cancel this node's own lease request

@@ -40,8 +40,7 @@ type proxy struct {
 	lookups []*lookup
 	flushes []actor.PID // senders of flush requests that haven't been answered yet
 	// hostLeaves is set while any host of the singleton is leaving. The buffer's limit is raised
-	// during that time, because senders in other zones can't be blocked until the hand-over is
-	// complete.
+	// during that time, because senders in other zones can't be made to wait for the hand-over.
 	hostLeaves bool
 }
 
@@ -71,8 +70,8 @@ func resume(manager actor.PID, msg any) {
 type connectionFree struct{}
 
 // maxStartBuffer replaces a lower Config.BufferMax as the limit of the proxy's buffer in three
-// cases: the local instance is still in PreStart, the connection to the host is full, or a host is
-// leaving.
+// cases: the local instance is starting or stopping, the connection to the host is full, or a host
+// is leaving.
 const maxStartBuffer = 100_000
 
 // deliver sends e towards the instance. It buffers e if e can't be sent yet, or if it would
@@ -108,7 +107,7 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 			return
 		}
 	}
-	e.admitted, e.ticket = true, access.System(ctx.System()).Asks.Withhold(e.from)
+	e.accepted, e.ticket = true, access.System(ctx.System()).Asks.Withhold(e.from)
 	if p.bridge.hold(p.buffer, p.peer(), e) {
 		p.core.Want(ctx.Now(), true)
 		return
@@ -127,7 +126,7 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 // because they are older than all buffered messages.
 func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
 	for i := range unhandled {
-		unhandled[i].admitted = true
+		unhandled[i].accepted = true
 	}
 	p.buffer.Prepend(unhandled...)
 	if len(unhandled) > 0 {
@@ -143,7 +142,7 @@ func (p *proxy) inherit(ctx *actor.Context, e envelope) {
 		refuse(ctx, p.name, e, errHandedOver)
 		return
 	}
-	e.admitted = true
+	e.accepted = true
 	p.bridge.makeWayForBacklog(p.buffer)
 	p.buffer.Inherit(e)
 	p.wantInstance(ctx)
@@ -343,7 +342,7 @@ func (p *proxy) answerFlushes(sys *actor.System) {
 		next = managerAt(sys, host, p.name)
 	}
 	for _, asker := range p.flushes {
-		// A dropped message is already counted.
+		// Ignore the error: a dropped reply has already been reported as a dead letter.
 		forward.AfterReceipt(sys, next, func() { _ = asker.TellFrom(true, actor.PID{}) })
 	}
 	p.flushes = nil

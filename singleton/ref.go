@@ -27,8 +27,8 @@ type front struct {
 	moved atomic.Uint64
 
 	mu sync.Mutex
-	// admitted counts the messages in the manager's mailbox that came from senders that may block.
-	admitted int
+	// accepted counts the messages in the manager's mailbox that came from senders that may block.
+	accepted int
 	buffered int  // number of messages in the proxy's buffer
 	paced    bool // the buffered messages are waiting for a full connection
 	// overflows is set while the host is suspected and the capacity for holding back its messages
@@ -49,7 +49,7 @@ func (f *front) Traits() ref.Traits { return ref.Traits{Front: f, StandsIn: true
 // returns actor.ErrBackpressure and a latch that opens when the sender should retry.
 func (f *front) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 	if e.MayBlock {
-		retry = f.admit()
+		retry = f.reserve()
 	}
 	if retry != nil {
 		return retry, actor.ErrBackpressure
@@ -57,15 +57,15 @@ func (f *front) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 	return nil, f.manager.TellFrom(e.Msg, e.From)
 }
 
-// admit is called for each message of a sender that may block. It returns nil if the message may be
+// reserve is called for each message of a sender that may block. It returns nil if the message may be
 // sent, or a latch on which the sender must wait. The buffer can't block senders itself, because
 // messages reach it through the manager's mailbox.
-func (f *front) admit() *actor.Latch {
+func (f *front) reserve() *actor.Latch {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case f.admitted+f.buffered < f.limit && !f.paced:
-		f.admitted++
+	case f.accepted+f.buffered < f.limit && !f.paced:
+		f.accepted++
 	case f.limit > 0 && f.overflows:
 		return f.senders.Wait(&f.mu, f.overflowTimeout)
 	case f.limit > 0:
@@ -98,13 +98,13 @@ func (f *front) update(p *proxy, handled int) {
 	if paced || buffered < f.buffered {
 		f.moved.Add(1)
 	}
-	f.admitted, f.buffered, f.instance = max(0, f.admitted-handled), buffered, actor.PID{}
+	f.accepted, f.buffered, f.instance = max(0, f.accepted-handled), buffered, actor.PID{}
 	if p.life != nil {
 		f.instance = p.life.pid
 	}
 	// Wait until half of the capacity is free, so that senders aren't woken for every single
 	// message.
-	if timeoutChanges || f.admitted+f.buffered <= f.limit/2 && !f.paced {
+	if timeoutChanges || f.accepted+f.buffered <= f.limit/2 && !f.paced {
 		waiting = f.senders.Release()
 	}
 	f.mu.Unlock()

@@ -54,12 +54,12 @@ type Config[M any] struct {
 	// that has waited longest becomes a dead letter with the reason "buffer full". While the
 	// instance's node is leaving, the limit is at least 100,000.
 	BufferMax int
-	// StopTimeout is how long the instance may take at a hand-over to handle its mailbox and
-	// the results of [actor.Go]; its stash gets half that time. Default 8 s, or less if the node's
-	// shutdown allows less. After the timeout the instance is stopped, and the remaining messages go
-	// to the next instance. If the old instance
-	// still doesn't return from Receive, the node stays in the cluster until Receive returns or
-	// the process ends. [Start] fails if StopTimeout doesn't fit into the timeout of
+	// StopTimeout is how long the instance may take at a hand-over to handle its mailbox and the
+	// results of [actor.Go]. The hand-over waits half that time for the instance to empty its
+	// stash. Default 8 s, or less if the node's shutdown allows less. After the timeout the
+	// instance is stopped, and the remaining messages go to the next instance. If the old instance
+	// still doesn't return from Receive, the node stays in the cluster until Receive returns or the
+	// process exits. [Start] fails if StopTimeout doesn't fit into the timeout of
 	// [actor.PhaseClusterExiting].
 	StopTimeout time.Duration
 	// Backoff is the delay before an instance that has stopped by itself is replaced. The delay

@@ -56,9 +56,9 @@ func (l *lru) Resize(limit int) []string {
 // message moves it to the protected part, where entities that were used only once can't displace
 // it. The zero value is ready to use.
 type SegmentedLRU struct {
-	// Protected is the fraction of the capacity that is reserved for entities that were used more
-	// than once, above 0 and below 1. Default 0.8. A higher value favours frequently used entities,
-	// and a lower value favours new entities.
+	// Protected is the largest fraction of the capacity that the protected part may use, above 0
+	// and below 1. That part holds entities that were used more than once. Default 0.8. A higher
+	// value favours frequently used entities, and a lower value favours new entities.
 	Protected float64
 }
 

@@ -14,7 +14,8 @@ type sketch struct {
 	reset int
 }
 
-// newSketch returns a sketch that is sized to track about ids different ids.
+// newSketch returns an empty sketch. ids is the approximate number of distinct ids that it must
+// track.
 func newSketch(ids int) *sketch {
 	words := 1 << bits.Len(uint(max(ids, 16)-1)) // a power of two, which gives sixteen or more counters for each id
 	return &sketch{words: make([]uint64, words), reset: 10 * max(ids, 16)}

@@ -66,7 +66,7 @@ func (t *tinyLFU) Touch(id string) (stop string) {
 	} else {
 		t.window.use(id)
 		if t.window.Len() > t.windowMax() {
-			stop = t.admit(t.window.evict())
+			stop = t.promote(t.window.evict())
 		}
 	}
 	if t.uses >= adjustEvery*t.limit {
@@ -75,10 +75,10 @@ func (t *tinyLFU) Touch(id string) (stop string) {
 	return stop
 }
 
-// admit handles an id that has dropped out of the window. If the policy is full, it returns the
+// promote handles an id that has dropped out of the window. If the policy is full, it returns the
 // less frequently used of id and the main part's next victim, which must stop. Otherwise it returns
 // "".
-func (t *tinyLFU) admit(id string) (stop string) {
+func (t *tinyLFU) promote(id string) (stop string) {
 	if t.len() < t.limit {
 		t.main.once.use(id)
 		return ""

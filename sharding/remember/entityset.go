@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// entitySet is a CRDT that records which entities of a shard are running. Merging never removes an
-// entry, so the set grows until the shard's host replaces it with a new version.
+// entitySet is a CRDT that records which entities of a shard are running. Stopped entities keep
+// their entries, so the set grows until the shard's host replaces it with a new version.
 type entitySet struct {
 	// Claimed is the epoch of the newest host that has opened the shard.
 	Claimed actor.Epoch `msgpack:"c"`

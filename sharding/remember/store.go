@@ -20,10 +20,11 @@ const (
 	// compactAfter is the number of events at which a shard's history is replaced by a list of its
 	// running entities. The events needed for that list don't count.
 	compactAfter = 1000
-	// appendMax is how many events go into one append: at most 3.4 MB.
+	// appendMax is the maximum number of events in one append to the journal. It limits an append
+	// to 3.4 MB.
 	appendMax = 4
-	// maxIDs is how many ids go into one event. Even with the longest ids, that is less
-	// than the maximum size of a payload.
+	// maxIDs is the maximum number of entity ids in one event. Even with the longest ids, the event
+	// stays below the journal's size limit for a payload.
 	maxIDs = 5000
 	// maxAttempts is how often an update is tried while other calls write to the same shard.
 	maxAttempts = 100

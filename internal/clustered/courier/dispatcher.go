@@ -138,9 +138,9 @@ func (d *dispatcher) reportProgress(ctx *actor.Context) {
 	})
 }
 
-// hasCapacity reports whether the dispatcher has the capacity to accept more messages. Too many
-// undeleted encryption keys also block new messages, but only while the core has work: keys are
-// deleted during a save, and an idle core would never save.
+// hasCapacity reports whether the dispatcher can accept more messages. It can't while the core's
+// buffer is full. Too many undeleted encryption keys also block new messages, but only while the
+// core has work: keys are deleted during a save, and an idle core would never save.
 func (d *dispatcher) hasCapacity() bool {
 	return d.core.HasCapacity() && (!d.keys.isFull() || !d.core.NeedsTick())
 }

@@ -133,7 +133,8 @@ func (r *releases) canDecrypt(ctx context.Context, s store) bool {
 }
 
 func (s store) releaseOf(ctx context.Context, member membership.Node) release {
-	// The marker starts before the manager, so this order can't mistake a starting node for an old one.
+	// Ask for the manager first. A current node starts the marker before the manager, so in this
+	// order a node that is still starting can't be mistaken for one of release 0.6.
 	manager, marked := actorOn(ctx, s.sys, member, managerPath(s.cfg.Senders)), unanswered
 	if manager == present {
 		marked = actorOn(ctx, s.sys, member, "/system/"+markerName)

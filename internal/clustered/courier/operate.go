@@ -107,7 +107,7 @@ func (r *requests) addRetry(to outbox.Address, one *pendingRetry) {
 	r.count++
 }
 
-// beginAttempt records that a delivery attempt to the receiver to is starting. It returns the
+// beginAttempt records that a delivery attempt to the given receiver is starting. It returns the
 // combined rejections of the operators' pending requests for that receiver.
 func (r *requests) beginAttempt(to outbox.Address) (sum rejection) {
 	for _, one := range r.retries[to] {
@@ -130,8 +130,8 @@ func (r *requests) endAttempt(ctx *actor.Context, s core.Sent) {
 	}
 }
 
-// answerRetries answers and removes the pending retry requests for the receiver to that match
-// selected. The answer is err, or success if err is nil.
+// answerRetries answers and removes those of the given receiver's pending retry requests for which
+// selected returns true. The answer is err, or success if err is nil.
 func (r *requests) answerRetries(ctx *actor.Context, to outbox.Address, selected func(*pendingRetry) bool, err error) {
 	if len(r.retries[to]) == 0 {
 		return

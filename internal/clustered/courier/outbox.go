@@ -185,15 +185,15 @@ var ErrAttempt = codec.NewError("troupe.outbox.Attempt", "the receiver hasn't de
 
 var errNoReceiver = fmt.Errorf("%w: name the type and the id of a receiver", persistence.ErrInvalid)
 
-// Retry sends the next pending message to the receiver to at once, skipping any backoff, and
-// returns the outcome of that attempt. It returns nil if no message is pending.
+// Retry immediately sends the next pending message for the given receiver, skipping any backoff,
+// and returns the outcome of that attempt. It returns nil if no message is pending.
 func (o *Outbox) Retry(ctx context.Context, to outbox.Address) error {
 	return o.Reject(ctx, to, persistence.Offset{})
 }
 
-// Reject makes the receiver to refuse its pending messages up to the offset through. The receiver
-// stores each refusal without calling Decide. Messages that the courier hasn't read yet are never
-// rejected, however high through is.
+// Reject makes the given receiver refuse its pending messages, up to and including the offset
+// through. The receiver stores each refusal without calling Decide. Messages that the courier
+// hasn't read yet are never rejected, however high through is.
 //
 // If a delivery attempt fails or the courier moves, Reject returns an error, and the remaining
 // messages stay pending. If a message is damaged, or no member runs the receiver's type, the

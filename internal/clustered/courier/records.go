@@ -47,8 +47,9 @@ func (s store) records(ctx context.Context, id string, from, to uint64) iter.Seq
 	}
 }
 
-// firstRecord returns the first event in a range that isn't deleted, or the zero record. A journal
-// reports neither how far it has deleted nor which event is damaged, so this is a binary search.
+// firstRecord returns the first undeleted event of id with a sequence number in the range [from,
+// to], or the zero record. It uses a binary search, because a journal reports neither how far it
+// has deleted nor which event is damaged.
 func (s store) firstRecord(ctx context.Context, id string, from, to uint64) (first record, _ error) {
 	highest, err := s.cfg.Journal.HighestSeq(ctx, id)
 	if err != nil {

@@ -47,8 +47,8 @@ func (r *retirements) rejectedThrough(to outbox.Address) outbox.Offset {
 // covers reports whether a stored rejection applies to m.
 func (r *retirements) covers(m *outbox.Posted) bool { return !m.Offset.After(r.rejectedThrough(m.To)) }
 
-// add stores that the messages for the receiver to are rejected up to the offset through. It fails
-// if a member may still run the receiver's entity type.
+// add durably records that the given receiver's messages are rejected, up to and including the
+// offset through. It fails if a member may still run the receiver's entity type.
 func (r *retirements) add(ctx context.Context, to outbox.Address, through outbox.Offset) error {
 	if !through.After(r.rejectedThrough(to)) {
 		return nil

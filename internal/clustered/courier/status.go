@@ -50,7 +50,7 @@ func (d *dispatcher) showSoon(ctx *actor.Context) {
 
 func (d *dispatcher) show(ctx *actor.Context) {
 	d.shown, d.shownAt = d.report(), ctx.Now()
-	// Fails only if the actor system has stopped.
+	// If Put fails, Running merely omits this courier until the next update.
 	_ = started.Put(ctx.System(), d.store.cfg.Senders, d.shown)
 }
 
@@ -71,7 +71,7 @@ func (d *dispatcher) report() *report {
 			r.deadLettersErr = l.Cause
 			continue
 		}
-		if l.Waiting+l.Parked == 0 { // the lane may be empty
+		if l.Waiting+l.Parked == 0 { // no messages are known to wait for this receiver
 			continue
 		}
 		r.stuckLanes++

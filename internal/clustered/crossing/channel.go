@@ -192,8 +192,8 @@ func (c *channel) routes(routes []route) []route {
 // suits reports whether r is still one of the routes that the channel should use. The caller must
 // hold c.mu.
 func (c *channel) suits(r route) bool {
-	var room [1]route
-	return c.legacy || slices.Contains(c.routes(room[:0]), r)
+	var scratch [1]route
+	return c.legacy || slices.Contains(c.routes(scratch[:0]), r)
 }
 
 // enqueue adds a message to the queue, and makes sure that advance runs.

@@ -67,7 +67,7 @@ func (r *replies) through(from actor.PID) actor.PID {
 			}
 			reply = actor.Failure{Err: err}
 		}
-		_ = from.TellFrom(reply, actor.PID{}) // a drop is counted
+		_ = from.TellFrom(reply, actor.PID{}) // a drop becomes a dead letter
 	})
 	asker.StandIn(r.sys, promise, from)
 	access.System(r.sys).Asks.OnCancel(from, func() {

@@ -173,7 +173,7 @@ func (d departures) Deliver(msg any, from actor.PID) error {
 	}
 	// An immediate reply could overtake the last messages.
 	forward.AfterReceipt(d.System, refAt(d.System, nodeOf(from), originPath), func() {
-		_ = from.TellFrom(true, actor.PID{}) // a drop is counted
+		_ = from.TellFrom(true, actor.PID{}) // a drop becomes a dead letter
 	})
 	return nil
 }

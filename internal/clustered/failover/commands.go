@@ -21,7 +21,8 @@ type Commands struct {
 // SetCommands registers c for the entity type named kind. Call it before that type's sharding
 // starts.
 func SetCommands(sys *actor.System, kind string, c Commands) {
-	_ = started.Put(sys, kind, c) // fails only if the actor system has stopped
+	// Ignore the error, which occurs only if the wait for the registry's creation times out.
+	_ = started.Put(sys, kind, c)
 }
 
 // CommandsOf returns the value that [SetCommands] has registered for the entity type named kind, or

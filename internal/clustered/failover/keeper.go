@@ -167,7 +167,8 @@ func (k *Keeper[T]) IsWaiting() bool {
 // become dead letters. A request that has now been lost by two hosts isn't returned, and its ask
 // fails.
 func (k *Keeper[T]) TakeDue(replaced bool) []*Kept[T] {
-	// repeatsAfter has already judged the attempts that have failed.
+	// Failed attempts need no check here, because repeatsAfter has already decided that they may be
+	// resent.
 	return slices.DeleteFunc(k.removeDue(replaced), func(r *Kept[T]) bool { return !r.failed && !r.survivesLoss() })
 }
 

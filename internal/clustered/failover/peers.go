@@ -180,8 +180,9 @@ func (ps *Peers) noteFailure() {
 func (ps *Peers) noteLoss(ask actor.PID, p *Peer) (first *Peer, again bool) {
 	ps.mu.Lock()
 	first, again = ps.lostAt[ask]
-	// A route may still lead to the dead host for a moment, which is no second failure. A healthy
-	// peer loses requests only by forwarding them, each time to another host.
+	// Requests may still be routed to the dead host for a moment, so a second loss there counts as
+	// the same failure. A second loss at a healthy peer counts as a new failure: such a peer loses
+	// a request only by forwarding it, each time to a different host.
 	sameFailure := again && first.Node == p.Node && (p.suspected || p.gone || first.gone)
 	if !again {
 		ps.lostAt[ask] = p

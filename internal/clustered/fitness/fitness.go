@@ -24,7 +24,7 @@ type record struct {
 
 func recordOf(sys *actor.System) *record {
 	r, err := actor.Extension(sys, func(*actor.System) (*record, error) { return &record{}, nil })
-	if err != nil { // the actor system has stopped
+	if err != nil { // timed out while another goroutine was creating the extension
 		return &record{}
 	}
 	return r

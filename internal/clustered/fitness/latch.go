@@ -21,7 +21,7 @@ func Latch(cl Node) *actor.Latch {
 		cl.Up().Notify(func() { a.checkAfter(cl, sys.Clock().Now(), 0) })
 		return a, nil
 	})
-	if err != nil { // the actor system has stopped
+	if err != nil { // timed out while another goroutine was creating the extension
 		return &actor.Latch{}
 	}
 	return &a.wasReady

@@ -18,7 +18,9 @@ func needsHistory(e persistence.Event) bool { return e.Seq > 1 && e.Name != pers
 func (p *Projector) advance(ctx context.Context, entity *projected, e persistence.Event) error {
 	if entity.gap.covers(e) {
 		if entity.gap.first == e.Seq && entity.gap.firstChecksum == e.Checksum() {
-			return nil // a retry needs no read, so even a slow store leaves the handler its time
+			// This is a retry of the same event. Skip the read, so that a slow store doesn't use up
+			// the handler's timeout again.
+			return nil
 		}
 		stored, err := entity.cursor.IsStored(ctx, entity.state.Basis)
 		if stored {

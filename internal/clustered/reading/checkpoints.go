@@ -92,7 +92,9 @@ func (c *checkpoints) save(ctx context.Context, persistenceID string, snap persi
 
 func newCipher() (cipher.AEAD, error) {
 	var key [32]byte
-	_, _ = secret.Numbers(0, "").Read(key[:]) // never fails. No run depends on the key, so a simulation needs no seed for it
+	// Read never fails. The key doesn't affect control flow, so it needn't be derived from a
+	// simulation's seed.
+	_, _ = secret.Numbers(0, "").Read(key[:])
 	block, err := aes.NewCipher(key[:])
 	if err != nil {
 		return nil, err

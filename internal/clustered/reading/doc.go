@@ -29,12 +29,11 @@ package reading
 // the application's own code. On a node that doesn't host the type, the cursor's journal is a
 // client that sends queries to the server on a host.
 //
-// Followers share one cached state for each entity, the type view (unrelated to a membership view).
-// One goroutine for each type searches the journal for changed entities, and queues their views for
-// a refresh. A few reader goroutines perform the refreshes and wake the followers. Refresh requests
-// are numbered, so a new follower can wait for a read that began after it joined. followers.mu
-// guards all views and queues, and is released during reads. A view has at most one refresh queued
-// or running.
+// Followers share one cached state for each entity, a followedEntity. One goroutine for each type
+// searches the journal for changed entities, and queues them for a refresh. A few reader goroutines
+// perform the refreshes and wake the followers. Refresh requests are numbered, so a new follower
+// can wait for a read that began after it joined. followers.mu guards all cached states and queues,
+// and is released during reads. An entity has at most one refresh queued or running.
 //
 // A Projector keeps the states of recently seen entities in an LRU cache, and may save evicted
 // states as checkpoints. If an event is unusable, the following states can't be computed, and the

@@ -29,8 +29,8 @@ const (
 type followers struct {
 	of *Type
 
-	mu    sync.Mutex
-	views map[string]*view // cached state of each followed entity, by entity id
+	mu             sync.Mutex
+	cachedEntities map[string]*followedEntity // cached state of each followed entity, by entity id
 	// firstReads queues the entities that haven't been read yet, and updates queues all others. A
 	// first read may replay a long history, so it must not hold up the updates.
 	firstReads, updates readQueue
@@ -40,8 +40,8 @@ type followers struct {
 	stats               Stats // counters; StatsOf fills in Type, Entities and Waiting
 }
 
-// view caches the latest state of one followed entity, for all its followers on this node.
-type view struct {
+// followedEntity caches the latest state of one followed entity, for all its followers on this node.
+type followedEntity struct {
 	id     string
 	cursor states.Cursor // reads the entity; used only by the running refresh
 
@@ -63,8 +63,8 @@ type view struct {
 
 // follower is the state of one loop over [Type.Follow].
 type follower struct {
-	view    *view
-	element *list.Element
+	followedEntity *followedEntity
+	element        *list.Element
 	// request is the number of the refresh request that the follower made when it started. Its
 	// first state must come from a read that began after that request.
 	request uint64
@@ -77,7 +77,9 @@ type follower struct {
 
 // hasNews reports whether a new state is ready to be delivered to f. The caller must hold
 // followers.mu.
-func (f *follower) hasNews() bool { return f.view.served >= f.request && f.view.latest.Seq >= f.minSeq }
+func (f *follower) hasNews() bool {
+	return f.followedEntity.served >= f.request && f.followedEntity.latest.Seq >= f.minSeq
+}
 
 // outage tracks how long reads from the store have been failing without interruption.
 type outage struct {
@@ -120,16 +122,16 @@ func (t *Type) Follow(ctx context.Context, entityID string) iter.Seq2[states.Sta
 
 func (all *followers) add(id string) *follower {
 	all.mu.Lock()
-	v := all.views[id]
+	v := all.cachedEntities[id]
 	if v == nil {
-		v = &view{id: id, err: all.closed}
+		v = &followedEntity{id: id, err: all.closed}
 	}
 	if v.err == nil {
-		all.views[id] = v
+		all.cachedEntities[id] = v
 		all.request(v)
 	}
 	v.joined = v.requested
-	f := &follower{view: v, request: v.requested}
+	f := &follower{followedEntity: v, request: v.requested}
 	f.element = v.followers.PushBack(f)
 	all.stats.Followers++
 	all.unlockAndStart()
@@ -139,7 +141,7 @@ func (all *followers) add(id string) *follower {
 func (all *followers) remove(f *follower) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	v := f.view
+	v := f.followedEntity
 	v.followers.Remove(f.element)
 	all.stats.Followers--
 	if v.followers.Len() == 0 && v.err == nil {
@@ -149,7 +151,7 @@ func (all *followers) remove(f *follower) {
 
 // next waits for a state that the follower hasn't seen.
 func (all *followers) next(ctx context.Context, f *follower) (states.State, error) {
-	for v := f.view; ; {
+	for v := f.followedEntity; ; {
 		all.mu.Lock()
 		state, trouble, err := v.latest, v.outage.cause, cmp.Or(f.err, v.err)
 		isNew, wake := f.hasNews(), &actor.Latch{}
@@ -177,7 +179,7 @@ func (all *followers) next(ctx context.Context, f *follower) (states.State, erro
 // unlockAndStart unlocks all.mu, and starts any goroutines that are now needed to search for
 // changes or to perform queued reads.
 func (all *followers) unlockAndStart() {
-	search := !all.searching && len(all.views) > 0
+	search := !all.searching && len(all.cachedEntities) > 0
 	all.searching = all.searching || search
 	forFirstReads, forUpdates := all.firstReads.addReaders(), all.updates.addReaders()
 	all.mu.Unlock()
@@ -195,25 +197,27 @@ func (all *followers) unlockAndStart() {
 
 // end stops following the entity of v: it cancels any refresh, and makes all followers of v fail
 // with cause. The caller must hold all.mu.
-func (all *followers) end(v *view, cause error) {
+func (all *followers) end(v *followedEntity, cause error) {
 	v.err = cause
-	delete(all.views, v.id)
+	delete(all.cachedEntities, v.id)
 	if v.cancel != nil {
 		v.cancel()
 	}
 	v.wakeFollowers()
 }
 
-// eachView calls visit for each followed entity, in the order of their ids. The caller must hold
+// eachFollowed calls visit for each followed entity, in the order of their ids. The caller must hold
 // all.mu.
-func (all *followers) eachView(visit func(*view)) {
-	for _, id := range slices.Sorted(maps.Keys(all.views)) {
-		visit(all.views[id])
+func (all *followers) eachFollowed(visit func(*followedEntity)) {
+	for _, id := range slices.Sorted(maps.Keys(all.cachedEntities)) {
+		visit(all.cachedEntities[id])
 	}
 }
 
 // endAll makes all current followers fail with cause. The caller must hold all.mu.
-func (all *followers) endAll(cause error) { all.eachView(func(v *view) { all.end(v, cause) }) }
+func (all *followers) endAll(cause error) {
+	all.eachFollowed(func(v *followedEntity) { all.end(v, cause) })
+}
 
 // drain makes every current and future follower fail with cause once it has received its first
 // state. Open streams thus don't delay the node's shutdown, while requests for a single state are
@@ -222,7 +226,7 @@ func (all *followers) drain(cause error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.draining = cause
-	all.eachView(func(v *view) { v.endFollowersFrom(0, cause) })
+	all.eachFollowed(func(v *followedEntity) { v.endFollowersFrom(0, cause) })
 }
 
 // close makes all current and future followers fail with cause.
@@ -235,7 +239,7 @@ func (all *followers) close(cause error) {
 
 // endFollowersFrom fails, with cause, each follower that has already received a state with the
 // sequence number seq or higher.
-func (v *view) endFollowersFrom(seq uint64, cause error) {
+func (v *followedEntity) endFollowersFrom(seq uint64, cause error) {
 	for e := v.followers.Front(); e != nil; e = e.Next() {
 		if f := e.Value.(*follower); f.minSeq > seq {
 			f.err = cause
@@ -244,7 +248,7 @@ func (v *view) endFollowersFrom(seq uint64, cause error) {
 	v.wakeFollowers()
 }
 
-func (v *view) wakeFollowers() {
+func (v *followedEntity) wakeFollowers() {
 	for e := v.followers.Front(); e != nil; e = e.Next() {
 		if f := e.Value.(*follower); f.wake != nil && (v.err != nil || f.err != nil || f.hasNews()) {
 			f.wake.Open()

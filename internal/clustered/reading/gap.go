@@ -110,7 +110,8 @@ func (p *Projector) crossGap(ctx context.Context, entity *projected, e persisten
 // the event e, newest first.
 func (p *Projector) snapshotsWith(ctx context.Context, e persistence.Event) (seqs []uint64, _ error) {
 	stores := &p.of.cfg.Persistence
-	// A later snapshot would include events that the journal has lost.
+	// Ignore snapshots beyond the last stored event, because they include events that the journal
+	// has lost.
 	to, err := stores.Journal.HighestSeq(ctx, e.PersistenceID)
 	if err != nil || stores.Snapshots == nil {
 		return nil, err
@@ -137,7 +138,7 @@ func (p *Projector) lastEventUpTo(ctx context.Context, e persistence.Event, seq 
 		from := seq - min(step, seq-e.Seq) + 1
 		for stored, err := range p.of.cfg.Persistence.Journal.Replay(ctx, e.PersistenceID, from, seq) {
 			switch {
-			case errors.Is(err, persistence.ErrCorrupt): // the unread rest may have changed the state
+			case errors.Is(err, persistence.ErrCorrupt): // the unread events may have changed the state
 				return seq, nil
 			case err != nil:
 				return 0, err

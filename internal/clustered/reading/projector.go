@@ -202,7 +202,7 @@ func (p *Projector) takeBefore(ctx context.Context, id string, e persistence.Eve
 	if isNew {
 		p.copyAndMeasure(entity)
 	}
-	if isRepeated && err == nil { // the event may fail again
+	if isRepeated && err == nil { // if the event fails again, the next retry starts from here
 		p.saveCheckpoint(ctx, id, entity)
 	}
 	return entity, err

@@ -18,7 +18,7 @@ const maxReaders = 8
 // readQueue holds the followed entities whose cached state waits to be refreshed. It is guarded by
 // followers.mu.
 type readQueue struct {
-	due     list.List // each *view that waits for a refresh, at most once
+	due     list.List // each *followedEntity that waits for a refresh, at most once
 	readers int       // number of goroutines that are serving the queue
 }
 
@@ -31,7 +31,7 @@ func (q *readQueue) addReaders() int {
 
 // request schedules a full refresh of v, which also checks that the journal hasn't lost the last
 // event of the cached state. The caller must hold all.mu.
-func (all *followers) request(v *view) {
+func (all *followers) request(v *followedEntity) {
 	all.poll(v)
 	v.thorough = v.requested
 }
@@ -39,14 +39,14 @@ func (all *followers) request(v *view) {
 // poll schedules a cheap refresh of v, which reads events only if the entity's sequence number has
 // changed. It omits the check for lost events, because polls can be frequent, and for a durable
 // state that check reads the whole state. The caller must hold all.mu.
-func (all *followers) poll(v *view) {
+func (all *followers) poll(v *followedEntity) {
 	if v.requested == v.served { // otherwise a refresh is pending, and will repeat itself
 		all.enqueue(v)
 	}
 	v.requested++
 }
 
-func (all *followers) enqueue(v *view) {
+func (all *followers) enqueue(v *followedEntity) {
 	q := &all.updates
 	if v.served == 0 {
 		q = &all.firstReads
@@ -71,11 +71,11 @@ type refresh struct {
 func (all *followers) refreshDue(q *readQueue) {
 	all.mu.Lock()
 	for q.due.Len() > 0 {
-		v := q.due.Remove(q.due.Front()).(*view)
+		v := q.due.Remove(q.due.Front()).(*followedEntity)
 		r := refresh{request: v.requested, isPoll: v.thorough <= v.served, state: v.latest, bytes: v.bytes}
 		ctx, cancel := context.WithCancel(context.Background())
 		v.cancel = cancel
-		all.unlockAndStart() // the previous view may have moved to the other queue
+		all.unlockAndStart() // the previous entity may have moved to the other queue
 		err := all.read(ctx, v, &r)
 		cancel()
 		all.mu.Lock()
@@ -89,7 +89,7 @@ func (all *followers) refreshDue(q *readQueue) {
 }
 
 // read reads the latest state of the entity that v follows, and stores the result in r.
-func (all *followers) read(ctx context.Context, v *view, r *refresh) (err error) {
+func (all *followers) read(ctx context.Context, v *followedEntity, r *refresh) (err error) {
 	defer contain.PanicAs(&err) // Contradicts may call the program's encoders
 	t, known := all.of, r.state
 	if v.cursor == nil {
@@ -113,7 +113,7 @@ func (all *followers) read(ctx context.Context, v *view, r *refresh) (err error)
 
 // publish stores the result of a read in v, and wakes its followers. If err is set, it schedules a
 // retry or fails the followers. The caller must hold all.mu.
-func (all *followers) publish(v *view, r refresh, err error) {
+func (all *followers) publish(v *followedEntity, r refresh, err error) {
 	clock := all.of.sys.Clock()
 	all.stats.Reads++
 	tooLong := v.outage.isTooLong(clock.Now(), err)
@@ -130,7 +130,8 @@ func (all *followers) publish(v *view, r refresh, err error) {
 		return
 	}
 	if r.isLost {
-		// Seq must grow with each state, so these followers can't be given the correct one.
+		// The sequence numbers that a follower receives must increase, so the followers that have
+		// seen the lost state can't be given the corrected one, and fail instead.
 		all.stats.Losses++
 		lost := fmt.Errorf("%w: the journal has lost event %d, as happens in a failover or a restore; follow the entity again",
 			persistence.ErrOffsetAhead, v.latest.Seq)
@@ -147,7 +148,7 @@ func (all *followers) publish(v *view, r refresh, err error) {
 	}
 }
 
-func (all *followers) retry(v *view) {
+func (all *followers) retry(v *followedEntity) {
 	all.mu.Lock()
 	if v.err == nil {
 		all.enqueue(v)

@@ -18,10 +18,10 @@ const (
 	// searchPause is the time between two searches, in which changes accumulate.
 	searchPause = 10 * time.Millisecond
 	// Every followed entity is refreshed periodically, even if no change was found. The period is
-	// sweepEvery, or sweepPerView times the number of entities if that is longer. This detects lost
+	// sweepEvery, or sweepPerEntity times the number of entities if that is longer. This detects lost
 	// events, and changes that the search misses, for example behind a journal wrapper that
 	// rewrites ids.
-	sweepEvery, sweepPerView = 5 * time.Second, 10 * time.Millisecond
+	sweepEvery, sweepPerEntity = 5 * time.Second, 10 * time.Millisecond
 	// Checking for lost events may read a whole state. States of more than largeState bytes are
 	// therefore checked only once in sweepsPerLargeCheck periodic refreshes; the other refreshes
 	// only compare sequence numbers.
@@ -35,8 +35,8 @@ func (all *followers) search() {
 	var position states.Position
 	var failures outage
 	swept := sys.Clock().Now()
-	for views := all.countOrStop(); views > 0; views = all.countOrStop() {
-		changes, err := all.of.changes.AwaitChanges(life, position, min(views*eventsPerRead, maxSearchEvents))
+	for cachedEntities := all.countOrStop(); cachedEntities > 0; cachedEntities = all.countOrStop() {
+		changes, err := all.of.changes.AwaitChanges(life, position, min(cachedEntities*eventsPerRead, maxSearchEvents))
 		if life.Err() != nil {
 			return // a draining node serves only first states, which need no search
 		}
@@ -51,9 +51,9 @@ func (all *followers) search() {
 		case err == nil:
 			position, pause = changes.Next, searchPause
 			all.requestChanged(changes)
-			if now.Sub(swept) >= max(sweepEvery, time.Duration(views)*sweepPerView) {
+			if now.Sub(swept) >= max(sweepEvery, time.Duration(cachedEntities)*sweepPerEntity) {
 				swept = now
-				all.eachView(all.sweep)
+				all.eachFollowed(all.sweep)
 			}
 		}
 		all.unlockAndStart()
@@ -63,7 +63,7 @@ func (all *followers) search() {
 
 // sweep schedules the periodic refresh of v, which happens even if no change was found. The caller
 // must hold all.mu.
-func (all *followers) sweep(v *view) {
+func (all *followers) sweep(v *followedEntity) {
 	v.sweeps++
 	if v.bytes > largeState && v.sweeps%sweepsPerLargeCheck != 0 {
 		all.poll(v)
@@ -80,19 +80,19 @@ func (all *followers) countOrStop() int {
 	if all.of.cfg.Life.Err() != nil {
 		return 0
 	}
-	all.searching = len(all.views) > 0
-	return len(all.views)
+	all.searching = len(all.cachedEntities) > 0
+	return len(all.cachedEntities)
 }
 
 // requestChanged schedules a refresh of each followed entity that changes covers. The caller must
 // hold all.mu.
 func (all *followers) requestChanged(changes states.Changes) {
 	if changes.All {
-		all.eachView(all.poll)
+		all.eachFollowed(all.poll)
 	}
 	prefix := all.of.persistenceID("")
 	for _, id := range changes.IDs {
-		if v := all.views[strings.TrimPrefix(id, prefix)]; v != nil {
+		if v := all.cachedEntities[strings.TrimPrefix(id, prefix)]; v != nil {
 			all.request(v)
 		}
 	}

@@ -29,7 +29,7 @@ func StatsOf(sys *actor.System) (stats []Stats) {
 		all := &t.followers
 		all.mu.Lock()
 		s := all.stats
-		s.Type, s.Entities, s.Waiting = t.cfg.Name, len(all.views), all.firstReads.due.Len()+all.updates.due.Len()
+		s.Type, s.Entities, s.Waiting = t.cfg.Name, len(all.cachedEntities), all.firstReads.due.Len()+all.updates.due.Len()
 		all.mu.Unlock()
 		stats = append(stats, s)
 	}

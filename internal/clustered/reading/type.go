@@ -62,7 +62,7 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 	}
 	running := ending.New()
 	t := &Type{cfg: cfg, sys: sys, running: running}
-	t.followers = followers{of: t, views: map[string]*view{}}
+	t.followers = followers{of: t, cachedEntities: map[string]*followedEntity{}}
 	if cfg.Hosts != nil {
 		c := &client{sys: sys, typeName: cfg.Name, hosts: cfg.Hosts}
 		t.cfg.Persistence.Journal, t.cfg.Persistence.Snapshots, t.changes = c, c, c

@@ -26,10 +26,12 @@ type Kind struct {
 	Adapters *persistence.Adapters
 }
 
-// Declare records the kind of the persistence ids that begin with name and a slash.
+// Declare records k as the description of the states whose persistence ids begin with name and a
+// slash.
 func Declare(sys *actor.System, name string, k Kind) error { return started.Put(sys, name, k) }
 
-// KindOf returns the kind of a persistence id. It fails if the system has stopped.
+// KindOf returns the [Kind] that was declared for the type of persistenceID, or the zero Kind if
+// none was. It fails only if the registry of kinds is unavailable.
 func KindOf(sys *actor.System, persistenceID string) (Kind, error) {
 	kinds, err := started.On[Kind](sys)
 	if err != nil {

@@ -36,7 +36,7 @@ type Board struct {
 // Of returns the [Board] of sys, and creates it on first use.
 func Of(sys *actor.System) *Board {
 	b, err := actor.Extension(sys, func(*actor.System) (*Board, error) { return &Board{}, nil })
-	if err != nil { // the actor system has stopped
+	if err != nil { // timed out while another goroutine was creating the extension
 		return &Board{}
 	}
 	return b
@@ -75,7 +75,7 @@ func (b *Board) Publish(s Set) {
 }
 
 func (b *Board) notify(who actor.PID) {
-	_ = who.Offer(overload.Notice{Msg: b.current, Key: b}, nil) // a drop has been counted
+	_ = who.Offer(overload.Notice{Msg: b.current, Key: b}, nil) // a drop becomes a dead letter
 }
 
 func hasStopped(who actor.PID) bool {

@@ -38,9 +38,9 @@ func (s *Stall) Mark() Mark {
 	return Mark(s.stalls.Load())
 }
 
-// Timeout returns the timeout to pass to [Waiters.Wait], for a queue that saved the mark since. It
-// returns nil, so that the sender doesn't wait, if a wait has timed out since that mark and there
-// has been no progress.
+// Timeout returns the timeout to pass to [Waiters.Wait]. since is the [Mark] that the queue saved
+// when it became non-empty. Timeout returns nil, so that the sender doesn't wait, if a wait has
+// timed out after that moment and there has been no progress since.
 func (s *Stall) Timeout(since Mark) After {
 	if s == nil || since != s.Mark() && s.at.Load() == s.progress()+1 {
 		return nil

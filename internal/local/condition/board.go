@@ -19,7 +19,7 @@ const (
 	LeaseStoreDown    Kind = iota // a lease's store is failing; keyed by lease name
 	DataStoreDown                 // the store of distributed data is failing; keyed by its name
 	SingletonMissing              // a singleton isn't running; keyed by its name
-	ReminderStoreDown             // the store of reminders is failing; keyed by their name
+	ReminderStoreDown             // a reminder store is failing; keyed by the name of its reminder service
 	RouterEmpty                   // a cluster router has no routees; keyed by its name
 	DeliveryStalled               // reliable delivery is stuck; keyed by the producer's path
 	FeedSourceDown                // a feed can't read its source; keyed by feed name
@@ -28,7 +28,7 @@ const (
 	ComponentAbsent               // a component is missing; keyed by its kind and name
 	WorkersFailing                // no worker of a pool can start; keyed by the workers' name
 	EntitiesNeverIdle             // entities have no idle moment; keyed by entity type
-	RemindersFailing              // reminders keep failing; keyed by their name
+	RemindersFailing              // reminders keep failing; keyed by the name of their service
 	kinds
 )
 
@@ -52,7 +52,7 @@ type Board struct {
 // Of returns the board of a system.
 func Of(sys *actor.System) *Board {
 	b, err := actor.Extension(sys, func(*actor.System) (*Board, error) { return &Board{clock: sys.Clock()}, nil })
-	if err != nil { // another goroutine is stalled in the function above
+	if err != nil { // timed out while another goroutine was creating the extension
 		return &Board{clock: sys.Clock()}
 	}
 	return b

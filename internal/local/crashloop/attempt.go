@@ -23,7 +23,8 @@ type Attempt struct {
 	unansweredAt time.Time
 }
 
-// Announced returns a latch that opens when the work may begin.
+// Announced returns a latch that opens when the work may begin: other members have acknowledged the
+// announcement of the attempt, or the wait for them has timed out.
 func (a *Attempt) Announced() *actor.Latch { return a.announced }
 
 // WasBlamed reports whether the item was in progress at an earlier crash.
@@ -41,8 +42,8 @@ func (a *Attempt) End() {
 }
 
 // Unanswered records that the attempt has sent a request to another member and received no reply.
-// If any member fails before the next attempt, the item is blamed for that crash, and its retry is
-// delayed. a may be nil.
+// The item is blamed for a crash, which delays its retry, if any member has failed since the
+// attempt began, or fails within unansweredFor and before the next attempt. a may be nil.
 func (a *Attempt) Unanswered() {
 	if a == nil {
 		return

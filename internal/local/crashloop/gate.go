@@ -23,7 +23,7 @@ type Gate struct {
 	waited time.Duration // time spent waiting for announcements since a member failed
 
 	attempt    *Attempt // attempt for the current batch; nil if it isn't announced
-	admitted   int      // number of items that may still pass without a new check
+	allowed    int      // number of items that may still pass without a new check
 	announcing bool     // whether the current batch is still being announced
 	delay      *Delay
 	timer      actor.Timer // timer that calls wake when an item's delay has passed
@@ -37,11 +37,12 @@ func (g *Guard) NewGate(next func() (b Batch, repeated bool), wake func()) Gate 
 
 // Pass reports whether the next item may be handled now. If so, the caller calls [Gate.Done]
 // afterwards.
-func (g *Gate) Pass() bool { return !g.guard.Active() || g.admit() }
+func (g *Gate) Pass() bool { return !g.guard.Active() || g.checkBatch() }
 
-func (g *Gate) admit() bool {
-	// A broker or a producer can pass work on before this node has noticed the crash of the former
-	// owner. So the blame may have arrived only during the announcement.
+func (g *Gate) checkBatch() bool {
+	// Check the item again once it has been announced. A broker or a producer can reassign work
+	// before this node has noticed the former owner's crash, so the item may have been blamed for
+	// that crash only during the announcement.
 	if g.announcing && g.attempt.Announced().IsOpen() {
 		g.announcing = false
 		g.waited += g.guard.sys.Clock().Now().Sub(g.attempt.at)
@@ -49,7 +50,7 @@ func (g *Gate) admit() bool {
 			g.Reset()
 		}
 	}
-	if g.admitted > 0 {
+	if g.allowed > 0 {
 		return !g.announcing
 	}
 	g.Reset()
@@ -57,7 +58,7 @@ func (g *Gate) admit() bool {
 		g.fault, g.waited = fault, 0
 	}
 	batch, repeated := g.next()
-	g.admitted, g.attempt, g.delay = g.guard.Admit(batch, repeated && (g.waited < waitBudget || g.guard.SeveralCrashes()))
+	g.allowed, g.attempt, g.delay = g.guard.Admit(batch, repeated && (g.waited < waitBudget || g.guard.SeveralCrashes()))
 	switch {
 	case g.delay != nil:
 		clock := g.guard.sys.Clock()
@@ -72,9 +73,9 @@ func (g *Gate) admit() bool {
 
 // Done records that an item has been handled without crashing the node.
 func (g *Gate) Done() {
-	if g.admitted > 1 {
-		g.admitted--
-	} else if g.admitted == 1 {
+	if g.allowed > 1 {
+		g.allowed--
+	} else if g.allowed == 1 {
 		g.Reset()
 	}
 }
@@ -86,11 +87,12 @@ func (g *Gate) RenewBudget() { g.waited = 0 }
 // Delay returns why the next item is delayed, or nil.
 func (g *Gate) Delay() *Delay { return g.delay }
 
-// Reset forgets the waiting items, because the stream ends or starts over.
+// Reset ends the current attempt and forgets the waiting items. Call it when the stream ends or
+// starts over.
 func (g *Gate) Reset() {
 	g.attempt.End()
 	if g.timer != nil {
 		g.timer.Stop()
 	}
-	g.attempt, g.admitted, g.announcing, g.delay, g.timer = nil, 0, false, nil, nil
+	g.attempt, g.allowed, g.announcing, g.delay, g.timer = nil, 0, false, nil, nil
 }

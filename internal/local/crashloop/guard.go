@@ -54,7 +54,7 @@ type (
 // Of returns the guard of a system.
 func Of(sys *actor.System) *Guard {
 	g, err := actor.Extension(sys, func(*actor.System) (*Guard, error) { return &Guard{sys: sys}, nil })
-	if err != nil { // the system has stopped
+	if err != nil { // timed out while another goroutine was creating the extension
 		return &Guard{sys: sys}
 	}
 	return g
@@ -64,21 +64,22 @@ func Of(sys *actor.System) *Guard {
 // they spend time on describing an item.
 func (g *Guard) Active() bool { return g.active.Load() }
 
-// OnAlert reports whether a member is silent or has crashed recently.
+// OnAlert reports whether a member is suspected or has crashed recently. Work that may have been
+// taken over from that member must then be announced before it is attempted.
 func (g *Guard) OnAlert() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.ledger.onAlert(g.sys.Clock().Now())
 }
 
-// SeveralCrashes reports whether more than one member has crashed recently or is silent.
+// SeveralCrashes reports whether more than one member has crashed recently or is suspected.
 func (g *Guard) SeveralCrashes() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.ledger.lostMembers(g.sys.Clock().Now()) > 1
 }
 
-// LastFault returns when a member last fell silent or was found to have crashed.
+// LastFault returns when a member last became suspected or was found to have crashed.
 func (g *Guard) LastFault() time.Time {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -95,7 +96,8 @@ func (g *Guard) Check(item Item) *Delay {
 		g.mu.Unlock()
 		return nil
 	}
-	// Another node has logged the delay if only the difference between the nodes' timers remains.
+	// Don't log a very short remaining delay. Another node has already logged the delay and waited
+	// for it, and only the difference between the nodes' timers is left.
 	found, isRemainder := *b, b.Until.Sub(now) < g.ledger.firstDelay/20
 	b.logged = true
 	g.mu.Unlock()

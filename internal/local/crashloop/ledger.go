@@ -189,8 +189,9 @@ func (l *ledger) record(now time.Time, c change) {
 			return
 		}
 	case c.Strikes <= old.strikes:
-		// This is an echo of a known crash, unless a new delay begins after the old one has passed.
-		// That happens if the crashed node hadn't heard of the earlier strikes.
+		// Another member is reporting a known crash, unless a new delay begins after the old one
+		// has passed. A new crash can have such a low count if the crashed node didn't know of the
+		// item's earlier crashes.
 		if c.Wait <= 0 || now.Before(old.Until) {
 			return
 		}
@@ -210,7 +211,8 @@ func (l *ledger) blameOf(item Item) *blame {
 // received applies the report of another member.
 func (l *ledger) received(now time.Time, from membership.Node, r report) {
 	m := l.members[from]
-	// A lost report may have ended attempts. Forgetting all of them never blames a finished item.
+	// If a report was lost, some of the member's attempts may have ended. Forget all of them, so
+	// that a finished item is never blamed for a crash.
 	if m == nil || r.Previous != m.seq {
 		m = &announcements{open: map[string]change{}}
 		l.members[from] = m
@@ -242,7 +244,8 @@ func (l *ledger) allBlamed(now time.Time) (all []change) {
 	return all
 }
 
-// expire forgets the items that have caused no further crash.
+// expire forgets the items that were blamed for a crash, once their delay has been over for
+// blameFor.
 func (l *ledger) expire(now time.Time) {
 	maps.DeleteFunc(l.blamed, func(_ string, b *blame) bool { return now.Sub(b.Until) >= blameFor })
 }

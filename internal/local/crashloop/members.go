@@ -41,7 +41,8 @@ func (g *Guard) MembersChanged(v membership.View, events []membership.Event) {
 	g.updateSilent()
 }
 
-// crashedMember returns the member that an event reports as gone without an orderly exit.
+// crashedMember returns the member that e concerns, and reports whether e shows that it was downed
+// or removed without leaving gracefully. before is the view before the event.
 func crashedMember(e membership.Event, before membership.View) (_ membership.Node, crashed bool) {
 	switch e := e.(type) {
 	case membership.MemberDowned:
@@ -79,7 +80,8 @@ func (g *Guard) updateSilent() {
 func (g *Guard) updateActive() bool {
 	active := g.ledger.onAlert(g.sys.Clock().Now()) || len(g.ledger.blamed) > 0
 	g.active.Store(active)
-	// What is still in progress after the alert mustn't be blamed for some later, single crash.
+	// The guard is no longer active, so close the remaining attempts. Otherwise a later, unrelated
+	// crash would be blamed on them.
 	for !active && g.byAge.Len() > 0 {
 		g.end(g.byAge.Front().Value.(*Attempt))
 	}

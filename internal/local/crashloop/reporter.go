@@ -175,7 +175,9 @@ func (r *reporter) reachable(v membership.View, silent []membership.Node) (membe
 			r.links[m.Node] = &link{}
 		}
 		if slices.Contains(silent, m.Node) {
-			r.links[m.Node].current = false // it may have lost reports, so it gets everything when it answers again
+			// The member may lose reports while it is suspected, so send it the full state when it
+			// answers again.
+			r.links[m.Node].current = false
 		} else {
 			members = append(members, m)
 		}
@@ -199,7 +201,8 @@ func (r *reporter) sendTo(ctx *actor.Context, n membership.Node, m report, chang
 			return
 		}
 	}
-	// A member that still owes an earlier receipt is slow, and might hold up every round.
+	// Don't wait for a member that hasn't acknowledged an earlier report. It is slow, and might
+	// delay every announcement.
 	if r.round == nil || isPending(l.receipt) {
 		return
 	}
@@ -213,7 +216,8 @@ func (r *reporter) sendTo(ctx *actor.Context, n membership.Node, m report, chang
 	})
 }
 
-// endRound lets the announced attempts begin, and sends what has changed meanwhile.
+// endRound stops waiting for acknowledgements, which lets the announced attempts begin. It then
+// triggers a report of the changes that have accumulated in the meantime.
 func (r *reporter) endRound(ctx *actor.Context) {
 	if r.round == nil {
 		return

@@ -25,7 +25,7 @@ type watch struct {
 
 func watchOf(sys *actor.System) *watch {
 	w, err := actor.Extension(sys, func(*actor.System) (*watch, error) { return &watch{}, nil })
-	if err != nil { // another goroutine is stalled in the function above
+	if err != nil { // timed out while another goroutine was creating the extension
 		return &watch{}
 	}
 	return w

@@ -18,7 +18,7 @@ type Replicator interface {
 	Forward(key Key, ref actor.PID, add bool)
 	// Relay returns the message that carries a publication to another node.
 	Relay(key string, msg any) any
-	// Announce opens done when the reachable members know that this node has subscribers of a topic.
+	// Announce opens done once all reachable members know that this node has subscribers of topic.
 	Announce(topic Key, done *actor.Latch)
 	// Waiting returns the reason why the registrations of other nodes haven't arrived yet.
 	Waiting() error
@@ -104,7 +104,8 @@ type replication struct {
 	woken      bool                  // whether the replicator has been notified of the changes
 }
 
-// wake reports whether the replicator has to be woken.
+// wake reports whether the caller must notify the replicator of new changes. It returns true only
+// once until the changes are taken.
 func (r *replication) wake() bool {
 	if r.woken || len(r.changes) == 0 {
 		return false

@@ -39,7 +39,8 @@ type work struct {
 	woken    bool // whether a workDue message is pending
 }
 
-// wake reports whether the receptionist has to be woken.
+// wake reports whether the caller must send workDue to the receptionist, because there are pending
+// tasks and no such message is on its way. It then records the message as sent.
 func (w *work) wake() bool {
 	if w.woken || w.watches.size+len(w.notices) == 0 && (w.outdated.size == 0 || w.timerSet) {
 		return false

@@ -40,7 +40,9 @@ func (d *Directory) newHeld() *forward.Queue[delivery] {
 			m.finish(reason)
 			return &actor.DeadLetterError{Reason: reason}
 		},
-		Resume: func() { d.receptionist.Load().Tell(releaseDue{}) }, // the target blocks, which a timer must not do
+		// Resume in the receptionist's turn, because sending the messages may block, which a timer
+		// callback must not do.
+		Resume: func() { d.receptionist.Load().Tell(releaseDue{}) },
 	})
 }
 
@@ -207,8 +209,8 @@ func (d *Directory) awaitSynchronized(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", cmp.Or(err, actor.ErrTimeout), why)
 }
 
-// WhyStarting returns why the entries of other nodes are still unknown, or nil if nothing waits for
-// them.
+// WhyStarting returns the reason why the registrations of other nodes haven't arrived yet. It
+// returns nil if they have, or if the directory isn't replicated.
 func (d *Directory) WhyStarting() error {
 	d.mu.Lock()
 	active, ended, replicator := d.startup.active, d.startup.ended, d.replication.replicator

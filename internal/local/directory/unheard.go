@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// unheard counts the publications to topics without subscribers. They are normal, as when nobody
-// watches a live view, so the system doesn't count them as lost.
+// unheard counts the publications to topics without subscribers. Such publications are normal, for
+// example updates for a page that nobody has open, so the system doesn't count them as lost.
 type unheard struct {
 	count atomic.Uint64
 	to    actor.PID // recipient named in the DeadLetter events of such publications

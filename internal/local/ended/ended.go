@@ -21,7 +21,7 @@ type Set struct {
 // Of returns the set of nodes that sys knows to be dead.
 func Of(sys *actor.System) *Set {
 	s, err := actor.Extension(sys, func(*actor.System) (*Set, error) { return &Set{}, nil })
-	if err != nil { // the system has stopped
+	if err != nil { // timed out while another goroutine was creating the extension
 		return &Set{}
 	}
 	return s

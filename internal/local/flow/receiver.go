@@ -22,7 +22,7 @@ type batchInfo struct {
 }
 
 func batchInfoOf(f *Frame) batchInfo {
-	bytes := uint64(len(f.Body)) // Size is only the sender's claim
+	bytes := uint64(len(f.Body)) // don't trust Size, which the sender has set
 	return batchInfo{Window{f.Count, max(min(f.Size, bytes), bytes/maxExpansion)}, f.WantsCredit}
 }
 

@@ -129,5 +129,6 @@ func (s *Sender) retransmit(sent uint64, out *Effects) error {
 	return nil
 }
 
-// smallBatch is the size in bytes below which a batch fits into a frame of remoting, by default.
+// smallBatch is the size in bytes below which a lost batch is resent without backoff. With the
+// default settings, such a batch fits into one frame of remoting.
 const smallBatch = 128 << 10

@@ -9,9 +9,9 @@ const (
 	SilenceTicks = 30
 	// idleTicks is the number of ticks between a sender's probes while no batch is outstanding.
 	idleTicks = 5
-	// restTicks is the number of ticks without a frame after which a side of a stream may become
+	// dormantAfterTicks is the number of ticks without a frame after which a side of a stream may become
 	// dormant. It exceeds idleTicks, so a receiver stays awake while its sender keeps probing.
-	restTicks = idleTicks + 2
+	dormantAfterTicks = idleTicks + 2
 	// closeTicks is how many times an unacknowledged Close frame is resent, once per tick.
 	closeTicks = 5
 )
@@ -67,8 +67,8 @@ type Effects struct {
 	// Ended or later.
 	Stop bool
 	// Dormant is set, only after a Tick, when this side of the stream becomes dormant: it needs no
-	// ticks until its next other input. The caller must monitor the peer's node until a frame
-	// arrives.
+	// more ticks until it receives another kind of input. Until a frame arrives, the caller must
+	// detect a failure of the peer's node itself, with a [Pulse].
 	Dormant bool
 }
 
@@ -93,9 +93,9 @@ type session struct {
 }
 
 // step handles the part of in that is common to both sides, and reports whether the Sender or
-// Receiver must handle in too. mayRest is true if that side has nothing to retransmit or probe for,
+// Receiver must handle in too. mayBeDormant is true if that side has nothing to retransmit or probe for,
 // so that it could become dormant.
-func (s *session) step(in *Input, mayRest bool, out *Effects) bool {
+func (s *session) step(in *Input, mayBeDormant bool, out *Effects) bool {
 	switch {
 	case s.phase == stopped:
 	case s.phase == closing:
@@ -120,14 +120,14 @@ func (s *session) step(in *Input, mayRest bool, out *Effects) bool {
 	case in.Kind == Leave:
 		s.close(in.Err, out)
 	// Silence was expected until now, so restart the timeout.
-	case in.Kind == Produce && s.supervised && mayRest:
+	case in.Kind == Produce && s.supervised && mayBeDormant:
 		s.ticks = 0
 		return true
 	case in.Kind != Tick:
 		return true
-	case s.phase == open && s.supervised && mayRest:
+	case s.phase == open && s.supervised && mayBeDormant:
 		s.ticks++
-		if s.ticks >= restTicks {
+		if s.ticks >= dormantAfterTicks {
 			s.ticks, out.Dormant = 0, true
 		}
 	case s.phase != waiting:

@@ -66,7 +66,7 @@ type Config[T Message] struct {
 	Gauges *Gauges
 }
 
-// Capacity enforces a capacity limit that several queues share. A queue holds its lock while it calls
+// Capacity enforces a size limit that several queues share. A queue holds its lock while it calls
 // the methods.
 type Capacity[T Message] interface {
 	// Reserve reserves capacity for m in a queue that already holds length messages. If there is

@@ -235,10 +235,10 @@ func (q *Queue[T]) wake(after *effects[T]) {
 
 // effects collects the actions that a queue operation must postpone until it has released the lock.
 type effects[T Message] struct {
-	drops   []drop[T]
-	latches []*actor.Latch
-	pause   uint64       // id of the interrupted flush to resume later; 0 if none
-	room    *actor.Latch // latch to wait for before resuming the flush; may be nil
+	drops        []drop[T]
+	latches      []*actor.Latch
+	pause        uint64       // id of the interrupted flush to resume later; 0 if none
+	freeCapacity *actor.Latch // latch to wait for before resuming the flush; may be nil
 }
 
 type drop[T Message] struct {
@@ -248,7 +248,7 @@ type drop[T Message] struct {
 
 func (q *Queue[T]) carryOut(after *effects[T]) {
 	if after.pause != 0 {
-		q.resumeAfter(after.room, after.pause)
+		q.resumeAfter(after.freeCapacity, after.pause)
 	}
 	for _, d := range after.drops {
 		_ = q.cfg.Drop(d.m, d.reason) // the sender's call has returned, so nobody wants the error

@@ -84,7 +84,7 @@ func (q *Queue[T]) run(evenIfPaced bool) (resumes bool) {
 		return false
 	}
 	q.flush.running = true
-	q.waitsForRoom.Store(false)
+	q.waitsForCapacity.Store(false)
 	s := step[T]{target: q.target, m: q.entries[0].m, budget: max(minFlush, flushFactor*len(q.entries))}
 	q.mu.Unlock()
 	defer func() {
@@ -150,27 +150,27 @@ func (q *Queue[T]) settle(s *step[T], retry *actor.Latch, err error) (resumes bo
 	return more
 }
 
-// pause interrupts the flush, and arranges for Config.Resume to be called when the latch room
-// opens, or promptly if room is nil.
-func (q *Queue[T]) pause(room *actor.Latch, after *effects[T]) {
+// pause interrupts the flush, and arranges for Config.Resume to be called when the latch
+// freeCapacity opens, or promptly if that latch is nil.
+func (q *Queue[T]) pause(freeCapacity *actor.Latch, after *effects[T]) {
 	if !q.flush.paced { // senders that blocked or gave up while the queue was holding must retry
 		q.wake(after)
 	}
 	q.setPaced(true)
-	q.waitsForRoom.Store(true)
+	q.waitsForCapacity.Store(true)
 	q.flush.pauses++
-	after.pause, after.room = q.flush.pauses, room
+	after.pause, after.freeCapacity = q.flush.pauses, freeCapacity
 }
 
-// resumeAfter resumes the flush once the latch room has opened, or promptly if room is nil. It goes
-// through a timer, because the goroutine that opens the latch may hold a lock or be a connection's
-// writer.
-func (q *Queue[T]) resumeAfter(room *actor.Latch, pause uint64) {
+// resumeAfter resumes the flush once the latch freeCapacity has opened, or promptly if that latch
+// is nil. It uses a timer, because the goroutine that opens the latch may hold a lock or be a
+// connection's writer.
+func (q *Queue[T]) resumeAfter(freeCapacity *actor.Latch, pause uint64) {
 	soon := func() { q.cfg.System.Clock().AfterFunc(0, func() { q.resume(pause) }) }
-	if room == nil {
+	if freeCapacity == nil {
 		soon()
 	} else {
-		room.Notify(soon)
+		freeCapacity.Notify(soon)
 	}
 }
 
@@ -194,7 +194,7 @@ func (q *Queue[T]) setPaced(paced bool) {
 		q.cfg.Gauges.Paced.Add(1)
 	default:
 		q.cfg.Gauges.Paced.Add(-1)
-		q.waitsForRoom.Store(false)
+		q.waitsForCapacity.Store(false)
 	}
 	q.flush.paced = paced
 }
@@ -202,7 +202,7 @@ func (q *Queue[T]) setPaced(paced bool) {
 // flushProgress returns a counter that grows as long as the queue is forwarding messages. It also
 // grows while the queue waits for a full connection, because that wait has its own timeout.
 func (q *Queue[T]) flushProgress() uint64 {
-	if q.waitsForRoom.Load() {
+	if q.waitsForCapacity.Load() {
 		return q.moved.Add(1)
 	}
 	return q.moved.Load()

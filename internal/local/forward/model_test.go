@@ -14,8 +14,8 @@ import (
 
 // way is what a target does with the next messages.
 type way struct {
-	room    int  // how many messages it takes before it is full
-	unknown bool // it answers with ErrHold
+	freeCapacity int  // how many messages it takes before it is full
+	unknown      bool // it answers with ErrHold
 }
 
 // model is the specification of a queue that one goroutine uses.
@@ -40,10 +40,10 @@ const (
 
 func (m *model) send(it item, patient bool) outcome {
 	if m.open && len(m.waiting) == 0 && !m.way.unknown {
-		if m.way.room == 0 {
+		if m.way.freeCapacity == 0 {
 			return handedBack
 		}
-		m.way.room--
+		m.way.freeCapacity--
 		m.forwarded = append(m.forwarded, it.n)
 		return accepted
 	}
@@ -94,11 +94,11 @@ func (m *model) flush() {
 		switch {
 		case m.way.unknown:
 			m.open = false
-		case m.way.room == 0:
+		case m.way.freeCapacity == 0:
 			m.paced = true
 			return
 		default:
-			m.way.room--
+			m.way.freeCapacity--
 			m.forwarded = append(m.forwarded, m.waiting[0].n)
 			m.waiting, m.inherited = m.waiting[1:], max(0, m.inherited-1)
 		}
@@ -203,11 +203,11 @@ func (c *comparison) step() {
 
 // changeWay gives the target room. A queue that waits for the room continues by itself.
 func (c *comparison) changeWay() {
-	c.model.way = way{room: c.random.IntN(12), unknown: c.random.IntN(6) == 0}
+	c.model.way = way{freeCapacity: c.random.IntN(12), unknown: c.random.IntN(6) == 0}
 	c.setWay(c.model.way)
 	c.queue.Flush()
 	c.model.flush()
-	c.model.way.room += c.random.IntN(3)
+	c.model.way.freeCapacity += c.random.IntN(3)
 	c.setWay(c.model.way)
 	if c.model.paced {
 		c.model.flush()

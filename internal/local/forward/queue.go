@@ -21,10 +21,10 @@ type Queue[T Message] struct {
 	// queue is forwarding and empty.
 	direct atomic.Pointer[Target[T]]
 	length atomic.Int64
-	// moved is the queue's progress counter. It and waitsForRoom are atomic because the timer of
+	// moved is the queue's progress counter. It and waitsForCapacity are atomic because the timer of
 	// blocked senders reads them without the lock.
-	moved        atomic.Uint64
-	waitsForRoom atomic.Bool
+	moved            atomic.Uint64
+	waitsForCapacity atomic.Bool
 
 	mu        sync.Mutex
 	target    *Target[T] // receiver of forwarded messages; nil while not forwarding
@@ -103,9 +103,11 @@ func (q *Queue[T]) Pass(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	return retry, err
 }
 
-// Push appends m without forwarding it. If the queue is full and mayBlock is set, Push returns a
-// latch; the caller keeps m and tries again when the latch opens. If mayBlock is false or the queue
-// has stalled, a message that doesn't fit is dropped.
+// Push appends m without forwarding it. If mayBlock is set and the queue is full, has reached
+// Config.BlockThreshold or is waiting for a full connection, Push returns a latch; the caller keeps
+// m and tries again when the latch opens. If mayBlock is false or the queue has stalled, a message
+// that doesn't fit is dropped. With Config.Evict, a queue that has reached Config.Max drops its
+// oldest message instead.
 func (q *Queue[T]) Push(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	retry, reason, fits := q.TryPush(m, mayBlock)
 	switch {

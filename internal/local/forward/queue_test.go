@@ -87,10 +87,10 @@ func (f *fixture) target(it item, _ bool) (*actor.Latch, error) {
 	switch {
 	case f.way.unknown:
 		return nil, forward.ErrHold
-	case f.way.room == 0:
+	case f.way.freeCapacity == 0:
 		return f.full, actor.ErrBackpressure
 	}
-	f.way.room--
+	f.way.freeCapacity--
 	f.forwarded = append(f.forwarded, it.n)
 	return nil, nil
 }
@@ -126,7 +126,7 @@ func TestAStalledQueueDelaysSendersOnce(t *testing.T) {
 	require.Nil(t, retry)
 	require.ErrorIs(t, err, actor.ErrDeadLetter)
 
-	f.way.room = 2
+	f.way.freeCapacity = 2
 	q.Open(f.target)
 	q.Hold()
 	f.fill(2)
@@ -162,7 +162,7 @@ func TestSendersWaitForAFullConnectionWithoutALimit(t *testing.T) {
 	retry, _ := q.Send(item{n: 2}, true)
 	f.clock.Advance(time.Minute)
 	require.False(t, retry.IsOpen())
-	f.setWay(way{room: 2})
+	f.setWay(way{freeCapacity: 2})
 	require.True(t, retry.IsOpen())
 	require.Equal(t, []int{0, 1}, f.forwarded)
 }
@@ -226,7 +226,7 @@ func TestATargetThatEndsItsGoroutineLosesOneMessage(t *testing.T) {
 	f := newFixture(t)
 	q := f.renew(forward.Config[item]{Max: 10})
 	f.fill(3)
-	f.way.room = 3
+	f.way.freeCapacity = 3
 	var done sync.WaitGroup
 	done.Go(func() {
 		q.Open(func(it item, queued bool) (*actor.Latch, error) {

@@ -10,7 +10,8 @@ type journalID string
 // Set records id as the id of the journal that stores the entity type named kind. Call it before
 // sharding starts for that type.
 func Set(sys *actor.System, kind, id string) {
-	_ = started.Put(sys, kind, journalID(id)) // fails only if the system has stopped
+	// Ignore the error, which occurs only if the wait for the registry's creation times out.
+	_ = started.Put(sys, kind, journalID(id))
 }
 
 // Of returns the id of the journal that stores the entity type named kind, or "" if it is unknown.

@@ -42,8 +42,8 @@ func (c Choice) SpillOrWait(clock actor.Clock, full *actor.Latch) (retry *actor.
 	if sent {
 		return nil, err
 	}
-	anyRoom := &actor.Latch{}
-	open := func() { anyRoom.Open() }
+	anyFree := &actor.Latch{}
+	open := func() { anyFree.Open() }
 	for _, l := range latches {
 		if l != nil {
 			l.Notify(open)
@@ -52,7 +52,7 @@ func (c Choice) SpillOrWait(clock actor.Clock, full *actor.Latch) (retry *actor.
 	if slices.Contains(latches, nil) {
 		clock.AfterFunc(recheckAfter, open)
 	}
-	return anyRoom, actor.ErrBackpressure
+	return anyFree, actor.ErrBackpressure
 }
 
 // spill tries the receivers until one accepts the message. For each that doesn't, it calls skipped

@@ -46,7 +46,8 @@ type Item struct {
 type Batch struct {
 	overload.Paced // a feed sends an entity only one batch at a time
 
-	// Log identifies one partition as read by one feed.
+	// Log identifies the ordered source of the items: one partition as read by one feed, or the
+	// durable messages of one courier.
 	Log   string
 	Items []Item
 

@@ -161,7 +161,8 @@ func (r *run) expire() {
 	r.expired = true
 }
 
-// end makes the run ignore further answers. The caller holds the lock.
+// end marks the batch as finished, so that further replies from the entity are ignored. The caller
+// must hold Inlet.mu.
 func (r *run) end() {
 	r.ended = true
 	if r.cursor.current == r {
@@ -235,7 +236,8 @@ func (s *Step) Message() any {
 	return actor.WithTrace(item.Msg, item.Trace)
 }
 
-// Origin returns the record's log and position.
+// Origin returns the name of the record's source, such as a feed partition, and the record's
+// position in that source.
 func (s *Step) Origin() (log string, at Position) { return s.run.cursor.log, s.run.items[s.index].At }
 
 // Send receives the entity's reply to the record. An actor.Failure ends the batch, and any other

@@ -31,7 +31,8 @@ type List func(ctx context.Context, entity string) ([]Entry, error)
 
 // Set registers list as the function that lists reminders for the entity type named kind.
 func Set(sys *actor.System, kind string, list List) {
-	_ = started.Put(sys, kind, list) // fails only if the system has stopped
+	// Ignore the error, which occurs only if the wait for the registry's creation times out.
+	_ = started.Put(sys, kind, list)
 }
 
 // Of returns the function that lists reminders for the entity type named kind, or nil if the system

@@ -50,7 +50,7 @@ type Tally struct {
 // Of returns the tally of a system.
 func Of(sys *actor.System) *Tally {
 	t, err := actor.Extension(sys, func(*actor.System) (*Tally, error) { return newTally(), nil })
-	if err != nil { // the system has stopped
+	if err != nil { // timed out while another goroutine was creating the extension
 		return newTally()
 	}
 	return t

@@ -9,7 +9,7 @@ type builtInSingleton struct{}
 // coordinator. The routine start of such a singleton is logged only at debug level. Call
 // MarkBuiltIn before starting the singleton.
 func MarkBuiltIn(sys *actor.System, singleton string) {
-	// Put fails only if the system has stopped, and then the singleton can't start either.
+	// If Put fails, the singleton's start is merely logged at a higher level.
 	_ = Put(sys, singleton, builtInSingleton{})
 }
 

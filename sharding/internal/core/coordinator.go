@@ -86,8 +86,8 @@ type Coordinator struct {
 	hosts      []Host  // cached list of the hosts that may be granted shards
 	hostPeers  []*peer // hostPeers[i] is the region of the candidate host hosts[i]
 	hostsStale bool
-	// used limits balancing to the shards with lower numbers, because the others have no entities.
-	// If it is 0, all shards count.
+	// used is the number of shards that have entities. Balancing ignores the shards numbered used
+	// and above. If used is 0, all shards count.
 	used uint32
 	// coldStart is set for a short time after the coordinator becomes active, if no shard had a
 	// host. Hosts that haven't been ready yet are then granted shards like the others.
@@ -111,8 +111,9 @@ type Coordinator struct {
 	handOffID uint64
 	unplaced  []uint32  // shards that wait for a host
 	grants    []pending // grants that may be unconfirmed, sorted by their resend time
-	// staleClaims lists the shards that regions still host under a superseded grant, and must stop.
-	staleClaims []staleClaim
+	// staleGrants lists the superseded grants under which regions still host shards. Those regions
+	// are told to stop the shards.
+	staleGrants []staleGrant
 	stuck       map[uint32]stuck
 	round       map[uint32]bool // shards that have moved in this round of rebalancing
 	inRound     bool
@@ -128,7 +129,7 @@ type Coordinator struct {
 	queryAt       time.Time
 	rebalanceAt   time.Time
 	unregistered  []Node // hosts that hadn't registered at the previous rebalance check
-	staleClaimsAt time.Time
+	staleGrantsAt time.Time
 	warnAt        time.Time
 
 	effects []Effect
@@ -166,7 +167,7 @@ func (c *Coordinator) warn(n Node, shard int, format string, args ...any) {
 	c.do(Note{Warn: true, Node: n, Shard: shard, Text: fmt.Sprintf(format, args...)})
 }
 
-func (c *Coordinator) head() Head {
+func (c *Coordinator) header() Head {
 	c.seq++
 	return Head{From: c.Self, Term: c.Term, Seq: c.seq}
 }
@@ -201,7 +202,7 @@ func (c *Coordinator) Members(now time.Time, members *roster.Roster, unreachable
 		}
 	}
 	removed := func(n Node) bool { return c.roster.Status(n) == membership.Removed }
-	c.staleClaims = slices.DeleteFunc(c.staleClaims, func(l staleClaim) bool { return removed(l.node) })
+	c.staleGrants = slices.DeleteFunc(c.staleGrants, func(l staleGrant) bool { return removed(l.node) })
 	for n := range c.absent { //det:ok what is deleted doesn't depend on the order
 		if removed(n) {
 			delete(c.absent, n)
@@ -351,7 +352,7 @@ func (c *Coordinator) query(nodes []Node) {
 // register, unless it already has.
 func (c *Coordinator) Found(n Node) {
 	if p := c.peers[n]; (p == nil || !p.registered) && !c.ended() && !dead(c.roster.Status(n)) {
-		c.do(Send{To: n, Msg: Query{c.head()}})
+		c.do(Send{To: n, Msg: Query{c.header()}})
 	}
 }
 
@@ -400,7 +401,7 @@ func (c *Coordinator) Receive(now time.Time, msg any) {
 	if c.ended() {
 		return
 	}
-	h, ok := headOf(msg)
+	h, ok := headerOf(msg)
 	if !ok {
 		return
 	}
@@ -411,7 +412,7 @@ func (c *Coordinator) Receive(now time.Time, msg any) {
 		return
 	case order < 0: // the region doesn't know this coordinator yet
 		if !dead(c.roster.Status(h.From)) {
-			c.do(Send{To: h.From, Msg: Query{c.head()}})
+			c.do(Send{To: h.From, Msg: Query{c.header()}})
 		}
 		return
 	}
@@ -428,7 +429,7 @@ func (c *Coordinator) Receive(now time.Time, msg any) {
 		return
 	}
 	if p == nil || !p.registered {
-		c.do(Send{To: h.From, Msg: Query{c.head()}})
+		c.do(Send{To: h.From, Msg: Query{c.header()}})
 		return
 	}
 	if h.Seq <= p.seq {
@@ -439,7 +440,7 @@ func (c *Coordinator) Receive(now time.Time, msg any) {
 	c.flush()
 }
 
-func headOf(msg any) (Head, bool) {
+func headerOf(msg any) (Head, bool) {
 	switch m := msg.(type) {
 	case Register:
 		return m.Head, true

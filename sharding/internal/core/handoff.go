@@ -108,13 +108,13 @@ func (c *Coordinator) push(now time.Time, h *handOff) {
 		byEntity := c.movesByEntity() && len(c.candidates()) > 0
 		for _, id := range shards {
 			g := Grant{Shard: id, Epoch: c.shards[id].epoch}
-			c.do(Send{To: h.owner.node, Msg: HandOff{Head: c.head(), Grant: g, Must: h.must, ByEntity: byEntity}})
+			c.do(Send{To: h.owner.node, Msg: HandOff{Head: c.header(), Grant: g, Must: h.must, ByEntity: byEntity}})
 		}
 		return
 	}
 	for _, p := range c.order {
 		if h.holding[p] {
-			c.do(Send{To: p.node, Msg: BeginHandOff{Head: c.head(), ID: h.id, Owner: h.owner.node, Shards: shards}})
+			c.do(Send{To: p.node, Msg: BeginHandOff{Head: c.header(), ID: h.id, Owner: h.owner.node, Shards: shards}})
 		}
 	}
 }
@@ -158,7 +158,7 @@ func (c *Coordinator) arriving(now time.Time, owner, from *peer) {
 		h.movedAt, h.resendAt = now, now.Add(c.Retry)
 		for _, p := range c.order {
 			if p.registered {
-				c.do(Send{To: p.node, Msg: BeginHandOff{Head: c.head(), ID: h.id, Owner: h.owner.node, Shards: c.current(h)}})
+				c.do(Send{To: p.node, Msg: BeginHandOff{Head: c.header(), ID: h.id, Owner: h.owner.node, Shards: c.current(h)}})
 			}
 		}
 	}
@@ -327,9 +327,9 @@ func (c *Coordinator) evacuate(now time.Time, p *peer) {
 		}
 	}
 	if !p.leaving || len(p.shards) > 0 || c.retiredNodes[p.node] || now.Before(p.releaseAt) ||
-		slices.ContainsFunc(c.staleClaims, func(l staleClaim) bool { return l.node == p.node }) {
+		slices.ContainsFunc(c.staleGrants, func(l staleGrant) bool { return l.node == p.node }) {
 		return
 	}
 	p.releaseAt = now.Add(c.Retry)
-	c.do(Send{To: p.node, Msg: Released{c.head()}}) // the region leaves once its buffers are empty
+	c.do(Send{To: p.node, Msg: Released{c.header()}}) // the region leaves once its buffers are empty
 }

@@ -252,11 +252,11 @@ func TestAGrantCountsForOneSession(t *testing.T) {
 	members.Update(now, []membership.Member{self})
 	r.Members(now, members)
 	seq := uint64(0)
-	head := func() Head { seq++; return Head{From: self.Node, Term: term(2), Seq: seq} }
-	r.Receive(now, Registered{Head: head()})
+	header := func() Head { seq++; return Head{From: self.Node, Term: term(2), Seq: seq} }
+	r.Receive(now, Registered{Head: header()})
 	hosts := func(n uint64, session uint64) bool {
 		r.Take()
-		r.Receive(now, HostShard{Head: head(), Grant: grant(n), Session: session})
+		r.Receive(now, HostShard{Head: header(), Grant: grant(n), Session: session})
 		return slices.ContainsFunc(r.Take(), func(e Effect) bool { _, ok := e.(StartShard); return ok })
 	}
 	require.False(t, hosts(1, 0), "it has no lease")

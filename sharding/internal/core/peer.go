@@ -51,9 +51,9 @@ type peer struct {
 	tell       []Home
 }
 
-// staleClaim records that a node still hosts a shard under a grant that a newer grant has
+// staleGrant records that a node still hosts a shard under a grant that a newer grant has
 // superseded.
-type staleClaim struct {
+type staleGrant struct {
 	node  Node
 	grant Grant
 }
@@ -87,7 +87,7 @@ func (c *Coordinator) forgetIfEmpty(p *peer) {
 // authoritative, so the coordinator corrects its own records to match.
 func (c *Coordinator) register(now time.Time, m Register) {
 	if m.Shards != c.Shards && !c.acceptsShardCount(m) {
-		c.do(Send{To: m.From, Msg: Refused{Head: c.head(), Shards: c.Shards}})
+		c.do(Send{To: m.From, Msg: Refused{Head: c.header(), Shards: c.Shards}})
 		return
 	}
 	delete(c.absent, m.From)
@@ -96,26 +96,26 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	m = c.noteSession(now, p, m)
 	changed := p.update(m) || p.session != session
 	c.hostsStale = c.hostsStale || changed
-	c.do(Send{To: m.From, Msg: Registered{Head: c.head(), ByEntity: true}})
+	c.do(Send{To: m.From, Msg: Registered{Head: c.header(), ByEntity: true}})
 	// Record the linger groups first: the code below may grant their shards to new hosts, and those
 	// grants must list the groups.
 	c.setLingerGroups(p, m.LingerGroups)
-	claimed := make(map[uint32]actor.Epoch, len(m.Hosted))
+	reported := make(map[uint32]actor.Epoch, len(m.Hosted))
 	for _, h := range m.Hosted {
 		if h.Shard < c.Shards {
-			claimed[h.Shard] = h.Epoch
-			c.claimed(now, p, h)
+			reported[h.Shard] = h.Epoch
+			c.reconcile(now, p, h)
 		}
 	}
 	for _, id := range slices.Clone(p.shards) {
 		s := &c.shards[id]
-		if epoch, ok := claimed[id]; s.owner == p && s.started && (!ok || epoch != s.epoch) {
+		if epoch, ok := reported[id]; s.owner == p && s.started && (!ok || epoch != s.epoch) {
 			// The region had the shard and has lost it since. That only holds for
 			// confirmed grants: an unconfirmed one may still be on its way.
 			c.stopped(now, p, Grant{Shard: id, Epoch: s.epoch})
 		}
 	}
-	c.staleClaims = slices.DeleteFunc(c.staleClaims, func(l staleClaim) bool { return l.node == m.From && claimed[l.grant.Shard] != l.grant.Epoch })
+	c.staleGrants = slices.DeleteFunc(c.staleGrants, func(l staleGrant) bool { return l.node == m.From && reported[l.grant.Shard] != l.grant.Epoch })
 	c.takeLoads(p, m)
 	if !c.active {
 		return
@@ -168,7 +168,7 @@ func (c *Coordinator) acceptsShardCount(m Register) bool {
 
 // vacant reports whether the coordinator is active and no region hosts shards or is able to.
 func (c *Coordinator) vacant() bool {
-	return c.active && c.owned == 0 && len(c.staleClaims) == 0 &&
+	return c.active && c.owned == 0 && len(c.staleGrants) == 0 &&
 		!slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && !p.proxy || len(p.lingerGroups) > 0 })
 }
 
@@ -184,7 +184,7 @@ func (c *Coordinator) renumber(shards uint32) {
 		p.registered, p.lingerGroups = false, nil
 		c.forgetIfEmpty(p)
 		c.setAbsent(p.node, "it has another number of Shards than those that host some; give all nodes the same")
-		c.do(Send{To: p.node, Msg: Refused{Head: c.head(), Shards: c.Shards}})
+		c.do(Send{To: p.node, Msg: Refused{Head: c.header(), Shards: c.Shards}})
 	}
 	for id := range c.shards {
 		if c.active && c.PlaceAll {
@@ -194,9 +194,9 @@ func (c *Coordinator) renumber(shards uint32) {
 	}
 }
 
-// claimed reconciles the coordinator's records with one shard that region p reports to host. If two
-// regions claim the shard, the newer grant wins.
-func (c *Coordinator) claimed(now time.Time, p *peer, hosted Hosted) {
+// reconcile aligns the coordinator's records with one shard that region p reports hosting. If two
+// regions report the same shard, the newer grant wins.
+func (c *Coordinator) reconcile(now time.Time, p *peer, hosted Hosted) {
 	e := hosted.Epoch
 	// New grants will differ from this epoch only in Count, so they must continue above it.
 	if e.Cluster == c.Term.Cluster && e.Node == c.Term.Node {
@@ -218,29 +218,29 @@ func (c *Coordinator) claimed(now time.Time, p *peer, hosted Hosted) {
 	case s.owner == p && s.epoch == e:
 		c.confirm(id)
 	case s.owner == p && e.Older(s.epoch):
-		c.addStaleClaim(now, p.node, hosted.Grant)
+		c.addStaleGrant(now, p.node, hosted.Grant)
 	case s.epoch.Older(e):
-		// Of two claims, the one with the newer grant wins.
+		// The reported grant is newer than the recorded one, so it wins.
 		c.warn(s.owner.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", p.node, e)
 		if s.owner != p {
-			c.addStaleClaim(now, s.owner.node, Grant{Shard: id, Epoch: s.epoch})
+			c.addStaleGrant(now, s.owner.node, Grant{Shard: id, Epoch: s.epoch})
 		}
 		take()
 	default:
 		c.warn(p.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", s.owner.node, s.epoch)
-		c.addStaleClaim(now, p.node, hosted.Grant)
+		c.addStaleGrant(now, p.node, hosted.Grant)
 	}
 }
 
-// addStaleClaim records that node n hosts a shard under the superseded grant g. The next tick tells
+// addStaleGrant records that node n hosts a shard under the superseded grant g. The next tick tells
 // the node to stop the shard.
-func (c *Coordinator) addStaleClaim(now time.Time, n Node, g Grant) {
-	c.removeStaleClaim(n, g.Shard)
-	c.staleClaims, c.staleClaimsAt = append(c.staleClaims, staleClaim{n, g}), now
+func (c *Coordinator) addStaleGrant(now time.Time, n Node, g Grant) {
+	c.removeStaleGrant(n, g.Shard)
+	c.staleGrants, c.staleGrantsAt = append(c.staleGrants, staleGrant{n, g}), now
 }
 
-func (c *Coordinator) removeStaleClaim(n Node, shard uint32) {
-	c.staleClaims = slices.DeleteFunc(c.staleClaims, func(l staleClaim) bool { return l.node == n && l.grant.Shard == shard })
+func (c *Coordinator) removeStaleGrant(n Node, shard uint32) {
+	c.staleGrants = slices.DeleteFunc(c.staleGrants, func(l staleGrant) bool { return l.node == n && l.grant.Shard == shard })
 }
 
 // stopped handles the report that region p doesn't host the shard under grant g. If g is the
@@ -249,8 +249,8 @@ func (c *Coordinator) stopped(now time.Time, p *peer, g Grant) {
 	if g.Shard >= c.Shards {
 		return
 	}
-	if i := slices.Index(c.staleClaims, staleClaim{p.node, g}); i >= 0 {
-		c.staleClaims = slices.Delete(c.staleClaims, i, i+1)
+	if i := slices.Index(c.staleGrants, staleGrant{p.node, g}); i >= 0 {
+		c.staleGrants = slices.Delete(c.staleGrants, i, i+1)
 	}
 	s := &c.shards[g.Shard]
 	if s.owner != p || s.epoch != g.Epoch {
@@ -269,7 +269,7 @@ func (c *Coordinator) stopped(now time.Time, p *peer, g Grant) {
 	}
 }
 
-// leaves reports whether a region must hand over all its shards.
+// leaves reports whether region p must hand off all its shards because its node is leaving.
 func (c *Coordinator) leaves(p *peer) bool {
 	if p.leaving {
 		return true

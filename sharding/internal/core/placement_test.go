@@ -118,7 +118,7 @@ func (s *service) carryOut(r *Region, effects []Effect) bool {
 	for _, e := range effects {
 		switch e := e.(type) {
 		case Send:
-			_, forCoordinator := headOf(e.Msg)
+			_, forCoordinator := headerOf(e.Msg)
 			switch {
 			case slices.Contains(s.unreachable, e.To):
 			case forCoordinator:

@@ -53,7 +53,7 @@ const (
 // shards.
 type place struct {
 	mode   mode
-	wanted bool   // messages are buffered until the shard's home is known
+	wanted bool   // buffered messages are waiting for the shard's home to be known
 	home   uint32 // index in Region.nodes of the shard's last known home
 }
 
@@ -134,7 +134,7 @@ func (r *Region) Take() []Effect {
 
 func (r *Region) do(e Effect) { r.effects = append(r.effects, e) }
 
-func (r *Region) head() Head {
+func (r *Region) header() Head {
 	r.seq++
 	return Head{From: r.Self, Term: r.term, Seq: r.seq}
 }
@@ -240,8 +240,8 @@ func (r *Region) Members(now time.Time, members *roster.Roster) {
 	r.Tick(now)
 }
 
-// serving reports whether a node may still host shards. By the time it is Exiting, a node
-// has handed over all of them.
+// serving reports whether a node with status s may still host shards. A node that is Exiting has
+// already handed off all its shards.
 func serving(s membership.Status) bool { return !dead(s) && s != membership.Exiting }
 
 func dead(s membership.Status) bool { return s == membership.Removed || s == membership.Down }
@@ -288,7 +288,7 @@ func (r *Region) Want(now time.Time, shard uint32) {
 const maxAsk = 10_000
 
 func (r *Region) ask(shards []uint32) {
-	r.do(Send{To: r.coordinator, Msg: GetHomes{Head: r.head(), Shards: shards}})
+	r.do(Send{To: r.coordinator, Msg: GetHomes{Head: r.header(), Shards: shards}})
 }
 
 // Tick repeats the registration and unanswered requests for homes when they are due, and continues
@@ -366,7 +366,7 @@ func (r *Region) registration() Register {
 	r.saidProxy = r.proxy()
 	hosted := r.Hosted()
 	return Register{
-		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining || r.lacksLease(), Hosted: hosted,
+		Head: r.header(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining || r.lacksLease(), Hosted: hosted,
 		Session: r.session, Failover: r.Failover,
 		Weight: r.Weight, ByEntity: true, NeverReady: r.NeverReady, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
 		LingerGroups: r.LingerGroups(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal, Busy: r.busy,
@@ -376,7 +376,8 @@ func (r *Region) registration() Register {
 // proxy reports whether the region never hosts anything.
 func (r *Region) proxy() bool { return r.Proxy || !r.roster.Self().HasRole(r.roster.Role()) }
 
-// Leave starts to hand over all shards.
+// Leave starts handing off all shards, because the node is leaving. The region emits [LeaveDone]
+// when it has finished.
 func (r *Region) Leave(now time.Time) {
 	if r.ended || r.left {
 		r.do(LeaveDone{})
@@ -408,7 +409,8 @@ func (r *Region) Drained() bool { return r.draining && r.isEmpty() }
 
 func (r *Region) isEmpty() bool { return len(r.hosted) == 0 && len(r.lingerGroups) == 0 }
 
-// Force stops all shards that are still hosted, because the time for the hand-over is up.
+// Force immediately stops all remaining shards and linger groups, because the time for handing them
+// off has run out.
 func (r *Region) Force() {
 	for _, s := range slices.Sorted(maps.Keys(r.hosted)) {
 		r.stop(s, Forced)
@@ -483,10 +485,10 @@ func (r *Region) open(shard uint32, at Node) {
 	r.do(Open{Shard: shard, Node: at})
 }
 
-// admit reports whether the coordinator's message with header h should be handled. It rejects
+// acceptHeader reports whether the coordinator's message with header h should be handled. It rejects
 // messages from a replaced coordinator, and those that arrive out of order. If h is from a newer
 // coordinator, the region switches to it and registers again.
-func (r *Region) admit(h Head) bool {
+func (r *Region) acceptHeader(h Head) bool {
 	switch c := h.Term.Compare(r.term); {
 	case r.ended || c < 0:
 		return false
@@ -505,7 +507,7 @@ func (r *Region) admit(h Head) bool {
 func (r *Region) Receive(now time.Time, msg any) {
 	switch m := msg.(type) {
 	case Query:
-		if r.admit(m.Head) {
+		if r.acceptHeader(m.Head) {
 			r.answer(r.registration())
 		} else if m.Term.Older(r.term) && !r.ended {
 			// The registration has the newer term, which tells the sender that it was
@@ -513,44 +515,44 @@ func (r *Region) Receive(now time.Time, msg any) {
 			r.do(Send{To: m.From, Msg: r.registration()})
 		}
 	case Registered:
-		if r.admit(m.Head) {
+		if r.acceptHeader(m.Head) {
 			r.acknowledged(now, m)
 		}
 	case Homes:
-		if r.admit(m.Head) {
+		if r.acceptHeader(m.Head) {
 			for _, h := range m.Homes {
 				r.learn(h)
 			}
 			r.leaveIfEmpty()
 		}
 	case HostShard:
-		if r.admit(m.Head) && r.valid(m.Grant.Shard) {
+		if r.acceptHeader(m.Head) && r.valid(m.Grant.Shard) {
 			r.grantedInSession(now, m)
 		}
 	case BeginHandOff:
-		if r.admit(m.Head) {
+		if r.acceptHeader(m.Head) {
 			r.beginHandOff(m)
 		}
 	case HandOff:
-		if r.admit(m.Head) && r.valid(m.Grant.Shard) {
+		if r.acceptHeader(m.Head) && r.valid(m.Grant.Shard) {
 			r.handOff(m)
 		}
 	case LingerGroupsOver:
-		if r.admit(m.Head) {
+		if r.acceptHeader(m.Head) {
 			for _, over := range m.LingerGroups {
 				r.lingerGroupOver(over)
 			}
 		}
 	case LastSent:
 		if m.Term == r.term && !r.ended {
-			r.answer(Held{Head: r.head(), HandOff: m.HandOff, Region: m.From})
+			r.answer(Held{Head: r.header(), HandOff: m.HandOff, Region: m.From})
 		}
 	case Refused:
-		if r.admit(m.Head) {
+		if r.acceptHeader(m.Head) {
 			r.refused(m)
 		}
 	case Released:
-		if r.admit(m.Head) && r.leaving {
+		if r.acceptHeader(m.Head) && r.leaving {
 			r.released = true
 			r.leaveIfEmpty()
 		}

@@ -105,7 +105,7 @@ func (f *fleet) deliver() {
 		f.queue = nil
 		for _, m := range batch {
 			f.count++
-			if _, ok := headOf(m.msg); ok {
+			if _, ok := headerOf(m.msg); ok {
 				f.coord.Receive(f.now, m.msg)
 				continue
 			}

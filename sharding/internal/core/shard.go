@@ -135,7 +135,7 @@ func (c *Coordinator) place(now time.Time, id uint32) {
 
 func (c *Coordinator) grant(now time.Time, p *peer, g Grant) {
 	s := &c.shards[g.Shard]
-	c.do(Send{To: p.node, Msg: HostShard{Head: c.head(), Grant: g, Session: p.session, Former: s.former, LingerGroups: slices.Clone(s.lingerGroups)}})
+	c.do(Send{To: p.node, Msg: HostShard{Head: c.header(), Grant: g, Session: p.session, Former: s.former, LingerGroups: slices.Clone(s.lingerGroups)}})
 	c.grants = append(c.grants, pending{g, now.Add(c.Retry)})
 }
 
@@ -168,8 +168,8 @@ func (c *Coordinator) placePending(now time.Time) {
 	}
 }
 
-// resend repeats grants that have not been confirmed, and the order to stop to regions
-// that lost a shard to a newer grant.
+// resend repeats the grants that haven't been confirmed. It also repeats the stop requests to
+// regions that still host a shard under a superseded grant.
 func (c *Coordinator) resend(now time.Time) {
 	due := 0
 	for due < len(c.grants) && !now.Before(c.grants[due].at) {
@@ -182,12 +182,12 @@ func (c *Coordinator) resend(now time.Time) {
 			c.grant(now, s.owner, l.grant)
 		}
 	}
-	if len(c.staleClaims) == 0 || now.Before(c.staleClaimsAt) {
+	if len(c.staleGrants) == 0 || now.Before(c.staleGrantsAt) {
 		return
 	}
-	c.staleClaimsAt = now.Add(c.Retry)
-	for _, l := range c.staleClaims {
-		c.do(Send{To: l.node, Msg: HandOff{Head: c.head(), Grant: l.grant, Must: true}})
+	c.staleGrantsAt = now.Add(c.Retry)
+	for _, l := range c.staleGrants {
+		c.do(Send{To: l.node, Msg: HandOff{Head: c.header(), Grant: l.grant, Must: true}})
 	}
 }
 
@@ -224,8 +224,8 @@ func (c *Coordinator) asked(now time.Time, p *peer, id uint32) {
 	}
 }
 
-// publishHome tells the regions that have asked where a shard is, and all others at the next
-// tick.
+// publishHome queues the home of shard id for the regions that have asked for it. All other regions
+// receive it at the next tick.
 func (c *Coordinator) publishHome(id uint32) {
 	s := &c.shards[id]
 	if !s.stays() {
@@ -274,7 +274,7 @@ func (c *Coordinator) tellAll(p *peer, homes []Home) {
 		return
 	}
 	for batch := range slices.Chunk(homes, maxHomes) {
-		c.do(Send{To: p.node, Msg: Homes{Head: c.head(), Homes: batch}})
+		c.do(Send{To: p.node, Msg: Homes{Head: c.header(), Homes: batch}})
 	}
 }
 
@@ -307,7 +307,7 @@ func (c *Coordinator) announce() {
 	}
 }
 
-// Load is a region with the sorted numbers of its shards.
+// Load lists the shards that the region on Node hosts, sorted by number.
 type Load struct {
 	Node   Node
 	Shards []uint32

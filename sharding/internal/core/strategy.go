@@ -245,7 +245,8 @@ func (s External) Rebalance(owners []int, hosts []Host) []int {
 	return misplaced(owners, hosts, cmp.Or(max(s.Limit, 0), 100), s.located)
 }
 
-// misplaced returns up to limit shards that aren't on the host that place returns.
+// misplaced returns up to limit movable shards whose current host, as given in owners, differs from
+// the host that the function place chooses.
 func misplaced(owners []int, hosts []Host, limit int, place func(int, []Host) int) (moves []int) {
 	for shard, i := range owners {
 		if len(moves) >= limit {

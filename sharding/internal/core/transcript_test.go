@@ -162,7 +162,7 @@ func (s *stage) take(who string, at Node, effects []Effect) {
 }
 
 func (s *stage) deliver(m inFlight) {
-	_, forCoordinator := headOf(m.Msg)
+	_, forCoordinator := headerOf(m.Msg)
 	receiver := nameOf(m.To)
 	if forCoordinator {
 		receiver = "coordinator"

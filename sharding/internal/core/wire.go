@@ -178,7 +178,7 @@ func readOptional(r *wire.Reader) uint64 {
 	return r.Uvarint()
 }
 
-// AppendWire appends the head and the shards.
+// AppendWire appends Head and Shards.
 func (m GetHomes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendShards(m.Head.append(b), m.Shards), nil
 }
@@ -231,7 +231,7 @@ func readHomes(r *wire.Reader) []Home {
 	return homes
 }
 
-// AppendWire appends the head and the homes.
+// AppendWire appends Head and Homes.
 func (m Homes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendHomes(m.Head.append(b), m.Homes), nil
 }
@@ -244,7 +244,7 @@ func (m *Homes) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head and the linger groups.
+// AppendWire appends Head and LingerGroups.
 func (m LingerGroupsOver) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendHomes(m.Head.append(b), m.LingerGroups), nil
 }
@@ -257,7 +257,7 @@ func (m *LingerGroupsOver) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head and the grant.
+// AppendWire appends Head and Grant.
 func (m Started) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendGrant(m.Head.append(b), m.Grant), nil
 }
@@ -265,8 +265,8 @@ func (m Started) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Started) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
 
-// AppendWire appends the head, the grant, a 1 if Warm is set or a 2 if Unused is set, and a 1 if
-// Lingers is set.
+// AppendWire appends Head and Grant, and then a 1 if Warm is set, a 2 if Unused is set, or a 0 if
+// only Lingers is set. If Lingers is set, another 1 follows.
 func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = appendGrant(m.Head.append(b), m.Grant)
 	switch {
@@ -291,7 +291,7 @@ func (m *Stopped) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head and the grant.
+// AppendWire appends Head and Grant.
 func (m Kept) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendGrant(m.Head.append(b), m.Grant), nil
 }
@@ -329,8 +329,7 @@ func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head, the grant, whether the owner must give up the shard, and a 1 if
-// ByEntity is set.
+// AppendWire appends Head, Grant and Must, and a 1 if ByEntity is set.
 func (m HandOff) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendFlag(wire.AppendBool(appendGrant(m.Head.append(b), m.Grant), m.Must), m.ByEntity), nil
 }
@@ -344,7 +343,7 @@ func (m *HandOff) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head and the hand-off's number.
+// AppendWire appends Head and HandOff.
 func (m LastSent) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendUvarint(m.Head.append(b), m.HandOff), nil
 }
@@ -364,7 +363,7 @@ func decodeGrant(b []byte, h *Head, g *Grant) error {
 	return r.Err()
 }
 
-// AppendWire appends the head, the hand-off's number, and the region.
+// AppendWire appends Head, HandOff and Region.
 func (m Held) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendNode(wire.AppendUvarint(m.Head.append(b), m.HandOff), m.Region), nil
 }
@@ -377,7 +376,7 @@ func (m *Held) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head, the hand-off's number, the owner, and the shards.
+// AppendWire appends Head, ID, Owner and Shards.
 func (m BeginHandOff) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = appendNode(wire.AppendUvarint(m.Head.append(b), m.ID), m.Owner)
 	return appendShards(b, m.Shards), nil
@@ -391,7 +390,7 @@ func (m *BeginHandOff) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head and the number of shards.
+// AppendWire appends Head and Shards.
 func (m Refused) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendShard(m.Head.append(b), m.Shards), nil
 }
@@ -404,13 +403,13 @@ func (m *Refused) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head.
+// AppendWire appends the message header.
 func (m Query) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Head.append(b), nil }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *Query) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Head) }
 
-// AppendWire appends the head, and a 1 if ByEntity is set.
+// AppendWire appends Head, and a 1 if ByEntity is set.
 func (m Registered) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendFlag(m.Head.append(b), m.ByEntity), nil
 }
@@ -423,7 +422,7 @@ func (m *Registered) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head.
+// AppendWire appends the message header.
 func (m Released) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Head.append(b), nil }
 
 // DecodeWire reads what AppendWire wrote.

@@ -10,8 +10,9 @@ type Service uint8
 const (
 	// ServeNone delivers no messages; they all wait for the next host.
 	ServeNone Service = iota
-	// ServeDependents delivers only asks from dependents: entities that must stop by a deadline
-	// themselves, and can't finish without the answers.
+	// ServeDependents delivers only asks from dependents, together with the earlier messages that
+	// those asks must not overtake. A dependent is an entity that must stop by a deadline itself,
+	// and can't finish without the answer.
 	ServeDependents
 	// ServeReads delivers read-only requests, in addition to the asks of [ServeDependents].
 	ServeReads

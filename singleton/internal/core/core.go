@@ -78,13 +78,13 @@ type Core struct {
 	startedAt time.Time
 	askAt     time.Time
 
-	waiting    map[membership.Node]bool // nodes to notify when an instance starts on this node
-	clients    map[membership.Node]bool // nodes that were told that the instance runs on this node
-	pausing    map[membership.Node]bool
-	pauseLimit time.Time // latest time to which the wait for proxies to pause can be extended
-	pauseBy    time.Time
-	paused     []membership.Node // nodes whose proxies were asked to pause for the hand-over
-	remindAt   time.Time         // earliest time at which Pause may be sent to the proxies again
+	waiting         map[membership.Node]bool // nodes to notify when an instance starts on this node
+	informedProxies map[membership.Node]bool // nodes that were told that the instance runs on this node
+	pausing         map[membership.Node]bool
+	pauseLimit      time.Time // latest time to which the wait for proxies to pause can be extended
+	pauseBy         time.Time
+	paused          []membership.Node // nodes whose proxies were asked to pause for the hand-over
+	remindAt        time.Time         // earliest time at which Pause may be sent to the proxies again
 
 	succession
 	proxy location
@@ -141,7 +141,7 @@ func New(s Settings) *Core {
 	return &Core{
 		Settings: s, Roster: roster.New(s.Role, s.Self), succession: succession{ranks: map[membership.Node]Rank{}},
 		cleared: map[membership.Node]bool{}, waiting: map[membership.Node]bool{},
-		clients: map[membership.Node]bool{}, pausing: map[membership.Node]bool{},
+		informedProxies: map[membership.Node]bool{}, pausing: map[membership.Node]bool{},
 	}
 }
 
@@ -208,7 +208,7 @@ func (c *Core) Members(now time.Time, created uint64, members []membership.Membe
 	c.created = created
 	c.Roster.Update(now, members)
 	c.forgetRanks(now)
-	for _, set := range []map[membership.Node]bool{c.waiting, c.clients, c.pausing} {
+	for _, set := range []map[membership.Node]bool{c.waiting, c.informedProxies, c.pausing} {
 		for n := range set {
 			if isGone(c.Roster.Status(n)) {
 				delete(set, n)
@@ -300,7 +300,7 @@ func (c *Core) advance(now time.Time) {
 		if successor, _, ok := c.Successor(); ok && withoutInstance {
 			// Pause the successor too: its acknowledgement shows that it is alive and can receive
 			// the messages.
-			c.clients[successor] = true
+			c.informedProxies[successor] = true
 		}
 		c.pauseProxies(now)
 	case phaseReverted:
@@ -319,7 +319,7 @@ func (c *Core) advance(now time.Time) {
 // servesProxies reports whether proxies on other nodes still send messages to this node. They keep
 // doing so while a failed instance waits for its restart.
 func (c *Core) servesProxies() bool {
-	return len(c.clients) > 0 && (c.phase == phaseOldest || c.phase == phaseWasOldest) && !c.Roster.SelfEnded()
+	return len(c.informedProxies) > 0 && (c.phase == phaseOldest || c.phase == phaseWasOldest) && !c.Roster.SelfEnded()
 }
 
 // nextPhase computes the phase that this node should be in, from the membership, the promises of
@@ -387,7 +387,8 @@ func (c *Core) olderHosts(now time.Time) (older, up bool) {
 	return older, up
 }
 
-// startIfDue starts the instance if this node should run it and doesn't.
+// startIfDue starts the instance if this node should run it, none is running, and any backoff after
+// a failure has passed.
 func (c *Core) startIfDue(now time.Time) {
 	if c.phase != phaseOldest || c.running != notRunning || now.Before(c.restartAt) {
 		return
@@ -401,10 +402,10 @@ func (c *Core) startIfDue(now time.Time) {
 	c.emit(StartInstance{Epoch: c.epoch})
 	c.found(c.Self, c.epoch)
 	for _, n := range sorted(c.waiting) {
-		c.clients[n] = true
+		c.informedProxies[n] = true
 	}
 	clear(c.waiting)
-	for _, n := range sorted(c.clients) {
+	for _, n := range sorted(c.informedProxies) {
 		c.send(n, Here{From: c.Self, Epoch: c.epoch})
 	}
 }
@@ -421,12 +422,12 @@ func (c *Core) pauseProxies(now time.Time) {
 	if c.proxy.host != (membership.Node{}) {
 		c.forgetLocation(now)
 	}
-	c.paused, c.remindAt = sorted(c.clients), now.Add(c.Retry)
+	c.paused, c.remindAt = sorted(c.informedProxies), now.Add(c.Retry)
 	for _, n := range c.paused {
 		c.pausing[n] = true
 		c.send(n, Pause{From: c.Self, Epoch: c.epoch})
 	}
-	clear(c.clients)
+	clear(c.informedProxies)
 	c.advance(now)
 }
 
@@ -553,7 +554,7 @@ func (c *Core) answerWhere(m Where) {
 	}
 	switch {
 	case c.running == isRunning:
-		c.clients[m.From] = true
+		c.informedProxies[m.From] = true
 		c.send(m.From, Here{From: c.Self, Epoch: c.epoch})
 	case c.phase != phaseEnded && c.phase != phaseStopping && c.hostable():
 		if (c.running == isPausing || c.running == isStopping) && !slices.Contains(c.paused, m.From) {

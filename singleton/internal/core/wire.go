@@ -10,7 +10,8 @@ import (
 
 // Messages between the managers of a singleton. Each names the incarnation that sent it.
 type (
-	// HandOverToMe asks an older host to hand over.
+	// HandOverToMe asks an older host to confirm, with [HandOverDone], that it will never run the
+	// instance again.
 	HandOverToMe struct{ From membership.Node }
 	// HandOverDone promises that the sender will never run the instance again. UpTo is
 	// the largest up-number that the sender has seen.

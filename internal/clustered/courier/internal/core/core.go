@@ -111,8 +111,8 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	return effects
 }
 
-// HasCapacity reports whether the core has the capacity for more messages. If not, the caller must not
-// pass a [Read] that contains messages.
+// HasCapacity reports whether the messages in memory are below Limits.Window and
+// Limits.WindowBytes. If not, the caller must not pass a [Read] that contains messages.
 func (c *Core) HasCapacity() bool { return !c.fills(c.window.entries.Len(), c.window.bytes, 1) }
 
 // fills reports whether count messages with a total size of bytes use at least 1/parts of the

@@ -9,9 +9,11 @@ import (
 // parkTroubled parks the messages that have waited in memory for too long because their receiver
 // fails, is slow or has a backlog.
 func (c *Core) parkTroubled(now time.Time) {
-	patience := c.limits.ParkAfter
+	// Park sooner once half of the in-memory capacity is used, because at the limit the courier
+	// stops reading messages for all receivers.
+	parkAfter := c.limits.ParkAfter
 	if c.fills(c.window.entries.Len(), c.window.bytes, 2) {
-		patience = c.limits.SlowAfter
+		parkAfter = c.limits.SlowAfter
 	}
 	overloaded := c.isOverloaded()
 	for e := range c.window.all() {
@@ -21,7 +23,7 @@ func (c *Core) parkTroubled(now time.Time) {
 		}
 		l := c.lanes[laneAddress(e.message)]
 		// In a general overload, parking would add load, and would hide the lag that slows the senders.
-		if waited >= patience && l.isTroubled() || !overloaded && l.ownDelay() >= c.limits.ParkAfter {
+		if waited >= parkAfter && l.isTroubled() || !overloaded && l.ownDelay() >= c.limits.ParkAfter {
 			c.park(now, l)
 		}
 		c.parkIfLarge(now, l)
@@ -32,7 +34,8 @@ func (c *Core) parkTroubled(now time.Time) {
 // to keep up.
 func (c *Core) isBusy(l *lane) bool { return l.failures == 0 && l.ownDelay() >= c.limits.SlowAfter }
 
-// isOverloaded reports whether more than [Limits].Busy receivers are busy.
+// isOverloaded reports whether more than [Limits].Busy receivers are working but can't keep up with
+// their messages, which suggests a shared cause such as a slow database.
 func (c *Core) isOverloaded() bool {
 	busy := 0
 	for _, l := range c.lanes { //det:ok a count
