@@ -50,8 +50,8 @@ type Snapshotter[S, E any] interface {
 
 // RecoveryCompleted signals that the state is restored. It arrives before the first command.
 type RecoveryCompleted struct {
-	// Seq is the number of the last event in the state; 0 for a new id. With Config.SkipRecovery,
-	// it is the number of the last stored event.
+	// Seq is the sequence number of the last event that the recovered state reflects, or 0 for a
+	// new id. With Config.SkipRecovery, it is the sequence number of the last stored event.
 	Seq uint64
 	// Snapshot is the sequence number of the snapshot that the recovery started from, or 0 if it
 	// used none.
@@ -80,16 +80,16 @@ type SnapshotFailed struct {
 type Stored[E any] struct {
 	// ID is the persistence id.
 	ID string
-	// Seq is the number of the last event.
+	// Seq is the sequence number of the last event that the command has stored.
 	Seq uint64
 	// Events are the stored events, as they were passed to Evolve. Subscribers must not modify
 	// them. An empty slice means that the actor has deleted its data.
 	Events []E
 }
 
-// Failed is published (actor.Subscribe) when an event-sourced actor fails because of its
-// store. If Err wraps [ErrFenced], the actor was replaced as the owner of its id and has
-// stopped.
+// Failed is published (actor.Subscribe) when an event-sourced actor fails with an [*Error]: its
+// store has failed, its state can't be recovered, or Evolve has panicked. If Err wraps [ErrFenced],
+// the actor was replaced as the owner of its id and has stopped.
 type Failed struct {
 	// ID is the persistence id.
 	ID string

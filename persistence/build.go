@@ -17,8 +17,9 @@ import (
 // that were built for it.
 type write struct {
 	command
-	// surviving holds the feed positions that a deletion preserves. They are kept apart from the
-	// command's own position, which is still needed if the deletion is refused.
+	// surviving holds the feed positions that are kept when the command deletes the entity's data.
+	// They are separate from the command's own position, which is still needed if the deletion is
+	// refused.
 	surviving positions
 
 	deletion uint64 // sequence number of the DeletedName event, if the command deletes
@@ -184,7 +185,8 @@ func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
 	return e.encode(ctx, w, events[last:])
 }
 
-// maxDeletionEvents is the most events that layOutDeletion adds.
+// maxDeletionEvents is the maximum number of events that layOutDeletion adds to an append: the
+// deletion event and three bookkeeping records.
 const maxDeletionEvents = 4
 
 // layOutDeletion adds the [DeletedName] event to the batch, followed by the command ids and feed

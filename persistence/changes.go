@@ -15,8 +15,8 @@ import (
 const (
 	// changesWait is how long AwaitChanges waits for a change.
 	changesWait = time.Second
-	// maxHeld is how long an open transaction may hide later events from a journal scan. After
-	// that, followers poll their own persistence ids instead.
+	// maxHeld is how long an open transaction may hide later events from a scan of the whole
+	// journal. After that, each follower polls the persistence id that it follows instead.
 	maxHeld = time.Second
 )
 

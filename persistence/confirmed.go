@@ -22,7 +22,7 @@ import (
 // These positions are kept under a separate persistence id, the entity's "positions id", where they
 // neither lengthen the entity's history nor appear as a change of a durable state. Each event of
 // that id contains all positions. An incarnation reads the id only when it receives a feed record,
-// so an entity without a feed pays nothing.
+// stores a position there or deletes its data, so a recovery costs nothing extra.
 //
 // The positions id isn't fenced, because earlier releases write it without an epoch. Instead, the
 // entity verifies twice that it still owns its own id:

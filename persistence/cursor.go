@@ -216,13 +216,15 @@ func (s *storage) resume(l *idleTimeout, r *recovery, seq uint64, target states.
 		}
 		err = r.replay(journal.Replay(l, s.cfg.ID, from+1, seq))
 	}
-	if err == nil || r.seq > from { // otherwise the old basis may not have been checked
+	// A replay that failed before its first event may not have verified the old basis, so keep that.
+	if err == nil || r.seq > from {
 		r.basis = target
 	}
 	return r.classify(err)
 }
 
-// needsRebuild reports whether a read from the start may succeed where resume has failed.
+// needsRebuild reports whether rebuilding the state from a snapshot or the first event may succeed,
+// after the attempt to continue the earlier read r has returned the error failure.
 func (s *storage) needsRebuild(r *recovery, failure error) bool {
 	if errors.Is(failure, errReplaced) || errors.Is(failure, states.ErrGone) || errors.Is(failure, ErrInvalid) {
 		return true

@@ -71,9 +71,11 @@ const (
 	// erasedKey is the reserved key of the bookkeeping record that lists the hashed ids of earlier
 	// commands, as stored by a deletion. It is also the prefix of hashed keys in a [dedupWindow].
 	erasedKey = "\x00troupe.erased"
-	// maxRemember limits Config.RememberCommands, so that all of them fit into a snapshot.
+	// maxRemember limits Config.RememberCommands, so that the ids and replies of all remembered
+	// commands fit into a snapshot.
 	maxRemember = 10_000
-	// maxAnswers is how many bytes of answers are stored for one command.
+	// maxAnswers is the maximum total size, in bytes, of the replies that are stored with a command
+	// in order to answer its duplicates.
 	maxAnswers = 4 << 10
 )
 

@@ -17,7 +17,8 @@ type Store interface {
 // DurableStore is a [Store] in a file or a database, which outlives the cluster that uses it.
 type DurableStore interface {
 	Store
-	// ID returns the random name that the journal got when it was created.
+	// ID returns the journal's unique identifier, which was generated at random when the journal
+	// was created.
 	ID() string
 	// Stamp returns the largest [actor.Epoch].Cluster that the journal has seen; 0 for none.
 	Stamp(ctx context.Context) (uint64, error)

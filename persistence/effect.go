@@ -47,9 +47,10 @@ func (Effects[S, E]) None() Effect[S, E] { return Effect[S, E]{} }
 func (Effects[S, E]) Refuse(err error) Effect[S, E] { return Effect[S, E]{plan: refusal(err)} }
 
 // Delete erases the actor's stored data: its events or states, its snapshots, and its remembered
-// commands. Only the hashed command ids and feed positions that identify redeliveries remain. The
-// actor continues with its initial state, and sequence numbers keep counting up. Readers of the
-// journal receive a [Deleted], and may miss the events before it.
+// commands. The data needed to recognise redeliveries remains: feed positions and, with
+// [Config].RememberCommands, the hashed ids of earlier commands and the deleting command's own id
+// and replies. The actor continues with its initial state, and sequence numbers keep counting up.
+// Readers of the journal receive a [Deleted], and may miss the events before it.
 //
 // Replies and other side effects run once the data is erased, or once the erasure has been
 // postponed for a reader that still needs the events. If the store fails during the erasure, the
@@ -115,8 +116,8 @@ func (e Effect[S, E]) ThenStop() Effect[S, E] {
 	return e
 }
 
-// ThenUnstash returns the stashed commands to the mailbox after the rest of the effect.
-// They go ahead of all waiting ones.
+// ThenUnstash returns the stashed commands to the mailbox after the rest of the effect. They are
+// handled before the commands that are already waiting there.
 func (e Effect[S, E]) ThenUnstash() Effect[S, E] {
 	e.plan.unstash = true
 	return e
@@ -174,7 +175,7 @@ func (e Effect[S, E]) Replies(state S) []any {
 // Deletes reports whether the effect erases the actor's data; see [Effects.Delete].
 func (e Effect[S, E]) Deletes() bool { return e.plan.deletes }
 
-// Stops reports whether the actor stops.
+// Stops reports whether the effect stops the actor.
 func (e Effect[S, E]) Stops() bool { return e.plan.stop }
 
 // Stashes reports whether the command is stashed.

@@ -117,7 +117,7 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	store.logLost(ctx, r.lost, r.lostBy)
 	e.signal(ctx, RecoveryCompleted{Seq: r.seq, Snapshot: r.snapshot})
 	if cfg.SnapshotEvery > 0 && r.seq-r.snapshot >= uint64(cfg.SnapshotEvery) {
-		e.saveSnapshot(ctx) // the last due snapshot was never saved
+		e.saveSnapshot(ctx) // the last due snapshot is missing or unusable
 	}
 	if r.deletion > 1 && !store.readOnly() {
 		e.reminders.eraseInBackground(ctx, r.deletion)
@@ -157,7 +157,8 @@ func (e *entity) errorAt(step string, cause error) *Error {
 	return &Error{ID: e.store.cfg.ID, Step: step, Seq: e.seq, Err: cause}
 }
 
-// fail ends this incarnation because of an error of the store.
+// fail publishes err as [Failed], and fails the actor's current incarnation. If the entity is
+// fenced, it also stops the actor.
 func (e *entity) fail(ctx *actor.Context, err *Error) {
 	e.announceEnd()
 	e.store.counts.failures.Add(1)

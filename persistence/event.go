@@ -100,7 +100,7 @@ func checksum(id string, seq uint64, epoch actor.Epoch, name string, at time.Tim
 	// Put all fields before the payload into one buffer, because package crc32 makes each argument
 	// escape to the heap.
 	b := make([]byte, 0, 5*8+4+len(id)+4+len(name)+4)
-	for _, v := range [...]uint64{seq, epoch.Cluster, epoch.Node, epoch.Count, uint64(stamp(at))} {
+	for _, v := range [...]uint64{seq, epoch.Cluster, epoch.Node, epoch.Count, uint64(checksumTime(at))} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
 	// The lengths are included, so that moving bytes from one field to the next changes the sum.
@@ -115,9 +115,9 @@ func addString(sum uint32, s string) uint32 {
 	return crc32.Update(sum, castagnoli, append(b, s...))
 }
 
-// stamp is the time as it is stored and checksummed: Unix nanoseconds, or the smallest
-// int64 for the zero time.
-func stamp(t time.Time) int64 {
+// checksumTime returns t in the form that is checksummed: Unix nanoseconds, or the smallest int64 for the
+// zero time.
+func checksumTime(t time.Time) int64 {
 	if t.IsZero() {
 		return math.MinInt64
 	}

@@ -41,8 +41,8 @@ func New[S, C, E any](behaviour Behaviour[S, C, E], cfg Config[S]) actor.Receive
 type statePointer any
 
 // typedBehaviour gives the non-generic [entity] the operations that depend on a behaviour's state,
-// command and event types. Only the methods that concern the current command have to run on the
-// actor's turn.
+// command and event types. The methods that use the current command or take an *actor.Context must
+// run on the actor's turn; the others may be called from any goroutine.
 type typedBehaviour interface {
 	// commandVariable returns a pointer to the command that is being received.
 	commandVariable() any
@@ -60,7 +60,7 @@ type typedBehaviour interface {
 	compute(value any, state statePointer, at Position) any
 	// run calls value, a function that was passed to [Effect.Then].
 	run(ctx *actor.Context, value any, state statePointer)
-	// stored returns the [Stored] for events.
+	// stored returns the [Stored] notification to publish for events.
 	stored(id string, seq uint64, events []any) any
 
 	// tags, snapshotAfter and signal call the behaviour's [Tagger], [Snapshotter] and [Signaler]
@@ -91,7 +91,8 @@ type eventSourced[S, C, E any] struct {
 // PreStart begins the recovery.
 func (a *eventSourced[S, C, E]) PreStart(ctx *actor.Context) error { return a.entity.start(ctx) }
 
-// PostStop releases the claim on the persistence id if the entity has no events.
+// PostStop releases the claim on the persistence id if the entity has no events, so that the store
+// can forget the id.
 func (a *eventSourced[S, C, E]) PostStop(*actor.Context) { a.entity.stop() }
 
 // Receive passes a command through the pipeline.

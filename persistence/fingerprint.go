@@ -57,7 +57,8 @@ func (s *storage) fingerprintsFrom(l *idleTimeout, seq uint64) (run []states.Fin
 	return run, nil
 }
 
-// isStored reports whether the journal still has an event, undamaged.
+// isStored reports whether the journal still contains an undamaged event with the given
+// fingerprint.
 func (s *storage) isStored(l *idleTimeout, event states.Fingerprint) (bool, error) {
 	if event.Seq == 0 {
 		return false, nil

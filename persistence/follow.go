@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// Limits of one read of [Follow].
+// The maximum number of events, and of payload bytes, that [Follow] requests in one read of the
+// journal.
 const (
 	followEvents = 512
 	followBytes  = 4 << 20

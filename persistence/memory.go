@@ -64,8 +64,8 @@ func (m *Memory) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint6
 	return head.Highest, nil
 }
 
-// release undoes the claim that created a head, unless something was stored or another claim has
-// followed.
+// release undoes the claim that created the head of id, unless something was stored or another
+// claim has followed. claims is the value that entry.claims had after that claim.
 func (m *Memory) release(id string, entry *memoryID, claims uint64, epoch actor.Epoch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -273,6 +273,7 @@ func (e *memoryID) after(seq uint64) int {
 	return sort.Search(len(e.snapshots), func(i int) bool { return e.snapshots[i].Seq > seq })
 }
 
+// ready returns an error if ctx is done or id isn't a valid persistence id.
 func ready(ctx context.Context, id string) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -19,7 +19,8 @@ type place struct {
 	seq uint64
 }
 
-// memoryWindow is the most events that a Memory inspects for a scan.
+// memoryWindow is the maximum number of events that a Memory inspects in one paged read
+// (scan.Scan), whether or not they match the filter.
 const memoryWindow = 16_384
 
 // Events implements [ReadJournal].

@@ -43,7 +43,8 @@ func (m *Memory) SetHead(ctx context.Context, id string, h Head) error {
 	return nil
 }
 
-// count returns how many of the stored events h includes.
+// count returns the number of stored events whose sequence numbers are above h.DeletedTo and at
+// most h.Highest.
 func (e *memoryID) count(h Head) (n uint64) {
 	for _, event := range e.events {
 		if event.Seq > h.DeletedTo && event.Seq <= h.Highest {

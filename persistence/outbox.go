@@ -64,7 +64,7 @@ var ErrRejected = codec.NewError("troupe.persistence.Rejected", "an operator has
 //
 // If the receiver returns [Effects.Stash], panics, can't reach its store, or refuses with an error
 // that wraps feed.ErrTemporary, the message is redelivered after a pause. Later durable messages
-// from the sender's entity type wait behind it.
+// from the sender's entity type to the same receiver wait behind it.
 func (e Effect[S, E]) Send(messages ...Message) Effect[S, E] {
 	e.plan.send(messages)
 	return e

@@ -18,8 +18,8 @@ type Permits struct {
 	waiting []func()
 }
 
-// NewPermits returns a Permits whose limit on concurrent recoveries is most. A number below 1 means
-// [PermitsDefault].
+// NewPermits returns a Permits that allows the given number of concurrent recoveries. A number
+// below 1 means [PermitsDefault].
 func NewPermits(most int) *Permits {
 	if most < 1 {
 		most = PermitsDefault

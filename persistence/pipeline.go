@@ -16,7 +16,7 @@ import (
 
 // A command passes through six stages, all on the actor's turns:
 //
-//	admit    Duplicates and outdated reminders are filtered out, so Decide never sees them.
+//	filter   Duplicates and outdated reminders are filtered out, so Decide never sees them.
 //	decide   The behaviour returns its effect. New reminders are added to their store.
 //	build    Events and durable messages are encoded, decoded again and numbered.
 //	         Evolve computes the next state.
@@ -40,9 +40,9 @@ import (
 //     the append.
 //  5. Success is reported only after apply, and a feed record is confirmed only after its position
 //     is stored.
-//  6. An error before Evolve refuses the command, and the entity keeps running. Any later error
-//     ends the incarnation: Evolve may have changed the state in place, and only a recovery can
-//     resolve a write in doubt.
+//  6. An error before Evolve refuses the command, and the entity keeps running, unless a deletion
+//     can't read the feed positions. Any later error ends the incarnation: Evolve may have changed
+//     the state in place, and only a recovery can resolve a write in doubt.
 
 // command holds the data that the pipeline's stages collect about the message being handled.
 type command struct {
@@ -94,12 +94,12 @@ func (e *entity) receive(ctx *actor.Context) {
 	c := command{record: relay.OwnStep(ctx)}
 	switch {
 	case c.record != nil && c.record.Durable() != nil:
-		if e.admitMessage(ctx, &c, c.record.Durable()) {
+		if e.filterMessage(ctx, &c, c.record.Durable()) {
 			e.decide(ctx, &c)
 		}
 	case c.record != nil && e.feeds.needsLoad(c.record):
 		e.receiveAfterLoad(ctx, c.record)
-	case e.admit(ctx, &c):
+	case e.filterCommand(ctx, &c):
 		e.decide(ctx, &c)
 	}
 }
@@ -122,16 +122,16 @@ func (e *entity) receiveAfterLoad(ctx *actor.Context, record *relay.Step) {
 	})
 }
 
-// admit filters out duplicates and outdated reminders. It reports whether the command should be
-// passed to Decide; if not, admit takes care of the reply or confirmation.
-func (e *entity) admit(ctx *actor.Context, c *command) bool {
+// filterCommand filters out duplicates and outdated reminders. It reports whether the command should be
+// passed to Decide; if not, it takes care of the reply or confirmation.
+func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
 	var message any
 	if e.commands != nil || e.store.reminderStore() != nil {
 		message = e.currentCommand().Interface()
 	}
 	c.id = e.identify(message)
 	original, repeated := e.commands.find(c.id)
-	if c.record != nil && !e.admitRecord(ctx, c, repeated) {
+	if c.record != nil && !e.filterRecord(ctx, c, repeated) {
 		return false
 	}
 	if delivery, ok := message.(confirmer); ok && c.id.Key != "" {
@@ -145,12 +145,12 @@ func (e *entity) admit(ctx *actor.Context, c *command) bool {
 		original.answerAgain(ctx)
 		return false
 	}
-	return e.admitReminder(ctx, c, message)
+	return e.filterReminder(ctx, c, message)
 }
 
-// admitRecord reports whether a command from a feed should be passed to Decide, and otherwise
+// filterRecord reports whether a command from a feed should be passed to Decide, and otherwise
 // answers the feed. repeated is true if the command's id is already remembered.
-func (e *entity) admitRecord(ctx *actor.Context, c *command, repeated bool) bool {
+func (e *entity) filterRecord(ctx *actor.Context, c *command, repeated bool) bool {
 	if e.feeds.isDuplicate(c.record) {
 		c.record.Confirm(true)
 		return false
@@ -169,9 +169,9 @@ func (e *entity) admitRecord(ctx *actor.Context, c *command, repeated bool) bool
 	return true
 }
 
-// admitReminder reports whether message should be passed to Decide. It returns false, and drops the
+// filterReminder reports whether message should be passed to Decide. It returns false, and drops the
 // delivery, if message delivers a reminder that was cancelled or replaced.
-func (e *entity) admitReminder(ctx *actor.Context, c *command, message any) bool {
+func (e *entity) filterReminder(ctx *actor.Context, c *command, message any) bool {
 	row, delivered := e.reminders.delivered(message)
 	if delivered && !e.reminders.isCurrent(row) {
 		// Verify ownership first. A replaced owner doesn't know the reminders that its successor
@@ -435,9 +435,9 @@ func (e *entity) replyToRecord(ctx *actor.Context, c *command) {
 	}
 }
 
-// replyToDelivery stores the position of the delivery, and then replies. The entity can't see when
-// a delivery is confirmed, so the delivery counts as handled once it is decided, like a delivery
-// that leads to events.
+// replyToDelivery stores the position of a reliable delivery (package delivery) that produced no
+// events, and then replies. The entity can't see when the delivery is confirmed, so it counts as
+// handled once Decide has returned, like a delivery that produces events.
 func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 	e.feeds.noteDelivery(c.id)
 	e.feeds.save(ctx, func() { e.reply(ctx, &c) })

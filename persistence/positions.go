@@ -135,7 +135,8 @@ type feedPositions struct {
 
 var errRefusedBefore = errors.New("the entity has refused the record before deleting its data; skip the record, or publish it again")
 
-// isDuplicate reports whether the entity has dealt with a record.
+// isDuplicate reports whether the entity has already handled the feed record, judging by the
+// positions in memory.
 func (f *feedPositions) isDuplicate(record *relay.Step) bool {
 	if f.confirmed != nil && f.confirmed.positions.includes(record.Origin()) {
 		return true
@@ -150,7 +151,8 @@ func (f *feedPositions) wasRefused(record *relay.Step) bool {
 	return f.known.includes(log+refusedSuffix, at)
 }
 
-// positionOf returns the position to store for a record, if any.
+// positionOf returns the feed position to store for record, or nil if the entity stores no
+// positions.
 func (f *feedPositions) positionOf(record *relay.Step) positions {
 	if !f.store.storesPositions() {
 		return nil
@@ -159,7 +161,7 @@ func (f *feedPositions) positionOf(record *relay.Step) positions {
 	return positions{{log, at}}
 }
 
-// with returns the positions as they will be once p is stored.
+// with returns a copy of the entity's feed positions, updated with p.
 func (f *feedPositions) with(p positions) positions { return slices.Clone(f.known).merge(p) }
 
 // apply merges p into the positions in memory, after an append has stored p.

@@ -21,9 +21,9 @@ import (
 // refusal, the same append contains the durable message that reports the refusal. Any other result,
 // such as a stash or a temporary error, fails the attempt, and the courier redelivers the message.
 
-// admitMessage reports whether the durable message m should be passed to Decide. It returns false
+// filterMessage reports whether the durable message m should be passed to Decide. It returns false
 // after it has dealt with a duplicate, or with a message that is rejected or can't be decoded.
-func (e *entity) admitMessage(ctx *actor.Context, c *command, m *outbox.Posted) bool {
+func (e *entity) filterMessage(ctx *actor.Context, c *command, m *outbox.Posted) bool {
 	log, _ := c.record.Origin()
 	if e.feeds.known.includesOffset(log, m.Offset) {
 		c.record.Confirm(true)
@@ -31,7 +31,7 @@ func (e *entity) admitMessage(ctx *actor.Context, c *command, m *outbox.Posted) 
 	}
 	c.durable, c.position = true, offsetPositions(log, m.Offset)
 	if absent, ok := ctx.Message().(relay.NoCommand); ok {
-		e.admitWithoutCommand(ctx, c, absent)
+		e.handleWithoutCommand(ctx, c, absent)
 		return false
 	}
 	variable := e.currentCommand()
@@ -48,9 +48,9 @@ func (e *entity) admitMessage(ctx *actor.Context, c *command, m *outbox.Posted) 
 	return true
 }
 
-// admitWithoutCommand stores the rejection of a message by an operator, or fails a message that
+// handleWithoutCommand stores the rejection of a message by an operator, or fails a message that
 // can't be decoded.
-func (e *entity) admitWithoutCommand(ctx *actor.Context, c *command, absent relay.NoCommand) {
+func (e *entity) handleWithoutCommand(ctx *actor.Context, c *command, absent relay.NoCommand) {
 	if absent.Err != nil {
 		c.record.Fail(absent.Err)
 		return

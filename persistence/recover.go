@@ -89,8 +89,8 @@ func growStack(index uint8) byte {
 	return frame[index]
 }
 
-// recover rebuilds the state: it shuts out older owners, loads the newest intact snapshot and
-// replays the events after it.
+// recover rebuilds the state: it fences the id's earlier owners, loads the newest intact snapshot
+// and replays the events after it.
 func (t *recoveryTask) recover() (*recovered, error) {
 	if err := t.beginStep(); err != nil {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 // assign it to [Config].Reminders.
 type Reminders = remind.Handle
 
-// Reminder is a message from an entity to itself in the future; see [Effect.Remind]. Its fields
-// have the limits of those of reminder.Reminder.
+// Reminder is a message that an entity schedules for itself; see [Effect.Remind]. Its fields have
+// the same limits as those of reminder.Reminder.
 type Reminder struct {
 	// Name identifies the reminder among those of its entity.
 	Name string
@@ -32,7 +32,7 @@ type reminderChange struct {
 	cancels bool
 }
 
-// Limits of the reminders of one effect and of one entity.
+// The maximum number of reminders that one effect may set or cancel, and that one entity may have.
 const (
 	maxReminderChanges = 100
 	maxReminders       = 10_000

@@ -201,7 +201,8 @@ func (r *recovery) beginAt(seq uint64, content snapshotContent) (err error) {
 // progressLogEvery is how often a long recovery logs its progress.
 const progressLogEvery = 10 * time.Second
 
-// replay applies history, which has the events after r.seq and up to r.highest.
+// replay applies the events in history to the state. It fails unless they continue after r.seq
+// without a gap, and end at r.highest. A gap is allowed just before a deletion event.
 func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 	defer func() {
 		if r.evolving != "" { // Evolve has panicked
@@ -210,7 +211,7 @@ func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 		}
 	}()
 	var events []any // decoded values of one stored event; reused for the next
-	told := r.limit.progress()
+	loggedAt := r.limit.progress()
 	for stored, err := range history {
 		if err != nil {
 			return err
@@ -233,8 +234,8 @@ func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 		r.evolving, r.seq = "", stored.Seq
 		r.replayed++
 		now := r.limit.progress()
-		if now.Sub(told) >= progressLogEvery {
-			told = now
+		if now.Sub(loggedAt) >= progressLogEvery {
+			loggedAt = now
 			r.store.sys.Log().Info().Str("id", r.store.cfg.ID).Uint64("event", r.seq).Uint64("last", r.highest).Msg("still recovering")
 		}
 	}

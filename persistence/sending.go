@@ -20,7 +20,7 @@ import (
 func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 	kind := KindOf(e.store.cfg.ID)
 	declared := outbox.Of(e.store.sys, kind)
-	if err := admitSending(declared, &c); err != nil {
+	if err := checkOutboxBacklog(declared, &c); err != nil {
 		e.refuse(ctx, &c, err)
 		return
 	}
@@ -57,10 +57,10 @@ func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 	})
 }
 
-// admitSending returns an error if c may not send durable messages because the courier is too far
+// checkOutboxBacklog returns an error if c may not send durable messages because the courier is too far
 // behind. A command that is itself a durable message is always allowed; otherwise entities that
 // send to each other in a cycle could never catch up.
-func admitSending(declared *outbox.Declaration, c *command) error {
+func checkOutboxBacklog(declared *outbox.Declaration, c *command) error {
 	if declared == nil || c.durable {
 		return nil
 	}

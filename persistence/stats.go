@@ -20,8 +20,8 @@ type Stats struct {
 	Recoveries uint64
 	// Replayed counts the events that successful recoveries have replayed.
 	Replayed uint64
-	// Waiting counts the actors that wait for a permit to recover, and Reading those that
-	// recover now.
+	// Waiting is the number of actors that are waiting for a permit to recover, and Reading the
+	// number that are currently recovering.
 	Waiting, Reading int
 	// Failures counts the actor failures that were published as [Failed].
 	Failures uint64
@@ -87,7 +87,9 @@ func (c *counts) snapshotEnded(err error) {
 
 func countsOf(sys *actor.System) *counts {
 	c, err := actor.Extension(sys, func(sys *actor.System) (*counts, error) { return newCounts(sys), nil })
-	if err != nil { // the look-up timed out; unshared counts only lose some statistics
+	// The look-up timed out. A separate value still works, but its statistics are lost, and it
+	// shares no recovery permits.
+	if err != nil {
 		return newCounts(sys)
 	}
 	return c

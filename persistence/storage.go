@@ -16,8 +16,10 @@ import (
 // change after the start. Background work may time out and outlive the actor, so it may use only
 // the storage and its own copies of other data.
 type storage struct {
-	durableState  bool // each event is a whole state, see [NewState]
-	mixedCommands bool // the type of the commands is an interface, so each command may be of a new type
+	durableState bool // whether each event is a whole state; see [NewState]
+	// mixedCommands is set if the behaviour's command type is an interface, so that the concrete
+	// type of each command has to be checked when it arrives.
+	mixedCommands bool
 	// hasSent is set if the entity may have sent durable messages, so that deleting its events must
 	// wait for their delivery. It is set before the first message is stored, and before a recovery
 	// deletes anything.
@@ -68,10 +70,12 @@ func (s *storage) checkRegistered(t reflect.Type) error {
 	return nil
 }
 
-// readOnly reports whether the actor is a read-only view of a past state; see Config.RecoverTo.
+// readOnly reports whether the actor only shows a past state, and stores nothing; see
+// Config.RecoverTo.
 func (s *storage) readOnly() bool { return s.cfg.RecoverTo > 0 }
 
-// readsTail reports whether a recovery reads only the last events.
+// readsTail reports whether a recovery reads only the entity's last few events, as it does for a
+// durable state and with Config.SkipRecovery.
 func (s *storage) readsTail() bool { return s.durableState || s.cfg.SkipRecovery }
 
 // isReplica reports whether the actor also stores the events of other replicas.

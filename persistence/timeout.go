@@ -36,7 +36,7 @@ func newIdleTimeout(parent context.Context, all *deadlines, idle time.Duration, 
 	return l
 }
 
-// progress records progress and returns the time.
+// progress restarts the timeout, and returns the current time.
 func (l *idleTimeout) progress() time.Time {
 	now := l.deadlines.sys.Clock().Now()
 	l.mu.Lock()
@@ -51,7 +51,7 @@ func (l *idleTimeout) Progress() { l.progress() }
 
 func (l *idleTimeout) expire() {
 	if l.expireIfIdle() {
-		l.onExpiry(l.silence())
+		l.onExpiry(l.timeoutError())
 	}
 }
 
@@ -67,26 +67,26 @@ func (l *idleTimeout) expireIfIdle() (expired bool) {
 		l.deadlines.start(&l.next, l, now, left)
 	default:
 		l.ended, l.expired = true, true
-		l.cancel(l.silence())
+		l.cancel(l.timeoutError())
 		return true
 	}
 	return false
 }
 
-func (l *idleTimeout) silence() error { return storeTimeoutAfter(l.idle) }
+func (l *idleTimeout) timeoutError() error { return storeTimeoutAfter(l.idle) }
 
 func storeTimeoutAfter(d time.Duration) error { return fmt.Errorf("%w for %v", errStoreTimeout, d) }
 
 // end stops the timeout and cancels the context. It reports whether the timeout had already
 // expired.
-func (l *idleTimeout) end() (silent bool) {
+func (l *idleTimeout) end() (hadExpired bool) {
 	l.mu.Lock()
-	silent = l.expired
+	hadExpired = l.expired
 	l.ended = true
 	l.deadlines.stop(&l.next)
 	l.mu.Unlock()
 	l.cancel(nil)
-	return silent
+	return hadExpired
 }
 
 // errStoreTimeout indicates that a call to the store has timed out.
@@ -116,7 +116,7 @@ func attempt[R any](parent context.Context, sys *actor.System, idle time.Duratio
 	// After a timeout the goroutine may still write to call, so its fields must not be read.
 	if l.end() {
 		var none R
-		return none, l.silence()
+		return none, l.timeoutError()
 	}
 	return call.value, call.err
 }

@@ -110,7 +110,7 @@ func (s *storage) preserves(name string, payload []byte) bool {
 	return s.counts.layouts.IsMarked(s.sys.Registry(), name, payload) || s.isReplica()
 }
 
-// addUnknown returns paths with the unknown fields of a payload.
+// addUnknown appends the unknown fields of payload, whose wire name is name, to paths.
 func (s *storage) addUnknown(paths []fields.Path, name string, payload []byte) []fields.Path {
 	return s.counts.layouts.Unknown(s.sys.Registry(), paths, name, payload)
 }
@@ -124,7 +124,7 @@ func (s *storage) ifUnknownFields(stored *Event) *Event {
 	return &Event{Name: stored.Name, Payload: stored.Payload}
 }
 
-// inspect notes the unknown fields of a stored event that was decoded.
+// inspect records in r the unknown fields of an event that the recovery has just decoded.
 func (r *recovery) inspect(stored *Event) {
 	switch s := r.store; {
 	case !s.durableState && s.cfg.Snapshots == nil || s.cfg.Adapters.drops(stored.Name):

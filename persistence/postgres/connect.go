@@ -76,7 +76,8 @@ func parseURL(url string) (*pgxpool.Config, error) {
 	}
 	variables := driverVariables()
 	c.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error {
-		// Reparsing could yield different settings, even disable TLS.
+		// If the PG* variables have changed, parsing the URL again could yield different settings,
+		// and even disable TLS.
 		if !slices.Equal(variables, driverVariables()) {
 			return nil
 		}

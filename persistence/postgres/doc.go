@@ -61,8 +61,8 @@ package postgres
 //
 // A writer's cache is valid only while the writer has a row in the writer table. Each head names
 // the writer that changed it last. Any other writer deletes that writer's row before it relies on
-// the head (takeover.go). A write whose head is locked is parked and retried (parked.go). After a
-// commit with an unknown outcome, the writer looks for the events before it repeats them
+// the head (takeover.go). A write whose head is locked is postponed and retried (postponed.go).
+// After a commit with an unknown outcome, the writer looks for the events before it repeats them
 // (resolve.go).
 //
 // Reads by offset. An event's position is its transaction's id plus a shift. Transactions can
@@ -77,9 +77,10 @@ package postgres
 // pooler in transaction mode, so settings are local to a transaction, and prepared statements have
 // a fallback.
 //
-// Locks. Each writer is used by one goroutine, and has no mutex. scheduler, connPool, poolGroup and
-// health each guard their own state with a mutex that is never held during a round trip. In the
-// database, heads are locked in the order of their ids. A change of the journal's owner or era
-// locks the whole head table and deletes the rows of all writers.
+// Locks. Each writer is used by one goroutine, and has no mutex. The exception is that the shared
+// writer collects requests from the other writers' queues, under the scheduler's mutex. scheduler,
+// connPool, poolGroup and health each guard their own state with a mutex that is never held during
+// a round trip. In the database, heads are locked in the order of their ids. A change of the
+// journal's owner or era locks the whole head table and deletes the rows of all writers.
 //
 // Start reading with store.go, then writer.go and transaction.go.

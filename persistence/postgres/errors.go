@@ -76,10 +76,10 @@ func isFull(err error) bool {
 	if err == nil {
 		return false
 	}
-	return code(err) == tooManyConnections || errors.Is(err, errCapped) || poolerSays(err, poolerFullTexts) || poolerSays(err, serverFullTexts)
+	return code(err) == tooManyConnections || errors.Is(err, errCapped) || poolerReports(err, poolerFullTexts) || poolerReports(err, serverFullTexts)
 }
 
-func poolerSays(err error, texts []string) bool {
+func poolerReports(err error, texts []string) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && e.Code == protocolViolation && slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(e.Message, text) })
 }
@@ -88,7 +88,7 @@ func poolerSays(err error, texts []string) bool {
 func adviceFor(err error) string {
 	c := code(err)
 	switch {
-	case poolerSays(err, poolerFullTexts):
+	case poolerReports(err, poolerFullTexts):
 		return poolerFullAdvice
 	case isFull(err):
 		return advice[tooManyConnections]

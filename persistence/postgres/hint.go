@@ -49,7 +49,7 @@ const (
 	announceSQL = "SELECT set_config('synchronous_commit', 'off', true), pg_notify($1, $2)"
 )
 
-// listenRetry is the pause before a broken connection is replaced.
+// listenRetry is the backoff before a broken LISTEN connection is replaced.
 var listenRetry = actor.Backoff{Min: time.Second, Max: time.Minute}
 
 func startHints(cfg Config, pool *connPool, preempted *notify.List) *hints {

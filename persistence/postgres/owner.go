@@ -45,12 +45,12 @@ func (s metadata) check(id string, cfg Config) error {
 // owner of a journal that has none or belongs to cfg.TakeOverFrom, and fails if the journal belongs
 // to someone else.
 func checkOwner(ctx context.Context, conn *pgx.Conn, cfg Config) (s metadata, err error) {
-	look := func(tx pgx.Tx) (ready bool, err error) {
+	readOwner := func(tx pgx.Tx) (ready bool, err error) {
 		s, err = scanMetadata(tx.QueryRow(ctx, qualify(selfSQL, cfg.schema())))
 		return cfg.Owner == "" || cfg.Owner == s.owner, err
 	}
 	err = commitFunc(ctx, conn, cfg, func(tx pgx.Tx) error {
-		if ready, err := look(tx); ready || err != nil {
+		if ready, err := readOwner(tx); ready || err != nil {
 			return err
 		}
 		// Every writing transaction locks heads or its writer's row before it reads the metadata.
@@ -62,7 +62,7 @@ func checkOwner(ctx context.Context, conn *pgx.Conn, cfg Config) (s metadata, er
 		if _, err := tx.Exec(ctx, qualify(revokeAllSQL, cfg.schema())); err != nil {
 			return err
 		}
-		if ready, err := look(tx); ready || err != nil {
+		if ready, err := readOwner(tx); ready || err != nil {
 			return err
 		}
 		if cfg.Owner != "" && cfg.Owner != s.owner {

@@ -64,7 +64,7 @@ func newPool(base *pgxpool.Config, group poolArbiter, purpose priority) (p *conn
 	p = &connPool{group: group, purpose: purpose, uncapped: base, conns: map[*pgx.Conn]bool{}}
 	c := base.Copy()
 	c.BeforeConnect = func(ctx context.Context, conn *pgx.ConnConfig) error {
-		if err := p.admit(ctx); err != nil {
+		if err := p.checkConnect(ctx); err != nil {
 			return err
 		}
 		return base.BeforeConnect(ctx, conn)
@@ -139,8 +139,9 @@ func (p *connPool) noteRefusal() (starved time.Duration) {
 	return now.Sub(p.firstRefusal)
 }
 
-// admit returns nil if the pool may open another connection.
-func (p *connPool) admit(ctx context.Context) error {
+// checkConnect returns nil if the pool may open another connection, and errCapped if that would exceed its
+// temporary size limit. The application's pool first waits for Troupe's pools to connect.
+func (p *connPool) checkConnect(ctx context.Context) error {
 	if ctx.Value(blocking{}) != nil {
 		return p.holdSlot(ctx)
 	}
@@ -153,15 +154,15 @@ func (p *connPool) admit(ctx context.Context) error {
 	return nil
 }
 
-// admitBorrowed returns nil if a connection may be acquired from a user-supplied pool. It must be
-// called before each use, because that pool has no BeforeConnect hook that calls admit.
-func (p *connPool) admitBorrowed(ctx context.Context) error {
+// checkBorrowed returns nil if a connection may be acquired from a user-supplied pool. It must be
+// called before each use, because that pool has no BeforeConnect hook that calls checkConnect.
+func (p *connPool) checkBorrowed(ctx context.Context) error {
 	stat := p.Stat()
 	if p.exceedsCap(int(stat.AcquiredConns()+stat.ConstructingConns()) + 1) {
 		return errCapped
 	}
 	if stat.IdleConns() == 0 && stat.TotalConns() < stat.MaxConns() {
-		return p.admit(ctx)
+		return p.checkConnect(ctx)
 	}
 	return nil
 }

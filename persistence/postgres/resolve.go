@@ -10,16 +10,17 @@ import (
 )
 
 // resolve retries the requests in live, whose transaction failed with err, until deadline. Each
-// request ends up answered or parked. If doubt is true, the transaction may have committed, so
-// resolve checks whether each request is stored before it writes it again. Otherwise it retries
-// each request separately, so that one bad request doesn't fail the others.
+// request ends up answered, or postponed because its head is locked. If doubt is true, the
+// transaction may have committed, so resolve checks whether each request is stored before it writes
+// it again. Otherwise it retries each request separately, so that one bad request doesn't fail the
+// others.
 func (w *writer) resolve(live []*request, doubt bool, err error, deadline time.Time) {
 	if !doubt && len(live) > 1 {
 		w.resolveEach(live, false, err, deadline)
 		return
 	}
 	if !doubt && blocked(err) {
-		w.park(live, deadline)
+		w.postpone(live, deadline)
 		return
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
@@ -33,7 +34,7 @@ func (w *writer) resolve(live []*request, doubt bool, err error, deadline time.T
 		}
 		switch {
 		case !doubt && blocked(err):
-			w.park(live, deadline)
+			w.postpone(live, deadline)
 			return
 		case sent && unanswered(err):
 			doubt = true

@@ -13,7 +13,8 @@ import (
 //
 // The writes of each id stay in order. The switch to merged mode waits until no dedicated writer
 // has a request. The switch to split mode can't wait, because the shared writer may be stalled.
-// Instead, the dedicated writers park requests for ids that the shared writer is still working on.
+// Instead, the dedicated writers postpone requests for ids that the shared writer is still working
+// on.
 type scheduler struct {
 	dedicated []*writer
 	shared    *writer
@@ -23,8 +24,8 @@ type scheduler struct {
 	mu      sync.Mutex
 	split   bool
 	fixed   bool       // always use one writer per queue, whatever the load
-	active  int        // number of dedicated writers that are writing or have parked requests
-	pending []*request // requests that the shared writer is writing or has parked
+	active  int        // number of dedicated writers that are writing or have requests to retry
+	pending []*request // requests that the shared writer is writing or will retry
 	load    load
 	// fastest is the shortest recent commit duration. The scheduler uses the minimum because a
 	// burst slows all commits on a server with few processors, where more writers would only add
@@ -57,17 +58,17 @@ func (s *scheduler) runShared() {
 			s.commit(w, s.collectAll(first))
 		case <-retry:
 			retry = nil
-			w.unpark(nil)
+			w.retryPostponed(nil)
 		case <-s.dedicated[0].queue.Quit():
 			s.mu.Lock()
 			s.split, s.fixed = true, true
 			s.mu.Unlock()
-			w.drainParked()
+			w.drainPostponed()
 			s.updatePending()
 			return
 		}
 		s.updatePending()
-		if len(w.parked) > 0 && retry == nil {
+		if len(w.postponed) > 0 && retry == nil {
 			retry = time.After(lockRetry)
 		}
 	}
@@ -95,13 +96,13 @@ func (s *scheduler) collectAll(first int) []*request {
 	return batch
 }
 
-// updatePending resets s.pending to the shared writer's parked requests after that writer has
-// finished a batch, and re-evaluates the number of writers.
+// updatePending runs after the shared writer has finished a batch. It resets s.pending to the
+// requests that this writer still has to retry, and re-evaluates the number of writers.
 func (s *scheduler) updatePending() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pending = slices.Delete(s.pending, 0, len(s.pending))
-	for _, p := range s.shared.parked {
+	for _, p := range s.shared.postponed {
 		s.pending = append(s.pending, p.request)
 	}
 	s.adapt()
@@ -114,7 +115,7 @@ func (s *scheduler) runDedicated(own int) {
 	defer w.queue.Ended()
 	commit := func(blocked map[string]bool) {
 		w.collected = w.queue.Collect(w.collected, w.cfg.batchMax(), maxBatchBytes)
-		s.commit(w, w.parkBlocked(w.collected, blocked))
+		s.commit(w, w.postponeBlocked(w.collected, blocked))
 	}
 	var retry <-chan time.Time
 	for {
@@ -125,7 +126,7 @@ func (s *scheduler) runDedicated(own int) {
 			}
 		case <-retry:
 			retry = nil
-			s.runIfSplit(w, w.unpark)
+			s.runIfSplit(w, w.retryPostponed)
 		case <-w.queue.Quit():
 			// Let the shared writer finish first, to keep each id's writes in order. A request that
 			// arrives after this loop stays in the queue, and its caller sees that the writer has
@@ -133,10 +134,10 @@ func (s *scheduler) runDedicated(own int) {
 			for <-s.stopped; w.queue.Len() > 0; {
 				commit(nil)
 			}
-			w.drainParked()
+			w.drainPostponed()
 			return
 		}
-		if len(w.parked) > 0 && retry == nil {
+		if len(w.postponed) > 0 && retry == nil {
 			retry = time.After(lockRetry)
 		}
 	}
@@ -166,8 +167,8 @@ func (s *scheduler) runIfSplit(w *writer, work func(blocked map[string]bool)) bo
 		s.mu.Unlock()
 		return false
 	}
-	// A writer with parked requests is still counted as active from its previous call.
-	if len(w.parked) == 0 {
+	// A writer with postponed requests is still counted as active from its previous call.
+	if len(w.postponed) == 0 {
 		s.active++
 	}
 	blocked := make(map[string]bool, len(s.pending))
@@ -178,7 +179,7 @@ func (s *scheduler) runIfSplit(w *writer, work func(blocked map[string]bool)) bo
 	work(blocked)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(w.parked) == 0 {
+	if len(w.postponed) == 0 {
 		s.active--
 	}
 	s.adapt()

@@ -77,7 +77,7 @@ func (c poolConnector) Connect(ctx context.Context) (conn driver.Conn, err error
 	c.pool.used.Store(true)
 	err = whileFull(ctx, c.pool, c.cfg, func(ctx context.Context) (err error) {
 		if c.pool.borrowed {
-			err = c.pool.admitBorrowed(ctx)
+			err = c.pool.checkBorrowed(ctx)
 		}
 		if err == nil {
 			conn, err = c.Connector.Connect(ctx)

@@ -363,7 +363,7 @@ func (tx *transaction) stored(ctx context.Context, w *write) (bool, error) {
 	return err == nil && string(epoch) == string(encodeEpoch(w.epoch)) && crc == int64(last.Checksum()), err
 }
 
-// rollbackLimit limits a rollback. If it takes longer, the connection is closed.
+// rollbackLimit is the timeout of a rollback. When it expires, the connection is closed.
 const rollbackLimit = time.Second
 
 // rollback undoes the transaction. If it can't, it closes the connection, which has the

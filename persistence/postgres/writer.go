@@ -26,7 +26,7 @@ type writer struct {
 	committed *notify.List
 	queue     *groupcommit.Queue[*write]
 	collected []*request    // reusable slice for the batch collected from the queue
-	parked    []parked      // requests to retry because their persistence ids were busy
+	postponed []postponed   // requests to retry because their persistence ids were busy
 	reused    call          // reusable parameter buffers for fast-path appends
 	scratch   scratchBuffer // reusable network buffer for fast-path appends
 
@@ -41,7 +41,8 @@ func (s *Store) newWriter() *writer {
 	}
 }
 
-// process writes a batch and answers every request in it, except for those that it parks.
+// process writes batch and answers its requests, except those that it postpones because their heads
+// are locked.
 func (w *writer) process(batch []*request) {
 	deadline := time.Now().Add(w.cfg.timeout())
 	if left := w.append(batch, deadline); len(left) > 0 {
@@ -49,8 +50,8 @@ func (w *writer) process(batch []*request) {
 	}
 }
 
-// transact writes batch in a transaction that locks and checks the heads. It parks requests whose
-// heads are locked by others.
+// transact writes batch in a transaction that locks and checks the heads. It postpones requests
+// whose heads are locked by others.
 func (w *writer) transact(batch []*request, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
@@ -63,7 +64,7 @@ func (w *writer) transact(batch []*request, deadline time.Time) {
 	for _, r := range batch {
 		switch {
 		case tx.heads[r.Write.id].locked:
-			w.parked = append(w.parked, parked{r, deadline})
+			w.postponed = append(w.postponed, postponed{r, deadline})
 		case r.Take():
 			live = append(live, r)
 		}
@@ -87,7 +88,8 @@ func (w *writer) answer(batch []*request, err error) {
 	}
 }
 
-// begin begins a transaction for a batch. release returns the connection to the pool.
+// begin starts a transaction and locks the heads of the ids in batch, retrying if a connection is
+// dead or read-only. release returns the connection to the pool.
 func (w *writer) begin(ctx context.Context, batch []*request) (tx *transaction, release func(), err error) {
 	ids := make([]string, 0, len(batch))
 	for _, r := range batch {
@@ -98,7 +100,7 @@ func (w *writer) begin(ctx context.Context, batch []*request) (tx *transaction, 
 	// After a restart of the server every connection in the pool may be dead.
 	for left := w.cfg.writers() + 1; ; left-- {
 		tx, release, err = w.beginOnce(ctx, ids)
-		// Only this session may have been terminated; don't count the attempt.
+		// The server may have terminated just this session, so don't count the attempt.
 		if code(err) == adminShutdown {
 			left++
 		}
@@ -122,7 +124,8 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 	tx, err := w.open(ctx, conn.Conn(), ids)
 	if err == nil && !tx.metadata.started.Equal(w.metadata.started) {
 		// This is the first write, or the server has restarted, perhaps with another copy of the
-		// data, or another server has taken its place. Readers must not stay with the former one.
+		// data, or another server has taken its place. The readers must not stay connected to the
+		// former server.
 		tx.rollback()
 		if !w.metadata.started.IsZero() {
 			w.readers.Reset()

@@ -213,7 +213,8 @@ func (r reader) scan() *scan.Scan {
 	return s
 }
 
-// peek reads the first event after the cursor into the batch of t, whether or not it can be decoded.
+// peek reads the first event after the cursor, and stores it in t.batch. An event that can't be
+// decoded causes no error, because peek only measures the lag.
 func (r reader) peek(ctx context.Context, t *task) error {
 	b, err := r.read(ctx)
 	t.batch.Store(&b)

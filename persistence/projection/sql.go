@@ -59,8 +59,8 @@ func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch
 	}
 	interrupted, committing := true, false // a failure before the handler runs is never an event's fault
 	err = t.writer.Transact(ctx, t.DB, sqltable.Options{KeepIsolation: true}, func(tx *sql.Tx) error {
-		// The progress is saved first, because this locks the row: an older instance that is
-		// still running has either committed, or finds itself shut out.
+		// Save the progress first, because that locks the row. An older instance that is still
+		// running has then either committed already, or fails before it calls its handler.
 		if err := table.save(ctx, tx, name, epoch, from, to); err != nil {
 			return err
 		}

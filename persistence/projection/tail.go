@@ -24,7 +24,7 @@ type tail struct {
 	unsubscribe func() // cancels the journal's notifications; nil if it sends none
 
 	mu sync.Mutex
-	// Subscribers lists the projections that use this cache. The slice is never modified in place.
+	// subscribers lists the projections that use this cache. The slice is never modified in place.
 	// Replacing it requires both tails.mu and tail.mu.
 	subscribers []*subscriber
 	// cover is the filter with which pages are read. It selects every event that any subscriber
@@ -97,6 +97,7 @@ const (
 	tailPause = 2 * time.Second
 )
 
+// notified reports whether the journal notifies the tail of commits.
 func (t *tail) notified() bool { return t.unsubscribe != nil }
 
 // notify wakes all subscribed projections. The journal calls it when events have been committed.

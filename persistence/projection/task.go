@@ -30,8 +30,9 @@ type task struct {
 
 	// The following fields are used only by the actor, never by the task's goroutine.
 	timer actor.TimerHandle
-	late  bool
-	then  func(*task, error)
+	// late is set if the task exceeded Config.HandleTimeout after it had called the target.
+	late bool
+	then func(*task, error)
 }
 
 const (
@@ -174,7 +175,8 @@ func (p *projection) drain(ctx *actor.Context) {
 	}
 }
 
-// reportUnfinished reports a batch that has failed, and that this instance doesn't try again.
+// reportUnfinished reports the failed batch a when the projection stops. A batch that AtMostOnce
+// won't repeat is reported as skipped; any other is only logged.
 func (p *projection) reportUnfinished(ctx *actor.Context, a attempt) {
 	switch {
 	case a.consumed:

@@ -40,7 +40,8 @@ const (
 
 var errNotYet = fmt.Errorf("%w: the journal doesn't yield it yet", persistence.ErrUnavailable)
 
-// wait answers the sender when an event has been handled, or all events if event is nil.
+// wait registers a WaitFor request for event, or a CatchUp request if event is nil. The sender is
+// answered once the projection has got that far.
 func (p *projection) wait(ctx *actor.Context, event *persistence.Position) {
 	access.Turn(ctx).Release() // a wait has no effect, so it is always safe to retry
 	s := &search{event: event, who: ctx.Sender()}

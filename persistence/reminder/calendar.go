@@ -23,7 +23,7 @@ type calendar struct {
 
 const (
 	// maxCron and maxZone limit the length in bytes of a cron expression and a zone name, so that a
-	// reminder's metadata always fits into the first maxHead bytes of its payload.
+	// reminder's metadata always fits into the first maxPayloadPrefix bytes of its payload.
 	maxCron = 400
 	maxZone = 64
 	// searchYears is how far ahead the next match of a cron expression is searched. It covers the

@@ -101,7 +101,7 @@ func TestEnvelopeFormat(t *testing.T) {
 	require.Equal(t, "troupe-replaced-1b16b1df538ba12dc3f97edbb85caa70", replacedKey(Key{Name: "n"}).Name)
 
 	long := envelope{strings.Repeat("n", maxID), strings.Repeat("c", maxCron), strings.Repeat("z", maxZone), ""}
-	require.LessOrEqual(t, len(long.wrap(Record{Type: strings.Repeat("t", 255)}).Payload), maxHead)
+	require.LessOrEqual(t, len(long.wrap(Record{Type: strings.Repeat("t", 255)}).Payload), maxPayloadPrefix)
 }
 
 func FuzzEnvelope(f *testing.F) {

@@ -28,9 +28,9 @@ const (
 	// effectType is the Record.Type of a reminder that an effect has set. The encoding is that of
 	// envelopeType, except that the first field holds envelope.effect instead of envelope.replaced.
 	effectType = "troupe.reminder.Effect.v1"
-	// maxHead is the number of payload bytes that a worker reads from a SQL store when it looks for
+	// maxPayloadPrefix is the number of payload bytes that a worker reads from a SQL store when it looks for
 	// due reminders. It is large enough for any [envelope].
-	maxHead = 1024
+	maxPayloadPrefix = 1024
 )
 
 // wrap returns r with e encoded at the start of its payload. If e is empty, it returns r unchanged.

@@ -165,7 +165,8 @@ func (s *service) set(ctx context.Context, r Reminder) error {
 
 // notify informs the worker responsible for entity that a reminder is due at the time at.
 func (s *service) notify(entity string, at time.Time) {
-	// Otherwise the worker finds the reminder at its next poll.
+	// If the workers haven't been started on this node, the responsible worker finds the reminder
+	// at its next poll.
 	if d, ok := s.daemon.Load().(*sharding.Daemon[signal]); ok && d.Count() > 0 {
 		d.Ref(workerOf(persistence.SliceOf(entity), d.Count())).Tell(changed{at})
 	}
@@ -268,11 +269,11 @@ func limited(ctx context.Context, clock actor.Clock) (limited context.Context, e
 		ctx = context.Background() // the actor can't stop before this returns, and other goroutines must not use its Context
 	}
 	limited, cancel := context.WithCancelCause(context.WithValue(ctx, byService{}, true))
-	timer := clock.AfterFunc(storeTimeout, func() { cancel(errSilent) })
+	timer := clock.AfterFunc(storeTimeout, func() { cancel(errStoreTimeout) })
 	return limited, func() { timer.Stop(); cancel(nil) }
 }
 
-var errSilent = fmt.Errorf("%w: no answer within %v", persistence.ErrUnavailable, storeTimeout)
+var errStoreTimeout = fmt.Errorf("%w: no answer within %v", persistence.ErrUnavailable, storeTimeout)
 
 func valueOf(sys *actor.System, r Record) (any, error) {
 	_, r, err := unwrap(r)

@@ -115,15 +115,15 @@ func (s *SQL) get(ctx context.Context, kind string, key Key, other string) ([]Re
 	return s.records(ctx, byName, kind, key.Entity, key.Name, other)
 }
 
-// heads is like Next, but reads only the first maxHead bytes of each payload. Most reminders that a
+// partials is like Next, but reads only the first maxPayloadPrefix bytes of each payload. Most reminders that a
 // worker reads aren't due yet or are already being delivered, so their values aren't needed.
-func (s *SQL) heads(ctx context.Context, kind string, in Slices, most int) ([]partialRecord, error) {
-	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", maxHead), first, kind, in.From, in.To, most)
+func (s *SQL) partials(ctx context.Context, kind string, in Slices, most int) ([]partialRecord, error) {
+	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", maxPayloadPrefix), first, kind, in.From, in.To, most)
 }
 
 func (s *SQL) records(ctx context.Context, condition, kind string, args ...any) (found []Record, err error) {
-	heads, err := s.read(ctx, "payload", condition, kind, args...)
-	for _, h := range heads {
+	partials, err := s.read(ctx, "payload", condition, kind, args...)
+	for _, h := range partials {
 		found = append(found, h.Record)
 	}
 	return found, err

@@ -81,7 +81,7 @@ func (s *SQL) locate(ctx context.Context, kind string) (table string, certain bo
 		return table, certain, err
 	}
 	if err = s.own.Make(ctx, s.DB, ownTable, createTable, createIndex); err == nil && s.Journal != nil {
-		err = s.claim(ctx, kind)
+		err = s.recordOwner(ctx, kind)
 	}
 	return table, certain, err
 }
@@ -195,9 +195,9 @@ func (s *SQL) has(ctx context.Context, table, kind string) (exists, rows bool, e
 	return exists, rows, err
 }
 
-// claim records s.Journal as the owner of the reminders of kind in ownTable. It returns an error if
+// recordOwner records s.Journal as the owner of the reminders of kind in ownTable. It returns an error if
 // another journal already owns them.
-func (s *SQL) claim(ctx context.Context, kind string) error {
+func (s *SQL) recordOwner(ctx context.Context, kind string) error {
 	if err := s.owners.Make(ctx, s.DB, "troupe_reminder_owner", createOwners); err != nil {
 		return err
 	}

@@ -134,29 +134,29 @@ type partialRecord struct {
 	size int
 }
 
-// heads is like [Store.Next], but may return only a prefix of each payload.
-func (t *table) heads(ctx context.Context, in Slices, most int) ([]partialRecord, error) {
+// partials is like [Store.Next], but may return only a prefix of each payload.
+func (t *table) partials(ctx context.Context, in Slices, most int) ([]partialRecord, error) {
 	if s, ok := t.store.(*SQL); ok {
-		return s.heads(ctx, t.kind, in, most)
+		return s.partials(ctx, t.kind, in, most)
 	}
 	records, err := t.store.Next(ctx, t.kind, in, most)
-	heads := make([]partialRecord, len(records))
+	partials := make([]partialRecord, len(records))
 	for i, r := range records {
-		heads[i] = partialRecord{r, len(r.Payload)}
+		partials[i] = partialRecord{r, len(r.Payload)}
 	}
-	return heads, err
+	return partials, err
 }
 
 // next reads the earliest reminders in the given slices; the parameter most limits their number.
 // For each reminder that is due by horizon and has replaced another, it also looks up the replaced
 // occurrence, which must be delivered first.
 func (t *table) next(ctx context.Context, in Slices, most int, horizon time.Time) ([]core.Item, error) {
-	heads, err := t.heads(ctx, in, most)
+	partials, err := t.partials(ctx, in, most)
 	if err != nil {
 		return nil, err
 	}
-	items := make([]core.Item, len(heads))
-	for n, h := range heads {
+	items := make([]core.Item, len(partials))
+	for n, h := range partials {
 		i := t.item(h.Record, h.size)
 		switch {
 		case !strings.HasSuffix(i.Revision, successorSuffix) || i.Key != i.Reminder || i.Begun(horizon):

@@ -109,7 +109,7 @@ func (w *worker) Receive(ctx *actor.Context, msg signal) {
 		w.wake = time.Time{}
 		w.step(ctx, core.Tick{})
 	case expired:
-		w.answered(ctx, m.call, nil, errSilent)
+		w.answered(ctx, m.call, nil, errStoreTimeout)
 	}
 }
 
@@ -191,7 +191,7 @@ func (w *worker) callStore(ctx *actor.Context, work func(c context.Context) (any
 		return work(c)
 	}, func(event any, err error) {
 		if err == nil && ctx.Now().Sub(begun) > storeTimeout {
-			err = errSilent
+			err = errStoreTimeout
 		}
 		w.answered(ctx, call, event, err)
 	})

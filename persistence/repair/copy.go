@@ -77,7 +77,8 @@ func (c *copier) selects(id string) bool {
 	return strings.HasPrefix(id, c.prefix) && !outbox.IsOwnID(id)
 }
 
-// maxGroup is about how many ids are prepared or completed together.
+// maxGroup is the approximate number of ids that Copy processes together when it checks for
+// conflicts, and when it copies snapshots and epochs.
 const maxGroup = 512
 
 // eachGroup calls f with all ids that are copied, a group at a time.
@@ -141,7 +142,8 @@ func (c *copier) count(field *int) {
 	*field++
 }
 
-// prepare finds conflicts before any event is copied, and counts the ids that have something to copy.
+// prepare checks the ids in group for conflicts with the destination before any event is copied,
+// and counts those that have data to copy.
 func (c *copier) prepare(ctx context.Context, group []string) error {
 	return c.forEach(group, func(_ int, id string) error {
 		source, there, err := c.heads(ctx, id)

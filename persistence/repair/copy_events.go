@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 )
 
-// Limits of a batch: events, and bytes of their payloads. A single event may exceed the latter.
+// The maximum number of events, and of payload bytes, that Copy writes at once. A single event may
+// exceed the byte limit.
 const (
 	batchMax      = 1000
 	maxBatchBytes = 4 << 20
@@ -132,7 +133,8 @@ func (c *copier) copyRemaining(ctx context.Context, group []string, heads []head
 	return nil
 }
 
-// batch collects events, and passes them on before they exceed the limits of a batch.
+// batch buffers events, and passes them to write before they would exceed batchMax or
+// maxBatchBytes.
 type batch struct {
 	write  func(ctx context.Context, events []persistence.Event) error
 	events []persistence.Event

@@ -36,17 +36,17 @@ const (
 	// SnapshotAhead: a snapshot contains events that the journal doesn't have. The id can't
 	// recover.
 	SnapshotAhead Kind = "snapshot ahead"
-	// SnapshotDamaged: a snapshot doesn't match its checksum. Recoveries pass it over.
+	// SnapshotDamaged: a snapshot doesn't match its checksum. Recoveries skip it.
 	SnapshotDamaged Kind = "snapshot damaged"
 )
 
-// Problem is something wrong with a persistence id.
+// Problem is a defect that [Verify] has found in the stored data of one persistence id.
 type Problem struct {
 	// ID is the persistence id.
 	ID string
 	// Kind is the category of the problem.
 	Kind Kind
-	// Seq is the number of the event or snapshot.
+	// Seq is the sequence number of the affected event or snapshot.
 	Seq uint64
 	// Err describes the problem in detail.
 	Err error
@@ -88,10 +88,10 @@ func ids(ctx context.Context, s persistence.IDReader, prefix string) iter.Seq2[s
 	}
 }
 
-// Verify reads the stored data of the ids that begin with prefix, and yields each problem that it
-// finds. An unregistered wire name is reported only once, at its first event. After a damaged
-// event, the later events of that id aren't read. An error from the store ends the iteration.
-// Verify may run while nodes use the journal.
+// Verify reads the stored data of the ids that begin with prefix, and yields the problems that it
+// finds, up to 100 for each id. An unregistered wire name is reported only once, at its first
+// event. After a damaged event, the later events of that id aren't read. An error from the store
+// ends the iteration. Verify may run while nodes use the journal.
 func Verify(ctx context.Context, s Store, types Types, prefix string) iter.Seq2[Problem, error] {
 	return func(yield func(Problem, error) bool) {
 		v := verification{Store: s, types: types, unknown: map[string]bool{}}

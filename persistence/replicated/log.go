@@ -39,9 +39,9 @@ type Entry struct {
 	// Version counts the events that the originating replica had seen, including this one.
 	// Version[Origin] is therefore the event's number at that replica, starting from 1.
 	Version Version
-	// Event is the event of the behaviour.
+	// Event is the application's event, as its Decide returned it.
 	Event any
-	// Tags are those that the effect gave the event, see persistence.Effect.Tag.
+	// Tags are the tags that the effect added to the event; see persistence.Effect.Tag.
 	Tags []string `msgpack:",omitempty"`
 	// From is the replica from which the entry was received, and Position the entry's position in
 	// that replica's journal. Both are zero for an event that was created locally.

@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
-// Limits of a message: entries, and bytes of payloads. A single event may exceed the latter.
+// The maximum number of entries, and of payload bytes, in one message between replicas. A single
+// event may exceed the byte limit.
 const (
 	maxEntries = 100
 	bytesMax   = 256 << 10
@@ -56,7 +57,7 @@ func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Messag
 			return m, err
 		}
 		e, ok := values[0].(Entry)
-		if ok && !m.Seen.has(e) { // stored after the pull came
+		if ok && !m.Seen.has(e) { // the entry was stored after the pull arrived
 			break
 		}
 		if !ok || pull.Seen.has(e) {

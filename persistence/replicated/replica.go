@@ -103,7 +103,8 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 		return r.Refuse(fmt.Errorf("%w: a replica can't delete its events; others may need them", persistence.ErrInvalid))
 	case r.diverged != nil && len(decided.Events()) > 0:
 		return r.Refuse(r.diverged).Then(func(ctx *actor.Context, _ State[S]) {
-			if asker.Peek(ctx).IsZero() { // nobody gets the refusal, so it becomes a dead letter
+			// No sender receives the refusal, so report the command as unhandled.
+			if asker.Peek(ctx).IsZero() {
 				ctx.Unhandled()
 			}
 		})

@@ -81,9 +81,9 @@ type source struct {
 	id     string // expected id of a secondary journal; empty for the main journal
 	subdir string // directory for the copies, relative to the backup's root
 
-	db    *sql.DB
-	tx    *sql.Tx // transaction that holds the journal's write lock, or nil
-	views []view  // read transactions on the journal (first) and its companion files
+	db      *sql.DB
+	tx      *sql.Tx  // transaction that holds the journal's write lock, or nil
+	readTxs []readTx // read transactions on the journal (first) and its companion files
 }
 
 // checkAvailable verifies that a secondary journal exists, can be locked, and has the id that the
@@ -127,19 +127,19 @@ func (s *source) unlock() error {
 	return s.db.Close()
 }
 
-// openViews starts a read transaction on the journal and on each of its companion files. The caller
+// beginReadTxs starts a read transaction on the journal and on each of its companion files. The caller
 // must hold the journal's write lock.
-func (s *source) openViews(ctx context.Context) error {
+func (s *source) beginReadTxs(ctx context.Context) error {
 	paths, err := s.filesInUse(ctx, s.tx)
 	if err != nil {
 		return err
 	}
 	for _, path := range paths {
-		v, err := openView(ctx, path, s.cfg)
+		v, err := beginReadTx(ctx, path, s.cfg)
 		if err != nil {
 			return explain(path, err)
 		}
-		s.views = append(s.views, v)
+		s.readTxs = append(s.readTxs, v)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func (s *source) copyTo(ctx context.Context, root string, mode fs.FileMode) erro
 	if err := os.MkdirAll(filepath.Join(root, s.subdir), 0o700); err != nil {
 		return err
 	}
-	for _, v := range s.views {
+	for _, v := range s.readTxs {
 		if err := v.copyTo(ctx, filepath.Join(root, s.subdir, filepath.Base(v.path))); err != nil {
 			return fmt.Errorf("copy %s: %w", v.path, err)
 		}
@@ -168,7 +168,7 @@ func (s *source) copyTo(ctx context.Context, root string, mode fs.FileMode) erro
 
 func (s *source) close() error {
 	err := s.unlock()
-	for _, v := range s.views {
+	for _, v := range s.readTxs {
 		err = errors.Join(err, v.close())
 	}
 	return err
@@ -204,15 +204,15 @@ func (j journalFile) filesInUse(ctx context.Context, tx *sql.Tx) ([]string, erro
 	return paths, nil
 }
 
-// view is a read transaction, which sees a file as it was when the transaction began.
-type view struct {
+// readTx is a read transaction, which sees a file as it was when the transaction began.
+type readTx struct {
 	path string
 	info fs.FileInfo
 	db   *sql.DB
 	conn *sql.Conn
 }
 
-func openView(ctx context.Context, path string, cfg Config) (v view, err error) {
+func beginReadTx(ctx context.Context, path string, cfg Config) (v readTx, err error) {
 	v.path = path
 	if v.info, err = os.Stat(path); err != nil {
 		return v, err
@@ -229,10 +229,11 @@ func openView(ctx context.Context, path string, cfg Config) (v view, err error) 
 	return v, nil
 }
 
-func (v view) close() error { return errors.Join(v.conn.Close(), v.db.Close()) }
+func (v readTx) close() error { return errors.Join(v.conn.Close(), v.db.Close()) }
 
-// copyTo writes what the view sees into a new file, and waits for the disk.
-func (v view) copyTo(ctx context.Context, path string) (err error) {
+// copyTo copies the database, as the read transaction sees it, into a new file at path, and syncs
+// that file.
+func (v readTx) copyTo(ctx context.Context, path string) (err error) {
 	if err := createFile(path, 0o600); err != nil {
 		return err
 	}

@@ -75,8 +75,8 @@ func (b *backupSet) findSecondaries(ctx context.Context) error {
 			}
 		}
 	}
-	for _, path := range main.unclaimedNeighbours(ctx, recorded) {
-		b.omitted = append(b.omitted, omission{path, errUnclaimed})
+	for _, path := range main.unregisteredNeighbours(ctx, recorded) {
+		b.omitted = append(b.omitted, omission{path, errUnregistered})
 	}
 	return nil
 }
@@ -119,10 +119,10 @@ func (b *backupSet) freeze(ctx context.Context) error {
 		return err
 	}
 	b.forSecondaries(func(s *source) error { return s.lock(ctx) })
-	if err := b.main.openViews(ctx); err != nil {
+	if err := b.main.beginReadTxs(ctx); err != nil {
 		return err
 	}
-	b.forSecondaries(func(s *source) error { return s.openViews(ctx) })
+	b.forSecondaries(func(s *source) error { return s.beginReadTxs(ctx) })
 	b.forSecondaries((*source).unlock)
 	// If ctx is done, the locks may have been released too early.
 	return errors.Join(b.main.unlock(), ctx.Err())
@@ -142,7 +142,7 @@ func (b *backupSet) copyAll(ctx context.Context, dir string) (err error) {
 	if err := b.freeze(ctx); err != nil {
 		return err
 	}
-	readers := b.main.views[0].info.Mode().Perm() & 0o044
+	readers := b.main.readTxs[0].info.Mode().Perm() & 0o044
 	mode := 0o700 | readers | readers>>2
 	if err := b.main.copyTo(ctx, dir, mode); err != nil {
 		return err

@@ -215,7 +215,8 @@ func (j journalFile) openCompanion(c companion, f contents, r record) (*sql.DB, 
 	if !f.labelled || !f.opened || !f.hasSchema || f.foreign(r.id) {
 		labelled, err = label(db, c, r.id, f.foreign(r.id), true)
 	}
-	// label it later, so that a running node's long transaction can't fail a rolling update.
+	// If the file is locked, label it later, so that a running node's long transaction can't fail a
+	// rolling update.
 	if isBusy(err) && !f.foreign(r.id) {
 		err = nil
 	}

@@ -56,8 +56,8 @@ func (s *Store) finalize(ctx context.Context) error {
 	return errors.Join(explain(s.path, lockedBy(s.path, err)), db.Close())
 }
 
-// minMigrationLimit is how long migrations may keep other processes from writing if BusyTimeout is
-// shorter.
+// minMigrationLimit is the lower bound of the time limit for migrations, which block the writes of
+// other processes. The limit is BusyTimeout if that is longer.
 const minMigrationLimit = 2 * time.Second
 
 type migrator struct {

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-var errUnclaimed = errors.New("no service has recorded this journal; start its service with this release, and call " +
+var errUnregistered = errors.New("no service has recorded this journal; start its service with this release, and call " +
 	"Store.IncludeInBackups if the start doesn't record the journal; move an unused journal to another directory")
 
 // neighbour is a journal in the directory of a service's main journal.
@@ -20,28 +20,28 @@ type neighbour struct {
 	recorded []secondary
 }
 
-// unclaimedNeighbours returns the paths of journals in j's directory that a backup might miss,
+// unregisteredNeighbours returns the paths of journals in j's directory that a backup might miss,
 // because no service there accounts for them. A service accounts for its main journal, those
 // registered with IncludeInBackups, and copies of either. recorded lists j's registered journals.
 // The result is nil unless j is a service's main journal.
-func (j journalFile) unclaimedNeighbours(ctx context.Context, recorded []secondary) (paths []string) {
+func (j journalFile) unregisteredNeighbours(ctx context.Context, recorded []secondary) (paths []string) {
 	if !isMainJournal(j.path) {
 		return nil
 	}
 	neighbours := j.neighbours(ctx)
-	claimed := map[string]bool{}
+	accountedFor := map[string]bool{}
 	for _, n := range neighbours {
 		if n.isMain {
-			claimed[n.id] = true
+			accountedFor[n.id] = true
 			for _, r := range n.recorded {
-				claimed[r.id] = true
+				accountedFor[r.id] = true
 			}
 		}
 	}
 	for _, n := range neighbours {
 		// A different journal at a registered path is reported by checkAvailable instead.
 		atRecordedPath := slices.ContainsFunc(recorded, func(r secondary) bool { return isSameFile(r.locate(j.path), n.path) })
-		if !claimed[n.id] && !atRecordedPath {
+		if !accountedFor[n.id] && !atRecordedPath {
 			paths = append(paths, n.path)
 		}
 	}

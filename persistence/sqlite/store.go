@@ -180,7 +180,7 @@ func (s *Store) Close() error {
 }
 
 // begin returns an error if the store is closed, ctx is done, or the store's files have been moved
-// or replaced. Every read calls it first.
+// or replaced. It starts no transaction.
 func (s *Store) begin(ctx context.Context) error {
 	if s.closed.Load() {
 		return persistence.ErrClosed

@@ -54,8 +54,8 @@ type knownHead struct {
 // 200 bytes.
 const maxHeads = 16_384
 
-// prepareLimit is how long a new connection waits for others that are opening or recovering
-// the file.
+// prepareLimit is how long the writer's new connection waits for a lock held by other connections
+// that are opening or recovering the file.
 const prepareLimit = time.Second
 
 const insertHeadsSQL = "INSERT OR FAIL INTO head (key, id, highest, deleted_to, fence)"

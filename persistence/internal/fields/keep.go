@@ -76,7 +76,9 @@ func recoded(s codec.Scope, name string, payload []byte) (value any, again []byt
 	return value, again, err
 }
 
-// verified returns merged if it decodes to the same value as next. Otherwise it returns next.
+// verified checks that adding unknown fields hasn't changed the state. It returns the payload
+// merged if that decodes to the same value as the payload next, and otherwise next. It fails if
+// either can't be decoded.
 func verified(s codec.Scope, name string, merged, next []byte) ([]byte, error) {
 	want, wantBytes, err := recoded(s, name, next)
 	if err != nil {

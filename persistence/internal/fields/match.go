@@ -13,8 +13,8 @@ type matcher struct {
 	undecided   []place
 }
 
-// place is a stored struct and the struct at the same location in the next state, when they aren't
-// clearly the same object. Its verdict applies unless either is matched elsewhere.
+// place pairs a stored struct with the struct at the same location in the next state, when the two
+// aren't clearly the same object. Its verdict applies unless either is matched elsewhere.
 type place struct {
 	old, next *node
 	verdict   verdict

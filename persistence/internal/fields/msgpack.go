@@ -33,10 +33,10 @@ func (msgpack) decodesItself(pointer reflect.Type) bool {
 		reflect.TypeFor[encoding.BinaryUnmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]())
 }
 
-// head parses the header of the msgpack value at the start of b. It returns the header's size, the
+// parseHeader parses the header of the msgpack value at the start of b. It returns the header's size, the
 // number of data bytes that follow, and the number of nested items. A map has two items for each
 // entry.
-func head(b []byte) (size, content, items int) {
+func parseHeader(b []byte) (size, content, items int) {
 	length := func(width int) (n int) {
 		for _, c := range b[1:min(1+width, len(b))] {
 			n = n<<8 | int(c)
@@ -73,7 +73,7 @@ func head(b []byte) (size, content, items int) {
 
 // content returns a msgpack value without its header.
 func content(value []byte) []byte {
-	size, _, _ := head(value)
+	size, _, _ := parseHeader(value)
 	return value[min(size, len(value)):]
 }
 
@@ -110,7 +110,7 @@ func (msgpack) next(items []byte) (item, rest []byte) {
 		if end >= len(items) {
 			return nil, nil
 		}
-		size, content, more := head(items[end:])
+		size, content, more := parseHeader(items[end:])
 		end, owed = end+size+content, owed+more
 	}
 	if end > len(items) {
@@ -120,12 +120,12 @@ func (msgpack) next(items []byte) (item, rest []byte) {
 }
 
 func (msgpack) join(k kind, items [][]byte) []byte {
-	return append(shortestHead(k, len(items)), slices.Concat(items...)...)
+	return append(shortestHeader(k, len(items)), slices.Concat(items...)...)
 }
 
-// shortestHead returns the shortest msgpack header for a map or list with the given number of
+// shortestHeader returns the shortest msgpack header for a map or list with the given number of
 // items. For a map, items counts both keys and values.
-func shortestHead(k kind, items int) []byte {
+func shortestHeader(k kind, items int) []byte {
 	n, fixed, code := items, byte(0x90), byte(0xdc)
 	if k == mapping {
 		n, fixed, code = n/2, 0x80, 0xde
@@ -168,7 +168,7 @@ func (msgpack) typed(value []byte) (name string, payload []byte, ok bool) {
 	if len(value) == 0 || value[0] < 0xc7 || value[0] > 0xc9 {
 		return "", nil, false
 	}
-	if size, _, _ := head(value); size > len(value) || value[size-1] != typedExtension {
+	if size, _, _ := parseHeader(value); size > len(value) || value[size-1] != typedExtension {
 		return "", nil, false
 	}
 	r := wire.NewReader(content(value))
@@ -183,7 +183,7 @@ func (m msgpack) mark(value []byte) []byte {
 	if k == opaque || m.isMarked(value) {
 		return value
 	}
-	size, _, items := head(value)
+	size, _, items := parseHeader(value)
 	wide := [1 + MarkSize]byte{list32}
 	if k == mapping {
 		wide[0], items = map32, items/2
@@ -202,11 +202,11 @@ func (m msgpack) unmark(value []byte) []byte {
 		return value
 	}
 	k, rest := m.open(value)
-	size, _, items := head(value)
+	size, _, items := parseHeader(value)
 	if size+items > len(value) { // a truncated payload stays as it is
 		return value
 	}
-	return slices.Concat(shortestHead(k, items), rest)
+	return slices.Concat(shortestHeader(k, items), rest)
 }
 
 func (msgpack) markOld(key []byte) []byte {

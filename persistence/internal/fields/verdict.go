@@ -84,7 +84,7 @@ type difference struct {
 	labelKept          bool
 
 	timeChanged, serialChanged, collectionChanged bool
-	// Number of fields changed from one non-zero value to another.
+	// overwritten is the number of fields that changed from one non-zero value to another.
 	overwritten int
 }
 

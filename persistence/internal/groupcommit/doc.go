@@ -3,9 +3,9 @@
 //
 // # Guarantees
 //
-// [Queue.Do] returns an error that wraps persistence.ErrInDoubt only if the writer had
-// taken the write when its caller gave up. After any other error, nothing of the write was
-// stored.
+// [Queue.Do] returns an error that wraps persistence.ErrInDoubt only if the writer answered with
+// that error, or had taken the write when its caller gave up. After any other error, nothing of the
+// write was stored.
 //
 // # Duties
 //

@@ -91,7 +91,7 @@ type Queue[W any] struct {
 	gone  chan struct{} // closed when the writer has exited
 }
 
-// New returns a queue whose capacity is most. When it is full, [Queue.Do] blocks.
+// New returns a queue that holds the given number of requests. When it is full, [Queue.Do] blocks.
 func New[W any](most int) *Queue[W] {
 	return &Queue[W]{most: most, ready: make(chan struct{}, 1), quit: make(chan struct{}), gone: make(chan struct{})}
 }
@@ -131,7 +131,8 @@ func (q *Queue[W]) isClosed() bool {
 	}
 }
 
-// Do hands w to the writer and returns its answer.
+// Do queues w for the writer, and blocks until the writer answers or ctx is done. size is the
+// approximate number of bytes that w writes.
 func (q *Queue[W]) Do(ctx context.Context, size int, w W) error {
 	r := &Request[W]{Write: w, Size: size, done: make(chan struct{}, 1)}
 	if q.isClosed() {

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// windowMax is the most events that a store inspects for one page.
+// windowMax is the maximum number of events that a store inspects for one page, whether or not they
+// match the filter.
 const windowMax = 16_384
 
 // fewEvents is the number of events at which a page is assumed to fill up, and so grows to its full
@@ -124,8 +125,8 @@ func (src Source) Events(ctx context.Context, f persistence.Filter, after persis
 // errBreak indicates that the consumer has stopped iterating.
 var errBreak = errors.New("no more events wanted")
 
-// all yields the events up to where the journal ends now, so that the read ends however fast others
-// append.
+// all yields the events that match f and follow the offset after. It stops where the journal ended
+// when the call began, so it finishes however fast others append.
 func (src Source) all(ctx context.Context, f persistence.Filter, after persistence.Offset, yield func(persistence.Envelope) bool) error {
 	whole, err := src.Survey(ctx, f, after, 0)
 	for window := 0; err == nil && after.Before(whole.End); {

@@ -15,8 +15,8 @@ const (
 	BytesMax   = 4 << 20
 )
 
-// Page is a run of events in the order of their numbers, with the state of the persistence
-// id's head at the same instant.
+// Page holds consecutive events of one persistence id, together with the id's head as it was at the
+// same instant.
 type Page struct {
 	// Known reports whether the id has a head. If not, it never had an event.
 	Known bool

@@ -62,7 +62,7 @@ type Store struct {
 // Purger finishes the deletions of one store. It is safe for concurrent use.
 type Purger struct {
 	store    Store
-	turn     chan struct{} // semaphore that lets one deletion step run at a time
+	stepSlot chan struct{} // semaphore that lets one deletion step run at a time
 	size     atomic.Int64  // number of events to remove in the next step
 	resumed  chan string
 	overflow chan struct{} // requests a search of the store for unfinished deletions
@@ -74,7 +74,7 @@ type Purger struct {
 
 // Start returns a Purger, which first searches for unfinished deletions. Close it before the store.
 func Start(store Store) *Purger {
-	p := &Purger{store: store, turn: make(chan struct{}, 1), resumed: make(chan string, maxResumed), overflow: make(chan struct{}, 1)}
+	p := &Purger{store: store, stepSlot: make(chan struct{}, 1), resumed: make(chan string, maxResumed), overflow: make(chan struct{}, 1)}
 	p.size.Store(firstStep)
 	p.overflow <- struct{}{}
 	ctx, stop := context.WithCancel(context.Background())
@@ -140,8 +140,8 @@ func (p *Purger) finish(ctx context.Context, id string) (err error) {
 // next step to the time taken.
 func (p *Purger) step(ctx context.Context, id string, after uint64) (last uint64, more bool, err error) {
 	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
+	case p.stepSlot <- struct{}{}:
+		defer func() { <-p.stepSlot }()
 	case <-ctx.Done():
 		return 0, false, ctx.Err()
 	}

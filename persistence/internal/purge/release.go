@@ -227,7 +227,8 @@ func (r *Releaser) removeAll(batch []*release) bool {
 	return !failed.Load()
 }
 
-// unused reports whether nothing was stored and nobody has claimed the id since the released claim.
+// unused reports whether the head h may be removed for the request released: nothing was stored,
+// and nobody has claimed the id again.
 func (r *Releaser) unused(released *release, h persistence.Head) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -85,8 +85,8 @@ func (p *Purger) finishPages(ctx context.Context, find Finder, after string) boo
 	}
 }
 
-// finishPage finishes the deletions of one page. It returns where the next page begins; empty if
-// none follows, or ctx has ended.
+// finishPage completes the unfinished deletions in the page of ids that follows after, retrying on
+// errors. It returns the last id inspected, or "" if no page follows or ctx is done.
 func (p *Purger) finishPage(ctx context.Context, find Finder, after string) (next string) {
 	retry(ctx, func() error {
 		ids, last, err := find(ctx, after, sweepHeads)

@@ -12,7 +12,7 @@ type Key struct {
 
 // Occurrence is one time at which a reminder is due.
 type Occurrence struct {
-	// Due is when the entity wants to be reminded.
+	// Due is the time for which the occurrence was scheduled. Retries don't change it.
 	Due time.Time
 	// At is the time of the next delivery attempt: Due, or later if deliveries have failed. A store
 	// must preserve its nanoseconds, which record whether the delivery has begun.

@@ -63,7 +63,7 @@ type Scheduler struct {
 	read time.Time // when the last read of the store began
 }
 
-// pending is a change that isn't stored yet.
+// pending is an update of a reminder that the scheduler has yet to store.
 type pending struct {
 	Change
 	reminder Key
