@@ -75,40 +75,40 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 		})
 	}
 	c := &s.Cluster
-	flags.String("config", "", "YAML `file` with settings; variables and flags win over it")
+	flags.String("config", "", "YAML `file` with settings; environment variables and flags override it")
 	text("data", &s.Store.URL, "`path` of a file, for nodes on one machine, or the URL of a database (default "+withoutPassword(cmp.Or(s.Store.URL, name+".db"))+")")
 	text("sql", &s.Store.SQL, "`URL` of a SQL database for reminders, sagas and tables, if the database of -data has no SQL")
-	flags.Func("data-connections", "most `connections` of this node to PostgreSQL, at least 4 (default: the driver's limits)", s.setConnectionsMax)
+	flags.Func("data-connections", "maximum number of `connections` from this node to PostgreSQL, at least 4 (default: the driver's limits)", s.setConnectionsMax)
 	flags.String("backup", "", "copy the SQLite files of -data into this new `directory` and exit; other nodes may run meanwhile")
 	flags.Bool("backup-incomplete", false, "with -backup: succeed even if a second SQLite journal can't be copied")
-	text("take-over-from", &s.Store.TakeOverFrom, "take the data over from this `owner`, once none of its nodes runs any more")
-	text("http", &s.HTTP.Listen, "`address` for clients, or none (default "+s.HTTP.listen()+")")
-	text("listen", &c.Listen, "`address` for the other nodes (default "+cmp.Or(c.Listen, clusterListenDefault)+")")
+	text("take-over-from", &s.Store.TakeOverFrom, "take over a store that belongs to this `owner`, another cluster; stop all of that cluster's nodes first")
+	text("http", &s.HTTP.Listen, "`address` of the application's HTTP server, or none (default "+s.HTTP.listen()+")")
+	text("listen", &c.Listen, "`address` to listen on for other nodes (default "+cmp.Or(c.Listen, clusterListenDefault)+")")
 	text("advertise", &c.Advertise, "`address` by which the other nodes know this node, if it differs from -listen")
-	text("management", &s.Management.Listen, "`address` for operators and probes, or none (default "+cmp.Or(s.Management.Listen, "127.0.0.1:8558")+")")
-	flags.Func("seeds", "`addresses` of the nodes to join through, with commas, the same on all nodes (default: this node alone)", func(v string) error {
+	text("management", &s.Management.Listen, "`address` of the management server, for operators and probes, or none (default "+cmp.Or(s.Management.Listen, "127.0.0.1:8558")+")")
+	flags.Func("seeds", "`addresses` of the seed nodes, comma-separated and the same on all nodes (default: this node alone)", func(v string) error {
 		if seeds := setting.Addresses(v); len(seeds) > 0 {
 			c.Seeds, c.Bootstrap = seeds, nil
 		}
 		return nil
 	})
-	flags.Func("roles", "`roles` of this node, with commas", func(v string) error {
+	flags.Func("roles", "`roles` of this node, comma-separated", func(v string) error {
 		c.Roles = setting.SplitList(v)
 		return nil
 	})
 	flags.Func("log", "lowest `level` that is logged: debug, info, warn or error (default info)", s.setLogLevel)
-	flags.Func("stop-budget", "`time` that the process has for a stop, such as 55s (default: no limit besides the timeouts of the phases)", s.setStopBudget)
-	flags.Func("secret", "`file` with a secret that all nodes share; beyond this machine it needs -tls or -plaintext", func(path string) error {
+	flags.Func("stop-budget", "`time` that a graceful shutdown may take, such as 55s (default: only each shutdown phase's timeout applies)", s.setStopBudget)
+	flags.Func("secret", "`file` with a secret that all nodes share; a node that other machines can reach also needs -tls or -plaintext", func(path string) error {
 		secret, err := remote.ReadSecret(path)
 		c.Remote.Secrets = []remote.Secret{secret}
 		return err
 	})
-	flags.Func("tls", "PEM `files` with the node's certificate, its key and the trusted authorities, with commas", s.setTLS)
-	flags.BoolFunc("plaintext", "with a secret: connect to other machines without encryption, in a private network", func(v string) (err error) {
+	flags.Func("tls", "PEM `files` with the node's certificate, its key and the trusted authorities, comma-separated", s.setTLS)
+	flags.BoolFunc("plaintext", "allow unencrypted traffic with other machines; needs a secret, and is only for private networks", func(v string) (err error) {
 		c.Remote.Plaintext, err = setting.ParseBool(v)
 		return err
 	})
-	flags.BoolFunc("proof-of-death", "replace a killed node at once; only if no proxy between nodes preserves both addresses and ports", s.setProofOfDeath)
+	flags.BoolFunc("proof-of-death", "fail over at once when a node's process exits; safe only if no proxy between nodes preserves both addresses and ports", s.setProofOfDeath)
 }
 
 // mayHavePassword matches a URL with credentials or query parameters, and a key=value connection

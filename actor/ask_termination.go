@@ -39,7 +39,7 @@ func awaitEnd(ctx context.Context, who Addressable, request func(who, from *proc
 	}
 	s := p.sys
 	if own, inTurn := turnOf(ctx); inTurn && own.cell.isOrIsBelow(p) {
-		return fmt.Errorf("await end of %v: %w: %s is, or is below, it", PID{p: p}, ErrCallCycle, own.cell.path())
+		return fmt.Errorf("await end of %v: %w: the caller %s is that actor or one of its descendants", PID{p: p}, ErrCallCycle, own.cell.path())
 	}
 	wait, err := s.askWait(ctx, s.clock.Now())
 	if err != nil {

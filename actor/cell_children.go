@@ -23,7 +23,7 @@ type family struct {
 // checkName returns an error if name isn't a valid name for a new actor.
 func checkName(name string) error {
 	if strings.HasPrefix(name, "$") {
-		return fmt.Errorf("%w %q: a leading $ is kept for names that are given out", ErrBadName, name)
+		return fmt.Errorf("%w %q: a leading $ is reserved for generated names", ErrBadName, name)
 	}
 	return checkElement(name)
 }

@@ -80,7 +80,7 @@ func TestLogLevelsAreLimited(t *testing.T) {
 	for i := range 100 {
 		require.NoError(t, sys.SetLogLevel(fmt.Sprint("/user/", i), zerolog.InfoLevel))
 	}
-	require.ErrorContains(t, sys.SetLogLevel("/user/shop", zerolog.InfoLevel), "100 paths have a level already; take one back")
+	require.ErrorContains(t, sys.SetLogLevel("/user/shop", zerolog.InfoLevel), "100 paths have a level already; reset one of them")
 	require.NoError(t, sys.SetLogLevel("/user/7", zerolog.WarnLevel))
 }
 

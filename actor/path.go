@@ -65,7 +65,7 @@ func checkElement(name string) error {
 		return fmt.Errorf("%w: %d characters: must be 1 to %d", ErrBadName, len(name), nameMax)
 	}
 	if name == "." || name == ".." {
-		return fmt.Errorf("%w %q: it means another place in a path; escape it as %s", ErrBadName, name, strings.ReplaceAll(name, ".", "%2E"))
+		return fmt.Errorf("%w %q: it has a special meaning in a path; escape it as %s", ErrBadName, name, strings.ReplaceAll(name, ".", "%2E"))
 	}
 	for i := range len(name) {
 		b := name[i]

@@ -302,7 +302,7 @@ func (c *connector) arrived(ctx *actor.Context, m incoming) {
 			ctx.System().Publish(Refused{Target: m.frame.Target.String(), Reason: m.frame.Text})
 			return
 		}
-		ctx.Log().Warn().Stringer("target", m.frame.Target).Str("reason", m.frame.Text).Msg("the cluster has refused something")
+		ctx.Log().Warn().Stringer("target", m.frame.Target).Str("reason", m.frame.Text).Msg("the cluster has refused an operation of this client")
 		ctx.System().Publish(Refused{Target: m.frame.Target.String(), Reason: m.frame.Text})
 	}
 }

@@ -235,7 +235,7 @@ func (a *comparison) checkHosts(d Declaration) []difference {
 	case hosts == 0:
 		nobody := "nobody runs it"
 		if d.Kind == kindDowning {
-			nobody = "nobody has a say when nodes can't reach each other, and all of them end"
+			nobody = "no member counts in a downing decision, so a partition stops all nodes"
 		}
 		return []difference{{about: d.title() + " hosts", after: vacantFor, text: fmt.Sprintf(
 			"%s is for members with the role %q, which no member has: %s; correct the role, or start nodes with it", d.title(), d.Role, nobody)}}

@@ -70,7 +70,7 @@ func (d *downer) markEnded(ctx *actor.Context, dead []membership.Node) bool {
 func (d *downer) decide(ctx *actor.Context, decision downing.Decision) bool {
 	switch {
 	case decision.Verdict == downing.AskLease:
-		d.report(ctx, decision, d.cause(decision)+"; the lease decides who goes on")
+		d.report(ctx, decision, d.cause(decision)+"; the lease decides which side survives")
 		d.acquireLease(ctx, decision.Down)
 	case decision.Verdict == downing.FreeLease:
 		d.releaseLease(ctx)

@@ -122,7 +122,7 @@ func (c *Cluster) flush() {
 func (c *Cluster) awaitRemoval(ctx context.Context) error {
 	c.daemon.Tell(membership.ExitDone{})
 	if !c.exiting.IsOpen() {
-		c.daemon.Tell(giveUp{"the others could not agree to let it go in time"})
+		c.daemon.Tell(giveUp{"the other members did not agree on its removal in time"})
 	}
 	return c.sys.Wait(ctx, &c.ended)
 }

@@ -112,7 +112,7 @@ func TestLeave(t *testing.T) { // F-09
 			w.Stop(nodes[1])
 			require.Less(t, time.Since(begin), 20*time.Second)
 			require.ErrorIs(t, nodes[1].Err(), cluster.ErrLeft)
-			require.ErrorContains(t, nodes[1].Err(), "could not agree")
+			require.ErrorContains(t, nodes[1].Err(), "did not agree on its removal")
 		})
 	})
 	t.Run("messages sent before the end arrive before Terminated", func(t *testing.T) {

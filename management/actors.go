@@ -64,7 +64,7 @@ func selectionOf(q url.Values) (*selection, error) {
 		return nil, fmt.Errorf("sort is %q: choose waiting, oldest, processed or restarts", by)
 	}
 	if s.rank != nil && s.offset > 0 {
-		return nil, errors.New("offset needs the order of the tree: leave sort out")
+		return nil, errors.New("offset works only when actors are listed in tree order: leave sort out")
 	}
 	return s, nil
 }

@@ -44,7 +44,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	if b := bootstrap.Of(cl); b != nil && b.Addr() == "" && (b.Scheme() == "https") != (cfg.TLS != nil) {
-		return nil, fmt.Errorf("the cluster's Bootstrap asks other nodes over %s, and they would answer with the other: "+
+		return nil, fmt.Errorf("the cluster's Bootstrap asks other nodes over %s, but their management servers would use a different protocol: "+
 			"set TLS in both configurations, or in none", b.Scheme())
 	}
 	l, err := net.Listen("tcp", cfg.listen())

@@ -137,7 +137,7 @@ func (c *settings) validate() error {
 	case c.SkipRecovery && (c.RecoverTo > 0 || c.RememberCommands > 0):
 		return fmt.Errorf("%w: SkipRecovery is set for %q, so RecoverTo and RememberCommands can't work; leave them out", ErrInvalid, c.ID)
 	case c.SkipRecovery && c.Reminders != Reminders{}:
-		return fmt.Errorf("%w: SkipRecovery is set for %q, so it can't know its Reminders; leave one of them out", ErrInvalid, c.ID)
+		return fmt.Errorf("%w: SkipRecovery is set for %q, so it can't recover its Reminders; leave one of them out", ErrInvalid, c.ID)
 	case c.RecoverTo > SeqMax:
 		return fmt.Errorf("%w: RecoverTo is %d; the last possible event is %d", ErrInvalid, c.RecoverTo, SeqMax)
 	case c.DeleteEvents && c.SnapshotEvery == 0:

@@ -143,7 +143,7 @@ const (
 
 	droppedMessage = "a command has replaced a struct or changed its key, or may have, so a stored field that this release lacks is dropped; " +
 		"if the struct was only edited or moved, " + keyHelp
-	guessedMessage = "a changed struct has no key, so the names of its fields have decided that it keeps a stored field that this release lacks; " +
+	guessedMessage = "a changed struct has no key, so it was matched by a heuristic on its field names, and keeps a stored field that this release lacks; " +
 		keyHelp
 )
 
@@ -181,7 +181,7 @@ func (s *storage) logGuesses(ctx *actor.Context, structs []reflect.Type) {
 }
 
 const (
-	obsoleteMessage     = "data from before Troupe 0.5 has a field that this release lacks; the field keeps no event from being deleted"
+	obsoleteMessage     = "data from before Troupe 0.5 has a field that this release lacks; the field doesn't prevent the deletion of events"
 	lostMessage         = "a release that lacks this field has deleted events from before Troupe 0.5, so the state lacks the field's effect in those events"
 	unreplayableMessage = "an event can't be replayed, so the recovery uses a snapshot that lacks this field's effect in events from before Troupe 0.5; " +
 		"to regain the effect, make the event readable and delete the snapshots while the journal has all events"

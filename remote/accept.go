@@ -44,7 +44,7 @@ func (a *acceptor) accept(conn transport.Conn) {
 	host := hostOf(conn.Peer())
 	if !a.gate.take(a.clock.Now(), host) {
 		a.mu.Unlock()
-		a.logUntrusted().Str("from", host).Int("rate", a.cfg.AcceptRate).Msg("more connections a second than are taken; see AcceptRate")
+		a.logUntrusted().Str("from", host).Int("rate", a.cfg.AcceptRate).Msg("more connections a second than the limit allows; see AcceptRate")
 		conn.Close()
 		conn.Start(nobody{})
 		return
@@ -56,7 +56,7 @@ func (a *acceptor) accept(conn transport.Conn) {
 	a.mu.Unlock()
 	a.alive.begin()
 	if evicted != nil {
-		a.logUntrusted().Str("from", evicted.conn.Peer()).Msg("too many connections that don't say who they are; closing the oldest")
+		a.logUntrusted().Str("from", evicted.conn.Peer()).Msg("too many connections that haven't completed the handshake; closing the oldest")
 		evicted.kill()
 	}
 	i.timer = a.clock.AfterFunc(a.cfg.HandshakeTimeout, func() {

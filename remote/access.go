@@ -100,7 +100,7 @@ func (a Access) check(secrets int) error {
 			return err
 		}
 		if len(s) > 0 && secrets == 0 {
-			return errors.New("ClientSecrets or ObserverSecrets without Config.Secrets: members would need none")
+			return errors.New("ClientSecrets or ObserverSecrets without Config.Secrets: a peer could connect as a member without any secret")
 		}
 	}
 	for _, list := range [][]Class{a.Stop, a.Select, a.Spawn} {

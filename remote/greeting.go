@@ -72,7 +72,7 @@ func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, chall
 		return &h, nil, nil
 	}
 	if h.Features&proto.FeatureSecret == 0 {
-		return nil, nil, &dialerRefusal{who: h.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "this node demands a shared secret; give that one a Config.Secrets"}}
+		return nil, nil, &dialerRefusal{who: h.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "this node demands a shared secret; set Config.Secrets on the connecting node"}}
 	}
 	c := proto.AppendChallenge(nil, proto.Challenge{Version: h.From.Capabilities.Version, Nonce: newNonce()})
 	g.asked = &unproved{hello: h, said: proto.NewTranscript(body, c[proto.HeaderSize+1:], channelBinding(g.conn))}

@@ -75,9 +75,9 @@ func (n *node) publishOverload(a *memoryGate, needed int64) {
 	n.overload.refusing.Store(a.refusing)
 	if a.refusing {
 		n.overload.begun.Add(1)
-		n.log().Warn().Int64("needed", needed).Int64("max", a.max).Msg("memory is short: messages of other nodes are refused, but for control messages and answers")
+		n.log().Warn().Int64("needed", needed).Int64("max", a.max).Msg("memory is short: messages of other nodes are refused, except for control messages and answers")
 	} else {
-		n.log().Info().Int64("needed", needed).Int64("max", a.max).Msg("there is memory again: messages of other nodes are taken")
+		n.log().Info().Int64("needed", needed).Int64("max", a.max).Msg("there is memory again: messages of other nodes are accepted")
 	}
 	n.sys.Publish(Overloaded{Refusing: a.refusing, Needed: needed, Max: a.max})
 }

@@ -250,7 +250,7 @@ func TestKeysRotate(t *testing.T) {
 
 	ends := keys.Expires()
 	_, _, _ = ca.write(t, dir, ca.Issue(testca.Until(time.Now().Add(-time.Minute))))
-	require.ErrorContains(t, keys.Reload(), "does not hold against")
+	require.ErrorContains(t, keys.Reload(), "can't be verified against")
 	require.Equal(t, ends, keys.Expires(), "the previous certificate stays in use")
 
 	ca2 := newAuthority()

@@ -134,7 +134,7 @@ func (c Config) checkExposed(bound string, secure bool) error {
 	case ip == nil || ip.IsLoopback() || secure:
 		return nil
 	case len(c.Secrets) == 0:
-		return fmt.Errorf("%s can be reached from other machines, and neither TLS nor a secret keeps strangers out: set TCP.TLS, or Secrets with Plaintext, or listen at 127.0.0.1", bound)
+		return fmt.Errorf("%s can be reached from other machines, and neither TLS nor a secret keeps unauthenticated peers out: set TCP.TLS, or Secrets with Plaintext, or listen at 127.0.0.1", bound)
 	case !c.Plaintext:
 		return fmt.Errorf("%s can be reached from other machines, and all traffic could be read on the way: set TCP.TLS, or Plaintext if the network is yours alone", bound)
 	}

@@ -306,7 +306,7 @@ func TestAnEntityThatNeverRestsIsNamedUntilItHasFollowed(t *testing.T) {
 		w.pass(70 * time.Second)
 		state, err := b.sh.State(t.Context())
 		require.NoError(t, err)
-		require.Contains(t, fmt.Sprint(state.Regions), `not yet at rest on a:1: "e"`)
+		require.Contains(t, fmt.Sprint(state.Regions), `entities not yet idle on a:1: "e"`)
 		faults := condition.Of(a.System()).Faults(condition.EntitiesNeverIdle)
 		require.Len(t, faults, 1)
 		require.Contains(t, faults[0].Reason, `"e"`)

@@ -112,7 +112,7 @@ func (r *region) reportNeverIdle(ctx *actor.Context, now time.Time) {
 		for _, others := range all[1:] {
 			sum.Count += others.Count
 		}
-		fault = fmt.Errorf("not at rest for %v: %v", neverIdleAfter, sum)
+		fault = fmt.Errorf("continuously busy for %v: %v", neverIdleAfter, sum)
 	}
 	if fault != nil && !r.hasNeverIdle {
 		ctx.Log().Info().Str("sharding", r.name).AnErr("entities", fault).

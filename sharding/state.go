@@ -169,7 +169,7 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 func explainNeverIdle(why map[uint32]string, on membership.Node, c counts) {
 	for _, entities := range c.NeverIdle {
 		if account, known := why[entities.Shard]; known {
-			why[entities.Shard] = fmt.Sprintf("%s; not yet at rest on %s: %v", account, on.Addr, entities)
+			why[entities.Shard] = fmt.Sprintf("%s; entities not yet idle on %s: %v", account, on.Addr, entities)
 		}
 	}
 }

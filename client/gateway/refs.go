@@ -27,7 +27,7 @@ func (r refs) RefOf(at actor.Location) actor.PID {
 	}
 	pid, err := r.tunnel(string(at.Append(nil)), refIdleChecks)
 	if err != nil {
-		r.gateway.sys.Log().Warn().Str("client", r.addr).Err(err).Msg("a ref in a message of a client leads nowhere")
+		r.gateway.sys.Log().Warn().Str("client", r.addr).Err(err).Msg("a ref in a message of a client can't be resolved")
 	}
 	return pid
 }

@@ -533,7 +533,7 @@ func (s *session) Closed(cause error) {
 		a.Fail(errClosed)
 	}
 	if !s.gateway.remove(s) {
-		s.gateway.sys.Log().Debug().Str("client", s.addr).Str("cause", wire.Printable(cause.Error())).Msg("a connection ended before it was a client's")
+		s.gateway.sys.Log().Debug().Str("client", s.addr).Str("cause", wire.Printable(cause.Error())).Msg("a connection ended before the client was accepted")
 		return
 	}
 	s.gateway.sys.Log().Info().Str("client", s.addr).Str("cause", wire.Printable(cause.Error())).Msg("a client is gone")

@@ -87,7 +87,7 @@ func (s LeaseMajority) decide(v membership.View) (d Decision, first []membership
 		}
 	}
 	if g.weight(set) == 0 { // a side without any counted member must not continue alone
-		return Decision{Verdict: DownOwn, Down: d.Otherwise, Why: "nobody on this side has a say"}, nil
+		return Decision{Verdict: DownOwn, Down: d.Otherwise, Why: "no member on this side counts in the downing decision"}, nil
 	}
 	return d, first
 }

@@ -148,9 +148,9 @@ func (r *Resolver) endInstability(now time.Time, v membership.View) Decision {
 	outside, steady := r.history.steadyMajority(r.strategy, v)
 	switch {
 	case !steady:
-		return r.seen.graph.downAll("links have come and gone for too long")
+		return r.seen.graph.downAll("links have been unstable for too long")
 	case slices.Contains(outside, v.Self):
-		return Decision{Verdict: DownOwn, Down: []membership.Node{v.Self}, Why: "the links of this node have come and gone for too long"}
+		return Decision{Verdict: DownOwn, Down: []membership.Node{v.Self}, Why: "the links of this node have been unstable for too long"}
 	}
 	r.unstable, r.flapped, r.history = now.Add(r.strategy.Timing().unstableAfter(len(r.seen.counted))), false, r.seen.pairs
 	return Decision{}

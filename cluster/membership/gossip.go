@@ -170,7 +170,7 @@ func (c *Core) receiveDelta(m Delta) {
 	}
 	theirs, ok := m.patched(base)
 	if !ok {
-		c.warn("%v sends changes that don't lead to the value it names", m.From)
+		c.warn("%v sends a gossip delta that doesn't produce the expected membership state", m.From)
 		if c.knowsOrAsks(m.From) {
 			c.send(m.From, Recent{From: c.me.Node, To: m.From, Created: c.state.Created})
 		}

@@ -109,7 +109,7 @@ func (c *Core) representsCluster() bool {
 // member, it is invited to join, because it may be about to form another cluster.
 func (c *Core) met(n Node) {
 	if !c.representsCluster() {
-		c.recordSeedAnswer(n.Addr, "is there and has said nothing yet")
+		c.recordSeedAnswer(n.Addr, "is connected but hasn't answered yet")
 		return
 	}
 	w := c.watchedAt(n.Addr)

@@ -215,12 +215,12 @@ func (e OtherCluster) String() string {
 	switch {
 	case e.Own == e.Created:
 		return fmt.Sprintf("there are two clusters named %q that were one: the two parts have declared each other dead, and %v belongs to the other; "+
-			"they never merge, and what may exist only once exists in both: stop all nodes of one of them, and start them when the other one can be reached", e.Name, e.Node)
+			"they never merge, and singletons and entities run in both: stop all nodes of one of them, and start them when the other one can be reached", e.Name, e.Node)
 	case e.Own < e.Created:
 		age = "older"
 	}
 	return fmt.Sprintf("there are two clusters named %q: %v belongs to one that was formed %s, this node to the %s one, which was formed %s; "+
-		"they never merge, and what may exist only once exists in both: one of them stops itself; "+
+		"they never merge, and singletons and entities run in both: one of them stops itself; "+
 		"if this message repeats, stop all nodes of one of them, and start them when the other one can be reached",
 		e.Name, e.Node, stampText(e.Created), age, stampText(e.Own))
 }

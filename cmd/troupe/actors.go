@@ -135,7 +135,7 @@ func actorShow(c *call, args []string) error {
 
 func actorStop(c *call, args []string) error {
 	if !c.yes {
-		return usage("%s would stop, with the actors below it, and what waits for it would be lost. If you mean it, add -yes", args[0])
+		return usage("%s would stop, with its descendants, and its queued messages would be lost. If you mean it, add -yes", args[0])
 	}
 	return change(c, http.MethodPut, "/api/v1/actors/"+escaped(c.oneActor(args[0])), url.Values{"operation": {"Stop"}})
 }

@@ -95,7 +95,7 @@ func (c *call) about(method, path string) (string, error) {
 	}
 	whole := path == "/api/v1/diagnostics" || path == "/cluster/members" && method != http.MethodGet
 	if whole || path != "/cluster/members" && !strings.HasPrefix(path, "/api/v1/") && !strings.HasPrefix(path, "/loglevel/") {
-		return "", usage("this can't be asked about a single other member; leave out -member")
+		return "", usage("this command can't be forwarded to another member; leave out -member")
 	}
 	separator := "?"
 	if strings.Contains(path, "?") {

@@ -116,14 +116,14 @@ func clusterJoin(c *call, args []string) error {
 
 func clusterLeave(c *call, args []string) error {
 	if !c.yes {
-		return usage("%s would hand over what runs there, leave and stop. If you mean it, add -yes", args[0])
+		return usage("%s would hand over its shards and singletons, leave and stop. If you mean it, add -yes", args[0])
 	}
 	return change(c, http.MethodDelete, "/cluster/members/"+url.PathEscape(args[0]), nil)
 }
 
 func clusterDown(c *call, args []string) error {
 	if !c.yes {
-		return usage("everything on %s would start again on other nodes. If its process still runs but can't be reached, it goes on there for a while. If you know that it is dead, add -yes", args[0])
+		return usage("everything on %s would start again on other nodes. If its process still runs but can't be reached, the same actors also keep running there for a while. If you know that it is dead, add -yes", args[0])
 	}
 	return change(c, http.MethodPut, "/cluster/members/"+url.PathEscape(args[0]), url.Values{"operation": {"Down"}})
 }

@@ -28,8 +28,8 @@ func commands() []command { return append(clusterCommands(), nodeCommands()...) 
 
 func clusterCommands() []command {
 	return []command{
-		{"cluster status", "", "members by status, leader, oldest, who is unreachable; exits with 3 if somebody is", "", clusterStatus},
-		{"cluster members", "", "every member with its roles", "", clusterMembers},
+		{"cluster status", "", "show the members by status, the leader and the oldest; exits with 3 if a member is unreachable", "", clusterStatus},
+		{"cluster members", "", "list every member with its roles", "", clusterMembers},
 		{"cluster join", "ADDRESS", "make the node join the cluster of the node at ADDRESS", "", clusterJoin},
 		{"cluster leave", "ADDRESS", "make a member leave gracefully, which stops it", "yes", clusterLeave},
 		{"cluster down", "ADDRESS", "declare a member permanently dead", "yes", clusterDown},
@@ -37,49 +37,49 @@ func clusterCommands() []command {
 		{"cluster wait", "MEMBERS", "wait until that many members are up and can reach each other; exits with 3 if that takes too long", "within", clusterWait},
 		{"cluster prepare-shutdown", "", "keep shards and singletons from moving, before all nodes are stopped", "yes", clusterPrepare},
 		{"cluster forget-zone", "ZONE", "declare all members of an unreachable zone permanently dead; ask a node of another zone", "yes", clusterForgetZone},
-		{"cluster events", "[TYPE]", "what happens from now on; TYPE is MemberEvent, ReachabilityEvent or a single event", "", clusterEvents},
-		{"cluster history", "", "the latest events, as the node has seen them", "limit", clusterHistory},
-		{"shard list", "", "types of entities, with those that the node hosts", "", shardList},
-		{"shard show", "TYPE", "which nodes host the shards of a type", "", shardShow},
-		{"shard why", "TYPE", "why the shards of a type have moved to their nodes, or stay there", "", shardWhy},
-		{"shard locate", "TYPE ID", "where an entity is", "", shardLocate},
+		{"cluster events", "[TYPE]", "print cluster events as they happen; TYPE is MemberEvent, ReachabilityEvent or one specific event type", "", clusterEvents},
+		{"cluster history", "", "list the latest cluster events that the node has seen", "limit", clusterHistory},
+		{"shard list", "", "list the entity types, and how many entities of each the node hosts", "", shardList},
+		{"shard show", "TYPE", "show which nodes host the shards of a type", "", shardShow},
+		{"shard why", "TYPE", "explain why each shard of a type is on its current node", "", shardWhy},
+		{"shard locate", "TYPE ID", "show the shard and the host of an entity", "", shardLocate},
 		{"shard ask", "TYPE ID MESSAGE [JSON]", "send a message to an entity, and show its answer; MESSAGE is the name under which your program has registered its type", "", shardAsk},
 		{"shard stop", "TYPE ID", "stop an entity after the message that it is handling; the next message starts it again", "yes", shardStop},
-		{"shard busiest", "", "the entities and shards of the node that handle the most messages", "", shardBusiest},
+		{"shard busiest", "", "list the node's entities and shards that handle the most messages", "", shardBusiest},
 		{"shard move", "TYPE SHARD ADDRESS", "move a shard to the member at ADDRESS, which keeps it for an hour", "", shardMove},
-		{"shard drain", "TYPE", "move all shards of a type away from the node, which takes none until it is resumed", "", shardDrain},
+		{"shard drain", "TYPE", "move all shards of a type away from the node, which accepts no shards of that type until shard resume", "", shardDrain},
 		{"shard resume", "TYPE", "let the node host shards again", "", shardResume},
-		{"shard verify", "TYPE", "whether the store of remembered entities agrees with those that run, on all nodes; exits with 3 if not. Reads the whole store: a large one needs a longer -timeout", "", shardVerify},
-		{"shard rebuild", "TYPE", "write the store of remembered entities again, from those that run", "yes", shardRebuild},
-		{"entity show", "TYPE [ID]", "an entity's host, state, reminders, stuck messages and latest events; a name from an error, such as trip/42 or a path, replaces TYPE and ID", "at before limit", entityShow},
-		{"singleton list", "", "where the singletons run that the node takes part in", "", singletonList},
-		{"ddata list", "", "distributed data on the node", "", ddataList},
-		{"ddata keys", "DATA [PREFIX]", "its keys, with their types and sizes", "after limit", ddataKeys},
-		{"ddata get", "DATA KEY", "the value of a key", "", ddataGet},
-		{"service list", "", "services of the receptionist, and the first of their actors", "after limit", serviceList},
-		{"pubsub list", "", "topics that have subscribers", "after limit", topicList},
+		{"shard verify", "TYPE", "compare the store of remembered entities with the running entities of all nodes; exits with 3 if they differ. Reads the whole store: a large one needs a longer -timeout", "", shardVerify},
+		{"shard rebuild", "TYPE", "rewrite the store of remembered entities to match the running entities", "yes", shardRebuild},
+		{"entity show", "TYPE [ID]", "show an entity's host, state, reminders, stuck messages and latest events; instead of TYPE and ID, you can pass a name such as trip/42, or a path", "at before limit", entityShow},
+		{"singleton list", "", "list the singletons that the node knows, and where each runs", "", singletonList},
+		{"ddata list", "", "list the instances of distributed data on the node", "", ddataList},
+		{"ddata keys", "DATA [PREFIX]", "list the keys of DATA, with their types and sizes", "after limit", ddataKeys},
+		{"ddata get", "DATA KEY", "show the value of a key", "", ddataGet},
+		{"service list", "", "list the receptionist's service keys, and the first few actors of each", "after limit", serviceList},
+		{"pubsub list", "", "list the topics that have subscribers", "after limit", topicList},
 		{"pubsub publish", "TOPIC MESSAGE [JSON]", "publish a message to a topic", "", topicPublish},
-		{"persistence list", "[PREFIX]", "persistence ids in the journal", "after limit", persistenceList},
-		{"persistence events", "ID", "the latest stored events of a persistence id, or those from a number on", "from limit", persistenceEvents},
-		{"persistence verify", "[PREFIX]", "what is wrong with the stored events, and what to do about it; exits with 3 if there is something. Reads all of them: a large journal needs a longer -timeout", "limit", persistenceVerify},
-		{"lease list", "", "leases that the node holds or waits for", "", leaseList},
-		{"projection list", "", "projections of all nodes, and how far they are", "", projectionList},
-		{"projection pause", "NAME", "stop handling events until it is resumed", "", projectionPause},
-		{"projection resume", "NAME", "go on", "", projectionResume},
+		{"persistence list", "[PREFIX]", "list the persistence ids in the journal", "after limit", persistenceList},
+		{"persistence events", "ID", "show the latest stored events of a persistence id, or the events starting at -from", "from limit", persistenceEvents},
+		{"persistence verify", "[PREFIX]", "check the stored events and suggest repairs; exits with 3 if it finds a problem. Reads all events: a large journal needs a longer -timeout", "limit", persistenceVerify},
+		{"lease list", "", "list the leases that the node holds or waits for", "", leaseList},
+		{"projection list", "", "list the projections of all nodes, with their progress", "", projectionList},
+		{"projection pause", "NAME", "pause a projection, so that it handles no events until it is resumed", "", projectionPause},
+		{"projection resume", "NAME", "resume a paused or stopped projection", "", projectionResume},
 		{"projection rewind", "NAME OFFSET", "handle all events after OFFSET again; 0.0 is the beginning", "yes", projectionRewind},
-		{"projection skip", "NAME ID SEQ", "skip the event at which it fails: number SEQ of the persistence id ID", "yes", projectionSkip},
-		{"feed list", "", "partitions of all nodes' feeds, with their lag and their trouble", "", feedList},
-		{"feed resume", "NAME PARTITION", "try a stopped partition, such as payments/3, again", "", feedResume},
-		{"feed skip", "NAME PARTITION OFFSET", "give up the record at which a partition has stopped or stalled", "yes", feedSkip},
-		{"outbox list", "", "durable messages that wait, by the type of their senders, and the receivers that are stuck", "", outboxList},
-		{"outbox show", "RECEIVER [ID]", "the first messages that wait for a receiver, such as account/42 or account 42", "senders", outboxShow},
-		{"outbox refused", "", "the latest durable messages without IfRefused that their receivers have refused", "", outboxRefused},
+		{"projection skip", "NAME ID SEQ", "skip the event on which a projection is failing: event SEQ of the persistence id ID", "yes", projectionSkip},
+		{"feed list", "", "list the feed partitions of all nodes, with their lag and errors", "", feedList},
+		{"feed resume", "NAME PARTITION", "retry a stopped partition, such as payments/3", "", feedResume},
+		{"feed skip", "NAME PARTITION OFFSET", "skip the record at which a partition has stopped or stalled", "yes", feedSkip},
+		{"outbox list", "", "show the backlog of durable messages by sender type, and the stuck receivers", "", outboxList},
+		{"outbox show", "RECEIVER [ID]", "list the oldest pending messages for a receiver, such as account/42 or account 42", "senders", outboxShow},
+		{"outbox refused", "", "list the latest durable messages without IfRefused that their receivers have refused", "", outboxRefused},
 		{"outbox retry", "RECEIVER [ID]", "send a stuck receiver its next message now, and show the outcome", "senders", outboxRetry},
 		{"outbox reject", "RECEIVER [ID]", "make a stuck receiver refuse its first waiting message, or several, without handling it", "senders through all yes", outboxReject},
-		{"saga types", "", "types of sagas, and how many sagas are parked", "", sagaTypes},
-		{"saga list", "TYPE [STATUS]", "sagas of all nodes; STATUS is running, waiting, compensating, parked, completed or compensated", "after limit", sagaList},
-		{"saga show", "TYPE ID", "one saga, with its state and its latest events", "", sagaShow},
-		{"saga retry", "TYPE ID", "give the step of a parked saga all its attempts again", "", sagaRetry},
+		{"saga types", "", "list the saga types, and how many sagas are parked", "", sagaTypes},
+		{"saga list", "TYPE [STATUS]", "list the sagas of all nodes; STATUS is running, waiting, compensating, parked, completed or compensated", "after limit", sagaList},
+		{"saga show", "TYPE ID", "show one saga, with its state and its latest events", "", sagaShow},
+		{"saga retry", "TYPE ID", "retry the step at which a saga is parked, and reset its count of attempts", "", sagaRetry},
 		{"saga skip", "TYPE ID STEP", "continue a parked saga after STEP, which you have dealt with by other means", "yes", sagaSkip},
 		{"saga cancel", "TYPE ID [REASON]", "compensate the steps of a saga that hasn't completed", "yes", sagaCancel},
 		{"saga delete", "TYPE ID", "delete the events of a completed or compensated saga", "yes", sagaDelete},
@@ -88,37 +88,37 @@ func clusterCommands() []command {
 
 func nodeCommands() []command {
 	return []command{
-		{"actor list", "", "the actors of the node that are furthest behind", "sort under limit", actorList},
-		{"actor tree", "", "the actors of the node as a tree", "under depth limit offset", actorTree},
-		{"actor show", "PATH", "one actor, with its own view of itself", "", actorShow},
+		{"actor list", "", "list the node's actors, by default those with the most queued messages first", "sort under limit", actorList},
+		{"actor tree", "", "show the node's actors as a tree", "under depth limit offset", actorTree},
+		{"actor show", "PATH", "show one actor, including the result of its Inspect method", "", actorShow},
 		{"actor ask", "PATH MESSAGE [JSON]", "send a message to an actor, and show its answer; MESSAGE is the name under which your program has registered its type", "", actorAsk},
 		{"actor stop", "PATH", "stop an actor after the message that it is handling", "yes", actorStop},
-		{"top", "", "all nodes and the busiest actors of one, live in a terminal; one page as text elsewhere", "sort every", top},
-		{"deadletters", "", "messages of the node that were lost, by reason, and the latest of them", "limit follow every", deadLetters},
-		{"askcycles", "", "asks on the node that failed because actors would have waited for each other", "", askCycles},
-		{"slowturns", "", "messages that took an actor of the node too long, and the latest stack", "", slowTurns},
-		{"associations", "", "traffic between the node and each other one", "", associations},
-		{"doctor", "", "present trouble and dangerous settings of each node; exits with 3 if there is something, or if a node wasn't examined", "", examine},
-		{"diagnostics", "FILE", "write what is known about all nodes into a ZIP archive, without secrets", "", diagnostics},
+		{"top", "", "show a live view of all nodes and one node's busiest actors; prints once if the output isn't a terminal", "sort every", top},
+		{"deadletters", "", "count the node's dead letters by reason, and list the latest", "limit follow every", deadLetters},
+		{"askcycles", "", "list the node's asks that failed because actors would have waited for each other", "", askCycles},
+		{"slowturns", "", "list the messages that the node's actors took too long to handle, and the latest stack trace", "", slowTurns},
+		{"associations", "", "show the traffic between the node and each peer", "", associations},
+		{"doctor", "", "check each node for current problems and dangerous settings; exits with 3 if there are findings, or if a node wasn't examined", "", examine},
+		{"diagnostics", "FILE", "write diagnostic data from all nodes into a ZIP archive, without secrets", "", diagnostics},
 		{"profile", "KIND FILE [SECONDS]", "record a profile of the node's process for go tool pprof: cpu, heap, goroutine, mutex or block; or a trace for go tool trace", "", profile},
-		{"log show", "[PATH]", "the latest lines of the node's log: of the actor at PATH and those below it, or of all", "level limit follow", logShow},
-		{"log level", "[LEVEL] [PATH]", "show the levels of the node's log, or change one: for the actor at PATH and those below it, or for all", "", logLevel},
-		{"config defaults", "", "all settings of a configuration file, with their defaults and comments", "", defaults},
-		{"config check", "FILE", "whether a node could start with a file and this environment; your own settings are unknown here", "flags", checkFile},
-		{"config", "[PREFIX]", "the node's configuration", "", configuration},
-		{"metrics", "[PREFIX]", "the node's metrics", "", metrics},
-		{"health", "", "whether the node is alive and ready, and its present trouble; exits with 3 if it isn't alive or ready", "", health},
+		{"log show", "[PATH]", "show the node's latest log lines; PATH selects one actor and its descendants", "level limit follow", logShow},
+		{"log level", "[LEVEL] [PATH]", "show the node's log levels, or set LEVEL for the whole node or for the actor at PATH and its descendants", "", logLevel},
+		{"config defaults", "", "print all settings of a configuration file, with their defaults and comments", "", defaults},
+		{"config check", "FILE", "check whether a node could start with FILE and the current environment; knows only Troupe's settings, not your application's", "flags", checkFile},
+		{"config", "[PREFIX]", "show the node's configuration", "", configuration},
+		{"metrics", "[PREFIX]", "show the node's metrics", "", metrics},
+		{"health", "", "show whether the node is alive and ready, and its current problems; exits with 3 if it isn't alive or ready", "", health},
 		{"member-status", "", "as in akka-cluster: the node's own status", "", printMembership(memberStatus)},
 		{"leader", "", "as in akka-cluster: the leader", "", printMembership(leader)},
 		{"unreachable", "", "as in akka-cluster: unreachable members", "", printMembership(unreachableNodes)},
 		{"is-singleton", "", "as in akka-cluster: whether the node is the only member", "", printMembership(isSingleton)},
 		{"is-available", "", "as in akka-cluster: whether the node is up", "", printMembership(isAvailable)},
 		{"lighthouse", "", "run a member on which nothing else runs, so that others can join through it", nodeFlags, lighthouse},
-		{"new", "NAME", "write a small service to begin with into a new folder; NAME may be the path of a module", "", create},
-		{"vet", "[PACKAGE...]", "mistakes in Go code that uses Troupe, in ./... by default; exits with 3 if there are any", "", vetPackages},
-		{"version", "", "the version of this program", "", version},
-		{"completion", "SHELL", "a script that completes commands in a shell: bash, zsh or fish", "", completion},
-		{"help", "[COMMAND]", "this text, or the flags of a command", "", nil},
+		{"new", "NAME", "generate a starter service in a new folder; NAME may be a module path", "", create},
+		{"vet", "[PACKAGE...]", "find mistakes in Go code that uses Troupe, in ./... by default; exits with 3 if there are any", "", vetPackages},
+		{"version", "", "print the version of this program", "", version},
+		{"completion", "SHELL", "print a completion script for a shell: bash, zsh or fish", "", completion},
+		{"help", "[COMMAND]", "list the commands, or the flags of one command", "", nil},
 	}
 }
 
@@ -152,41 +152,41 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 	for name := range strings.FieldsSeq(names) {
 		switch name {
 		case "node":
-			fs.StringVar(&o.node, name, o.node, "`address` of a node's management: host:port, a URL, or unix:/path for a socket. Or $TROUPE_NODE")
+			fs.StringVar(&o.node, name, o.node, "`address` of a node's management server: host:port, a URL, or unix:/path for a socket; overrides $TROUPE_NODE")
 		case "member":
-			fs.StringVar(&o.member, name, o.member, "`address` of another member, host:port in the cluster: the node answers for that one")
+			fs.StringVar(&o.member, name, o.member, "`address` (cluster host:port) of another member, to which the node forwards the request")
 		case "token":
-			fs.StringVar(&o.token, name, o.token, "the token of the management. Other users of this machine can see it; a file or $TROUPE_TOKEN is better")
+			fs.StringVar(&o.token, name, o.token, "the management token. Other users of this machine can see flags, so prefer -token-file or $TROUPE_TOKEN")
 		case "token-file":
-			fs.StringVar(&o.tokenFile, name, o.tokenFile, "`file` with the token. Or $TROUPE_TOKEN_FILE")
+			fs.StringVar(&o.tokenFile, name, o.tokenFile, "`file` that contains the management token; can also be set with $TROUPE_TOKEN_FILE")
 		case "certificate":
-			fs.StringVar(&o.certificate, name, o.certificate, "PEM `file` with your own certificate and its key, if the management takes it in place of a token")
+			fs.StringVar(&o.certificate, name, o.certificate, "PEM `file` with a client certificate and its key, if the management server accepts certificates instead of a token")
 		case "timeout":
 			fs.Var((*setting.DurationFlag)(&o.timeout), name, "`duration` that a request may take; 10s by default")
 		case "json":
 			fs.Var((*setting.BoolFlag)(&o.json), name, "print JSON instead of a table")
 		case "o":
-			fs.StringVar(&o.output, name, o.output, "`format`: table, wide for a table with more columns, json, yaml, or name for only the names, which other commands take")
+			fs.StringVar(&o.output, name, o.output, "`format`: table, wide (more columns), json, yaml, or name (only the names, as input for other commands)")
 		case "follow":
 			fs.Var((*setting.BoolFlag)(&o.follow), name, "keep printing new entries as they arrive")
 		case "level":
 			fs.StringVar(&o.level, name, o.level, "lowest `level`: trace, debug, info, warn or error; info by default")
 		case "yes":
-			fs.Var((*setting.BoolFlag)(&o.yes), name, "confirm it")
+			fs.Var((*setting.BoolFlag)(&o.yes), name, "confirm the operation")
 		case "all":
-			fs.Var((*setting.BoolFlag)(&o.all), name, "all messages that wait")
+			fs.Var((*setting.BoolFlag)(&o.all), name, "reject all of the receiver's pending messages")
 		case "through":
-			fs.StringVar(&o.through, name, o.through, "`offset` of the last message, as troupe outbox show prints it")
+			fs.StringVar(&o.through, name, o.through, "`offset` of the last message to reject, as troupe outbox show prints it")
 		case "senders":
-			fs.StringVar(&o.senders, name, o.senders, "`type` of the senders, if the messages of several types wait")
+			fs.StringVar(&o.senders, name, o.senders, "`type` of the senders, if messages from several entity types are pending")
 		case "sort":
 			fs.StringVar(&o.sort, name, o.sort, "`figure` to sort by, highest first: waiting, oldest, processed or restarts")
 		case "under":
-			fs.StringVar(&o.under, name, o.under, "`path` of an actor: only that one and those below it")
+			fs.StringVar(&o.under, name, o.under, "`path` of an actor: show only that actor and its descendants")
 		case "after":
 			fs.StringVar(&o.after, name, o.after, "`key` where the previous page ended")
 		case "flags":
-			fs.StringVar(&o.serviceFlags, name, o.serviceFlags, "the node's built-in `flags`, with spaces between them: '-secret FILE -plaintext'")
+			fs.StringVar(&o.serviceFlags, name, o.serviceFlags, "built-in `flags` that the node would start with, separated by spaces: '-secret FILE -plaintext'")
 		case "from":
 			fs.IntVar(&o.from, name, o.from, "`number` of the first event")
 		case "at":

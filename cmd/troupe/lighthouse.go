@@ -28,21 +28,21 @@ const nodeFlags = "config cluster listen advertise seeds secret plaintext manage
 func (o *nodeOptions) define(fs *flag.FlagSet, name string) {
 	switch name {
 	case "config":
-		fs.StringVar(&o.config, name, o.config, "`file` with settings, as for every node; the environment can have them, too")
+		fs.StringVar(&o.config, name, o.config, "`file` with settings, as for every node; environment variables also apply")
 	case "cluster":
 		fs.StringVar(&o.cluster, name, o.cluster, "`name` of the cluster, the same on all nodes; cluster by default")
 	case "listen":
-		fs.StringVar(&o.listen, name, o.listen, "`address` for the other nodes; 127.0.0.1:2551 by default")
+		fs.StringVar(&o.listen, name, o.listen, "`address` to listen on for other nodes; 127.0.0.1:2551 by default")
 	case "advertise":
-		fs.StringVar(&o.advertise, name, o.advertise, "`address` by which the others know this node, if it differs")
+		fs.StringVar(&o.advertise, name, o.advertise, "`address` at which other nodes reach this node, if it differs from -listen")
 	case "seeds":
-		fs.StringVar(&o.seeds, name, o.seeds, "`addresses` to join through, with commas, the same on all nodes; this node alone by default")
+		fs.StringVar(&o.seeds, name, o.seeds, "`addresses` of the seed nodes, comma-separated and the same on all nodes; this node alone by default")
 	case "secret":
 		fs.StringVar(&o.secret, name, o.secret, "`file` with the secret that all nodes share")
 	case "plaintext":
-		fs.Var((*setting.BoolFlag)(&o.plaintext), name, "with a secret: talk to other machines unencrypted, in a private network")
+		fs.Var((*setting.BoolFlag)(&o.plaintext), name, "allow unencrypted traffic with other machines; needs a secret, and is only for private networks")
 	case "management":
-		fs.StringVar(&o.management, name, o.management, "`address` for operators, and for nodes that look for their cluster; 127.0.0.1:8558 by default, and none for no port")
+		fs.StringVar(&o.management, name, o.management, "`address` of the management server, for operators and cluster bootstrap; 127.0.0.1:8558 by default, or none to disable it")
 	}
 }
 

@@ -33,7 +33,7 @@ type service struct {
 func create(c *call, args []string) error {
 	s := service{Module: args[0], Name: path.Base(args[0]), Version: released()}
 	if !serviceName.MatchString(s.Name) {
-		return usage("the name %q: want a small letter, then small letters, digits and -, at most 40; a path may stand before it, as in example.com/shop", s.Name)
+		return usage("the name %q: want a lower-case letter, then lower-case letters, digits and -, at most 40; a module path may precede it, as in example.com/shop", s.Name)
 	}
 	if err := os.Mkdir(s.Name, 0o755); err != nil {
 		return fmt.Errorf("%w; choose another name, or another place", err)
@@ -41,7 +41,7 @@ func create(c *call, args []string) error {
 	if err := s.write(s.Name); err != nil {
 		return errors.Join(err, os.RemoveAll(s.Name))
 	}
-	_, err := fmt.Fprintf(c.out, "%s is a service that runs:\n\n  cd %s\n  go mod tidy\n  go test ./...\n  go run .\n", s.Name, s.Name)
+	_, err := fmt.Fprintf(c.out, "Created the service %s. To test and run it:\n\n  cd %s\n  go mod tidy\n  go test ./...\n  go run .\n", s.Name, s.Name)
 	return err
 }
 

@@ -50,8 +50,8 @@ func TestNew(t *testing.T) {
 	require.Len(t, files, 8)
 	require.FileExists(t, "shop/.gitignore")
 	require.Contains(t, enter(nil, "troupe new shop"), "file exists; choose another name, or another place\nexit status 1\n")
-	require.Contains(t, enter(nil, "troupe new ../Shop"), "want a small letter")
-	require.Contains(t, enter(nil, "troupe new .."), "want a small letter")
+	require.Contains(t, enter(nil, "troupe new ../Shop"), "want a lower-case letter")
+	require.Contains(t, enter(nil, "troupe new .."), "want a lower-case letter")
 }
 
 func TestTheStopBudgetOfANewServiceFitsItsGracePeriod(t *testing.T) {

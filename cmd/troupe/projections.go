@@ -43,7 +43,7 @@ func projectionResume(c *call, args []string) error {
 
 func projectionRewind(c *call, args []string) error {
 	if !c.yes {
-		return usage("%s would handle all events after %s again. Empty what it writes to first, or make sure that it can take them twice. If you mean it, add -yes", args[0], args[1])
+		return usage("%s would handle all events after %s again. First empty its target, or make sure that handling an event twice is safe. If you mean it, add -yes", args[0], args[1])
 	}
 	return c.changeProjection(args[0], url.Values{"operation": {"Rewind"}, "after": args[1:]})
 }

@@ -140,7 +140,7 @@ var violations = map[string]func(f *facts){
 		f.work.deletions = errors.New(`3 deletions of events wait, because projection orders hasn't handled event 7 of "order/1"`)
 	},
 	"entities-lingering": func(f *facts) {
-		f.work.neverIdleEntities = []string{`export (not at rest for 1m0s: "7")`}
+		f.work.neverIdleEntities = []string{`export (continuously busy for 1m0s: "7")`}
 	},
 	"feed-behind": func(f *facts) {
 		f.work.feedsBehind = []string{"payments (partition payments/1 is 200000 records behind)"}

@@ -22,7 +22,7 @@ var downingRules = []rule{
 		if _, off := f.config.Downing.(downing.Off); !off || f.work.remembered == nil {
 			return ""
 		}
-		return "Downing is Off, so entities that must always run stay away when their node crashes, until somebody downs it: " +
+		return "Downing is Off, so remembered entities aren't restarted when their node crashes, until somebody downs it: " +
 			strings.Join(f.work.remembered, ", ")
 	}},
 	{"two-members", false, "add a third member, or use LeaseMajority", func(f *facts) string {
@@ -36,7 +36,7 @@ var downingRules = []rule{
 		if size*2 > members {
 			return ""
 		}
-		return fmt.Sprintf("a StaticQuorum of %d is at most half of %d members: both sides of a partition carry on", size, members)
+		return fmt.Sprintf("a StaticQuorum of %d is at most half of %d members: both sides of a partition could reach the quorum, so all members stop if one stays unreachable", size, members)
 	})},
 	{"quorum-missing", false, "start more nodes, or lower Size on all of them", quorum(func(size, members int) string {
 		if members >= size {
@@ -86,7 +86,7 @@ var downingRules = []rule{
 		}
 		return ""
 	}},
-	{"lease-store", false, "do what it says, before the store refuses renewals", func(f *facts) string {
+	{"lease-store", false, "follow the advice in the finding, before the store refuses renewals", func(f *facts) string {
 		return f.work.leaseWarning
 	}},
 	{"lease-long", false, "choose a TTL below a minute; the default is 30 s", func(f *facts) string {

@@ -54,7 +54,7 @@ var memberRules = []rule{
 		}
 		return fmt.Sprintf("all %d members run on the machine %s: the cluster ends with it", len(members), hostOf(members[0].Addr))
 	}},
-	{"versions", false, "finish the update, or go back", func(f *facts) string {
+	{"versions", false, "finish the update, or roll it back", func(f *facts) string {
 		var all []string
 		for _, m := range f.members {
 			if m.AppVersion != "" {
@@ -89,7 +89,7 @@ var memberRules = []rule{
 			}
 			if gone := h.Every + h.AcceptablePause + t.StableAfter; gone > f.leaveTimeout {
 				return fmt.Sprintf("a crashed member is declared dead after %v, and a node that leaves meanwhile waits %v for the others: "+
-					"it ends before they have let it go, and counts as dead, too", gone, f.leaveTimeout)
+					"it exits before they have removed it, and is treated as crashed too", gone, f.leaveTimeout)
 			}
 			return ""
 		}},

@@ -35,7 +35,7 @@ var networkRules = []rule{
 		each := int64(f.config.Remote.BufferMax + f.config.Remote.ControlBufferMax)
 		others := int64(max(len(f.members)-1, 0))
 		if limit := f.remote.MemoryMax; limit > 0 && each*others > limit/2 {
-			return fmt.Sprintf("%s may wait for each of %d members, and the process has %s", size(each), others, size(limit))
+			return fmt.Sprintf("%s of messages may be queued for each of %d members, and the process has %s", size(each), others, size(limit))
 		}
 		return ""
 	}},

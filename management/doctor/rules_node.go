@@ -16,7 +16,7 @@ const connectionsFreePercent, minConnectionsFree = 15, 4
 
 // nodeRules check the current health of the node, its stores and its connections.
 var nodeRules = []rule{
-	{"journal-down", true, "look at the database and the way to it; the node recovers by itself", func(f *facts) string {
+	{"journal-down", true, "check the database and the network path to it; the node recovers by itself", func(f *facts) string {
 		if len(f.checks.Journal) > 0 {
 			return "the journal is down: " + f.checks.Journal[0].Reason
 		}
@@ -28,15 +28,15 @@ var nodeRules = []rule{
 		}
 		return ""
 	}},
-	{"lease-store-down", true, "look at the store and the way to it; singletons and shards stop when their leases expire, " +
+	{"lease-store-down", true, "check the store and the network path to it; singletons and shards stop when their leases expire, " +
 		"and LeaseMajority survives no partition", func(f *facts) string {
 		return listed("the store of these leases fails", f.work.leaseStores)
 	}},
-	{"data-store-down", true, "look at the store and the way to it; the node retries, and a restart loses the changes that no other node has",
+	{"data-store-down", true, "check the store and the network path to it; the node retries, and a restart loses the changes that no other node has",
 		func(f *facts) string {
 			return listed("durable keys of distributed data can't be stored", f.work.dataStores)
 		}},
-	{"reminder-store-down", true, "look at the store and the way to it; the node retries, " +
+	{"reminder-store-down", true, "check the store and the network path to it; the node retries, " +
 		"and reminders and sleeping sagas are late meanwhile", func(f *facts) string {
 		return listed("the store of these reminders fails", f.work.reminderStores)
 	}},
@@ -48,7 +48,7 @@ var nodeRules = []rule{
 			}
 			return fmt.Sprintf("the database has %d of at most %d connections open", usage.Open, usage.Limit)
 		}},
-	{"not-ready", true, "do what it says; docs/operate/troubleshoot.md has more", func(f *facts) string {
+	{"not-ready", true, "follow the advice in the finding; docs/operate/troubleshoot.md has more", func(f *facts) string {
 		failed := f.checks
 		switch {
 		case f.shutdown != "":
@@ -60,13 +60,13 @@ var nodeRules = []rule{
 		}
 		return ""
 	}},
-	{"not-alive", true, "restart the process; troupe diagnostics first keeps its stacks", func(f *facts) string {
+	{"not-alive", true, "run troupe diagnostics to save the stack traces, then restart the process", func(f *facts) string {
 		if len(f.checks.Alive) == 0 {
 			return ""
 		}
 		return "the node is not alive: " + health.Describe(f.checks.Alive)
 	}},
-	{"shutting-down", false, "nothing, if this is meant; if it takes long, the log names the phase and its task", func(f *facts) string {
+	{"shutting-down", false, "no action is needed if the shutdown is intended; if it takes long, the log names the phase and its task", func(f *facts) string {
 		if f.shutdown != "" {
 			return "the node is shutting down, and is not ready: " + f.shutdown
 		}

@@ -28,7 +28,7 @@ var processRules = []rule{
 	}},
 	{"memory-unlimited", true, "set GOMEMLIMIT to 90 % of the container's memory", func(f *facts) string {
 		if p := f.process; p.groupMemory > 0 && p.memoryLimit == 0 {
-			return fmt.Sprintf("the container has %s, and Go doesn't know: the kernel kills the process before garbage is collected; "+
+			return fmt.Sprintf("the container has %s, and Go has no memory limit: the kernel kills the process before garbage is collected; "+
 				"set GOMEMLIMIT=%dMiB", size(p.groupMemory), p.groupMemory/10*9>>20)
 		}
 		return ""

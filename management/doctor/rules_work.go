@@ -137,7 +137,7 @@ var workRules = []rule{
 				r.Asks, r.ForMemory, r.Target)
 		}},
 	{"nodes-too-few", false, "add nodes, unless the work waits for something that all nodes share, such as a database" + declareClass,
-		bottlenecks("types are limited by what this node can do", true)},
+		bottlenecks("types are limited by this node's capacity", true)},
 	{"bottleneck", false, "make the store or the handler faster, or split a hot entity; more nodes won't help, " +
 		"unless the actors compete for this node's processors or pools" + declareClass,
 		bottlenecks("types are limited by their store, by single actors or by a declared limit", false)},

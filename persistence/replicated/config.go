@@ -67,7 +67,7 @@ func (c Config[S, C]) Validate() error {
 	case c.Store.RememberCommands != 0:
 		what = "RememberCommands is set; replicas can't recognise repeated commands yet"
 	case c.Store.RecoverTo != 0 || c.Store.SkipRecovery:
-		what = "RecoverTo or SkipRecovery is set; a replica needs all its events, to know which of the others it has"
+		what = "RecoverTo or SkipRecovery is set; a replica needs all its events, to know which events of other replicas it has received"
 	default:
 		return c.Store.Validate()
 	}

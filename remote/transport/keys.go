@@ -254,7 +254,7 @@ func (f keyFiles) loadIdentity(authorities *x509.CertPool) (none identity, _ err
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		opts := x509.VerifyOptions{Roots: authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{use}}
 		if id.chains, err = cert.Leaf.Verify(opts); err != nil {
-			return none, fmt.Errorf("certificate %s does not hold against %s: %w", f.cert, f.authorities, err)
+			return none, fmt.Errorf("certificate %s can't be verified against %s: %w", f.cert, f.authorities, err)
 		}
 	}
 	return id, nil

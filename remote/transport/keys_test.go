@@ -34,7 +34,7 @@ func TestKeyWatchLoadsWhatHasChanged(t *testing.T) {
 	show(in(-time.Minute))
 	for range 2 { // the error comes back until the files are good
 		_, err = watch.Check()
-		require.ErrorContains(t, err, "does not hold against")
+		require.ErrorContains(t, err, "can't be verified against")
 		require.Equal(t, first, keys.Expires(), "the previous certificate stays in use")
 	}
 

@@ -204,7 +204,7 @@ func (c *Core) check(now time.Time, o *operation, out *Output) {
 			c.end(o, fmt.Errorf("%w: %w", ErrNotStored, c.store.stopped), out)
 		}
 	case need > all:
-		c.end(o, fmt.Errorf("%w: it takes %d, and there are %d", ErrTooFewNodes, need, all), out)
+		c.end(o, fmt.Errorf("%w: the operation needs %d nodes, and there are %d", ErrTooFewNodes, need, all), out)
 	}
 }
 

@@ -92,7 +92,7 @@ func (l *Log) SetLevel(path string, level zerolog.Level) error {
 		delete(next.set, path)
 	}
 	if len(next.set) > maxLogLevels {
-		return fmt.Errorf("set the log level of %.100q: %d paths have a level already; take one back", path, maxLogLevels)
+		return fmt.Errorf("set the log level of %.100q: %d paths have a level already; reset one of them", path, maxLogLevels)
 	}
 	if whole, ok := next.set[""]; ok {
 		next.from = l.at(whole)

@@ -54,7 +54,7 @@ func (c *Coordinator) awaitHolds() {
 		if !is {
 			return
 		}
-		c.sys.Log().Error().Str("why", h.why).Msg("the shutdown can't go on; it waits until that is over, or the process ends")
+		c.sys.Log().Error().Str("why", h.why).Msg("the shutdown can't go on; it waits until the blocking work finishes or the process exits")
 		c.held.Open()
 		c.sys.Wait(h.over)
 	}

@@ -152,10 +152,10 @@ func (c *Coordinator) acceptsShardCount(m Register) bool {
 	empty, vacant := len(m.Hosted) == 0, c.vacant()
 	switch {
 	case m.Shards == 0 || empty && (!vacant || m.Proxy || m.Leaving || m.Draining):
-		c.setAbsent(m.From, "it has another number of Shards than those that host some; give all nodes the same")
+		c.setAbsent(m.From, "its Shards setting differs from that of the current hosts; use the same value on all nodes")
 		return false
 	case c.owned > 0 || c.active && !vacant:
-		c.warn(m.From, -1, "the region hosts shards of %d where others have %d; stop the nodes that have the wrong number of Shards", m.Shards, c.Shards)
+		c.warn(m.From, -1, "the region hosts shards with Shards set to %d where others have %d; stop the nodes that have the wrong number of Shards", m.Shards, c.Shards)
 		return false
 	case empty:
 		c.warn(m.From, -1, "no region with %d Shards is left, and this one has %d", c.Shards, m.Shards)
@@ -183,7 +183,7 @@ func (c *Coordinator) renumber(shards uint32) {
 	for _, p := range slices.Clone(c.order) {
 		p.registered, p.lingerGroups = false, nil
 		c.forgetIfEmpty(p)
-		c.setAbsent(p.node, "it has another number of Shards than those that host some; give all nodes the same")
+		c.setAbsent(p.node, "its Shards setting differs from that of the current hosts; use the same value on all nodes")
 		c.do(Send{To: p.node, Msg: Refused{Head: c.header(), Shards: c.Shards}})
 	}
 	for id := range c.shards {

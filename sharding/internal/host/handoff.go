@@ -272,7 +272,7 @@ func (sh *shard) force(ctx *actor.Context) {
 func (sh *shard) stopUnflushed(ctx *actor.Context) {
 	if !sh.remembered.flushed() {
 		sh.log(ctx, zerolog.WarnLevel).AnErr("cause", sh.table.store.errOf(sh.number)).
-			Msg("the store hasn't taken the last changes in time for the hand-off; passivated entities may start again")
+			Msg("the store hasn't saved the last changes in time for the hand-off; passivated entities may start again")
 	}
 	ctx.Stop(ctx.Self())
 }

@@ -36,7 +36,7 @@ func (sh *shard) forgetIfOrphaned(ctx *actor.Context) {
 	}, func(_ struct{}, err error) {
 		memory.writing = false
 		if err != nil && !errors.Is(err, ErrReplaced) {
-			sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("the store hasn't taken the last changes; passivated entities may start again")
+			sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("the store hasn't saved the last changes; passivated entities may start again")
 		}
 	})
 }

@@ -99,7 +99,7 @@ func (sh *shard) adoptFormerShards(ctx *actor.Context, failures int) {
 			return
 		}
 		if sh.table.store.errOf(sh.number) == nil && failures > 0 {
-			sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("remembered entities from a time with more Shards, if there are any, have not all started yet")
+			sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("remembered entities stored under a higher Shards setting, if there are any, have not all started yet")
 		}
 		ctx.After(sh.relocateDelay(failures), retryAdopt{failures + 1})
 	})

@@ -122,7 +122,7 @@ func (s *checkedStore) record(ctx context.Context, shard uint32, f storeFailure)
 		if s.loggedAt.IsZero() || now.Sub(s.loggedAt) >= storeLogEvery {
 			s.loggedAt = now
 			s.sys.Log().Warn().Str("sharding", s.name).Uint32("shard", shard).Int("shards", len(s.failing)).Err(f.err).
-				Msg("the store of remembered entities fails; entities that are to start wait")
+				Msg("the store of remembered entities fails; new entities can't start until it recovers")
 		}
 	}
 }
