@@ -151,7 +151,7 @@ func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) 
 	if err != nil {
 		return err
 	}
-	declaration.Admit, declaration.CanDecrypt = running.Admit, running.CanDecrypt
+	declaration.Allow, declaration.CanDecrypt = running.Allow, running.CanDecrypt
 	return outbox.Declare(n.System(), name, declaration)
 }
 

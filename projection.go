@@ -134,8 +134,8 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 	return c.Validate()
 }
 
-// fillFromEntities fills in the projection's filter, adapters, role and journal from the entity type that it
-// projects.
+// fillFromEntities fills in the projection's filter, adapters, role and journal from the entity
+// type that it projects.
 func (cfg *ProjectionConfig) fillFromEntities(n *Node, of sharding.Region) error {
 	c, t := &cfg.Projection, n.types[of.Name()]
 	switch {

@@ -114,7 +114,7 @@ func TestDrainWaitsForAcceptedWorkOnly(t *testing.T) {
 	}
 }
 
-func TestASalvagerGetsTheMessagesBehindItsFailure(t *testing.T) {
+func TestAHostGetsTheMessagesBehindItsFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys, cause := testkit.New(t), errors.New("bad input")
 		d := drainee{end: make(chan lifecycle.End[actor.PID], 1)}

@@ -20,7 +20,7 @@ type systemGates struct {
 func (s *System) provideGates(tenantKey string) {
 	s.gates = &systemGates{}
 	s.gates.TenantKey = tenantKey
-	s.gates.AdmitsStart = s.admitsStart
+	s.gates.AllowsStart = s.admitsStart
 }
 
 // gate returns the load-shedding gate that applies to the actor: the one that its lifecycle.Host
@@ -70,11 +70,11 @@ func (c *cell) passesGate(env envelope, a *askScope) bool {
 	}
 	ask := a.forGate(c.sys, env.msg)
 	ask.Actor = c.id
-	return g.Admits(c.sys.clock.Now(), ask)
+	return g.Allows(c.sys.clock.Now(), ask)
 }
 
 // admitsStart reports whether load shedding lets msg start the entity id. If not, msg becomes a
-// dead letter. Only asks are refused. It implements the AdmitsStart field of loadshed.Node.
+// dead letter. Only asks are refused. It implements the AllowsStart field of loadshed.Node.
 func (s *System) admitsStart(g *loadshed.Gate, msg, from any, members loadshed.Members, id string) bool {
 	asker, _ := from.(PID)
 	a := askScopeOf(asker.p)
@@ -105,7 +105,7 @@ func (s *System) startRefusal(g *loadshed.Gate, env envelope, a *askScope) error
 	}
 	ask := a.forGate(s, env.msg)
 	ask.Starts = true
-	if overload.IsOwn(ask.Request, false) || g.Admits(s.clock.Now(), ask) {
+	if overload.IsOwn(ask.Request, false) || g.Allows(s.clock.Now(), ask) {
 		return nil
 	}
 	return errLimited

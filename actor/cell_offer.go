@@ -21,7 +21,7 @@ func (p *process) offer(env envelope) error {
 	if n, ok := env.msg.(overload.Notice); ok {
 		return notify(p.t, envelope{msg: n.Msg, from: env.from}, n.Key)
 	}
-	if a, ok := env.msg.(overload.Admitted); ok {
+	if a, ok := env.msg.(overload.Accepted); ok {
 		env.msg = a.Msg
 		if c, local := p.t.(*cell); local && !c.blocksSenders() && c.limitKindOf(env) == allLimits {
 			return c.offer(env, (*cell).pushOverBudget)
@@ -72,7 +72,7 @@ func (r mailboxCapacity) IsFull() bool {
 	return !q.closed && q.Max > 0 && len(q.ranked)+len(q.front) >= q.Max
 }
 
-func (r mailboxCapacity) Admit(all bool) {
+func (r mailboxCapacity) Allow(all bool) {
 	q := r.c.mailbox.special
 	q.mu.Lock()
 	defer q.mu.Unlock()

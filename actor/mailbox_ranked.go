@@ -78,8 +78,8 @@ type priorityQueue struct {
 	mu      sync.Mutex
 	ranked  rankedHeap
 	sent    uint64
-	// stopRequests counts the stop requests, such as PoisonPill, queued so far. Messages are ordered by it
-	// before their priority, so that none overtakes a stop request.
+	// stopRequests counts the stop requests, such as PoisonPill, queued so far. Messages are
+	// ordered by it before their priority, so that none overtakes a stop request.
 	stopRequests uint64
 	own          []unranked // the runtime's messages, oldest first
 	late         int        // number of user messages queued after the newest runtime message
@@ -90,7 +90,7 @@ type priorityQueue struct {
 	asking bool
 	closed bool
 
-	boundSuspended bool // whether lifecycle.MailboxCapacity.Admit has suspended the bound Max
+	boundSuspended bool // whether lifecycle.MailboxCapacity.Allow has suspended the bound Max
 	// markerRank is the priority value of the least urgent message that was waiting when the last
 	// move marker (a lifecycle.Drain with Marker set) arrived.
 	markerRank int

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// workerMonitor is the goroutine that detects blocked workers. It periodically checks for run queues that
-// have work but make no progress, and hands them to spare workers.
+// workerMonitor is the goroutine that detects blocked workers. It periodically checks for run
+// queues that have work but make no progress, and hands them to spare workers.
 type workerMonitor struct {
 	p        *workers
 	wake     chan struct{}

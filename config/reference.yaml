@@ -48,9 +48,10 @@ system:
   # become dead letters with the reason DropOverBudget; the runtime's own messages are never
   # refused. Size estimates don't follow pointers; see Sizer. A higher value lets slow actors fall
   # further behind before messages are lost. By default the size of the live heap is used instead.
-  # Nothing is refused below a third of the memory limit (GOMEMLIMIT; see memory). Above that,
-  # messages for the queues that have filled the heap are refused first. If the process has no
-  # memory limit either, or if mailboxBytes is negative, there is no limit.
+  # Refusals begin when the live heap reaches 67 % of the memory limit (GOMEMLIMIT; see memory), and
+  # affect the queues with the largest backlogs first. With a memory limit below 192 MiB, a queue
+  # may refuse messages earlier, but not before its backlog occupies 40 % of that limit. If the
+  # process has no memory limit either, or if mailboxBytes is negative, there is no limit.
   mailboxBytes:
   # tenantKey is the key of the Metadata that names the tenant of a request. Under overload, the
   # asks of the tenants that send the most are then refused first, and a tenant within its fair
@@ -272,11 +273,12 @@ cluster:
   # nodes. Default: keepMajority with its defaults.
   #downing:
   #  # One of the following.
-  #  # keepMajority keeps the side with more than half of the members or, of two equal halves, the
-  #  # one with the lowest address. It is the default, with zero settings, and suits clusters whose
-  #  # size changes. If no side has half of the members, all go down. With two members, the one with
-  #  # the lower address survives a partition, and also a crash of the other. If it crashes itself,
-  #  # the other goes down as well.
+  #  # keepMajority keeps the side of a partition that has more than half of the members or, of two
+  #  # equal halves, the one with the lowest address. Its zero value is the default strategy, and it
+  #  # suits clusters whose size changes. If no side has at least half of the members, all members
+  #  # are downed. In a cluster of two, the member with the lower address survives both a partition
+  #  # and a crash of the other member. If the member with the lower address crashes, the other
+  #  # member downs itself.
   #  keepMajority:
   #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
@@ -842,9 +844,9 @@ sharding:
   #  # segmentedLRU is LRU in two parts. An entity begins in the first part, and its second message
   #  # moves it to the protected part, where entities that were used only once can't displace it.
   #  segmentedLRU:
-  #    # protected is the fraction of the capacity that is reserved for entities that were used more
-  #    # than once, above 0 and below 1. Default 0.8. A higher value favours frequently used
-  #    # entities, and a lower value favours new entities.
+  #    # protected is the largest fraction of the capacity that the protected part may use, above 0
+  #    # and below 1. That part holds entities that were used more than once. Default 0.8. A higher
+  #    # value favours frequently used entities, and a lower value favours new entities.
   #    protected: 0.8
   #  # mru stops the most recently used entity when a new entity has to start. It suits workloads
   #  # that cycle through more entities than may run, and hardly any others.
@@ -959,12 +961,12 @@ sharding:
   # value, a paused process may run an entity for a moment beside its successor, whose epoch is
   # newer. With leases, the margin applies only if leasePerShard is set.
   removalMargin:
-  # leases is an optional lease store; if it is set, a node hosts shards only while it holds a
-  # lease. The shards of a dead node then start elsewhere when its lease expires, instead of after
-  # removalMargin. The lease is checked before each message. So if all nodes use the same store, an
-  # entity doesn't begin to handle a message after its successor has started, even if the old
-  # process was paused for a long time or has formed its own cluster. The drawback is that sharding
-  # depends on the store: a node stops its shards if its lease expires while the store is
+  # leases is an optional lease store; if it is set, each node hosts shards only while it holds a
+  # lease of its own. The shards of a dead node then start elsewhere when its lease expires, instead
+  # of after removalMargin. The lease is checked before each message. So if all nodes use the same
+  # store, an entity doesn't begin to handle a message after its successor has started, even if the
+  # old process was paused for a long time or has formed its own cluster. The drawback is that
+  # sharding depends on the store: a node stops its shards if its lease expires while the store is
   # unreachable. Set leases on all nodes or on none, unless leaseFailover is also set.
   #leases:
   #  # One of the following.

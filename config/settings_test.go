@@ -56,7 +56,7 @@ func TestSettingsInCodeAreListed(t *testing.T) {
 	listed := map[string]bool{}
 	for _, one := range inPrograms {
 		listed[nameOf(one.typ)] = true
-		out.WriteString("\n## " + one.name + "\n\n" + inMarkdown(s.comments[nameOf(one.typ)]) + "\n\n| Field | Type | Default | Meaning |\n|---|---|---|---|\n")
+		out.WriteString("\n## " + one.name + "\n\n" + inMarkdown(s.comments[nameOf(one.typ)]) + "\n\n")
 		for _, f := range fieldsOf(one.typ) {
 			about := s.comments[f.name]
 			require.NotEmpty(t, about, "%s has no comment", f.name)
@@ -66,7 +66,11 @@ func TestSettingsInCodeAreListed(t *testing.T) {
 			if standard == "" && field.Type.Kind() == reflect.Bool {
 				standard = "false"
 			}
-			out.WriteString("| `" + field.Name + "` | `" + typeIn(field.Type) + "` | " + standard + " | " + meaning + " |\n")
+			if standard != "" && standard != "required" {
+				standard = "default: " + standard
+			}
+			facts := strings.TrimSuffix("`"+typeIn(field.Type)+"`; "+standard, "; ")
+			out.WriteString("* **`" + field.Name + "`** (" + facts + "). " + meaning + "\n")
 		}
 	}
 	for name := range s.comments {

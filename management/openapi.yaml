@@ -55,7 +55,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/message"}, default: {$ref: "#/components/responses/message"}}
   /cluster/domain-events:
     get:
-      summary: The current members as events, and then what happens in the cluster
+      summary: The current members as events, and then each new cluster event
       parameters:
         - {name: type, in: query, description: "A type of event, MemberEvent, ReachabilityEvent or DataCenterReachabilityEvent. May be repeated", schema: {type: string}, example: MemberEvent}
       responses:
@@ -88,7 +88,7 @@ paths:
       - {name: logger, in: query, description: "The path of an actor; the whole node without it, or with ROOT", schema: {type: string}, example: /user/shop}
       - {$ref: "#/components/parameters/node"}
     get:
-      summary: The level from which on lines are logged
+      summary: The minimum level of logged lines
       responses: {"200": {$ref: "#/components/responses/text"}, default: {$ref: "#/components/responses/message"}}
     put:
       summary: Changes the level
@@ -98,14 +98,14 @@ paths:
 
   /api/v1/nodes:
     get:
-      summary: Figures of all members
+      summary: Statistics of all members
       parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/offset"}]
       responses:
         "200": {description: A page of members, content: {application/json: {schema: {$ref: "#/components/schemas/Nodes"}}}}
         default: {$ref: "#/components/responses/problem"}
   /api/v1/figures:
     get:
-      summary: Figures of this node
+      summary: Statistics of this node
       parameters: [{$ref: "#/components/parameters/node"}]
       responses:
         "200": {description: The figures, content: {application/json: {schema: {$ref: "#/components/schemas/Figures"}}}}
@@ -134,7 +134,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/actors/{path}:
     get:
-      summary: One actor, with its own view. The path of a ref to an entity, sharding/TYPE/ID, leads to the entity on any node
+      summary: One actor, with the state that it reports. The path of a ref to an entity, sharding/TYPE/ID, leads to the entity on any node
       parameters:
         - {name: path, in: path, required: true, description: "The actor's path, whose slashes stay as they are", schema: {type: string}, example: user/shop}
         - {name: partial, in: query, description: "true: a state that JSON can't hold is shown in part, instead of stateError", schema: {type: boolean}}
@@ -168,7 +168,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/shards:
     get:
-      summary: Figures of each type of entities on this node
+      summary: Statistics of each type of entities on this node
       parameters: [{$ref: "#/components/parameters/node"}]
       responses:
         "200":
@@ -183,7 +183,7 @@ paths:
         "200": {description: The nodes, content: {application/json: {schema: {$ref: "#/components/schemas/Hosts"}}}}
         default: {$ref: "#/components/responses/problem"}
     put:
-      summary: Moves all shards of a type away from a node, lets it host some again, or moves one shard to another node
+      summary: Moves all shards of a type away from a node, allows it to host shards again, or moves one shard to another node
       parameters: [{$ref: "#/components/parameters/type"}, {$ref: "#/components/parameters/node"}]
       requestBody: {$ref: "#/components/requestBodies/drain"}
       responses: {"200": {$ref: "#/components/responses/message"}, default: {$ref: "#/components/responses/problem"}}
@@ -307,7 +307,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/topics/{topic}:
     put:
-      summary: Publishes a message to the topics with this name that take it
+      summary: Publishes a message to the topics with this name that accept its type
       parameters:
         - {name: topic, in: path, required: true, schema: {type: string}, example: prices}
         - {$ref: "#/components/parameters/node"}
@@ -337,7 +337,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/persistence-problems:
     get:
-      summary: What is wrong with the stored events and snapshots. The node reads all of them, and doesn't know adapters
+      summary: Checks all stored events and snapshots for damage, without applying event adapters
       parameters:
         - {name: prefix, in: query, description: What the persistence ids begin with, schema: {type: string}, example: cart/}
         - {$ref: "#/components/parameters/limit"}
@@ -420,7 +420,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/sagas:
     get:
-      summary: The types of sagas, with the figures of all nodes or of one
+      summary: The types of sagas, with the statistics of all nodes or of one
       parameters: [{$ref: "#/components/parameters/node"}]
       responses:
         "200": {description: The types, content: {application/json: {schema: {$ref: "#/components/schemas/SagaTypes"}}}}
@@ -567,7 +567,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/text"}, default: {$ref: "#/components/responses/problem"}}
   /api/v1/diagnostics:
     get:
-      summary: What is known about all members, without secrets
+      summary: Diagnostic data of all members, without secrets
       responses:
         "200": {description: An archive with a folder for each member, content: {application/zip: {}}}
         default: {$ref: "#/components/responses/problem"}

@@ -115,8 +115,8 @@ func addString(sum uint32, s string) uint32 {
 	return crc32.Update(sum, castagnoli, append(b, s...))
 }
 
-// checksumTime returns t in the form that is checksummed: Unix nanoseconds, or the smallest int64 for the
-// zero time.
+// checksumTime returns t in the form that is checksummed: Unix nanoseconds, or the smallest int64
+// for the zero time.
 func checksumTime(t time.Time) int64 {
 	if t.IsZero() {
 		return math.MinInt64

@@ -42,7 +42,7 @@ func (c *settings) deleteWhenRead(l *idleTimeout, d retention.Deletion, remove f
 		}
 		return nil
 	}
-	switch now, err := gate.Admit(l, d, c.writeTimeout()/2); {
+	switch now, err := gate.Allow(l, d, c.writeTimeout()/2); {
 	case err != nil:
 		return fmt.Errorf("%w: %v", ErrUnavailable, err)
 	case !now:

@@ -64,7 +64,7 @@ func checkOutboxBacklog(declared *outbox.Declaration, c *command) error {
 	if declared == nil || c.durable {
 		return nil
 	}
-	return declared.Admit()
+	return declared.Allow()
 }
 
 // storeStart stores the start marker of the entity type's outbox, unless it exists. The courier

@@ -600,9 +600,9 @@ func (p *peer) knownAlive() bool {
 	return p.node.cfg.IgnoreFailures && p.isMember(uid) || p.owner.hasInbound(p.addr, uid)
 }
 
-// recordClass records the access class of a new connection from the incarnation uid, and reports whether
-// the connection may be accepted. It closes less privileged connections that have claimed the same
-// uid.
+// recordClass records the access class of a new connection from the incarnation uid, and reports
+// whether the connection may be accepted. It closes less privileged connections that have claimed
+// the same uid.
 func (p *peer) recordClass(uid uint64, class Class) bool {
 	ok, impostor := p.peerClass.recordClass(uid, class)
 	if impostor {

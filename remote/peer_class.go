@@ -33,9 +33,9 @@ func (a *lastAccepted) forbids(uid uint64, class Class) bool {
 	return a != nil && a.uid == uid && a.class < class
 }
 
-// recordClass records the class of a connection from the incarnation uid. It must only be called once the
-// association has accepted the claimed identity. ok is false if uid has connected with more
-// permissions before. impostor is true if uid has connected with fewer permissions before; the
+// recordClass records the class of a connection from the incarnation uid. It must only be called
+// once the association has accepted the claimed identity. ok is false if uid has connected with
+// more permissions before. impostor is true if uid has connected with fewer permissions before; the
 // caller must then close those earlier connections.
 func (c *peerClass) recordClass(uid uint64, class Class) (ok, impostor bool) {
 	for {

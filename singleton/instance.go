@@ -86,7 +86,7 @@ func (l *life) send(e envelope, early bool) bool {
 	defer l.mu.Unlock()
 	open := (l.started || early) && !l.stopped
 	if open && e.accepted {
-		_ = l.pid.Offer(overload.Admitted{Msg: e.msg}, e.from) // a dropped message is already counted
+		_ = l.pid.Offer(overload.Accepted{Msg: e.msg}, e.from) // a dropped message is already counted
 	} else if open {
 		_ = l.pid.TellFrom(e.msg, e.from) // a dropped message is already counted
 	}

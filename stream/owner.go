@@ -62,7 +62,7 @@ func (o owner) keepActive(until *ending.Context) {
 	if !inTurn {
 		return
 	}
-	if owners, err := flow.OwnersOf(o.sys); err == nil { // an error means that the system has stopped
+	if owners, err := flow.OwnersOf(o.sys); err == nil {
 		ending.AfterFunc(until, owners.Add(turn.Self()))
 	}
 }

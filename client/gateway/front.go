@@ -52,7 +52,7 @@ func (f *front) Send(e ref.Envelope) (*actor.Latch, error) {
 	retry, hasCapacity := f.checkCapacity(g.account.SizeOf(e.Plain()), e.AtOnce)
 	switch {
 	case hasCapacity:
-		return nil, f.tunnel.Offer(overload.Admitted{Msg: e.Msg}, e.From)
+		return nil, f.tunnel.Offer(overload.Accepted{Msg: e.Msg}, e.From)
 	case retry != nil:
 		return retry, ref.ErrClientBehind
 	case g.cfg.DropWhenBehind:

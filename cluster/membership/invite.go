@@ -53,12 +53,12 @@ func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 const (
 	inviteEvery = 5 * time.Second // the minimum time between two invitations to the same incarnation
 	maxInvited  = 128
-	// firstSeedProbeEvery is the average interval at which the cluster as a whole probes the first seed's
-	// address while that seed isn't a member. It is much shorter than ListenFor, because a
+	// firstSeedProbeEvery is the average interval at which the cluster as a whole probes the first
+	// seed's address while that seed isn't a member. It is much shorter than ListenFor, because a
 	// restarted first seed must learn of the cluster before it forms another.
 	firstSeedProbeEvery = 50 * time.Millisecond
-	// otherSeedProbeEvery is the average interval at which the cluster probes a missing seed other than the
-	// first. Those seeds never form a cluster, so finding them is less urgent.
+	// otherSeedProbeEvery is the average interval at which the cluster probes a missing seed other
+	// than the first. Those seeds never form a cluster, so finding them is less urgent.
 	otherSeedProbeEvery = time.Second
 	// lostFor is how long a seed that is still a member is probed after a connection to it was lost
 	// or refused. The seed may be restarting.
@@ -203,8 +203,8 @@ func (c *Core) receiveInvite(m Invite) {
 	}
 }
 
-// probeSeeds probes the seeds that aren't members or can't be reached. The interval is multiplied by the
-// number of members, so that the total rate of probes doesn't grow with the cluster.
+// probeSeeds probes the seeds that aren't members or can't be reached. The interval is multiplied
+// by the number of members, so that the total rate of probes doesn't grow with the cluster.
 func (c *Core) probeSeeds() {
 	if !c.representsCluster() {
 		return

@@ -68,9 +68,9 @@ func (c *chat) say(format string, args ...any) { _, _ = fmt.Fprintf(c.out, forma
 
 func run(in io.Reader, out io.Writer, args []string) error {
 	flags := flag.NewFlagSet("remote", flag.ContinueOnError)
-	name := flags.String("name", "ada", "who you are")
+	name := flags.String("name", "ada", "your name")
 	listen := flags.String("listen", "127.0.0.1:0", "address to listen on")
-	peer := flags.String("peer", "", "address of the other one; empty: wait for it")
+	peer := flags.String("peer", "", "address of the other node; if empty, wait for it to connect")
 	tls := flags.String("tls", "", "encrypt: PEM files of the node's certificate, its key and the trusted authorities, with commas")
 	if err := flags.Parse(args); err != nil {
 		return err

@@ -70,7 +70,7 @@ func newRegister(db *cql.Session, clock func() tickets.Time) *register {
 
 // refresh returns how far readers may read, based on a database read that started after the call
 // did. Concurrent calls share one read.
-func (r *register) refresh(ctx context.Context, request tickets.Look) (tickets.Horizon, error) {
+func (r *register) refresh(ctx context.Context, request tickets.GetHorizon) (tickets.Horizon, error) {
 	before := r.begun.Load()
 	if err := r.refreshing.Acquire(ctx, 1); err != nil {
 		return tickets.Horizon{}, err
@@ -154,7 +154,7 @@ func (r *register) sealAll(ctx context.Context) error {
 func (r *register) awaitNoWriters(ctx context.Context) error {
 	first := map[tickets.Log]tickets.Time{}
 	for {
-		h, err := r.refresh(ctx, tickets.Look{})
+		h, err := r.refresh(ctx, tickets.GetHorizon{})
 		if err != nil || len(h.Rows) == 0 {
 			return err
 		}

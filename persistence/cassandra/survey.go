@@ -38,7 +38,7 @@ func (s *Store) horizon(ctx context.Context) (tickets.Horizon, error) {
 		return tickets.Horizon{}, err
 	}
 	for {
-		h, err := s.register.refresh(ctx, tickets.Look{})
+		h, err := s.register.refresh(ctx, tickets.GetHorizon{})
 		if err != nil || !slices.ContainsFunc(h.Unheard, func(log tickets.Log) bool { return log != s.journal.log }) {
 			return h, err
 		}
@@ -82,7 +82,7 @@ func (r *reader) raiseAndRepeat(ctx context.Context, v *survey) (*survey, error)
 	if err != nil {
 		return nil, err
 	}
-	h, err := r.register.refresh(ctx, tickets.Look{Raise: newest.Time})
+	h, err := r.register.refresh(ctx, tickets.GetHorizon{Raise: newest.Time})
 	if err != nil {
 		return nil, err
 	}

@@ -139,8 +139,9 @@ func (p *connPool) noteRefusal() (starved time.Duration) {
 	return now.Sub(p.firstRefusal)
 }
 
-// checkConnect returns nil if the pool may open another connection, and errCapped if that would exceed its
-// temporary size limit. The application's pool first waits for Troupe's pools to connect.
+// checkConnect returns nil if the pool may open another connection, and errCapped if that would
+// exceed its temporary size limit. The application's pool first waits for Troupe's pools to
+// connect.
 func (p *connPool) checkConnect(ctx context.Context) error {
 	if ctx.Value(blocking{}) != nil {
 		return p.holdSlot(ctx)

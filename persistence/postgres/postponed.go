@@ -50,8 +50,8 @@ func (w *writer) drainPostponed() {
 	}
 }
 
-// retryPostponed retries the requests that were set aside because their persistence ids were busy, except
-// those whose ids are in blocked. It fails the requests whose deadline has passed.
+// retryPostponed retries the requests that were set aside because their persistence ids were busy,
+// except those whose ids are in blocked. It fails the requests whose deadline has passed.
 func (w *writer) retryPostponed(blocked map[string]bool) {
 	was := w.postponed
 	w.postponed = nil

@@ -28,8 +28,8 @@ const (
 	// effectType is the Record.Type of a reminder that an effect has set. The encoding is that of
 	// envelopeType, except that the first field holds envelope.effect instead of envelope.replaced.
 	effectType = "troupe.reminder.Effect.v1"
-	// maxPayloadPrefix is the number of payload bytes that a worker reads from a SQL store when it looks for
-	// due reminders. It is large enough for any [envelope].
+	// maxPayloadPrefix is the number of payload bytes that a worker reads from a SQL store when it
+	// looks for due reminders. It is large enough for any [envelope].
 	maxPayloadPrefix = 1024
 )
 

@@ -115,8 +115,9 @@ func (s *SQL) get(ctx context.Context, kind string, key Key, other string) ([]Re
 	return s.records(ctx, byName, kind, key.Entity, key.Name, other)
 }
 
-// partials is like Next, but reads only the first maxPayloadPrefix bytes of each payload. Most reminders that a
-// worker reads aren't due yet or are already being delivered, so their values aren't needed.
+// partials is like Next, but reads only the first maxPayloadPrefix bytes of each payload. Most
+// reminders that a worker reads aren't due yet or are already being delivered, so their values
+// aren't needed.
 func (s *SQL) partials(ctx context.Context, kind string, in Slices, most int) ([]partialRecord, error) {
 	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", maxPayloadPrefix), first, kind, in.From, in.To, most)
 }

@@ -195,8 +195,8 @@ func (s *SQL) has(ctx context.Context, table, kind string) (exists, rows bool, e
 	return exists, rows, err
 }
 
-// recordOwner records s.Journal as the owner of the reminders of kind in ownTable. It returns an error if
-// another journal already owns them.
+// recordOwner records s.Journal as the owner of the reminders of kind in ownTable. It returns an
+// error if another journal already owns them.
 func (s *SQL) recordOwner(ctx context.Context, kind string) error {
 	if err := s.owners.Make(ctx, s.DB, "troupe_reminder_owner", createOwners); err != nil {
 		return err

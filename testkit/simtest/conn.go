@@ -475,9 +475,9 @@ func (c *conn) vanish() {
 	}
 }
 
-// resetWithLateData resets one random end of the connection within a second, but still delivers the bytes that
-// this end has sent, with the extra delay late. The peer may therefore receive old data after a new
-// connection has been established.
+// resetWithLateData resets one random end of the connection within a second, but still delivers the
+// bytes that this end has sent, with the extra delay late. The peer may therefore receive old data
+// after a new connection has been established.
 func (c *conn) resetWithLateData(late time.Duration) {
 	n := c.n
 	c.deliversLate = true

@@ -97,10 +97,10 @@ func TestChangesOfAnObjectByOthers(t *testing.T) {
 	require.ErrorContains(t, err, "damaged annotation troupe/ttl")
 }
 
-// restless is an API that changes an object whenever somebody reads it.
-type restless struct{ *api }
+// everChanging is an API that changes an object whenever somebody reads it.
+type everChanging struct{ *api }
 
-func (r restless) RoundTrip(q *http.Request) (*http.Response, error) {
+func (r everChanging) RoundTrip(q *http.Request) (*http.Response, error) {
 	answer, err := r.api.RoundTrip(q)
 	if q.Method == http.MethodGet {
 		r.change("troupe-x", func(*leaseObject) {})
@@ -111,7 +111,7 @@ func (r restless) RoundTrip(q *http.Request) (*http.Response, error) {
 func TestErrors(t *testing.T) {
 	a, dir := newAPI(), t.TempDir()
 	require.NoError(t, mount(dir, "first", nil))
-	s, err := kubernetes.New(kubernetes.Config{Account: dir}.Over(restless{a}))
+	s, err := kubernetes.New(kubernetes.Config{Account: dir}.Over(everChanging{a}))
 	require.NoError(t, err)
 	ctx, one := t.Context(), lease.Record{Version: 1, TTL: time.Second}
 	require.NoError(t, s.Swap(ctx, "x", lease.Record{}, one))

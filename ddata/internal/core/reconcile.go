@@ -13,8 +13,8 @@ import (
 // If a message is lost, the reconciliation stops, and a later comparison starts a new one.
 
 const (
-	// minReconcileSteps is the minimum number of messages in a reconciliation, so that each node learns the
-	// other's causal context.
+	// minReconcileSteps is the minimum number of messages in a reconciliation, so that each node
+	// learns the other's causal context.
 	minReconcileSteps = 2
 	// maxReconcileSteps limits the number of messages in a reconciliation. Each message narrows the
 	// differing key ranges, so a billion entries need about ten.

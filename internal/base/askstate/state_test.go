@@ -74,7 +74,7 @@ func TestTypicalHistories(t *testing.T) {
 		handled, ends     bool // ends: with a failure of the second actor
 	}{
 		"queued":              {byFirst: []Event{Enqueue}, location: Queued},
-		"salvaged":            {byFirst: []Event{Enqueue, Dequeue, Enqueue}, location: Queued},
+		"requeued":            {byFirst: []Event{Enqueue, Dequeue, Enqueue}, location: Queued},
 		"stashed":             {byFirst: []Event{Enqueue, Handle, Release, Buffer}, location: InTransit},
 		"not converted":       {bySecond: []Event{Enqueue, Convert}, location: Held, ends: true},
 		"routed and refused":  {[]Event{Handle, Release, Resend, Enqueue}, []Event{Handle, Release}, Held, false, true},

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Ask describes a request that is about to be handled, so that [Gate.Admits] can decide whether to
+// Ask describes a request that is about to be handled, so that [Gate.Allows] can decide whether to
 // refuse it.
 type Ask struct {
 	Slot     *Slot
@@ -75,7 +75,7 @@ const (
 	maxSpare    = 1024
 )
 
-// Observes reports whether an ask with the arrival time arrived must be passed to [Gate.Admits]. If
+// Observes reports whether an ask with the arrival time arrived must be passed to [Gate.Allows]. If
 // not, the ask is accepted without further checks. Observes acquires no lock.
 func (g *Gate) Observes(arrived time.Time) bool {
 	return int64(arrived.Sub(g.baseTime)) >= g.next.Load()
@@ -85,9 +85,9 @@ func (g *Gate) Observes(arrived time.Time) bool {
 // shedding is disabled for the gate's actors.
 func (g *Gate) InUse() bool { return g.inUse.Load() }
 
-// Admits reports whether ask a may be handled; false means that it must be refused. When an
+// Allows reports whether ask a may be handled; false means that it must be refused. When an
 // accepted ask is answered, the caller must call [Slot.Answer] on a.Slot.
-func (g *Gate) Admits(now time.Time, a Ask) bool {
+func (g *Gate) Allows(now time.Time, a Ask) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.inUse.Store(true)

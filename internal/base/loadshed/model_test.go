@@ -166,7 +166,7 @@ func (m *model) turn(e *entity) {
 			Slot: &r.slot, Request: r.command, Actor: uint64(r.entity + 1), Deadline: m.clock().Add(left), Timeout: r.timeout,
 			Declaration: r.declared, Tenant: r.tenant, Starts: m.cold && !e.started,
 		}
-		if gate.Observes(baseTime.Add(r.at)) && !gate.Admits(m.clock(), ask) {
+		if gate.Observes(baseTime.Add(r.at)) && !gate.Allows(m.clock(), ask) {
 			r.refused = left > 0
 			m.end(r)
 			continue

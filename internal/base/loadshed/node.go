@@ -17,10 +17,10 @@ type Members interface {
 
 // Node holds all load-shedding gates of an actor system. It is safe for concurrent use.
 type Node struct {
-	// AdmitsStart reports whether msg may start an actor that gate g protects. If it returns false,
+	// AllowsStart reports whether msg may start an actor that gate g protects. If it returns false,
 	// msg is an ask and has already been refused. from is the sender's actor.PID, and id identifies
 	// the receiver in members.
-	AdmitsStart func(g *Gate, msg, from any, members Members, id string) bool
+	AllowsStart func(g *Gate, msg, from any, members Members, id string) bool
 
 	// TenantKey is the metadata key whose value identifies the tenant of an ask. If it is empty,
 	// tenants aren't distinguished.

@@ -228,7 +228,7 @@ func TestAQuickAskIsDecidedWithoutAnAllocation(t *testing.T) {
 	assert.Zero(t, testing.AllocsPerRun(1000, func() {
 		now = now.Add(2 * ms)
 		ask.Deadline = now.Add(sec)
-		gate.Admits(now, ask)
+		gate.Allows(now, ask)
 		ask.Slot.Answer(now, false)
 	}))
 	assert.False(t, gate.Observes(now.Add(ms/2)), "the next ask needs no lock")

@@ -100,7 +100,7 @@ type Notice struct {
 	Key any
 }
 
-// Admitted wraps a message that has waited in a buffer of this node, when it is passed to a ref's
+// Accepted wraps a message that has waited in a buffer of this node, when it is passed to a ref's
 // Offer method. The [Account] has already accepted the message once, so a local mailbox doesn't
 // refuse it for lack of memory.
-type Admitted struct{ Msg any }
+type Accepted struct{ Msg any }

@@ -30,7 +30,7 @@ type Config struct {
 	Reader  persistence.ReadJournal
 	// Entity returns a ref to the receiving entity with the given address.
 	Entity func(outbox.Address) (actor.PID, error)
-	// LagMax is the delivery lag above which [Outbox.Admit] refuses new messages. A negative value
+	// LagMax is the delivery lag above which [Outbox.Allow] refuses new messages. A negative value
 	// disables the limit.
 	LagMax time.Duration
 }
@@ -102,15 +102,15 @@ func (o *Outbox) await(ctx context.Context, id string, seq uint64) error {
 	return err
 }
 
-// While entities are sending, Admit asks the courier for its lag at most once per lagEvery, and an
-// answer is valid for lagLasts. Admit refuses only after the lag has exceeded the limit for
+// While entities are sending, Allow asks the courier for its lag at most once per lagEvery, and an
+// answer is valid for lagLasts. Allow refuses only after the lag has exceeded the limit for
 // lagPersists, because after a restart a few old messages cause a high lag that is gone almost at
 // once.
 const lagEvery, lagLasts, lagPersists = time.Second, 5 * time.Second, 3 * time.Second
 
-// Admit checks whether entities may send more durable messages. It returns actor.ErrOverloaded
+// Allow checks whether entities may send more durable messages. It returns actor.ErrOverloaded
 // while the courier is known to lag by more than [Config].LagMax. It doesn't block.
-func (o *Outbox) Admit() error {
+func (o *Outbox) Allow() error {
 	if o.cfg.LagMax < 0 {
 		return nil
 	}

@@ -73,7 +73,7 @@ func TestASweepPausesBetweenPagesWhileAReaderIsBehind(t *testing.T) {
 			Reads: func(string) bool { return true },
 			Await: func(context.Context, string, uint64) error { return errors.New("the reader is down") },
 		})
-		_, err := l.gate.Admit(t.Context(), retention.Deletion{ID: "cart/other", To: 1}, time.Second)
+		_, err := l.gate.Allow(t.Context(), retention.Deletion{ID: "cart/other", To: 1}, time.Second)
 		require.NoError(t, err)
 		l.schedule(time.Minute)
 		time.Sleep(time.Minute + 3*time.Second)

@@ -58,7 +58,7 @@ func (g *Gate) checkBatch() bool {
 		g.fault, g.waited = fault, 0
 	}
 	batch, repeated := g.next()
-	g.allowed, g.attempt, g.delay = g.guard.Admit(batch, repeated && (g.waited < waitBudget || g.guard.SeveralCrashes()))
+	g.allowed, g.attempt, g.delay = g.guard.Allow(batch, repeated && (g.waited < waitBudget || g.guard.SeveralCrashes()))
 	switch {
 	case g.delay != nil:
 		clock := g.guard.sys.Clock()

@@ -169,9 +169,9 @@ func (g *Guard) Split(b Batch) (first Item, n int) {
 	return b.prefix(n), n
 }
 
-// Admit combines [Guard.Split], [Guard.Check] and [Guard.Begin]. Unless it returns a delay, the
+// Allow combines [Guard.Split], [Guard.Check] and [Guard.Begin]. Unless it returns a delay, the
 // caller may attempt the first n items of the batch.
-func (g *Guard) Admit(b Batch, repeated bool) (n int, _ *Attempt, _ *Delay) {
+func (g *Guard) Allow(b Batch, repeated bool) (n int, _ *Attempt, _ *Delay) {
 	item, n := g.Split(b)
 	if delay := g.Check(item); delay != nil {
 		return 0, nil, delay

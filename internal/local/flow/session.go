@@ -9,8 +9,9 @@ const (
 	SilenceTicks = 30
 	// idleTicks is the number of ticks between a sender's probes while no batch is outstanding.
 	idleTicks = 5
-	// dormantAfterTicks is the number of ticks without a frame after which a side of a stream may become
-	// dormant. It exceeds idleTicks, so a receiver stays awake while its sender keeps probing.
+	// dormantAfterTicks is the number of ticks without a frame after which a side of a stream may
+	// become dormant. It exceeds idleTicks, so a receiver stays awake while its sender keeps
+	// probing.
 	dormantAfterTicks = idleTicks + 2
 	// closeTicks is how many times an unacknowledged Close frame is resent, once per tick.
 	closeTicks = 5
@@ -93,8 +94,8 @@ type session struct {
 }
 
 // step handles the part of in that is common to both sides, and reports whether the Sender or
-// Receiver must handle in too. mayBeDormant is true if that side has nothing to retransmit or probe for,
-// so that it could become dormant.
+// Receiver must handle in too. mayBeDormant is true if that side has nothing to retransmit or probe
+// for, so that it could become dormant.
 func (s *session) step(in *Input, mayBeDormant bool, out *Effects) bool {
 	switch {
 	case s.phase == stopped:

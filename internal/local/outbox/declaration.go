@@ -16,9 +16,9 @@ type Declaration struct {
 	Self Receiver
 	// Receivers holds the entity types to which this type may send durable messages, by name.
 	Receivers map[string]Receiver
-	// Admit returns an error while the courier lags so far behind that external commands must not
+	// Allow returns an error while the courier lags so far behind that external commands must not
 	// create more durable messages. It doesn't block.
-	Admit func() error
+	Allow func() error
 	// CanDecrypt reports whether the type's courier can read an encrypted refusal, whichever member
 	// runs it. It may block for a second.
 	CanDecrypt func(context.Context) bool

@@ -26,7 +26,7 @@ func (in *Inlet) Screen(guard *crashloop.Guard, b Batch, from actor.PID, tookOve
 		}
 		return b, true
 	}
-	n, attempt, delay := guard.Admit(in.describe(b), tookOver && in.isReplaying(b.Log))
+	n, attempt, delay := guard.Allow(in.describe(b), tookOver && in.isReplaying(b.Log))
 	if delay != nil {
 		from.Tell(Result{Err: delay})
 		return b, false

@@ -148,10 +148,10 @@ func (g *Gate) PendingErasure(id string) uint64 {
 	return 0
 }
 
-// Admit waits at most limit for the readers of d's events, and reports whether the caller may
-// perform the deletion now. If not, the gate calls d.Run later. Admit returns an error for an
+// Allow waits at most limit for the readers of d's events, and reports whether the caller may
+// perform the deletion now. If not, the gate calls d.Run later. Allow returns an error for an
 // erasure that can neither run now nor be postponed.
-func (g *Gate) Admit(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
+func (g *Gate) Allow(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
 	behind, cause := g.awaitUnlessStuck(g.queuesOf(&d), d, min(limit, catchUpWait))
 	if behind == nil {
 		return true, nil

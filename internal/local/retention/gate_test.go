@@ -25,13 +25,13 @@ func TestAFullGateRefusesAnErasure(t *testing.T) {
 		down := errors.New("the reader is down")
 		gate.Add(Reader{Reads: func(string) bool { return true }, Await: func(context.Context, string, uint64) error { return down }})
 		for n := range maxPostponed {
-			if now, err := gate.Admit(t.Context(), Deletion{ID: strconv.Itoa(n), Erases: true}, time.Second); now || err != nil {
+			if now, err := gate.Allow(t.Context(), Deletion{ID: strconv.Itoa(n), Erases: true}, time.Second); now || err != nil {
 				t.Fatalf("erasure %d wasn't postponed: %v", n, err)
 			}
 		}
-		_, err = gate.Admit(t.Context(), Deletion{ID: "one more", Erases: true}, time.Second)
+		_, err = gate.Allow(t.Context(), Deletion{ID: "one more", Erases: true}, time.Second)
 		require.ErrorIs(t, err, down)
-		_, err = gate.Admit(t.Context(), Deletion{ID: "0", To: 2, Erases: true}, time.Second)
+		_, err = gate.Allow(t.Context(), Deletion{ID: "0", To: 2, Erases: true}, time.Second)
 		require.NoError(t, err, "a waiting erasure can be extended")
 	})
 }
@@ -57,7 +57,7 @@ func TestAStuckReaderDelaysOnlyTheDeletionsOfItsEvents(t *testing.T) {
 		gate.Add(reader("b", &bDown))
 		var ran atomic.Int32
 		admit := func(id string) bool {
-			now, err := gate.Admit(t.Context(), Deletion{ID: id, Erases: true, Run: func() error { ran.Add(1); return nil }}, time.Second)
+			now, err := gate.Allow(t.Context(), Deletion{ID: id, Erases: true, Run: func() error { ran.Add(1); return nil }}, time.Second)
 			require.NoError(t, err)
 			return now
 		}

@@ -33,9 +33,9 @@ func (msgpack) decodesItself(pointer reflect.Type) bool {
 		reflect.TypeFor[encoding.BinaryUnmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]())
 }
 
-// parseHeader parses the header of the msgpack value at the start of b. It returns the header's size, the
-// number of data bytes that follow, and the number of nested items. A map has two items for each
-// entry.
+// parseHeader parses the header of the msgpack value at the start of b. It returns the header's
+// size, the number of data bytes that follow, and the number of nested items. A map has two items
+// for each entry.
 func parseHeader(b []byte) (size, content, items int) {
 	length := func(width int) (n int) {
 		for _, c := range b[1:min(1+width, len(b))] {

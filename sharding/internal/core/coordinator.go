@@ -167,9 +167,9 @@ func (c *Coordinator) warn(n Node, shard int, format string, args ...any) {
 	c.do(Note{Warn: true, Node: n, Shard: shard, Text: fmt.Sprintf(format, args...)})
 }
 
-func (c *Coordinator) header() Head {
+func (c *Coordinator) header() Header {
 	c.seq++
-	return Head{From: c.Self, Term: c.Term, Seq: c.seq}
+	return Header{From: c.Self, Term: c.Term, Seq: c.seq}
 }
 
 // Active reports whether every host has answered, so that shards can be granted.
@@ -440,22 +440,22 @@ func (c *Coordinator) Receive(now time.Time, msg any) {
 	c.flush()
 }
 
-func headerOf(msg any) (Head, bool) {
+func headerOf(msg any) (Header, bool) {
 	switch m := msg.(type) {
 	case Register:
-		return m.Head, true
+		return m.Header, true
 	case GetHomes:
-		return m.Head, true
+		return m.Header, true
 	case Started:
-		return m.Head, true
+		return m.Header, true
 	case Stopped:
-		return m.Head, true
+		return m.Header, true
 	case Kept:
-		return m.Head, true
+		return m.Header, true
 	case Held:
-		return m.Head, true
+		return m.Header, true
 	}
-	return Head{}, false
+	return Header{}, false
 }
 
 func (c *Coordinator) handle(now time.Time, p *peer, msg any) {

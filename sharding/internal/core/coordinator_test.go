@@ -42,9 +42,9 @@ func (s *scene) after(d time.Duration) []Effect {
 	return s.Take()
 }
 
-func (s *scene) from(n Node) Head {
+func (s *scene) from(n Node) Header {
 	s.seq[n]++
-	return Head{From: n, Term: s.Term, Seq: s.seq[n]}
+	return Header{From: n, Term: s.Term, Seq: s.seq[n]}
 }
 
 func (s *scene) gets(msg any) []Effect {
@@ -54,7 +54,7 @@ func (s *scene) gets(msg any) []Effect {
 
 // hosts registers a region that hosts the shards.
 func (s *scene) hosts(n Node, shards ...uint32) []Effect {
-	m := Register{Head: s.from(n), Shards: s.Shards}
+	m := Register{Header: s.from(n), Shards: s.Shards}
 	for _, shard := range shards {
 		m.Hosted = append(m.Hosted, Hosted{Grant: Grant{Shard: shard, Epoch: grant(uint64(shard + 1)).Epoch}})
 	}
@@ -92,7 +92,7 @@ func TestNothingIsGrantedBeforeTheDeadAreKnown(t *testing.T) {
 		s := newScene(t, roster.New("", self.Node), self.Node)
 		s.see([]membership.Member{self})
 		s.hosts(self.Node)
-		require.Empty(t, sends[HostShard](s.gets(GetHomes{Head: s.from(self.Node), Shards: []uint32{1}})))
+		require.Empty(t, sends[HostShard](s.gets(GetHomes{Header: s.from(self.Node), Shards: []uint32{1}})))
 		require.Empty(t, sends[HostShard](s.after(2900*time.Millisecond)))
 		require.Len(t, sends[HostShard](s.after(200*time.Millisecond)), 1, "a node that died before the margin has stopped")
 	})
@@ -104,7 +104,7 @@ func TestNothingIsGrantedBeforeTheDeadAreKnown(t *testing.T) {
 		s.see([]membership.Member{all[0], all[2]})
 		s.hosts(all[0].Node)
 		s.hosts(all[2].Node)
-		require.Empty(t, sends[HostShard](s.gets(GetHomes{Head: s.from(all[0].Node), Shards: []uint32{1}})))
+		require.Empty(t, sends[HostShard](s.gets(GetHomes{Header: s.from(all[0].Node), Shards: []uint32{1}})))
 		require.Empty(t, sends[HostShard](s.after(2900*time.Millisecond)), "it may still host any shard")
 		require.Len(t, sends[HostShard](s.after(200*time.Millisecond)), 1)
 	})
@@ -127,8 +127,8 @@ func settled(t *testing.T) (s *scene, a, b, c Node) {
 func TestARegionThatLeavesIsGrantedNothing(t *testing.T) {
 	s, a, b, c := settled(t)
 	s.hosts(a, 3, 4, 5)
-	s.gets(Register{Head: s.from(c), Shards: s.Shards, Leaving: true}) // its node is still Up
-	effects := s.gets(GetHomes{Head: s.from(a), Shards: []uint32{6}})
+	s.gets(Register{Header: s.from(c), Shards: s.Shards, Leaving: true}) // its node is still Up
+	effects := s.gets(GetHomes{Header: s.from(a), Shards: []uint32{6}})
 	require.Equal(t, []Node{b}, sentTo[HostShard](effects), "though c hosts nothing")
 }
 
@@ -138,16 +138,16 @@ func TestAShardMovesForBalanceOnlyWhenEveryoneHoldsBack(t *testing.T) {
 	require.ElementsMatch(t, []Node{a, b, c}, sentTo[BeginHandOff](effects))
 	order := sends[BeginHandOff](effects)[0]
 	for _, n := range []Node{a, b} {
-		require.Empty(t, sends[HandOff](s.gets(Held{Head: s.from(b), HandOff: order.ID, Region: n})))
+		require.Empty(t, sends[HandOff](s.gets(Held{Header: s.from(b), HandOff: order.ID, Region: n})))
 	}
 	require.Empty(t, sends[HandOff](s.after(time.Second)), "c may still send to the owner")
-	require.Len(t, sends[HandOff](s.gets(Held{Head: s.from(b), HandOff: order.ID, Region: c})), 1)
+	require.Len(t, sends[HandOff](s.gets(Held{Header: s.from(b), HandOff: order.ID, Region: c})), 1)
 }
 
-// restless is a strategy that is never content.
-type restless struct{ LeastShards }
+// everChanging is a strategy that is never content.
+type everChanging struct{ LeastShards }
 
-func (restless) Rebalance(owners []int, _ []Host) []int {
+func (everChanging) Rebalance(owners []int, _ []Host) []int {
 	for id, host := range owners {
 		if host >= 0 {
 			return []int{id, id}
@@ -158,7 +158,7 @@ func (restless) Rebalance(owners []int, _ []Host) []int {
 
 func TestAShardMovesOnceInARound(t *testing.T) {
 	s, a, b, c := settled(t)
-	s.Strategy = restless{}
+	s.Strategy = everChanging{}
 	var moved []uint32
 	effects := s.after(10 * time.Second)
 	for has[Send](effects) && at[BeginHandOff](effects) >= 0 {
@@ -168,10 +168,10 @@ func TestAShardMovesOnceInARound(t *testing.T) {
 		require.Less(t, len(moved), 3, "%v", moved)
 		old := Grant{Shard: order.Shards[0], Epoch: s.shards[order.Shards[0]].epoch}
 		for _, n := range []Node{a, b, c} {
-			s.gets(Held{Head: s.from(order.Owner), HandOff: order.ID, Region: n})
+			s.gets(Held{Header: s.from(order.Owner), HandOff: order.ID, Region: n})
 		}
-		granted := s.gets(Stopped{Head: s.from(order.Owner), Grant: old})
-		s.gets(Started{Head: s.from(sentTo[HostShard](granted)[0]), Grant: sends[HostShard](granted)[0].Grant})
+		granted := s.gets(Stopped{Header: s.from(order.Owner), Grant: old})
+		s.gets(Started{Header: s.from(sentTo[HostShard](granted)[0]), Grant: sends[HostShard](granted)[0].Grant})
 		effects = s.after(250 * time.Millisecond)
 	}
 	require.Equal(t, []uint32{1, 2}, moved)
@@ -182,10 +182,10 @@ func TestAShardThatCanNotStopStays(t *testing.T) {
 	s, a, b, c := settled(t)
 	order := sends[BeginHandOff](s.after(10 * time.Second))[0]
 	for _, n := range []Node{a, b, c} {
-		s.gets(Held{Head: s.from(b), HandOff: order.ID, Region: n})
+		s.gets(Held{Header: s.from(b), HandOff: order.ID, Region: n})
 	}
 	stuck := Grant{Shard: order.Shards[0], Epoch: grant(uint64(order.Shards[0] + 1)).Epoch}
-	effects := s.gets(Kept{Head: s.from(b), Grant: stuck})
+	effects := s.gets(Kept{Header: s.from(b), Grant: stuck})
 	require.Subset(t, sentTo[Homes](effects), []Node{a, b, c}, "all regions send to it again")
 	effects = s.after(250 * time.Millisecond)
 	require.NotContains(t, sends[BeginHandOff](effects)[0].Shards, stuck.Shard, "another one moves in its place")
@@ -200,15 +200,15 @@ func TestAnOperatorMovesAShard(t *testing.T) {
 	require.Equal(t, []uint32{2}, order.Shards)
 	require.ErrorContains(t, s.Move(s.now, 2, a), "moving already")
 	for _, n := range []Node{a, b, c} {
-		s.gets(Held{Head: s.from(b), HandOff: order.ID, Region: n})
+		s.gets(Held{Header: s.from(b), HandOff: order.ID, Region: n})
 	}
-	require.Equal(t, []Node{c}, sentTo[HostShard](s.gets(Stopped{Head: s.from(b), Grant: Grant{Shard: 2, Epoch: grant(3).Epoch}})),
+	require.Equal(t, []Node{c}, sentTo[HostShard](s.gets(Stopped{Header: s.from(b), Grant: Grant{Shard: 2, Epoch: grant(3).Epoch}})),
 		"though a has no shards, and comes first")
-	s.gets(Started{Head: s.from(c), Grant: Grant{Shard: 2, Epoch: s.shards[2].epoch}})
+	s.gets(Started{Header: s.from(c), Grant: Grant{Shard: 2, Epoch: s.shards[2].epoch}})
 
 	for _, id := range []uint32{3, 4} { // c gets more than its share
 		require.NoError(t, s.Move(s.now, id, c))
-		s.gets(Started{Head: s.from(c), Grant: Grant{Shard: id, Epoch: s.shards[id].epoch}})
+		s.gets(Started{Header: s.from(c), Grant: Grant{Shard: id, Epoch: s.shards[id].epoch}})
 	}
 	require.Empty(t, sends[BeginHandOff](s.after(10*time.Second)), "what an operator has placed stays")
 	moved := sends[BeginHandOff](s.after(time.Hour))
@@ -218,8 +218,8 @@ func TestAnOperatorMovesAShard(t *testing.T) {
 
 func TestALeavingRegionCanKeepNothing(t *testing.T) {
 	s, _, b, _ := settled(t)
-	s.gets(Register{Head: s.from(b), Shards: s.Shards, Leaving: true, Hosted: []Hosted{{Grant: grant(2)}}})
-	s.gets(Kept{Head: s.from(b), Grant: grant(2)})
+	s.gets(Register{Header: s.from(b), Shards: s.Shards, Leaving: true, Hosted: []Hosted{{Grant: grant(2)}}})
+	s.gets(Kept{Header: s.from(b), Grant: grant(2)})
 	require.Len(t, s.handOffs, 1)
 }
 
@@ -244,18 +244,18 @@ func TestRegionsWithAnotherNumberOfShardsTakeNoPart(t *testing.T) {
 		s.hosts(a, 3, 4, 5)
 		s.see(append(slices.Clone(all), member("d", "", membership.Up)))
 		d := member("d", "", membership.Up).Node
-		refused := sends[Refused](s.gets(Register{Head: s.from(d), Shards: 16}))
+		refused := sends[Refused](s.gets(Register{Header: s.from(d), Shards: 16}))
 		require.EqualValues(t, 8, refused[0].Shards)
-		require.NotContains(t, s.gets(GetHomes{Head: s.from(b), Shards: []uint32{0, 6, 7}}), d)
+		require.NotContains(t, s.gets(GetHomes{Header: s.from(b), Shards: []uint32{0, 6, 7}}), d)
 		require.Len(t, s.Allocation(), 3)
 	})
 	t.Run("the coordinator's own node", func(t *testing.T) {
 		s := newScene(t, roster.New("", all[0].Node), all[0].Node)
 		s.see(all)
 		s.hosts(all[0].Node)
-		m := Register{Head: s.from(all[1].Node), Shards: 16, Hosted: []Hosted{{Grant: grant(1)}}}
+		m := Register{Header: s.from(all[1].Node), Shards: 16, Hosted: []Hosted{{Grant: grant(1)}}}
 		require.Equal(t, []Node{all[0].Node}, sentTo[Refused](s.gets(m)), "the regions that host shards decide")
-		s.gets(Register{Head: s.from(all[2].Node), Shards: 16})
+		s.gets(Register{Header: s.from(all[2].Node), Shards: 16})
 		require.True(t, s.Active())
 		require.Len(t, s.Allocation(), 2)
 	})
@@ -267,29 +267,29 @@ func TestTheNumberOfShardsFollowsThoseThatAreLeft(t *testing.T) {
 	all := three()
 	s := newScene(t, roster.New("", all[0].Node), all[0].Node)
 	s.see(all)
-	s.gets(Register{Head: s.from(all[0].Node), Shards: 8})
-	s.gets(GetHomes{Head: s.from(all[0].Node), Shards: []uint32{7}})
-	s.gets(Register{Head: s.from(all[1].Node), Shards: 5, Hosted: []Hosted{{Grant: grant(1)}}})
-	s.gets(Register{Head: s.from(all[2].Node), Shards: 8})
+	s.gets(Register{Header: s.from(all[0].Node), Shards: 8})
+	s.gets(GetHomes{Header: s.from(all[0].Node), Shards: []uint32{7}})
+	s.gets(Register{Header: s.from(all[1].Node), Shards: 5, Hosted: []Hosted{{Grant: grant(1)}}})
+	s.gets(Register{Header: s.from(all[2].Node), Shards: 8})
 	require.True(t, s.Active())
 	s.see([]membership.Member{all[0], all[2]})
-	again := func(n Node) []Effect { return s.gets(Register{Head: s.from(n), Shards: 8}) }
+	again := func(n Node) []Effect { return s.gets(Register{Header: s.from(n), Shards: 8}) }
 	require.NotEmpty(t, sends[Refused](again(all[2].Node)), "its shards have an owner until the margin is over")
 	s.now = s.now.Add(time.Minute)
 	s.Tick(s.now)
-	require.NotEmpty(t, sends[Refused](s.gets(Register{Head: s.from(all[0].Node), Shards: 9, Proxy: true})), "a proxy decides nothing")
+	require.NotEmpty(t, sends[Refused](s.gets(Register{Header: s.from(all[0].Node), Shards: 9, Proxy: true})), "a proxy decides nothing")
 	require.NotEmpty(t, sends[Registered](again(all[2].Node)))
 	require.NotEmpty(t, sends[Registered](again(all[0].Node)))
-	require.NotEmpty(t, sends[HostShard](s.gets(GetHomes{Head: s.from(all[0].Node), Shards: []uint32{7}})))
+	require.NotEmpty(t, sends[HostShard](s.gets(GetHomes{Header: s.from(all[0].Node), Shards: []uint32{7}})))
 }
 
 func TestAMisfitComesBackWhenItFits(t *testing.T) {
 	s := newStaleRegion(t)
-	effects := s.gets(Refused{Head: s.at(3), Shards: 64})
+	effects := s.gets(Refused{Header: s.at(3), Shards: 64})
 	require.Contains(t, effects, ShardCountMismatch{Shards: 64})
-	require.NotContains(t, s.gets(Refused{Head: s.at(3), Shards: 64}), ShardCountMismatch{Shards: 64}, "it is said once")
-	require.Contains(t, s.gets(Registered{Head: s.at(4)}), ShardCountMismatch{})
-	s.gets(Refused{Head: s.at(5), Shards: 64})
+	require.NotContains(t, s.gets(Refused{Header: s.at(3), Shards: 64}), ShardCountMismatch{Shards: 64}, "it is said once")
+	require.Contains(t, s.gets(Registered{Header: s.at(4)}), ShardCountMismatch{})
+	s.gets(Refused{Header: s.at(5), Shards: 64})
 	s.Leave(s.now)
 	require.True(t, has[LeaveDone](s.Take()), "it has nothing to hand over")
 }
@@ -297,24 +297,24 @@ func TestAMisfitComesBackWhenItFits(t *testing.T) {
 func TestARegionResumesAShardThatDoesNotStop(t *testing.T) {
 	s := newStaleRegion(t)
 	s.hosts(1)
-	s.gets(HandOff{Head: s.at(2), Grant: grant(1)})
+	s.gets(HandOff{Header: s.at(2), Grant: grant(1)})
 	s.ShardStuck(grant(1))
 	effects := s.Take()
 	require.Contains(t, effects, ResumeShard{Shard: 1})
 	require.Equal(t, grant(1), sends[Kept](effects)[0].Grant)
 	require.Equal(t, []Hosted{{Grant: grant(1)}}, s.Hosted())
-	effects = s.gets(HandOff{Head: s.at(2), Grant: grant(1)}) // sent before the coordinator knew
+	effects = s.gets(HandOff{Header: s.at(2), Grant: grant(1)}) // sent before the coordinator knew
 	require.False(t, has[StopShard](effects))
 	require.Equal(t, grant(1), sends[Kept](effects)[0].Grant)
-	s.gets(HandOff{Head: s.at(2), Grant: grant(1), Must: true})
+	s.gets(HandOff{Header: s.at(2), Grant: grant(1), Must: true})
 	s.ShardStuck(grant(1))
 	require.Empty(t, s.Take(), "another node has a newer grant, or this node leaves")
 }
 
 func TestARegionHoldsBeforeItSaysSo(t *testing.T) {
 	s := newStaleRegion(t)
-	s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}})
-	effects := s.gets(BeginHandOff{Head: s.at(2), ID: 1, Owner: s.c, Shards: []uint32{1}})
+	s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}})
+	effects := s.gets(BeginHandOff{Header: s.at(2), ID: 1, Owner: s.c, Shards: []uint32{1}})
 	require.Equal(t, Hold{Shard: 1}, effects[0])
 	require.Equal(t, 1, at[LastSent](effects))
 }
@@ -325,7 +325,7 @@ func TestARegionLeavesWhenItHoldsNoMessages(t *testing.T) {
 	s.Leave(s.now)
 	s.Take()
 	require.False(t, has[LeaveDone](s.gets(Released{s.at(2)})), "messages still wait here")
-	effects := s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}})
+	effects := s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}})
 	require.True(t, has[Open](effects))
 	require.True(t, has[LeaveDone](effects))
 }
@@ -333,7 +333,7 @@ func TestARegionLeavesWhenItHoldsNoMessages(t *testing.T) {
 func TestNobodyHearsWhereAShardIsWhileItMoves(t *testing.T) {
 	s, a, b, c := settled(t)
 	moving := sends[BeginHandOff](s.after(10 * time.Second))[0].Shards[0]
-	require.Empty(t, sends[Homes](s.gets(GetHomes{Head: s.from(c), Shards: []uint32{moving}})))
+	require.Empty(t, sends[Homes](s.gets(GetHomes{Header: s.from(c), Shards: []uint32{moving}})))
 	d := member("d", "", membership.Up)
 	d.UpNumber = 4
 	s.see(append(three(), d))
@@ -341,24 +341,24 @@ func TestNobodyHearsWhereAShardIsWhileItMoves(t *testing.T) {
 		require.False(t, slices.ContainsFunc(m.Homes, func(h Home) bool { return h.Shard == moving }))
 	}
 	for _, n := range []Node{a, b, c} {
-		s.gets(Held{Head: s.from(b), HandOff: 1, Region: n})
+		s.gets(Held{Header: s.from(b), HandOff: 1, Region: n})
 	}
-	granted := s.gets(Stopped{Head: s.from(b), Grant: Grant{Shard: moving, Epoch: grant(uint64(moving + 1)).Epoch}})
+	granted := s.gets(Stopped{Header: s.from(b), Grant: Grant{Shard: moving, Epoch: grant(uint64(moving + 1)).Epoch}})
 	to := sentTo[HostShard](granted)[0]
-	told := s.gets(Started{Head: s.from(to), Grant: sends[HostShard](granted)[0].Grant})
+	told := s.gets(Started{Header: s.from(to), Grant: sends[HostShard](granted)[0].Grant})
 	require.Equal(t, []Node{c}, sentTo[Homes](told), "the region that asked learns the new home at once")
 }
 
 // A leaving region reports that it hosts a shard, and another region waits for that shard.
 func TestAHoldFollowsTheHome(t *testing.T) {
 	s, a, _, c := settled(t)
-	granted := s.gets(GetHomes{Head: s.from(a), Shards: []uint32{6}})
-	s.gets(GetHomes{Head: s.from(c), Shards: []uint32{6}})
+	granted := s.gets(GetHomes{Header: s.from(a), Shards: []uint32{6}})
+	s.gets(GetHomes{Header: s.from(c), Shards: []uint32{6}})
 	owner, asker := sentTo[HostShard](granted)[0], a
 	if owner == a {
 		asker = c
 	}
-	effects := s.gets(Register{Head: s.from(owner), Shards: s.Shards, Leaving: true, Hosted: []Hosted{{Grant: sends[HostShard](granted)[0].Grant}}})
+	effects := s.gets(Register{Header: s.from(owner), Shards: s.Shards, Leaving: true, Hosted: []Hosted{{Grant: sends[HostShard](granted)[0].Grant}}})
 	effects = slices.DeleteFunc(effects, func(e Effect) bool { m, ok := e.(Send); return ok && m.To != asker })
 	require.NotEqual(t, -1, at[Homes](effects))
 	require.Less(t, at[Homes](effects), at[BeginHandOff](effects))

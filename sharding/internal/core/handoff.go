@@ -108,13 +108,13 @@ func (c *Coordinator) push(now time.Time, h *handOff) {
 		byEntity := c.movesByEntity() && len(c.candidates()) > 0
 		for _, id := range shards {
 			g := Grant{Shard: id, Epoch: c.shards[id].epoch}
-			c.do(Send{To: h.owner.node, Msg: HandOff{Head: c.header(), Grant: g, Must: h.must, ByEntity: byEntity}})
+			c.do(Send{To: h.owner.node, Msg: HandOff{Header: c.header(), Grant: g, Must: h.must, ByEntity: byEntity}})
 		}
 		return
 	}
 	for _, p := range c.order {
 		if h.holding[p] {
-			c.do(Send{To: p.node, Msg: BeginHandOff{Head: c.header(), ID: h.id, Owner: h.owner.node, Shards: shards}})
+			c.do(Send{To: p.node, Msg: BeginHandOff{Header: c.header(), ID: h.id, Owner: h.owner.node, Shards: shards}})
 		}
 	}
 }
@@ -158,7 +158,7 @@ func (c *Coordinator) arriving(now time.Time, owner, from *peer) {
 		h.movedAt, h.resendAt = now, now.Add(c.Retry)
 		for _, p := range c.order {
 			if p.registered {
-				c.do(Send{To: p.node, Msg: BeginHandOff{Head: c.header(), ID: h.id, Owner: h.owner.node, Shards: c.current(h)}})
+				c.do(Send{To: p.node, Msg: BeginHandOff{Header: c.header(), ID: h.id, Owner: h.owner.node, Shards: c.current(h)}})
 			}
 		}
 	}

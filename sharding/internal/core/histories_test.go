@@ -36,7 +36,7 @@ func (s *sim) settle() {
 	}
 	s.Run(20 * time.Second)
 	for _, n := range s.able(true) {
-		s.require(len(n.lingerGroups) == 0, "seed %d: %v still has remnants", s.seed, n.node)
+		s.require(len(n.lingerGroups) == 0, "seed %d: %v still has linger groups", s.seed, n.node)
 		for i, slot := range n.slots {
 			s.require(!slot.hosted || len(slot.awaits) == 0, "seed %d: shard %d at %v awaits %v", s.seed, i, n.node, slot.awaits)
 			s.require(len(slot.held) == 0, "seed %d: %d messages for %d wait at %v; %+v", s.seed, len(slot.held), i, n.node, n.region.places[i])

@@ -72,7 +72,7 @@ func (r *Region) giveUp(g Grant, unused bool) {
 		// stopping.
 		return
 	}
-	r.answer(Stopped{Head: r.header(), Grant: g, Unused: unused, Lingers: lingers})
+	r.answer(Stopped{Header: r.header(), Grant: g, Unused: unused, Lingers: lingers})
 }
 
 func (r *Region) granted(now time.Time, m HostShard) {
@@ -80,7 +80,7 @@ func (r *Region) granted(now time.Time, m HostShard) {
 	h := r.hosted[g.Shard]
 	switch {
 	case h != nil && h.epoch == g.Epoch:
-		r.answer(Started{Head: r.header(), Grant: g})
+		r.answer(Started{Header: r.header(), Grant: g})
 	case h != nil && g.Epoch.Older(h.epoch):
 		r.refuse(g)
 	case h == nil || r.leaving || r.draining || r.proxy():
@@ -113,7 +113,7 @@ func (r *Region) host(now time.Time, m HostShard) {
 	r.hosted[g.Shard] = &hosting{epoch: g.Epoch, awaits: awaits}
 	r.warmUp.begin(now)
 	r.do(StartShard{Grant: g, LingerGroups: slices.Clone(awaits)})
-	r.answer(Started{Head: r.header(), Grant: g})
+	r.answer(Started{Header: r.header(), Grant: g})
 	r.open(g.Shard, r.Self)
 }
 
@@ -126,10 +126,10 @@ func (r *Region) beginHandOff(m BeginHandOff) {
 		}
 	}
 	if m.Owner == r.Self {
-		r.answer(Held{Head: r.header(), HandOff: m.ID, Region: r.Self})
+		r.answer(Held{Header: r.header(), HandOff: m.ID, Region: r.Self})
 		return
 	}
-	r.do(Send{To: m.Owner, Msg: LastSent{Head: Head{From: r.Self, Term: r.term}, HandOff: m.ID}})
+	r.do(Send{To: m.Owner, Msg: LastSent{Header: Header{From: r.Self, Term: r.term}, HandOff: m.ID}})
 }
 
 func (r *Region) handOff(m HandOff) {
@@ -142,7 +142,7 @@ func (r *Region) handOff(m HandOff) {
 	if h.kept && !must {
 		// The coordinator sent this before it knew that the shard stays. Answer again, so
 		// that the other regions send messages to the shard again.
-		r.answer(Kept{Head: r.header(), Grant: g})
+		r.answer(Kept{Header: r.header(), Grant: g})
 		return
 	}
 	if len(h.awaits) > 0 && !r.byEntity {
@@ -168,7 +168,7 @@ func (r *Region) ShardStuck(g Grant) {
 	}
 	h.stopping, h.kept, h.urgency = false, true, Unhurried
 	r.do(ResumeShard{Shard: g.Shard})
-	r.answer(Kept{Head: r.header(), Grant: g})
+	r.answer(Kept{Header: r.header(), Grant: g})
 }
 
 // ShardBusy notifies the region that some entities of the stopping shard in g are still working.
@@ -206,5 +206,5 @@ func (r *Region) AwaitsMarkers(now time.Time) bool {
 // Arriving reports to the coordinator that data has recently arrived from the given node. That
 // node's [LastSent] may be queued behind the data, so the hand-off should wait longer.
 func (r *Region) Arriving(from Node) {
-	r.answer(Held{Head: r.header(), HandOff: stillArriving, Region: from})
+	r.answer(Held{Header: r.header(), HandOff: stillArriving, Region: from})
 }

@@ -51,7 +51,7 @@ func hostingScene(t *testing.T, c Register) failoverScene {
 }
 
 func (s failoverScene) registers(n Node, m Register, shards ...uint32) []Effect {
-	m.Head, m.Shards = s.from(n), s.Shards
+	m.Header, m.Shards = s.from(n), s.Shards
 	for _, shard := range shards {
 		m.Hosted = append(m.Hosted, Hosted{Grant: Grant{Shard: shard, Epoch: term(1)}})
 	}
@@ -108,7 +108,7 @@ func TestAllRegionsLearnTheNewHomeAtOnce(t *testing.T) {
 	effects := s.reads(s.a, s.b)
 	host, granted := sentTo[HostShard](effects)[0], sends[HostShard](effects)[0].Grant
 	require.True(t, term(1).Older(granted.Epoch))
-	require.ElementsMatch(t, []Node{s.a, s.b, s.c}, sentTo[Homes](s.gets(Started{Head: s.from(host), Grant: granted})))
+	require.ElementsMatch(t, []Node{s.a, s.b, s.c}, sentTo[Homes](s.gets(Started{Header: s.from(host), Grant: granted})))
 	require.Equal(t, []Node{s.b}, sentTo[Homes](s.registers(s.b, withFailover)), "that message may have been lost")
 	s.after(retellFor)
 	require.Empty(t, sentTo[Homes](s.registers(s.b, withFailover)))
@@ -118,12 +118,12 @@ func TestALapsedSessionGetsNoShards(t *testing.T) {
 	s := hostingScene(t, withFailover)
 	require.Equal(t, []Node{s.a}, sentTo[HostShard](s.reads(s.a)), "b has lapsed in the same reading")
 	s.registers(s.c, withFailover, 0, 1) // it wakes, and hasn't noticed
-	require.Equal(t, []Node{s.a}, sentTo[HostShard](s.gets(GetHomes{Head: s.from(s.a), Shards: []uint32{1}})))
+	require.Equal(t, []Node{s.a}, sentTo[HostShard](s.gets(GetHomes{Header: s.from(s.a), Shards: []uint32{1}})))
 	s.registers(s.c, Register{Session: 2, Failover: true})
-	require.Equal(t, []Node{s.c}, sentTo[HostShard](s.gets(GetHomes{Head: s.from(s.a), Shards: []uint32{2}})))
+	require.Equal(t, []Node{s.c}, sentTo[HostShard](s.gets(GetHomes{Header: s.from(s.a), Shards: []uint32{2}})))
 }
 
-func TestALapseEndsTheRemnantsOfTheRegion(t *testing.T) {
+func TestALapseEndsTheLingerGroupsOfTheRegion(t *testing.T) {
 	s := newFailoverScene(t)
 	s.registers(s.c, Register{Session: 1, Failover: true, ByEntity: true, LingerGroups: []Grant{{Shard: 0, Epoch: term(1)}}})
 	require.NotEmpty(t, sends[HostShard](s.reads(s.a, s.b, s.c))[0].LingerGroups)
@@ -134,7 +134,7 @@ func TestALapseEndsTheRemnantsOfTheRegion(t *testing.T) {
 func TestAHostWithoutALeaseKeepsItsMarginBesideFailover(t *testing.T) {
 	t.Run("it gets shards", func(t *testing.T) {
 		s := hostingScene(t, withoutLease)
-		require.Contains(t, sentTo[HostShard](s.gets(GetHomes{Head: s.from(s.a), Shards: []uint32{1, 2, 3, 4, 5}})), s.c)
+		require.Contains(t, sentTo[HostShard](s.gets(GetHomes{Header: s.from(s.a), Shards: []uint32{1, 2, 3, 4, 5}})), s.c)
 	})
 	t.Run("it dies in this term", func(t *testing.T) {
 		s := hostingScene(t, withoutLease)
@@ -188,7 +188,7 @@ func TestARegionWithoutItsLeaseTurnsGrantsDown(t *testing.T) {
 	gets := func(g Grant, session uint64) []Effect {
 		seq++
 		r.Take()
-		r.Receive(now, HostShard{Head: Head{From: self.Node, Term: term(2), Seq: seq}, Grant: g, Session: session})
+		r.Receive(now, HostShard{Header: Header{From: self.Node, Term: term(2), Seq: seq}, Grant: g, Session: session})
 		return r.Take()
 	}
 	effects := gets(Grant{Shard: 1, Epoch: term(3)}, 0)
@@ -196,7 +196,7 @@ func TestARegionWithoutItsLeaseTurnsGrantsDown(t *testing.T) {
 	require.True(t, sends[Stopped](effects)[0].Unused)
 
 	seq++
-	r.Receive(now, Registered{Head: Head{From: self.Node, Term: term(2), Seq: seq}})
+	r.Receive(now, Registered{Header: Header{From: self.Node, Term: term(2), Seq: seq}})
 	r.Lease(now, 1)
 	require.False(t, r.registration().Draining)
 	used := Grant{Shard: 2, Epoch: term(4)}

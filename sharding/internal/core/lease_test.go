@@ -252,11 +252,11 @@ func TestAGrantCountsForOneSession(t *testing.T) {
 	members.Update(now, []membership.Member{self})
 	r.Members(now, members)
 	seq := uint64(0)
-	header := func() Head { seq++; return Head{From: self.Node, Term: term(2), Seq: seq} }
-	r.Receive(now, Registered{Head: header()})
+	header := func() Header { seq++; return Header{From: self.Node, Term: term(2), Seq: seq} }
+	r.Receive(now, Registered{Header: header()})
 	hosts := func(n uint64, session uint64) bool {
 		r.Take()
-		r.Receive(now, HostShard{Head: header(), Grant: grant(n), Session: session})
+		r.Receive(now, HostShard{Header: header(), Grant: grant(n), Session: session})
 		return slices.ContainsFunc(r.Take(), func(e Effect) bool { _, ok := e.(StartShard); return ok })
 	}
 	require.False(t, hosts(1, 0), "it has no lease")
@@ -278,7 +278,7 @@ func leasedScene(t *testing.T) (s *scene, all []membership.Member, owners []stri
 	s.Leased = true
 	s.see(all)
 	for _, m := range all {
-		s.gets(Register{Head: s.from(m.Node), Shards: s.Shards, Session: 1})
+		s.gets(Register{Header: s.from(m.Node), Shards: s.Shards, Session: 1})
 		owners = append(owners, m.Node.String())
 	}
 	return s, all, owners
@@ -286,7 +286,7 @@ func leasedScene(t *testing.T) (s *scene, all []membership.Member, owners []stri
 
 func TestOnlyAReadingAfterADeathTellsThatTheLeaseIsOver(t *testing.T) {
 	s, all, owners := leasedScene(t)
-	require.Empty(t, sends[HostShard](s.gets(GetHomes{Head: s.from(all[0].Node), Shards: []uint32{0, 1, 2}})), "the leases aren't known")
+	require.Empty(t, sends[HostShard](s.gets(GetHomes{Header: s.from(all[0].Node), Shards: []uint32{0, 1, 2}})), "the leases aren't known")
 	read := func(begun time.Time, owners ...string) []Effect {
 		s.Owners(s.now, begun, owners)
 		return s.Take()
@@ -306,12 +306,12 @@ func TestARegionIsGrantedShardsWhileItHasALease(t *testing.T) {
 	s.Owners(s.now, s.now, owners)
 	a, b, c := all[0].Node, all[1].Node, all[2].Node
 	grants := func(shards ...uint32) []Node {
-		return sentTo[HostShard](s.gets(GetHomes{Head: s.from(a), Shards: shards}))
+		return sentTo[HostShard](s.gets(GetHomes{Header: s.from(a), Shards: shards}))
 	}
 	require.Equal(t, []Node{a, b}, grants(0, 1))
-	s.gets(Register{Head: s.from(c), Shards: s.Shards})
+	s.gets(Register{Header: s.from(c), Shards: s.Shards})
 	require.Equal(t, []Node{a}, grants(2), "though c hosts nothing, and would be next")
-	s.gets(Register{Head: s.from(c), Shards: s.Shards, Session: 2})
+	s.gets(Register{Header: s.from(c), Shards: s.Shards, Session: 2})
 	require.Equal(t, []Node{c}, grants(3), "it has a lease again")
 }
 

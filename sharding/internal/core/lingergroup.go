@@ -69,7 +69,7 @@ func (c *Coordinator) declareOver(p *peer, awaited []Home) {
 		return h.Shard >= c.Shards || slices.Contains(c.shards[h.Shard].lingerGroups, h)
 	})
 	if len(over) > 0 && c.active && p.registered && p.byEntity {
-		c.do(Send{To: p.node, Msg: LingerGroupsOver{Head: c.header(), LingerGroups: over}})
+		c.do(Send{To: p.node, Msg: LingerGroupsOver{Header: c.header(), LingerGroups: over}})
 	}
 }
 

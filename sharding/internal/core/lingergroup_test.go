@@ -19,18 +19,18 @@ type simLingerGroup struct {
 	session uint64
 }
 
-// linger makes the busy entity of a stopping shard a remnant.
+// linger makes the busy entity of a stopping shard a linger group.
 func (s *sim) linger(n *simNode, shard uint32) {
 	slot := &n.slots[shard]
 	g := Grant{Shard: shard, Epoch: slot.epoch}
-	s.note("%v keeps a remnant of %d under %v", n.node.Addr, shard, g.Epoch)
+	s.note("%v keeps a linger group of %d under %v", n.node.Addr, shard, g.Epoch)
 	s.lingered++
 	n.lingerGroups[g] = &simLingerGroup{runs: true, session: slot.session}
 	s.finish(n, g, s.Jitter(40*time.Second))
 	n.region.ShardLingers(s.Now, g)
 }
 
-// finish ends the work of a remnant after some time. A remnant that nobody collects stops later.
+// finish ends the work of a linger group after some time. A linger group that nobody collects stops later.
 func (s *sim) finish(n *simNode, g Grant, after time.Duration) {
 	s.After(after, func() {
 		if m := n.lingerGroups[g]; m != nil {
@@ -57,7 +57,7 @@ func (s *sim) hurried(n *simNode, e HurryLingerGroup) {
 	s.finish(n, e.Grant, 0)
 }
 
-// collect asks the remnants of a hosted shard until they are over.
+// collect asks the linger groups of a hosted shard until they are over.
 func (s *sim) collect(n *simNode, g Grant) {
 	slot := &n.slots[g.Shard]
 	if !n.alive || !slot.hosted || slot.epoch != g.Epoch || len(slot.awaits) == 0 {
@@ -98,14 +98,14 @@ func (s *sim) checkBusyEntity(n *simNode, shard uint32) {
 func downgrade(msg any) any {
 	switch m := msg.(type) {
 	case Register:
-		old := Register{Head: m.Head, Shards: m.Shards, Proxy: m.Proxy, Leaving: m.Leaving, Draining: m.Draining, Session: m.Session}
+		old := Register{Header: m.Header, Shards: m.Shards, Proxy: m.Proxy, Leaving: m.Leaving, Draining: m.Draining, Session: m.Session}
 		for _, g := range m.LingerGroups {
 			old.Hosted = append(old.Hosted, Hosted{Grant: g, Stopping: true})
 		}
 		old.Hosted = append(old.Hosted, m.Hosted...)
 		return old
 	case Registered:
-		return Registered{Head: m.Head}
+		return Registered{Header: m.Header}
 	case Stopped:
 		m.Lingers = false
 		return m
@@ -150,32 +150,32 @@ func TestARollbackRunsNoEntityTwice(t *testing.T) {
 	require.Positive(t, lingered)
 }
 
-// withLingerGroup returns a coordinator whose shard 1 has just left a remnant on a, and the grant to the next host.
+// withLingerGroup returns a coordinator whose shard 1 has just left a linger group on a, and the grant to the next host.
 func withLingerGroup(t *testing.T, now time.Time) (*Coordinator, Send) {
 	c := of(t, now, member("a", "", membership.Up), member("b", "", membership.Up))
 	g := Grant{Shard: 1, Epoch: c.shards[1].epoch}
 	c.Take()
-	c.Receive(now, Stopped{Head: Head{From: c.Self, Term: c.Term, Seq: 2}, Grant: g, Lingers: true})
+	c.Receive(now, Stopped{Header: Header{From: c.Self, Term: c.Term, Seq: 2}, Grant: g, Lingers: true})
 	effects := c.Take()
 	require.Equal(t, []Home{homeOf(c.Self, g)}, sends[HostShard](effects)[0].LingerGroups)
 	return c, effects[0].(Send)
 }
 
-func TestARemnantIsOverOnlyWhenItsRegionSaysSo(t *testing.T) {
+func TestALingerGroupIsOverOnlyWhenItsRegionSaysSo(t *testing.T) {
 	now := time.Unix(1000, 0)
 	c, granted := withLingerGroup(t, now)
 	awaits := granted.Msg.(HostShard).LingerGroups
-	c.Receive(now, Register{Head: Head{From: granted.To, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, Awaits: awaits})
+	c.Receive(now, Register{Header: Header{From: granted.To, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, Awaits: awaits})
 	require.Empty(t, sends[LingerGroupsOver](c.Take()))
-	c.Receive(now, Register{Head: Head{From: c.Self, Term: c.Term, Seq: 3}, Shards: 9, ByEntity: true})
+	c.Receive(now, Register{Header: Header{From: c.Self, Term: c.Term, Seq: 3}, Shards: 9, ByEntity: true})
 	require.Equal(t, awaits, sends[LingerGroupsOver](c.Take())[0].LingerGroups)
 }
 
-func TestTheRemnantOfADeadHostIsOverOnlyAfterTheMargin(t *testing.T) {
+func TestTheLingerGroupOfADeadHostIsOverOnlyAfterTheMargin(t *testing.T) {
 	now, all := time.Unix(1000, 0), three()
 	c := of(t, now, all...)
 	c.Margin = 3 * time.Second
-	c.Receive(now, Register{Head: Head{From: all[1].Node, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, LingerGroups: []Grant{{Shard: 1}}})
+	c.Receive(now, Register{Header: Header{From: all[1].Node, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, LingerGroups: []Grant{{Shard: 1}}})
 	c.Take()
 	members := c.roster.Clone()
 	members.Update(now, slices.Delete(all, 1, 2))
@@ -186,19 +186,19 @@ func TestTheRemnantOfADeadHostIsOverOnlyAfterTheMargin(t *testing.T) {
 	require.Len(t, sends[LingerGroupsOver](c.Take()), 1)
 }
 
-func TestACoordinatorOfAnOlderReleaseTakesNoRemnantForStopped(t *testing.T) {
+func TestACoordinatorOfAnOlderReleaseTakesNoLingerGroupForStopped(t *testing.T) {
 	now, all := time.Unix(1000, 0), three()
 	members := of(t, now, all...).roster
 	r := NewRegion(RegionSettings{Self: all[0].Node, Shards: 3, Retry: time.Second, Refresh: time.Hour})
 	r.Members(now, members)
-	from := func(n, seq uint64) Head { return Head{From: all[1].Node, Term: term(n), Seq: seq} }
-	r.Receive(now, Registered{Head: from(1, 1), ByEntity: true})
-	r.Receive(now, HostShard{Head: from(1, 2), Grant: grant(1)})
-	r.Receive(now, HandOff{Head: from(1, 3), Grant: grant(1), ByEntity: true})
-	r.Receive(now, Registered{Head: from(2, 1)})
+	from := func(n, seq uint64) Header { return Header{From: all[1].Node, Term: term(n), Seq: seq} }
+	r.Receive(now, Registered{Header: from(1, 1), ByEntity: true})
+	r.Receive(now, HostShard{Header: from(1, 2), Grant: grant(1)})
+	r.Receive(now, HandOff{Header: from(1, 3), Grant: grant(1), ByEntity: true})
+	r.Receive(now, Registered{Header: from(2, 1)})
 	r.Take()
 	r.ShardLingers(now, grant(1))
-	r.Receive(now, HandOff{Head: from(2, 2), Grant: grant(1)})
+	r.Receive(now, HandOff{Header: from(2, 2), Grant: grant(1)})
 	effects := r.Take()
 	require.Empty(t, sends[Stopped](effects))
 	require.Contains(t, effects, HurryLingerGroup{Grant: grant(1), Urgency: Soon})

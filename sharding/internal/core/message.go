@@ -33,8 +33,8 @@ type Home struct {
 	Epoch actor.Epoch
 }
 
-// Head is the header of every message between a region and a coordinator.
-type Head struct {
+// Header is the header of every message between a region and a coordinator.
+type Header struct {
 	From Node
 	// Term identifies the coordinator by the epoch of its singleton instance. A region sends the
 	// newest term that it knows.
@@ -49,7 +49,7 @@ type (
 	// Register reports a region's settings, state and hosted shards to the coordinator. It is sent
 	// periodically, and at once when a coordinator asks for it.
 	Register struct {
-		Head
+		Header
 		// Shards is the configured total number of shards, which must be the same on all regions.
 		Shards uint32
 		// Proxy is set if the region only routes messages, and never hosts shards.
@@ -100,18 +100,18 @@ type (
 	// GetHomes asks the coordinator for the homes of shards for which the region has buffered
 	// messages.
 	GetHomes struct {
-		Head
+		Header
 		Shards []uint32
 	}
 	// Started confirms that the region hosts the shard under Grant.
 	Started struct {
-		Head
+		Header
 		Grant Grant
 	}
 	// Stopped reports that the region has stopped hosting the shard under Grant, or refuses that
 	// grant.
 	Stopped struct {
-		Head
+		Header
 		Grant Grant
 		// Warm is set if the region has saved states of the shard's entities, which the next host
 		// can fetch.
@@ -128,14 +128,14 @@ type (
 	// stillArriving, it only reports that data from Region is still arriving; release 0.3 ignores
 	// that form.
 	Held struct {
-		Head
+		Header
 		HandOff uint64
 		Region  Node
 	}
 	// Kept reports that some entities of the shard couldn't be stopped, so the region continues to
 	// host it under the same grant.
 	Kept struct {
-		Head
+		Header
 		Grant Grant
 	}
 )
@@ -143,10 +143,10 @@ type (
 // Messages from the coordinator to a region.
 type (
 	// Query asks the region to register.
-	Query struct{ Head }
+	Query struct{ Header }
 	// Registered answers a Register.
 	Registered struct {
-		Head
+		Header
 		// ByEntity is set if the coordinator supports linger groups. Release 0.4 neither sends nor
 		// reads the field.
 		ByEntity bool
@@ -154,17 +154,17 @@ type (
 	// Refused answers the Register of a region whose number of shards differs from that
 	// of the others.
 	Refused struct {
-		Head
+		Header
 		Shards uint32
 	}
 	// Homes informs a region of the current hosts of some shards.
 	Homes struct {
-		Head
+		Header
 		Homes []Home
 	}
 	// HostShard grants a shard to the region.
 	HostShard struct {
-		Head
+		Header
 		Grant Grant
 		// Session is the region's lease session, from Register.Session. The grant is invalid if the
 		// region has lost that lease since.
@@ -180,14 +180,14 @@ type (
 	// Owner. ID identifies the hand-off; each coordinator numbers its hand-offs in increasing
 	// order.
 	BeginHandOff struct {
-		Head
+		Header
 		ID     uint64
 		Owner  Node
 		Shards []uint32
 	}
 	// HandOff asks the owner to stop the shard.
 	HandOff struct {
-		Head
+		Header
 		Grant Grant
 		// Must is set if the owner may not cancel the hand-off, even if the shard's entities don't
 		// stop.
@@ -198,11 +198,11 @@ type (
 	}
 	// LingerGroupsOver reports that the listed linger groups no longer run any entities.
 	LingerGroupsOver struct {
-		Head
+		Header
 		LingerGroups []Home
 	}
 	// Released tells a leaving region that it no longer owns anything.
-	Released struct{ Head }
+	Released struct{ Header }
 )
 
 // Messages between regions.
@@ -210,7 +210,7 @@ type (
 	// LastSent is the marker that a region sends to the owner after its last message for
 	// the shards of a hand-off. It travels on the same connection as the messages.
 	LastSent struct {
-		Head
+		Header
 		HandOff uint64
 	}
 	// Retired promises that the region hosts nothing, and never will again.

@@ -87,7 +87,7 @@ func (c *Coordinator) forgetIfEmpty(p *peer) {
 // authoritative, so the coordinator corrects its own records to match.
 func (c *Coordinator) register(now time.Time, m Register) {
 	if m.Shards != c.Shards && !c.acceptsShardCount(m) {
-		c.do(Send{To: m.From, Msg: Refused{Head: c.header(), Shards: c.Shards}})
+		c.do(Send{To: m.From, Msg: Refused{Header: c.header(), Shards: c.Shards}})
 		return
 	}
 	delete(c.absent, m.From)
@@ -96,7 +96,7 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	m = c.noteSession(now, p, m)
 	changed := p.update(m) || p.session != session
 	c.hostsStale = c.hostsStale || changed
-	c.do(Send{To: m.From, Msg: Registered{Head: c.header(), ByEntity: true}})
+	c.do(Send{To: m.From, Msg: Registered{Header: c.header(), ByEntity: true}})
 	// Record the linger groups first: the code below may grant their shards to new hosts, and those
 	// grants must list the groups.
 	c.setLingerGroups(p, m.LingerGroups)
@@ -184,7 +184,7 @@ func (c *Coordinator) renumber(shards uint32) {
 		p.registered, p.lingerGroups = false, nil
 		c.forgetIfEmpty(p)
 		c.setAbsent(p.node, "its Shards setting differs from that of the current hosts; use the same value on all nodes")
-		c.do(Send{To: p.node, Msg: Refused{Head: c.header(), Shards: c.Shards}})
+		c.do(Send{To: p.node, Msg: Refused{Header: c.header(), Shards: c.Shards}})
 	}
 	for id := range c.shards {
 		if c.active && c.PlaceAll {

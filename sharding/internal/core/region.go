@@ -134,9 +134,9 @@ func (r *Region) Take() []Effect {
 
 func (r *Region) do(e Effect) { r.effects = append(r.effects, e) }
 
-func (r *Region) header() Head {
+func (r *Region) header() Header {
 	r.seq++
-	return Head{From: r.Self, Term: r.term, Seq: r.seq}
+	return Header{From: r.Self, Term: r.term, Seq: r.seq}
 }
 
 // Coordinator returns the coordinator's node, and whether the coordinator has registered
@@ -288,7 +288,7 @@ func (r *Region) Want(now time.Time, shard uint32) {
 const maxAsk = 10_000
 
 func (r *Region) ask(shards []uint32) {
-	r.do(Send{To: r.coordinator, Msg: GetHomes{Head: r.header(), Shards: shards}})
+	r.do(Send{To: r.coordinator, Msg: GetHomes{Header: r.header(), Shards: shards}})
 }
 
 // Tick repeats the registration and unanswered requests for homes when they are due, and continues
@@ -366,7 +366,7 @@ func (r *Region) registration() Register {
 	r.saidProxy = r.proxy()
 	hosted := r.Hosted()
 	return Register{
-		Head: r.header(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining || r.lacksLease(), Hosted: hosted,
+		Header: r.header(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining || r.lacksLease(), Hosted: hosted,
 		Session: r.session, Failover: r.Failover,
 		Weight: r.Weight, ByEntity: true, NeverReady: r.NeverReady, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
 		LingerGroups: r.LingerGroups(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal, Busy: r.busy,
@@ -488,7 +488,7 @@ func (r *Region) open(shard uint32, at Node) {
 // acceptHeader reports whether the coordinator's message with header h should be handled. It rejects
 // messages from a replaced coordinator, and those that arrive out of order. If h is from a newer
 // coordinator, the region switches to it and registers again.
-func (r *Region) acceptHeader(h Head) bool {
+func (r *Region) acceptHeader(h Header) bool {
 	switch c := h.Term.Compare(r.term); {
 	case r.ended || c < 0:
 		return false
@@ -507,7 +507,7 @@ func (r *Region) acceptHeader(h Head) bool {
 func (r *Region) Receive(now time.Time, msg any) {
 	switch m := msg.(type) {
 	case Query:
-		if r.acceptHeader(m.Head) {
+		if r.acceptHeader(m.Header) {
 			r.answer(r.registration())
 		} else if m.Term.Older(r.term) && !r.ended {
 			// The registration has the newer term, which tells the sender that it was
@@ -515,44 +515,44 @@ func (r *Region) Receive(now time.Time, msg any) {
 			r.do(Send{To: m.From, Msg: r.registration()})
 		}
 	case Registered:
-		if r.acceptHeader(m.Head) {
+		if r.acceptHeader(m.Header) {
 			r.acknowledged(now, m)
 		}
 	case Homes:
-		if r.acceptHeader(m.Head) {
+		if r.acceptHeader(m.Header) {
 			for _, h := range m.Homes {
 				r.learn(h)
 			}
 			r.leaveIfEmpty()
 		}
 	case HostShard:
-		if r.acceptHeader(m.Head) && r.valid(m.Grant.Shard) {
+		if r.acceptHeader(m.Header) && r.valid(m.Grant.Shard) {
 			r.grantedInSession(now, m)
 		}
 	case BeginHandOff:
-		if r.acceptHeader(m.Head) {
+		if r.acceptHeader(m.Header) {
 			r.beginHandOff(m)
 		}
 	case HandOff:
-		if r.acceptHeader(m.Head) && r.valid(m.Grant.Shard) {
+		if r.acceptHeader(m.Header) && r.valid(m.Grant.Shard) {
 			r.handOff(m)
 		}
 	case LingerGroupsOver:
-		if r.acceptHeader(m.Head) {
+		if r.acceptHeader(m.Header) {
 			for _, over := range m.LingerGroups {
 				r.lingerGroupOver(over)
 			}
 		}
 	case LastSent:
 		if m.Term == r.term && !r.ended {
-			r.answer(Held{Head: r.header(), HandOff: m.HandOff, Region: m.From})
+			r.answer(Held{Header: r.header(), HandOff: m.HandOff, Region: m.From})
 		}
 	case Refused:
-		if r.acceptHeader(m.Head) {
+		if r.acceptHeader(m.Header) {
 			r.refused(m)
 		}
 	case Released:
-		if r.acceptHeader(m.Head) && r.leaving {
+		if r.acceptHeader(m.Header) && r.leaving {
 			r.released = true
 			r.leaveIfEmpty()
 		}

@@ -33,13 +33,13 @@ func TestARegionLearnsItsRoles(t *testing.T) {
 		}
 		return all
 	}
-	header := Head{From: a.Node, Term: actor.Epoch{Cluster: 1, Node: 1, Count: 1}, Seq: 1}
+	header := Header{From: a.Node, Term: actor.Epoch{Cluster: 1, Node: 1, Count: 1}, Seq: 1}
 	r := NewRegion(RegionSettings{Self: b.Node, Shards: 3, Retry: time.Second, Refresh: time.Minute})
 	r.Members(now, members())
 	r.Receive(now, Query{header})
 	require.Equal(t, []bool{true}, said(r.Take()))
 	header.Seq++
-	r.Receive(now, Registered{Head: header})
+	r.Receive(now, Registered{Header: header})
 	_, registered := r.Coordinator()
 	require.True(t, registered)
 	r.Take()

@@ -135,7 +135,7 @@ func (c *Coordinator) place(now time.Time, id uint32) {
 
 func (c *Coordinator) grant(now time.Time, p *peer, g Grant) {
 	s := &c.shards[g.Shard]
-	c.do(Send{To: p.node, Msg: HostShard{Head: c.header(), Grant: g, Session: p.session, Former: s.former, LingerGroups: slices.Clone(s.lingerGroups)}})
+	c.do(Send{To: p.node, Msg: HostShard{Header: c.header(), Grant: g, Session: p.session, Former: s.former, LingerGroups: slices.Clone(s.lingerGroups)}})
 	c.grants = append(c.grants, pending{g, now.Add(c.Retry)})
 }
 
@@ -187,7 +187,7 @@ func (c *Coordinator) resend(now time.Time) {
 	}
 	c.staleGrantsAt = now.Add(c.Retry)
 	for _, l := range c.staleGrants {
-		c.do(Send{To: l.node, Msg: HandOff{Head: c.header(), Grant: l.grant, Must: true}})
+		c.do(Send{To: l.node, Msg: HandOff{Header: c.header(), Grant: l.grant, Must: true}})
 	}
 }
 
@@ -274,7 +274,7 @@ func (c *Coordinator) tellAll(p *peer, homes []Home) {
 		return
 	}
 	for batch := range slices.Chunk(homes, maxHomes) {
-		c.do(Send{To: p.node, Msg: Homes{Head: c.header(), Homes: batch}})
+		c.do(Send{To: p.node, Msg: Homes{Header: c.header(), Homes: batch}})
 	}
 }
 

@@ -63,7 +63,7 @@ func newStaleRegion(t *testing.T) *staleRegion {
 	s := &staleRegion{t: t, now: time.Unix(1000, 0), a: all[0].Node, c: all[2].Node, all: all}
 	s.Region = NewRegion(RegionSettings{Self: all[1].Node, Shards: 3, Retry: time.Second, Refresh: time.Minute})
 	s.member(membership.Up, membership.Up)
-	s.Receive(s.now, Registered{Head: s.at(2)})
+	s.Receive(s.now, Registered{Header: s.at(2)})
 	s.Take()
 	return s
 }
@@ -78,9 +78,9 @@ func (s *staleRegion) member(a, c membership.Status) {
 }
 
 // at returns the head of the coordinator's next message in a term.
-func (s *staleRegion) at(count uint64) Head {
+func (s *staleRegion) at(count uint64) Header {
 	s.seq++
-	return Head{From: s.a, Term: term(count), Seq: s.seq}
+	return Header{From: s.a, Term: term(count), Seq: s.seq}
 }
 
 // gets gives the region a message, and returns its effects.
@@ -92,51 +92,51 @@ func (s *staleRegion) gets(msg any) []Effect {
 // hosts makes the region host shard 1.
 func (s *staleRegion) hosts(count uint64) {
 	s.t.Helper()
-	require.True(s.t, has[StartShard](s.gets(HostShard{Head: s.at(2), Grant: grant(count)})))
+	require.True(s.t, has[StartShard](s.gets(HostShard{Header: s.at(2), Grant: grant(count)})))
 }
 
 func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 	t.Run("a grant of an older term", func(t *testing.T) {
 		s := newStaleRegion(t)
-		require.Empty(t, s.gets(HostShard{Head: s.at(1), Grant: grant(9)}))
+		require.Empty(t, s.gets(HostShard{Header: s.at(1), Grant: grant(9)}))
 		require.Empty(t, s.Hosted())
 	})
 	t.Run("a grant that arrives twice", func(t *testing.T) {
 		s := newStaleRegion(t)
-		m := HostShard{Head: s.at(2), Grant: grant(1)}
+		m := HostShard{Header: s.at(2), Grant: grant(1)}
 		s.gets(m)
 		require.Empty(t, s.gets(m), "it is dropped without an answer, because its number isn't new")
 	})
 	t.Run("a grant overtaken by a later message", func(t *testing.T) {
 		s := newStaleRegion(t)
-		m := HostShard{Head: s.at(2), Grant: grant(1)}
-		s.gets(Homes{Head: s.at(2)})
+		m := HostShard{Header: s.at(2), Grant: grant(1)}
+		s.gets(Homes{Header: s.at(2)})
 		require.Empty(t, s.gets(m))
 		require.Empty(t, s.Hosted())
 	})
 	t.Run("a grant that was refused or given up, in a newer message", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(2)
-		s.gets(HandOff{Head: s.at(2), Grant: grant(2)})
+		s.gets(HandOff{Header: s.at(2), Grant: grant(2)})
 		s.ShardStopped(s.now, 1)
 		s.Take()
 		for _, count := range []uint64{2, 1, 2} {
-			effects := s.gets(HostShard{Head: s.at(2), Grant: grant(count)})
+			effects := s.gets(HostShard{Header: s.at(2), Grant: grant(count)})
 			require.False(t, has[StartShard](effects), "under count %d", count)
 			require.Equal(t, grant(count), sends[Stopped](effects)[0].Grant, "it says so")
 		}
-		require.True(t, has[StartShard](s.gets(HostShard{Head: s.at(2), Grant: grant(3)})), "a newer grant is accepted")
+		require.True(t, has[StartShard](s.gets(HostShard{Header: s.at(2), Grant: grant(3)})), "a newer grant is accepted")
 	})
 	t.Run("a grant that was said to be in use before it came", func(t *testing.T) {
 		s := newStaleRegion(t)
-		effects := s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.Self, Epoch: grant(2).Epoch}}})
+		effects := s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.Self, Epoch: grant(2).Epoch}}})
 		require.Equal(t, grant(2), sends[Stopped](effects)[0].Grant)
-		require.False(t, has[StartShard](s.gets(HostShard{Head: s.at(2), Grant: grant(2)})))
+		require.False(t, has[StartShard](s.gets(HostShard{Header: s.at(2), Grant: grant(2)})))
 	})
 	t.Run("an older grant of a shard that is hosted", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(2)
-		effects := s.gets(HostShard{Head: s.at(2), Grant: grant(1)})
+		effects := s.gets(HostShard{Header: s.at(2), Grant: grant(1)})
 		require.Equal(t, grant(1), sends[Stopped](effects)[0].Grant)
 		require.False(t, has[StopShard](effects))
 		require.Equal(t, []Hosted{{Grant: grant(2)}}, s.Hosted())
@@ -144,7 +144,7 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 	t.Run("a newer grant of a shard that is hosted", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(1)
-		effects := s.gets(HostShard{Head: s.at(2), Grant: grant(2)})
+		effects := s.gets(HostShard{Header: s.at(2), Grant: grant(2)})
 		require.True(t, has[StopShard](effects), "entities know their epoch, so they restart")
 		require.False(t, has[StartShard](effects))
 		s.ShardStopped(s.now, 1)
@@ -153,7 +153,7 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 	t.Run("a hand-off of an older grant", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(2)
-		effects := s.gets(HandOff{Head: s.at(2), Grant: grant(1)})
+		effects := s.gets(HandOff{Header: s.at(2), Grant: grant(1)})
 		require.False(t, has[StopShard](effects))
 		require.Equal(t, grant(1), sends[Stopped](effects)[0].Grant)
 		_, open := s.Home(1)
@@ -162,18 +162,18 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 	t.Run("a hand-off of an older term", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(2)
-		require.Empty(t, s.gets(HandOff{Head: s.at(1), Grant: grant(2)}))
+		require.Empty(t, s.gets(HandOff{Header: s.at(1), Grant: grant(2)}))
 	})
 	t.Run("an order to hold of an older term", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(2)
-		require.Empty(t, s.gets(BeginHandOff{Head: s.at(1), ID: 1, Owner: s.Self, Shards: []uint32{1}}))
+		require.Empty(t, s.gets(BeginHandOff{Header: s.at(1), ID: 1, Owner: s.Self, Shards: []uint32{1}}))
 	})
 	t.Run("an order to hold that arrives twice", func(t *testing.T) {
 		s := newStaleRegion(t)
-		m := BeginHandOff{Head: s.at(2), ID: 1, Owner: s.a, Shards: []uint32{1}}
+		m := BeginHandOff{Header: s.at(2), ID: 1, Owner: s.a, Shards: []uint32{1}}
 		require.Len(t, sends[LastSent](s.gets(m)), 1)
-		s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(2).Epoch}}})
+		s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(2).Epoch}}})
 		require.Empty(t, s.gets(m))
 		home, open := s.Home(1)
 		require.True(t, open)
@@ -181,32 +181,32 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 	})
 	t.Run("homes of an older term", func(t *testing.T) {
 		s := newStaleRegion(t)
-		require.Empty(t, s.gets(Homes{Head: s.at(1), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}}))
+		require.Empty(t, s.gets(Homes{Header: s.at(1), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}}))
 		_, open := s.Home(1)
 		require.False(t, open)
 	})
 	t.Run("another's home under a grant older than the own", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(2)
-		effects := s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}})
+		effects := s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}})
 		require.Empty(t, effects)
 		s2 := newStaleRegion(t)
 		s2.hosts(2)
-		require.True(t, has[StopShard](s2.gets(Homes{Head: s2.at(2), Homes: []Home{{Shard: 1, Node: s2.c, Epoch: grant(3).Epoch}}})), "under a newer one it gives up")
+		require.True(t, has[StopShard](s2.gets(Homes{Header: s2.at(2), Homes: []Home{{Shard: 1, Node: s2.c, Epoch: grant(3).Epoch}}})), "under a newer one it gives up")
 	})
 	t.Run("its own home under a grant that it doesn't use, or while it stops", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(2)
-		s.gets(HandOff{Head: s.at(2), Grant: grant(2)})
+		s.gets(HandOff{Header: s.at(2), Grant: grant(2)})
 		for _, count := range []uint64{1, 2, 3} {
-			require.False(t, has[Open](s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.Self, Epoch: grant(count).Epoch}}})), "count %d", count)
+			require.False(t, has[Open](s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.Self, Epoch: grant(count).Epoch}}})), "count %d", count)
 		}
 	})
 	t.Run("a grant that was overtaken by another's newer one", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(1)
-		s.gets(HostShard{Head: s.at(2), Grant: grant(2)}) // it takes effect when the first one has stopped
-		s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(3).Epoch}}})
+		s.gets(HostShard{Header: s.at(2), Grant: grant(2)}) // it takes effect when the first one has stopped
+		s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(3).Epoch}}})
 		s.ShardStopped(s.now, 1)
 		require.False(t, has[StartShard](s.Take()))
 	})
@@ -214,17 +214,17 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 		s := newStaleRegion(t)
 		none := Grant{Shard: 3, Epoch: grant(1).Epoch}
 		for _, m := range []any{
-			Homes{Head: s.at(2), Homes: []Home{{Shard: 3, Node: s.c, Epoch: none.Epoch}}}, HostShard{Head: s.at(2), Grant: none},
-			HandOff{Head: s.at(2), Grant: none},
+			Homes{Header: s.at(2), Homes: []Home{{Shard: 3, Node: s.c, Epoch: none.Epoch}}}, HostShard{Header: s.at(2), Grant: none},
+			HandOff{Header: s.at(2), Grant: none},
 		} {
 			require.Empty(t, s.gets(m), "%T", m)
 		}
-		require.False(t, has[Hold](s.gets(BeginHandOff{Head: s.at(2), ID: 1, Owner: s.c, Shards: []uint32{3}})))
+		require.False(t, has[Hold](s.gets(BeginHandOff{Header: s.at(2), ID: 1, Owner: s.c, Shards: []uint32{3}})))
 	})
 	t.Run("its own home under an older grant", func(t *testing.T) {
 		s := newStaleRegion(t)
 		s.hosts(2)
-		s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.Self, Epoch: grant(1).Epoch}}})
+		s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.Self, Epoch: grant(1).Epoch}}})
 		require.Equal(t, []Hosted{{Grant: grant(2)}}, s.Hosted())
 	})
 	t.Run("a home at a node that is down, gone, or has handed everything over", func(t *testing.T) {
@@ -232,12 +232,12 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 			s := newStaleRegion(t)
 			s.member(membership.Up, status)
 			s.Take()
-			require.Empty(t, s.gets(Homes{Head: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}}), "%v", status)
+			require.Empty(t, s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}}), "%v", status)
 		}
 	})
 	t.Run("a question of an older term", func(t *testing.T) {
 		s := newStaleRegion(t)
-		answer := sends[Register](s.gets(Query{Head{From: s.c, Term: term(1), Seq: 99}}))
+		answer := sends[Register](s.gets(Query{Header{From: s.c, Term: term(1), Seq: 99}}))
 		require.Equal(t, term(2), answer[0].Term, "it learns that it was replaced")
 		at, _ := s.Coordinator()
 		require.Equal(t, s.a, at)
@@ -253,7 +253,7 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 		s.gets(Query{s.at(3)})
 		_, in := s.Coordinator()
 		require.False(t, in, "a new coordinator doesn't know it yet")
-		s.gets(Registered{Head: s.at(2)})
+		s.gets(Registered{Header: s.at(2)})
 		_, in = s.Coordinator()
 		require.False(t, in)
 		require.Equal(t, term(3), s.Term())
@@ -274,7 +274,7 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 		r.Update(s.now, members)
 		s.Members(s.now, r)
 		s.Take()
-		for _, m := range []any{HostShard{Head: s.at(3), Grant: grant(9)}, Query{s.at(3)}, Query{s.at(1)}, LastSent{Head: s.at(2), HandOff: 1}} {
+		for _, m := range []any{HostShard{Header: s.at(3), Grant: grant(9)}, Query{s.at(3)}, Query{s.at(1)}, LastSent{Header: s.at(2), HandOff: 1}} {
 			require.Empty(t, s.gets(m), "%T", m)
 		}
 	})
@@ -296,9 +296,9 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 			reg := NewRegion(RegionSettings{Self: all[1].Node, Shards: 3, Retry: time.Second, Refresh: time.Minute})
 			reg.Members(now, r)
 			if c.registered {
-				reg.Receive(now, Registered{Head: Head{From: all[0].Node, Term: term(1), Seq: 1}})
+				reg.Receive(now, Registered{Header: Header{From: all[0].Node, Term: term(1), Seq: 1}})
 			}
-			reg.Receive(now, HostShard{Head: Head{From: all[0].Node, Term: term(1), Seq: 2}, Grant: grant(1)})
+			reg.Receive(now, HostShard{Header: Header{From: all[0].Node, Term: term(1), Seq: 2}, Grant: grant(1)})
 			require.Equal(t, c.hosts, has[StartShard](reg.Take()), "%+v", c)
 		}
 	})
@@ -306,7 +306,7 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 		s := newStaleRegion(t)
 		s.Leave(s.now)
 		s.Take()
-		effects := s.gets(HostShard{Head: s.at(2), Grant: grant(1)})
+		effects := s.gets(HostShard{Header: s.at(2), Grant: grant(1)})
 		require.False(t, has[StartShard](effects))
 		require.Len(t, sends[Stopped](effects), 1)
 	})
@@ -316,7 +316,7 @@ func TestAMarkerOfAnotherTermIsNotPassedOn(t *testing.T) {
 	s := newStaleRegion(t)
 	s.hosts(1)
 	marker := func(count uint64) LastSent {
-		return LastSent{Head: Head{From: s.c, Term: term(count)}, HandOff: 1}
+		return LastSent{Header: Header{From: s.c, Term: term(count)}, HandOff: 1}
 	}
 	require.Empty(t, s.gets(marker(1)), "the hand-off it belongs to is over")
 	require.Empty(t, s.gets(marker(3)), "the order to hold back messages hasn't arrived here yet")
@@ -344,17 +344,17 @@ func newStaleCoordinator(t *testing.T) *staleCoordinator {
 		RebalanceEvery: time.Hour, HoldMax: 10 * time.Second, HandOffsMin: 9, Count: 10,
 	}, r, nil)
 	for _, n := range []Node{all[0].Node, s.c} {
-		s.gets(Register{Head: s.at(n, 2), Shards: 3})
+		s.gets(Register{Header: s.at(n, 2), Shards: 3})
 	}
-	s.gets(Register{Head: s.at(s.b, 2), Shards: 3, Hosted: []Hosted{{Grant: grant(1)}}})
+	s.gets(Register{Header: s.at(s.b, 2), Shards: 3, Hosted: []Hosted{{Grant: grant(1)}}})
 	require.True(t, s.Active())
 	return s
 }
 
 // at returns the head of a region's next message.
-func (s *staleCoordinator) at(n Node, count uint64) Head {
+func (s *staleCoordinator) at(n Node, count uint64) Header {
 	s.seq[n]++
-	return Head{From: n, Term: term(count), Seq: s.seq[n]}
+	return Header{From: n, Term: term(count), Seq: s.seq[n]}
 }
 
 func (s *staleCoordinator) gets(msg any) []Effect {
@@ -381,40 +381,40 @@ func (s *staleCoordinator) homeOf(id uint32) homeState {
 func TestALateMessageOfARegionChangesNothing(t *testing.T) {
 	t.Run("one of an older term", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		effects := s.gets(Stopped{Head: s.at(s.b, 1), Grant: grant(1)})
+		effects := s.gets(Stopped{Header: s.at(s.b, 1), Grant: grant(1)})
 		require.Len(t, sends[Query](effects), 1, "it is told of the term")
 		require.Empty(t, sends[HostShard](effects))
 		require.Equal(t, grant(1).Epoch, s.home().epoch)
-		s.gets(Register{Head: s.at(s.b, 1), Shards: 3})
+		s.gets(Register{Header: s.at(s.b, 1), Shards: 3})
 		require.Equal(t, grant(1).Epoch, s.home().epoch, "it hosted nothing before this term, which says nothing about now")
 	})
 	t.Run("one of a newer term", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		s.gets(GetHomes{Head: s.at(s.b, 3), Shards: []uint32{2}})
-		require.Empty(t, s.gets(GetHomes{Head: s.at(s.b, 2), Shards: []uint32{2}}), "it was replaced, and says nothing more")
+		s.gets(GetHomes{Header: s.at(s.b, 3), Shards: []uint32{2}})
+		require.Empty(t, s.gets(GetHomes{Header: s.at(s.b, 2), Shards: []uint32{2}}), "it was replaced, and says nothing more")
 	})
 	t.Run("a registration that arrives twice", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		empty := Register{Head: s.at(s.c, 2), Shards: 3, Leaving: true}
+		empty := Register{Header: s.at(s.c, 2), Shards: 3, Leaving: true}
 		s.gets(empty)
-		s.gets(Register{Head: s.at(s.c, 2), Shards: 3})
+		s.gets(Register{Header: s.at(s.c, 2), Shards: 3})
 		require.Empty(t, s.gets(empty))
 		require.False(t, s.peers[s.c].leaving)
 	})
 	t.Run("a registration without what was granted and confirmed since", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		before := Register{Head: s.at(s.b, 2), Shards: 3, Hosted: []Hosted{{Grant: grant(1)}}}
-		granted := sends[HostShard](s.gets(GetHomes{Head: s.at(s.c, 2), Shards: []uint32{2}}))[0].Grant
-		s.gets(Started{Head: s.at(s.homeOf(2).node, 2), Grant: granted})
+		before := Register{Header: s.at(s.b, 2), Shards: 3, Hosted: []Hosted{{Grant: grant(1)}}}
+		granted := sends[HostShard](s.gets(GetHomes{Header: s.at(s.c, 2), Shards: []uint32{2}}))[0].Grant
+		s.gets(Started{Header: s.at(s.homeOf(2).node, 2), Grant: granted})
 		at := s.homeOf(2)
 		s.gets(before)
 		require.Equal(t, at, s.homeOf(2))
 	})
 	t.Run("a registration that was on its way when something was granted", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		granted := sends[HostShard](s.gets(GetHomes{Head: s.at(s.c, 2), Shards: []uint32{2}}))[0].Grant
+		granted := sends[HostShard](s.gets(GetHomes{Header: s.at(s.c, 2), Shards: []uint32{2}}))[0].Grant
 		at := s.homeOf(2).node
-		s.gets(Register{Head: s.at(at, 2), Shards: 3})
+		s.gets(Register{Header: s.at(at, 2), Shards: 3})
 		require.Equal(t, granted.Epoch, s.homeOf(2).epoch, "the grant is on its way")
 		require.Equal(t, at, s.homeOf(2).node)
 	})
@@ -422,18 +422,18 @@ func TestALateMessageOfARegionChangesNothing(t *testing.T) {
 		for _, status := range []membership.Status{membership.Down, membership.Removed} {
 			s := newStaleCoordinator(t)
 			s.status(s.c, status)
-			s.gets(Register{Head: s.at(s.c, 2), Shards: 3})
+			s.gets(Register{Header: s.at(s.c, 2), Shards: 3})
 			require.Nil(t, s.peers[s.c], "%v", status)
 		}
 	})
 	t.Run("anything of one that is down and not registered", func(t *testing.T) {
 		s := newStaleCoordinator(t)
 		s.status(s.c, membership.Down)
-		require.Empty(t, sends[Query](s.gets(GetHomes{Head: s.at(s.c, 1), Shards: []uint32{1}})))
+		require.Empty(t, sends[Query](s.gets(GetHomes{Header: s.at(s.c, 1), Shards: []uint32{1}})))
 	})
 	t.Run("that a shard has stopped, twice", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		m := Stopped{Head: s.at(s.b, 2), Grant: grant(1)}
+		m := Stopped{Header: s.at(s.b, 2), Grant: grant(1)}
 		s.gets(m)
 		next := s.home()
 		require.NotEqual(t, grant(1).Epoch, next.epoch)
@@ -442,29 +442,29 @@ func TestALateMessageOfARegionChangesNothing(t *testing.T) {
 	})
 	t.Run("that a shard has stopped under an older grant", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		s.gets(Stopped{Head: s.at(s.b, 2), Grant: grant(1)})
+		s.gets(Stopped{Header: s.at(s.b, 2), Grant: grant(1)})
 		next := s.home()
-		s.gets(Stopped{Head: s.at(next.node, 2), Grant: grant(1)})
+		s.gets(Stopped{Header: s.at(next.node, 2), Grant: grant(1)})
 		require.Equal(t, next, s.home())
 	})
 	t.Run("that a shard has stopped, of one that isn't its owner", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		s.gets(Stopped{Head: s.at(s.c, 2), Grant: grant(1)})
+		s.gets(Stopped{Header: s.at(s.c, 2), Grant: grant(1)})
 		require.Equal(t, s.b, s.home().node)
 	})
 	t.Run("that a shard has started under an older grant, or elsewhere", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		s.gets(Stopped{Head: s.at(s.b, 2), Grant: grant(1)})
+		s.gets(Stopped{Header: s.at(s.b, 2), Grant: grant(1)})
 		next := s.home()
 		require.False(t, next.started)
 		other := s.b
 		if next.node == s.b {
 			other = s.c
 		}
-		s.gets(Started{Head: s.at(next.node, 2), Grant: grant(1)})
-		s.gets(Started{Head: s.at(other, 2), Grant: Grant{Shard: 1, Epoch: next.epoch}})
+		s.gets(Started{Header: s.at(next.node, 2), Grant: grant(1)})
+		s.gets(Started{Header: s.at(other, 2), Grant: Grant{Shard: 1, Epoch: next.epoch}})
 		require.False(t, s.home().started)
-		s.gets(Started{Head: s.at(next.node, 2), Grant: Grant{Shard: 1, Epoch: next.epoch}})
+		s.gets(Started{Header: s.at(next.node, 2), Grant: Grant{Shard: 1, Epoch: next.epoch}})
 		require.True(t, s.home().started)
 	})
 	t.Run("that somebody holds for an older hand-off, or of one that isn't the owner", func(t *testing.T) {
@@ -480,30 +480,30 @@ func TestALateMessageOfARegionChangesNothing(t *testing.T) {
 		second := hold()
 		all := []Node{s.Self, s.b, s.c}
 		for _, n := range all {
-			require.Empty(t, sends[HandOff](s.gets(Held{Head: s.at(s.b, 2), HandOff: first, Region: n})), "messages sent since would be overtaken")
-			require.Empty(t, sends[HandOff](s.gets(Held{Head: s.at(s.c, 2), HandOff: second, Region: n})))
+			require.Empty(t, sends[HandOff](s.gets(Held{Header: s.at(s.b, 2), HandOff: first, Region: n})), "messages sent since would be overtaken")
+			require.Empty(t, sends[HandOff](s.gets(Held{Header: s.at(s.c, 2), HandOff: second, Region: n})))
 		}
 		for _, n := range all[:2] {
-			require.Empty(t, sends[HandOff](s.gets(Held{Head: s.at(s.b, 2), HandOff: second, Region: n})))
+			require.Empty(t, sends[HandOff](s.gets(Held{Header: s.at(s.b, 2), HandOff: second, Region: n})))
 		}
-		require.Len(t, sends[HandOff](s.gets(Held{Head: s.at(s.b, 2), HandOff: second, Region: s.c})), 1)
+		require.Len(t, sends[HandOff](s.gets(Held{Header: s.at(s.b, 2), HandOff: second, Region: s.c})), 1)
 	})
 	t.Run("a message overtaken by a later one", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		late := GetHomes{Head: s.at(s.c, 2), Shards: []uint32{2}}
-		s.gets(Started{Head: s.at(s.c, 2), Grant: grant(7)})
+		late := GetHomes{Header: s.at(s.c, 2), Shards: []uint32{2}}
+		s.gets(Started{Header: s.at(s.c, 2), Grant: grant(7)})
 		require.Empty(t, s.gets(late))
 	})
 	t.Run("a message of one that isn't registered in this term", func(t *testing.T) {
 		s := newStaleCoordinator(t)
 		s.peers[s.c].registered = false
-		effects := s.gets(Stopped{Head: s.at(s.c, 2), Grant: grant(1)})
+		effects := s.gets(Stopped{Header: s.at(s.c, 2), Grant: grant(1)})
 		require.Len(t, sends[Query](effects), 1)
 		require.Len(t, effects, 1)
 	})
 	t.Run("an older claim", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		s.gets(Register{Head: s.at(s.c, 2), Shards: 3, Hosted: []Hosted{{Grant: Grant{Shard: 1, Epoch: actor.Epoch{Cluster: 1}}}}})
+		s.gets(Register{Header: s.at(s.c, 2), Shards: 3, Hosted: []Hosted{{Grant: Grant{Shard: 1, Epoch: actor.Epoch{Cluster: 1}}}}})
 		require.Equal(t, s.b, s.home().node)
 		s.now = s.now.Add(time.Second)
 		s.Tick(s.now)
@@ -513,7 +513,7 @@ func TestALateMessageOfARegionChangesNothing(t *testing.T) {
 	})
 	t.Run("a newer claim", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		s.gets(Register{Head: s.at(s.c, 2), Shards: 3, Hosted: []Hosted{{Grant: grant(5)}}})
+		s.gets(Register{Header: s.at(s.c, 2), Shards: 3, Hosted: []Hosted{{Grant: grant(5)}}})
 		require.Equal(t, s.c, s.home().node)
 		s.now = s.now.Add(time.Second)
 		s.Tick(s.now)
@@ -521,8 +521,8 @@ func TestALateMessageOfARegionChangesNothing(t *testing.T) {
 	})
 	t.Run("a claim under a count of its own term raises its count", func(t *testing.T) {
 		s := newStaleCoordinator(t)
-		s.gets(Register{Head: s.at(s.c, 2), Shards: 3, Hosted: []Hosted{{Grant: Grant{Shard: 2, Epoch: grant(50).Epoch}}}})
-		s.gets(Stopped{Head: s.at(s.b, 2), Grant: grant(1)})
+		s.gets(Register{Header: s.at(s.c, 2), Shards: 3, Hosted: []Hosted{{Grant: Grant{Shard: 2, Epoch: grant(50).Epoch}}}})
+		s.gets(Stopped{Header: s.at(s.b, 2), Grant: grant(1)})
 		require.Greater(t, s.home().epoch.Count, uint64(50), "no count is granted twice")
 	})
 }
@@ -555,7 +555,7 @@ func TestAHostThatIsDownKeepsItsShardsForTheMargin(t *testing.T) {
 	see(down)
 	s.now = s.now.Add(time.Second)
 	see([]membership.Member{all[0], all[2]})
-	s.gets(GetHomes{Head: s.at(s.c, 2), Shards: []uint32{1}})
+	s.gets(GetHomes{Header: s.at(s.c, 2), Shards: []uint32{1}})
 	require.Equal(t, s.b, s.home().node, "its host has been out for a second")
 	s.now = s.now.Add(1900 * time.Millisecond)
 	s.Tick(s.now)

@@ -72,22 +72,22 @@ func readGrant(r *wire.Reader) Grant {
 	return Grant{Shard: readShard(r), Epoch: readEpoch(r)}
 }
 
-func (h Head) append(b []byte) []byte {
+func (h Header) append(b []byte) []byte {
 	return wire.AppendUvarint(h.Term.Append(appendNode(b, h.From)), h.Seq)
 }
 
-func (h *Head) read(r *wire.Reader) {
-	*h = Head{From: readNode(r), Term: readEpoch(r), Seq: r.Uvarint()}
+func (h *Header) read(r *wire.Reader) {
+	*h = Header{From: readNode(r), Term: readEpoch(r), Seq: r.Uvarint()}
 }
 
-// A message is encoded as its Head, followed by its fields in order. New fields must be added at
+// A message is encoded as its Header, followed by its fields in order. New fields must be added at
 // the end, where older nodes ignore them.
 
-// AppendWire appends Head, Shards, Proxy, Leaving, one list with LingerGroups (encoded as stopping
+// AppendWire appends Header, Shards, Proxy, Leaving, one list with LingerGroups (encoded as stopping
 // shards) and Hosted, and then Draining, Session and Weight. If ByEntity is set, a 1 and the
 // remaining fields follow.
 func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = wire.AppendBool(wire.AppendBool(appendShard(m.Head.append(b), m.Shards), m.Proxy), m.Leaving)
+	b = wire.AppendBool(wire.AppendBool(appendShard(m.Header.append(b), m.Shards), m.Proxy), m.Leaving)
 	b = wire.AppendUvarint(b, uint64(len(m.LingerGroups)+len(m.Hosted)))
 	for _, g := range m.LingerGroups {
 		b = wire.AppendBool(appendGrant(b, g), true)
@@ -122,7 +122,7 @@ func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.Shards, m.Proxy, m.Leaving = readShard(r), r.Bool(), r.Bool()
 	claims := make([]Hosted, r.Count(minHostedBytes))
 	for i := range claims {
@@ -178,15 +178,15 @@ func readOptional(r *wire.Reader) uint64 {
 	return r.Uvarint()
 }
 
-// AppendWire appends Head and Shards.
+// AppendWire appends Header and Shards.
 func (m GetHomes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendShards(m.Head.append(b), m.Shards), nil
+	return appendShards(m.Header.append(b), m.Shards), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *GetHomes) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.Shards = readShards(r)
 	return r.Err()
 }
@@ -231,44 +231,46 @@ func readHomes(r *wire.Reader) []Home {
 	return homes
 }
 
-// AppendWire appends Head and Homes.
+// AppendWire appends Header and Homes.
 func (m Homes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendHomes(m.Head.append(b), m.Homes), nil
+	return appendHomes(m.Header.append(b), m.Homes), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *Homes) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.Homes = readHomes(r)
 	return r.Err()
 }
 
-// AppendWire appends Head and LingerGroups.
+// AppendWire appends Header and LingerGroups.
 func (m LingerGroupsOver) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendHomes(m.Head.append(b), m.LingerGroups), nil
+	return appendHomes(m.Header.append(b), m.LingerGroups), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *LingerGroupsOver) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.LingerGroups = readHomes(r)
 	return r.Err()
 }
 
-// AppendWire appends Head and Grant.
+// AppendWire appends Header and Grant.
 func (m Started) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendGrant(m.Head.append(b), m.Grant), nil
+	return appendGrant(m.Header.append(b), m.Grant), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
-func (m *Started) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
+func (m *Started) DecodeWire(_ codec.Scope, b []byte) error {
+	return decodeGrant(b, &m.Header, &m.Grant)
+}
 
-// AppendWire appends Head and Grant, and then a 1 if Warm is set, a 2 if Unused is set, or a 0 if
+// AppendWire appends Header and Grant, and then a 1 if Warm is set, a 2 if Unused is set, or a 0 if
 // only Lingers is set. If Lingers is set, another 1 follows.
 func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = appendGrant(m.Head.append(b), m.Grant)
+	b = appendGrant(m.Header.append(b), m.Grant)
 	switch {
 	case m.Warm:
 		b = append(b, 1)
@@ -283,7 +285,7 @@ func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Stopped) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.Grant = readGrant(r)
 	outcome := readOptional(r)
 	m.Warm, m.Unused = outcome == 1, outcome == 2
@@ -291,19 +293,19 @@ func (m *Stopped) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends Head and Grant.
+// AppendWire appends Header and Grant.
 func (m Kept) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendGrant(m.Head.append(b), m.Grant), nil
+	return appendGrant(m.Header.append(b), m.Grant), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
-func (m *Kept) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
+func (m *Kept) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Header, &m.Grant) }
 
-// AppendWire appends Head, Grant and Session, followed by the optional Former and LingerGroups. An
+// AppendWire appends Header, Grant and Session, followed by the optional Former and LingerGroups. An
 // optional field is preceded by a 1. If absent, it is encoded as a 0, or omitted at the end of the
 // message.
 func (m HostShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = wire.AppendUvarint(appendGrant(m.Head.append(b), m.Grant), m.Session)
+	b = wire.AppendUvarint(appendGrant(m.Header.append(b), m.Grant), m.Session)
 	if m.Former != (Home{}) {
 		b = m.Former.Epoch.Append(appendNode(wire.AppendUvarint(b, 1), m.Former.Node))
 	} else if len(m.LingerGroups) > 0 {
@@ -318,7 +320,7 @@ func (m HostShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.Grant, m.Session = readGrant(r), readOptional(r)
 	if readOptional(r) == 1 {
 		m.Former = Home{Shard: m.Grant.Shard, Node: readNode(r), Epoch: readEpoch(r)}
@@ -329,106 +331,106 @@ func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends Head, Grant and Must, and a 1 if ByEntity is set.
+// AppendWire appends Header, Grant and Must, and a 1 if ByEntity is set.
 func (m HandOff) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendFlag(wire.AppendBool(appendGrant(m.Head.append(b), m.Grant), m.Must), m.ByEntity), nil
+	return appendFlag(wire.AppendBool(appendGrant(m.Header.append(b), m.Grant), m.Must), m.ByEntity), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *HandOff) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.Grant, m.Must = readGrant(r), r.Bool()
 	m.ByEntity = readOptional(r) == 1
 	return r.Err()
 }
 
-// AppendWire appends Head and HandOff.
+// AppendWire appends Header and HandOff.
 func (m LastSent) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUvarint(m.Head.append(b), m.HandOff), nil
+	return wire.AppendUvarint(m.Header.append(b), m.HandOff), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *LastSent) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.HandOff = r.Uvarint()
 	return r.Err()
 }
 
-func decodeGrant(b []byte, h *Head, g *Grant) error {
+func decodeGrant(b []byte, h *Header, g *Grant) error {
 	r := wire.NewReader(b)
 	h.read(r)
 	*g = readGrant(r)
 	return r.Err()
 }
 
-// AppendWire appends Head, HandOff and Region.
+// AppendWire appends Header, HandOff and Region.
 func (m Held) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendNode(wire.AppendUvarint(m.Head.append(b), m.HandOff), m.Region), nil
+	return appendNode(wire.AppendUvarint(m.Header.append(b), m.HandOff), m.Region), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *Held) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.HandOff, m.Region = r.Uvarint(), readNode(r)
 	return r.Err()
 }
 
-// AppendWire appends Head, ID, Owner and Shards.
+// AppendWire appends Header, ID, Owner and Shards.
 func (m BeginHandOff) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = appendNode(wire.AppendUvarint(m.Head.append(b), m.ID), m.Owner)
+	b = appendNode(wire.AppendUvarint(m.Header.append(b), m.ID), m.Owner)
 	return appendShards(b, m.Shards), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *BeginHandOff) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.ID, m.Owner, m.Shards = r.Uvarint(), readNode(r), readShards(r)
 	return r.Err()
 }
 
-// AppendWire appends Head and Shards.
+// AppendWire appends Header and Shards.
 func (m Refused) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendShard(m.Head.append(b), m.Shards), nil
+	return appendShard(m.Header.append(b), m.Shards), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *Refused) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.Shards = readShard(r)
 	return r.Err()
 }
 
 // AppendWire appends the message header.
-func (m Query) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Head.append(b), nil }
+func (m Query) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Header.append(b), nil }
 
 // DecodeWire reads what AppendWire wrote.
-func (m *Query) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Head) }
+func (m *Query) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Header) }
 
-// AppendWire appends Head, and a 1 if ByEntity is set.
+// AppendWire appends Header, and a 1 if ByEntity is set.
 func (m Registered) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendFlag(m.Head.append(b), m.ByEntity), nil
+	return appendFlag(m.Header.append(b), m.ByEntity), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *Registered) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Head.read(r)
+	m.Header.read(r)
 	m.ByEntity = readOptional(r) == 1
 	return r.Err()
 }
 
 // AppendWire appends the message header.
-func (m Released) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Head.append(b), nil }
+func (m Released) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Header.append(b), nil }
 
 // DecodeWire reads what AppendWire wrote.
-func (m *Released) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Head) }
+func (m *Released) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Header) }
 
-func decodeHead(b []byte, h *Head) error {
+func decodeHead(b []byte, h *Header) error {
 	r := wire.NewReader(b)
 	h.read(r)
 	return r.Err()

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
-func wireHead() Head {
-	return Head{From: Node{Addr: "a:1", UID: 2}, Term: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, Seq: 6}
+func wireHead() Header {
+	return Header{From: Node{Addr: "a:1", UID: 2}, Term: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, Seq: 6}
 }
 
 func wireGrant() Grant { return Grant{Shard: 300, Epoch: actor.Epoch{Cluster: 7, Node: 8, Count: 9}} }
@@ -32,7 +32,7 @@ var golden = []struct {
 	msg   any
 	bytes string
 }{
-	{"troupe.sharding.Register.v1", Register{Head: wireHead(), Shards: 128, Proxy: true, Hosted: []Hosted{{wireGrant(), true}}, Draining: true, Session: 3}, "03613a31000000000000000200000000000000030405068001010001ac0200000000000000070809010103"},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Proxy: true, Hosted: []Hosted{{wireGrant(), true}}, Draining: true, Session: 3}, "03613a31000000000000000200000000000000030405068001010001ac0200000000000000070809010103"},
 	{"troupe.sharding.GetHomes.v1", GetHomes{wireHead(), []uint32{1, 300}}, "03613a310000000000000002000000000000000304050602" + "01ac02"},
 	{"troupe.sharding.Started.v1", Started{wireHead(), wireGrant()}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
 	{"troupe.sharding.Stopped.v1", Stopped{wireHead(), wireGrant(), false, false, false}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
@@ -42,29 +42,29 @@ var golden = []struct {
 	{"troupe.sharding.Kept.v1", Kept{wireHead(), wireGrant()}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
 	{"troupe.sharding.Refused.v1", Refused{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Query.v1", Query{wireHead()}, "03613a3100000000000000020000000000000003040506"},
-	{"troupe.sharding.Registered.v1", Registered{Head: wireHead()}, "03613a3100000000000000020000000000000003040506"},
+	{"troupe.sharding.Registered.v1", Registered{Header: wireHead()}, "03613a3100000000000000020000000000000003040506"},
 	{"troupe.sharding.Released.v1", Released{wireHead()}, "03613a3100000000000000020000000000000003040506"},
 	{"troupe.sharding.Homes.v1", Homes{wireHead(), []Home{{300, Node{Addr: "b:2", UID: 1}, actor.Epoch{Cluster: 7, Node: 8, Count: 9}}}}, "03613a310000000000000002000000000000000304050601ac0203623a32000000000000000100000000000000070809"},
 	{"troupe.sharding.Host.v1", HostShard{wireHead(), wireGrant(), 3, Home{}, nil}, "03613a3100000000000000020000000000000003040506ac020000000000000007080903"},
 	{"troupe.sharding.Host.v1", HostShard{wireHead(), wireGrant(), 3, Home{300, Node{Addr: "b:2", UID: 1}, actor.Epoch{Cluster: 7, Node: 8, Count: 2}}, nil}, "03613a3100000000000000020000000000000003040506ac020000000000000007080903" + "01" + "03623a320000000000000001" + "00000000000000070802"},
 	{"troupe.sharding.BeginHandOff.v1", BeginHandOff{wireHead(), 300, Node{Addr: "b:2", UID: 1}, []uint32{1, 300}}, "03613a3100000000000000020000000000000003040506ac0203623a32000000000000000102" + "01ac02"},
 	{"troupe.sharding.HandOff.v1", HandOff{wireHead(), wireGrant(), true, false}, "03613a3100000000000000020000000000000003040506ac020000000000000007080901"},
-	{"troupe.sharding.HandOff.v1", HandOff{Head: wireHead(), Grant: wireGrant(), ByEntity: true}, headBytes + grantBytes + "00" + "01"},
-	{"troupe.sharding.Registered.v1", Registered{Head: wireHead(), ByEntity: true}, headBytes + "01"},
-	{"troupe.sharding.Stopped.v1", Stopped{Head: wireHead(), Grant: wireGrant(), Lingers: true}, headBytes + grantBytes + "00" + "01"},
-	{"troupe.sharding.Host.v1", HostShard{Head: wireHead(), Grant: wireGrant(), LingerGroups: wireHomes()}, headBytes + grantBytes + "00" + "00" + "01" + homesBytes},
+	{"troupe.sharding.HandOff.v1", HandOff{Header: wireHead(), Grant: wireGrant(), ByEntity: true}, headBytes + grantBytes + "00" + "01"},
+	{"troupe.sharding.Registered.v1", Registered{Header: wireHead(), ByEntity: true}, headBytes + "01"},
+	{"troupe.sharding.Stopped.v1", Stopped{Header: wireHead(), Grant: wireGrant(), Lingers: true}, headBytes + grantBytes + "00" + "01"},
+	{"troupe.sharding.Host.v1", HostShard{Header: wireHead(), Grant: wireGrant(), LingerGroups: wireHomes()}, headBytes + grantBytes + "00" + "00" + "01" + homesBytes},
 	{"troupe.sharding.RemnantsOver.v1", LingerGroupsOver{wireHead(), wireHomes()}, headBytes + homesBytes},
 	{"troupe.sharding.Register.v1", Register{
-		Head: wireHead(), Shards: 128, Hosted: []Hosted{{Grant: wireGrant()}}, ByEntity: true, NeverReady: true, Recovers: true,
+		Header: wireHead(), Shards: 128, Hosted: []Hosted{{Grant: wireGrant()}}, ByEntity: true, NeverReady: true, Recovers: true,
 		LingerGroups: []Grant{wireGrant()}, Awaits: wireHomes(), Loads: []uint32{300}, Entities: 301,
 	}, headBytes + "8001" + "0000" + "02" + grantBytes + "01" + grantBytes + "00" + "000000" + "01010001" + "01" + homesBytes + "01ac02" + "ad02"},
-	{"troupe.sharding.Register.v1", Register{Head: wireHead(), Shards: 128, ByEntity: true, Journal: "j"},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, ByEntity: true, Journal: "j"},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "016a"},
-	{"troupe.sharding.Register.v1", Register{Head: wireHead(), Shards: 128, ByEntity: true, Busy: []uint32{3}},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, ByEntity: true, Busy: []uint32{3}},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "01" + "0103"},
-	{"troupe.sharding.Register.v1", Register{Head: wireHead(), Shards: 128, ByEntity: true, Failover: true},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, ByEntity: true, Failover: true},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "00" + "01"},
-	{"troupe.sharding.Register.v1", Register{Head: wireHead(), Shards: 128, ByEntity: true, Busy: []uint32{3}, Failover: true},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, ByEntity: true, Busy: []uint32{3}, Failover: true},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "01" + "0103" + "01"},
 	{"troupe.sharding.LastSent.v1", LastSent{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Retired.v1", Retired{Node{Addr: "a:1", UID: 2}}, "03613a310000000000000002"},

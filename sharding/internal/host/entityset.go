@@ -102,7 +102,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 			return r.pid.Offer(m.Msg, m.From) // a sender waits before it takes the lock
 		}
 		if m.charge != nil { // it has waited in a buffer
-			return r.pid.Offer(overload.Admitted{Msg: m.Msg}, m.From)
+			return r.pid.Offer(overload.Accepted{Msg: m.Msg}, m.From)
 		}
 		return r.pid.TellFrom(m.Msg, m.From)
 	}
@@ -324,8 +324,8 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	}
 	if room := access.Turn(ctx).Hosted().MailboxCapacity(); room != nil {
 		r.rareFields().room = room
-		room.Admit(true)
-		defer room.Admit(false)
+		room.Allow(true)
+		defer room.Allow(false)
 	}
 	s.buffer.release(r.buffered)
 	s.buffer.stall.Reset()

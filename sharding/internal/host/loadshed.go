@@ -20,7 +20,7 @@ func (b *buffer) admitsStart(m Message) bool {
 	if m.From.IsZero() || !m.isPlain() {
 		return true
 	}
-	return b.gates.AdmitsStart(b.gate, m.Msg, m.From, b, m.ID)
+	return b.gates.AllowsStart(b.gate, m.Msg, m.From, b, m.ID)
 }
 
 // RefOf implements admission.Members.

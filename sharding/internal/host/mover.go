@@ -176,7 +176,7 @@ func (v *mover) serve(r *record) {
 		waiting[i] = v.describe(m)
 	}
 	var admitted, held []Message
-	for i, admits := range service.Admit(waiting) {
+	for i, admits := range service.Select(waiting) {
 		if admits {
 			admitted = append(admitted, r.buffered[i])
 		} else {
@@ -196,8 +196,8 @@ func (r *record) canCancelStop() bool {
 func (r *record) cancelStopWith(b *buffer, messages []Message) {
 	r.stopCancelled = true
 	if r.blocksSenders() { // the senders can no longer wait
-		r.rare.room.Admit(true)
-		defer r.rare.room.Admit(false)
+		r.rare.room.Allow(true)
+		defer r.rare.room.Allow(false)
 	}
 	b.release(messages)
 	for _, m := range messages {

@@ -30,7 +30,7 @@ package move
 //
 // A busy entity alternates between two states. In Checking, new messages are buffered while the
 // marker tests whether the entity is idle. In Working, the entity receives messages again, because
-// its work or stash may depend on them. Service.Admit selects the buffered messages that can be
+// its work or stash may depend on them. Service.Select selects the buffered messages that can be
 // delivered without reordering. The host serialises all calls with the lock of the shard's route.
 //
 // Start reading with input.go, then entity.go.

@@ -33,7 +33,7 @@ func (w *world) start() *process {
 	w.processes = append(w.processes, p)
 	p.every(tickets.BeatEvery, func() { p.step(tickets.Tick{}) })
 	p.every(tickets.Second, p.followClocks)
-	p.look(tickets.Look{})
+	p.look(tickets.GetHorizon{})
 	p.work()
 	p.work()
 	return p
@@ -187,7 +187,7 @@ func (p *process) append(t tickets.Ticket) {
 
 func (p *process) readAgain() {
 	p.later(p.upTo(500*tickets.Millisecond), func() {
-		key := p.await(func(tickets.Effect) { p.look(tickets.Look{}) })
+		key := p.await(func(tickets.Effect) { p.look(tickets.GetHorizon{}) })
 		p.step(tickets.Flush{Key: key})
 	})
 }
@@ -214,7 +214,7 @@ func (p *process) follow(h tickets.Horizon, found cells) {
 		page, err := tickets.Decode(k.time, k.log, found[k].page)
 		require.NoError(p.t, err)
 		if h.IsOrphaned(page) {
-			p.look(tickets.Look{Raise: page.Time})
+			p.look(tickets.GetHorizon{Raise: page.Time})
 			return
 		}
 		for _, t := range page.Tickets {

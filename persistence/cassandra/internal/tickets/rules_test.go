@@ -100,10 +100,10 @@ func TestAPageIsBounded(t *testing.T) {
 
 func TestAHorizonTakesItsTopFromAnEarlierRead(t *testing.T) {
 	var w tickets.Watch
-	require.Equal(t, tickets.ReadRegister{}, w.Step(0, tickets.Look{}))
+	require.Equal(t, tickets.ReadRegister{}, w.Step(0, tickets.GetHorizon{}))
 	require.Equal(t, tickets.ReadRegister{}, w.Step(0, tickets.RegisterRead{Top: 100}))
 	require.EqualValues(t, 100, w.Step(0, tickets.RegisterRead{Top: 200}).(tickets.Seen).Horizon.Time)
-	w.Step(0, tickets.Look{})
+	w.Step(0, tickets.GetHorizon{})
 	w.Step(0, tickets.RegisterRead{Top: 50})
 	require.EqualValues(t, 50, w.Step(0, tickets.RegisterRead{Top: 50}).(tickets.Seen).Horizon.Time, "the journal was restored")
 }
@@ -112,7 +112,7 @@ func TestARowIsRemovedOnlyAfterItsSealIsStored(t *testing.T) {
 	var w tickets.Watch
 	silent := tickets.RegisterRead{Rows: []tickets.Row{{Log: 1, Beat: 5}}}
 	look := func(now tickets.Time) tickets.Effect {
-		w.Step(now, tickets.Look{})
+		w.Step(now, tickets.GetHorizon{})
 		return w.Step(now, silent)
 	}
 	require.IsType(t, tickets.Seen{}, look(tickets.Second))
@@ -126,7 +126,7 @@ func TestARowIsRemovedOnlyAfterItsSealIsStored(t *testing.T) {
 func TestAWatchThatHasPausedHasNotHeardTheLogs(t *testing.T) {
 	var w tickets.Watch
 	unheard := func(now, beat tickets.Time) []tickets.Log {
-		w.Step(now, tickets.Look{})
+		w.Step(now, tickets.GetHorizon{})
 		return w.Step(now, tickets.RegisterRead{Rows: []tickets.Row{{Log: 1, Beat: beat}}}).(tickets.Seen).Horizon.Unheard
 	}
 	require.Len(t, unheard(tickets.Second, 5), 1)

@@ -38,9 +38,9 @@ type (
 	// Leave tells a Writer that all appends have finished and no more will follow. The Writer then
 	// deregisters, so that readers don't wait for it.
 	Leave struct{}
-	// Look asks a Watch how far readers may read. If Raise isn't 0, the Watch first raises the
+	// GetHorizon asks a Watch how far readers may read. If Raise isn't 0, the Watch first raises the
 	// high-water mark ([Horizon.Top]) to that time. The answer is Seen.
-	Look struct{ Raise Time }
+	GetHorizon struct{ Raise Time }
 )
 
 // Answers to requests.
@@ -59,7 +59,7 @@ type (
 	}
 	// Flushed answers Flush.
 	Flushed struct{ Key Key }
-	// Seen answers a [Look] with the limit up to which readers may read, or with an error.
+	// Seen answers a [GetHorizon] with the limit up to which readers may read, or with an error.
 	Seen struct {
 		Horizon Horizon
 		Err     error
@@ -139,7 +139,7 @@ func (Finish) input()       {}
 func (Flush) input()        {}
 func (Tick) input()         {}
 func (Leave) input()        {}
-func (Look) input()         {}
+func (GetHorizon) input()   {}
 func (Published) input()    {}
 func (Written) input()      {}
 func (TopRead) input()      {}

@@ -6,7 +6,7 @@ const (
 	// SealAfter is how long a writer's heartbeats may be absent before a reader stops waiting for
 	// that writer.
 	SealAfter = 5 * Second
-	// pauseMax is the longest gap between two [Look] requests over which a Watch trusts its
+	// pauseMax is the longest gap between two [GetHorizon] requests over which a Watch trusts its
 	// knowledge of which writers are alive. After a longer gap it needs a new heartbeat from each.
 	pauseMax = 2 * Second
 )
@@ -22,14 +22,14 @@ type Horizon struct {
 	Rows []Row
 	// Unheard lists the registered writers from which the Watch has seen no new heartbeat since it
 	// started or was last idle. Such a writer may have died long ago and still hold back the
-	// horizon. A reader that reads only once must therefore repeat its [Look] until the list is
+	// horizon. A reader that reads only once must therefore repeat its [GetHorizon] until the list is
 	// empty, or it would miss all events since that writer died.
 	Unheard []Log
 }
 
 // IsOrphaned reports whether p is later than h.Top although its writer is no longer registered. No
 // heartbeat of that writer will ever make p readable, so the reader must raise Top itself with
-// [Look].
+// [GetHorizon].
 func (h Horizon) IsOrphaned(p Page) bool {
 	return p.Time > h.Top && !slices.ContainsFunc(h.Rows, func(r Row) bool { return r.Log == p.Log })
 }
@@ -47,7 +47,7 @@ const (
 
 // Watch is the state machine that computes how far one process's readers may read (the [Horizon]).
 // It also deregisters writers whose heartbeats have stopped, so that they don't block readers
-// forever. It handles one [Look] at a time. The zero Watch is ready for use.
+// forever. It handles one [GetHorizon] at a time. The zero Watch is ready for use.
 type Watch struct {
 	state   watchState
 	top     Time // high-water mark (Horizon.Top) from the previous read
@@ -68,11 +68,11 @@ type lastHeartbeat struct {
 	unheard bool
 }
 
-// Step processes a [Look] or the result of an operation, and returns the next operation or the
+// Step processes a [GetHorizon] or the result of an operation, and returns the next operation or the
 // final [Seen]. now is the reading of the local clock.
 func (w *Watch) Step(now Time, in Input) Effect {
 	switch in := in.(type) {
-	case Look:
+	case GetHorizon:
 		if now-w.seenAt > pauseMax {
 			w.seenAt = 0
 		}

@@ -34,7 +34,7 @@ func SourceOf(uid uint64) Source { return Source(1 + uid%SourceMax) }
 // MayEqual reports whether messages from s and from other may have the same sender.
 func (s Source) MayEqual(other Source) bool { return s == other || s == 0 || other == 0 }
 
-// Request describes a buffered message for [Service.Admit].
+// Request describes a buffered message for [Service.Select].
 type Request struct {
 	Source Source
 	// Needs is the lowest level of Service at which the message is delivered.
@@ -44,11 +44,11 @@ type Request struct {
 	Outside bool
 }
 
-// Admit reports, for each message in waiting, whether it is delivered to the entity now. It
+// Select reports, for each message in waiting, whether it is delivered to the entity now. It
 // preserves each sender's order in two ways. An ask that needs only [ServeDependents] is delivered
 // together with all earlier messages that may have the same sender. A read-only request instead
 // stays buffered if such an earlier message does.
-func (s Service) Admit(waiting []Request) []bool {
+func (s Service) Select(waiting []Request) []bool {
 	admitted := make([]bool, len(waiting))
 	if s == ServeNone {
 		return admitted
