@@ -162,11 +162,13 @@ func (s *workersStop) finish(pool actor.PID) error {
 	})
 }
 
-// emptyMailboxes waits for the jobs in the workers' mailboxes, which can't be sent to other nodes.
-// It uses the time that is left until workOff's deadline; workOff may have returned early so that
-// keyed jobs are routed elsewhere sooner. The result is the time since the beginning of the stop at
-// which the backlog last shrank, or 0 if it never did. A backlog that doesn't shrink, as when
-// workers send themselves jobs, doesn't extend the stop.
+// emptyMailboxes waits for the workers to handle the jobs in their mailboxes, which can't be sent
+// to other nodes. It may wait until the deadline of the pool's first shutdown task, workOff, which
+// can return early so that jobs with a key are routed elsewhere sooner. It gives up if the backlog
+// stops shrinking, as when workers send themselves jobs.
+//
+// shrankAt is the time at which the backlog last shrank, measured from the beginning of the stop,
+// or 0 if it never did.
 func (s *workersStop) emptyMailboxes() (shrankAt time.Duration) {
 	began, smallest := s.elapsed(), s.pool.Backlog().LongestWaiting()
 	for smallest > 1 && !s.isOutOfCluster() {

@@ -30,7 +30,9 @@ const tempStripeShift = 32
 // unpredictable. A random number is used only if its slot is free, so the table has no collisions
 // and a lookup reads a single slot.
 type temps struct {
-	seed    uint64 // seed for the stripes' random number generators
+	// seed initialises the generators of the random numbers by which other nodes address asks and
+	// other temporary refs.
+	seed    uint64
 	stripes []tempStripe
 }
 
@@ -42,9 +44,11 @@ func newTemps(stripes int, seed uint64) temps {
 type tempStripe struct {
 	mu      sync.Mutex
 	numbers *rand.ChaCha8 // generator of ref numbers; created on first use
-	slots   []temp        // refs by number modulo the length, a power of two
-	count   int
-	_       cacheLine
+	// slots is a hash table that holds the temporary ref with the number n at the index n %
+	// len(slots). Its length is a power of two.
+	slots []temp
+	count int
+	_     cacheLine
 }
 
 // tempOver is stored as the number of a ref that was released before it was assigned a number. A

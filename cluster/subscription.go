@@ -34,8 +34,9 @@ func (b subscribeOptions) of(v membership.View) []membership.Event {
 	return []membership.Event{membership.Snapshot{View: v}}
 }
 
-// eventQueue is the queue of events between the daemon and one reader of [Cluster.Events].
-// Cluster.eventsMu guards it.
+// eventQueue holds the membership events that one reader of [Cluster.Events] hasn't read yet. The
+// daemon, the actor that runs the membership protocol, adds them. Cluster.eventsMu guards the
+// queue.
 type eventQueue struct {
 	from  subscribeOptions
 	queue []membership.Event

@@ -17,7 +17,10 @@ type keyPath struct {
 	path  string // dotted configuration key, such as "cluster.seeds"
 	steps []step
 	typ   reflect.Type
-	field field // the key's struct field; zero if the key names a form
+	// field is the struct field that the configuration key sets. It is zero if the key instead
+	// selects one of several alternative ways to write a value, such as an implementation of an
+	// interface.
+	field field
 }
 
 // settings returns all configuration keys below the type t, recursively and in the order of

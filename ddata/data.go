@@ -83,7 +83,9 @@ func (d *Data) Keys(prefix string) []string {
 	return d.core.Keys(prefix)
 }
 
-// driver classifies a caller that uses level l, for [batching].
+// driver returns whether a caller with the consistency level l works locally (byLocalCaller) or
+// waits for other nodes (byQuorumCaller). [batching] uses the result to decide when to send
+// buffered messages.
 func (l Level) driver() driver {
 	if core.Level(l).Local() {
 		return byLocalCaller

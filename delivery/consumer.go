@@ -125,9 +125,11 @@ type consumer struct {
 	typ        messageType
 	retryEvery time.Duration
 	wrap       wrapFunc
-	entity     bool // whether the parent is an entity that the producer invited
-	pid        actor.PID
-	parent     actor.PID
+	// entity is set if the consumer's parent actor is a sharded entity, which the producer has
+	// asked to start consuming because there are messages for it.
+	entity bool
+	pid    actor.PID
+	parent actor.PID
 
 	mu        sync.Mutex // guards the fields below
 	core      *core.Consumer

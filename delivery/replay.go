@@ -17,14 +17,15 @@ func producerKey(durableID string, incarnation uint64) string {
 	return fmt.Sprintf("producer %x", incarnation)
 }
 
-// invitationKey identifies the invitations of one entity for package crashloop.
+// invitationKey returns the key under which package crashloop tracks a producer's invitations to
+// one entity. An invitation asks the entity to start consuming, because there are messages for it.
 func invitationKey(producer, flow uint64) string {
 	return fmt.Sprintf("invitation %d of producer %x", flow, producer)
 }
 
-// sharedItem identifies the message id for package crashloop when work pulling is used. Each
-// message has its own crashloop source, because a range of IDs within one source would also blame
-// the messages of other consumers.
+// sharedItem describes the message id to package crashloop when several consumers pull work from
+// one producer. Each message has its own Item.Source. With a common Source, a crash would delay a
+// whole range of IDs, including messages that other consumers were handling.
 func sharedItem(producerKey string, id uint64) crashloop.Item {
 	at := crashloop.Position{Minor: id}
 	return crashloop.Item{Source: fmt.Sprint(producerKey, " message ", id), First: at, Last: at}

@@ -47,7 +47,9 @@ type window struct {
 	ring
 	decoded int64 // sequence number of the next record to decode
 	newest  relay.Position
-	begun   bool // at least one record has been added, so newest is valid
+	// begun is set once a record has been added. Only then is the field newest, the highest
+	// position seen, valid.
+	begun bool
 
 	lanes   map[string]*lane
 	ready   []*lane // per-entity queues that are ready to send a batch
@@ -281,7 +283,9 @@ func (w *window) restart() {
 // trimmed summarises the finished records that were removed from a partition's window.
 type trimmed struct {
 	records, bytes int
-	last           relay.Position // highest position among the removed records
+	// last is the highest position in the partition among the records that were removed from the
+	// feed's buffer.
+	last relay.Position
 }
 
 // trim removes the finished records at the front of the window, and returns a summary of them.

@@ -53,9 +53,10 @@ func (r *recovery) reset(deletion uint64) {
 	r.omissions, r.lost, r.original = omissions{}, nil, nil
 }
 
-// completeErasure erases the data that an unfinished [Effects.Delete] has left behind. It also
-// consults the [retention.Ledger], which lists unfinished erasures that a recovery can't see
-// because of later writes by Troupe 0.3.
+// completeErasure erases the events and snapshots that an unfinished [Effects.Delete] has left
+// behind. A recovery normally notices an unfinished deletion itself, but can miss it if a node that
+// runs Troupe 0.3 has written to the entity since. So completeErasure also looks the entity up in
+// the stored list of postponed erasures, the [retention.Ledger].
 func (r *recovery) completeErasure() error {
 	if gate, err := retention.Of(r.store.sys); err == nil {
 		r.erase = max(r.erase, gate.PendingErasure(r.store.cfg.ID))

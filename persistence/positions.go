@@ -171,7 +171,9 @@ func (f *feedPositions) apply(p positions) {
 	}
 }
 
-// applyDeletion replaces the positions in memory by all, the positions that a deletion has stored.
+// applyDeletion is called after the entity has stored the event that deletes its data. It replaces
+// the feed positions in memory with all, the positions that survive the deletion so that
+// redeliveries are still recognised.
 func (f *feedPositions) applyDeletion(all positions) { f.known = all }
 
 // appendRecord adds the positions to the records of a snapshot.

@@ -13,9 +13,11 @@ import (
 
 // peer is another node whose replicated registrations (chunks) this node has received.
 type peer struct {
-	node   directory.Node
-	zone   string
-	chunks map[string][]string // last read elements of each of the node's chunks, by name
+	node directory.Node
+	zone string
+	// chunks maps the name of each replicated set in which the peer publishes registrations to the
+	// elements that this node last read from that set.
+	chunks map[string][]string
 	// counts holds a reference count for each of the node's registrations: one for each chunk that
 	// contains it, and one if it is pinned. When a registration moves between chunks, the removal
 	// and the addition can arrive in either order.

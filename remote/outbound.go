@@ -40,7 +40,9 @@ type outbound struct {
 	conn   transport.Conn
 	cancel func()
 	ended  bool
-	greet  []byte // hello, proof or final ping to write before any queued frames
+	// greet holds a frame to write before any queued frames: a handshake frame, or the last ping
+	// before the connection is closed.
+	greet []byte
 
 	pongs uint64
 	// lastPong is the ordinal of the pong that will answer the final ping on this connection. It is

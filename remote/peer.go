@@ -53,13 +53,17 @@ type peer struct {
 	// announcer logs and publishes events about the peer. This field and those below it are only
 	// used within run, and need no lock.
 	announcer
-	assoc      *assoc.Association
-	remembered bool                // set while this peer is registered in peers.kept
-	streams    []*outbound         // current outbound connections, indexed by proto.LaneID
-	live       []*outbound         // outbound connections whose closing hasn't been handled yet
-	rotating   [proto.LaneMax]bool // for each lane, whether its connection is being rotated
-	timer      actor.Timer
-	timerAt    time.Time
+	assoc *assoc.Association
+	// remembered is set while the table of peers in use (peers.kept) refers to this peer, which
+	// keeps it from being garbage collected.
+	remembered bool
+	streams    []*outbound // current outbound connections, indexed by proto.LaneID
+	live       []*outbound // outbound connections whose closing hasn't been handled yet
+	// rotating indicates, for each lane, whether its working connection is being replaced by a new
+	// one, as happens periodically with Config.RotateEvery.
+	rotating [proto.LaneMax]bool
+	timer    actor.Timer
+	timerAt  time.Time
 	// stopsArrived opens when the peer has acknowledged all stop messages that were delayed by flow
 	// control. It is nil unless a Flush waits for that.
 	stopsArrived *actor.Latch

@@ -38,7 +38,9 @@ type routingRef struct {
 	random   *rand.Rand
 	queue    *queue    // queue that a pool's routees share; nil if they share none
 	reporter *reporter // sender of load reports; set only in a troupe.Workers pool
-	hosts    *hosts    // the pools' reports; set only in a troupe.Workers group
+	// hosts holds the latest health and load reports from the nodes' worker pools. It is set only
+	// in the group router of troupe.Workers.
+	hosts *hosts
 	// dispatcher holds jobs back until a pool has a free worker. It is set only in a troupe.Workers
 	// group with the default logic.
 	dispatcher *dispatcher

@@ -147,10 +147,11 @@ func (e *entity) limit(step string, attempt int, timeout time.Duration, cancel c
 	return func() { timer.Stop(); returned.Open() }
 }
 
-// interrupt handles a cancellation or deadline while the saga's last step is running and has no
-// compensation. It cancels the attempt's context and returns true; in any other situation it does
-// nothing and returns false. cause is stored only if the attempt then fails, because storing it
-// would prevent the saga from completing.
+// interrupt handles a cancellation or an expired deadline, given as cause, while the saga's last
+// step is running and has no compensation. It cancels the attempt's context and returns true; in
+// any other situation it does nothing and returns false. The step may still succeed, so cause is
+// written to the journal only if the attempt fails. Writing it at once would prevent the saga from
+// completing.
 func (e *entity) interrupt(cause error) bool {
 	if e.attempt == nil || !e.atLastIrreversible() {
 		return false

@@ -197,9 +197,9 @@ func (k *keeper) halt(ctx *actor.Context) {
 	}
 }
 
-// hasReported reports whether member n has given the answer that the current phase needs: it has
-// confirmed the keeper's revision, or doesn't run the daemon. While the keeper is discovering, any
-// answer counts.
+// hasReported reports whether member n has confirmed the latest change to the daemon's number of
+// workers, or has answered that it doesn't run the daemon. While k is still asking the hosts for
+// the current number of workers, any answer counts.
 func (k *keeper) hasReported(n membership.Node) bool {
 	s, ok := k.reports[n]
 	return ok && (s == nil || k.phase == discovering || s.Revision >= k.scale.Revision)
@@ -238,8 +238,9 @@ func (k *keeper) poll(ctx *actor.Context) {
 	}
 }
 
-// polled handles the result of polling member n. s is the member's scale, or nil if it doesn't run
-// the daemon. answered is false if the poll failed.
+// polled handles the result of asking member n for the daemon's number of workers. s holds the
+// number and the revision that n knows, or is nil if n doesn't run the daemon. answered is false if
+// the request failed.
 func (k *keeper) polled(ctx *actor.Context, n membership.Node, s *scale, answered bool) {
 	delete(k.polling, n)
 	if !answered {

@@ -68,8 +68,9 @@ func (r *Resolver) decideEnded(v membership.View, ended []membership.Node) Decis
 	return d
 }
 
-// answerEnded handles the outcome of a lease request made by [Resolver.StepEnded]. If the lease was
-// granted and the decision still holds in v, it downs the members with proof of death.
+// answerEnded handles the outcome of the lease request that [Resolver.StepEnded] made in order to
+// down members for which there is proof of death. It returns the decision to down them if the lease
+// was granted, and the strategy still reaches that decision in the view v.
 func (r *Resolver) answerEnded(v membership.View, answer LeaseAnswer) Decision {
 	ended := r.lease.ended
 	r.lease.phase, r.lease.ended = leaseNone, nil

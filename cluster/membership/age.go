@@ -22,8 +22,9 @@ func (c *Core) age() time.Duration {
 }
 
 // isYounger reports whether this cluster was formed after another cluster, given the other's
-// creation stamp and age. If the ages are close or unknown, the stamps decide. The thresholds that
-// the two clusters apply overlap, so that at least one of them concludes that it is the younger.
+// creation stamp and age. If the ages are close or unknown, the stamps decide. The cluster with the
+// later stamp uses a wider tolerance for "close", so that when both clusters run this comparison,
+// at least one concludes that it is the younger.
 func (c *Core) isYounger(created int64, age time.Duration) bool {
 	laterStamp := c.state.Created > created
 	switch own := c.age(); {

@@ -139,9 +139,9 @@ func (v View) competingNodes(m Member) (out []Member, taken bool) {
 	return out, taken
 }
 
-// promisedByLiveMember reports whether a member that is still active reserved the contested
-// up-number for a node in others, apart from o. If so, no leader can have assigned that number to
-// o.
+// promisedByLiveMember examines others, a list of nodes for which the same up-number was reserved.
+// It reports whether the reservation for any of them except o was made by a member that is still
+// active. If so, no leader can have assigned that number to o.
 func (v View) promisedByLiveMember(others []Member, o Member) bool {
 	for _, r := range others {
 		if r.Node == o.Node {

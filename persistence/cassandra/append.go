@@ -147,8 +147,9 @@ func (a *appending) acquirePermits(ctx context.Context) (release func(), err err
 	}, nil
 }
 
-// announce stores the tickets that assign the events' offsets, unless Import has already done so.
-// The caller must call finish after the write.
+// announce stores the append's tickets: records that fix the offsets of the events before the
+// events are written. It does nothing if Import has already stored them. The caller must call
+// finish after the write.
 func (a *appending) announce(ctx context.Context) (finish func(), err error) {
 	if a.granted != nil {
 		return func() {}, nil

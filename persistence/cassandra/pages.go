@@ -114,7 +114,8 @@ func (t *pages) last(ctx context.Context, upTo tickets.Time) (end persistence.Of
 	return end, last, err
 }
 
-// ticketAt returns the ticket of the event at an offset, or the zero Ticket if there is none.
+// ticketAt returns the ticket (the record that announces an append) that covers the event at the
+// offset at, or the zero Ticket if there is none.
 func (t *pages) ticketAt(ctx context.Context, at persistence.Offset) (tickets.Ticket, error) {
 	when, log := tickets.PageOf(at)
 	found, err := t.query(ctx, cql.New(readPageCQL, int64(bucketOf(when, log)), int64(when), int32(log)))

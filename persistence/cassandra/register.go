@@ -39,8 +39,9 @@ func (s *Store) execute(ctx context.Context, op tickets.Operation) tickets.Input
 	return s.register.execute(ctx, op)
 }
 
-// readTop returns the high-water mark of the times that writers have published. It first verifies
-// that this process may still write, and fails otherwise.
+// readTop returns the high-water mark of the timestamps that the journal's writers have published
+// in the table of active writers. A writer that registers must use only later timestamps. readTop
+// first verifies that this process may still write, and fails otherwise.
 func (s *Store) readTop(ctx context.Context) (tickets.Time, error) {
 	if err := s.journal.verify(ctx); err != nil {
 		return 0, err
@@ -57,11 +58,14 @@ type register struct {
 	clock  func() tickets.Time
 	sealed atomic.Uint64 // number of times this process gave up on a silent writer
 
-	begun      atomic.Uint64       // number of refreshes of the read limit started so far
+	// begun counts the queries started so far to find out how far readers may read the journal.
+	begun      atomic.Uint64
 	refreshing *semaphore.Weighted // cancellable lock that guards watch, latest and number
 	watch      tickets.Watch
 	latest     tickets.Horizon
-	number     uint64 // serial number of the refresh that produced the field latest
+	// number is the serial number of the query that produced latest, the cached limit up to which
+	// readers may read the journal.
+	number uint64
 }
 
 func newRegister(db *cql.Session, clock func() tickets.Time) *register {

@@ -40,9 +40,11 @@ type poolArbiter interface {
 // between two uses.
 type connPool struct {
 	*pgxpool.Pool
-	group    poolArbiter
-	purpose  priority
-	borrowed bool // the user supplied the pool, so it lacks the store's hooks
+	group   poolArbiter
+	purpose priority
+	// borrowed is set if the user supplied the pool. It then lacks the pgx callbacks, such as
+	// BeforeConnect, that the store installs in its own pools.
+	borrowed bool
 	// uncapped is the pool's configuration without the hooks that limit its size, for opening
 	// separate connections. It is nil for a user-supplied pool.
 	uncapped *pgxpool.Config

@@ -25,10 +25,14 @@ type writer struct {
 
 	committed *notify.List
 	queue     *groupcommit.Queue[*write]
-	collected []*request    // reusable slice for the batch collected from the queue
-	postponed []postponed   // requests to retry because their persistence ids were busy
-	reused    call          // reusable parameter buffers for fast-path appends
-	scratch   scratchBuffer // reusable network buffer for fast-path appends
+	collected []*request  // reusable slice for the batch collected from the queue
+	postponed []postponed // requests to retry because their persistence ids were busy
+	// reused holds reusable parameter buffers for appendSQL, the statement that appends events in a
+	// single round trip.
+	reused call
+	// scratch is a reusable network buffer for appendSQL, the statement that appends events in a
+	// single round trip.
+	scratch scratchBuffer
 
 	cache headCache   // heads of the ids that the writer can append to without a read
 	rowID pgtype.UUID // id of the writer's row in the writer table; null if it has none

@@ -53,8 +53,12 @@ type peer struct {
 	notifies bool
 	asked    bool // whether a pull sent to the peer is still unanswered
 	caughtUp bool // whether this replica has caught up with the peer at least once
-	reported bool // whether the peer's divergence has been logged
-	hasRead  bool // whether the field read is valid; if not, Log.Read is used
+	// reported is set once this replica has logged that the peer used one number for two different
+	// events.
+	reported bool
+	// hasRead is set if the field read holds the position up to which the peer's journal has been
+	// received. Otherwise the stored position in Log.Read is used.
+	hasRead bool
 }
 
 // settled reports whether pulling from the peer is unnecessary, because it has the same events as l

@@ -61,11 +61,13 @@ type replica[S, C, E any] struct {
 	cfg   Config[S, C]
 	peers map[string]*peer
 
-	writer   uint64 // unique id of this incarnation; see Entry.Writer
-	wrote    bool   // whether this incarnation has stored an event of its own
-	made     uint64 // highest count of this replica's events that any peer has reported
-	stashed  bool   // whether commands are stashed until the replica has caught up
-	diverged error  // error for refusing new events once the replica has diverged, or nil
+	writer  uint64 // unique id of this incarnation; see Entry.Writer
+	wrote   bool   // whether this incarnation has stored an event of its own
+	made    uint64 // highest count of this replica's events that any peer has reported
+	stashed bool   // whether commands are stashed until the replica has caught up
+	// diverged is the error with which new events are refused once this replica is found to have
+	// used one number for two different events. Until then it is nil.
+	diverged error
 }
 
 type starts struct{ atomic.Uint64 }

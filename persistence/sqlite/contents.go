@@ -32,7 +32,8 @@ func isBookkeeping(table string) bool {
 	return table == labelTable || table == ownersTable || strings.HasPrefix(table, "sqlite_")
 }
 
-// contents is the result of inspecting a [companion] file. The zero value describes a missing file.
+// contents is the result of inspecting a [companion] file, one of the additional databases next to
+// a journal. The zero value describes a missing file.
 type contents struct {
 	exists bool
 	blank  bool // the file exists and has size 0
@@ -118,8 +119,8 @@ func checkLog(path string, cfg Config) error {
 	return nil
 }
 
-// inspect examines the companion file c without changing it. id is the id of the journal that the
-// file should belong to.
+// inspect examines c, one of the additional database files next to the journal, without changing
+// it. id is the id of the journal that the file should belong to.
 func (j journalFile) inspect(c companion, id string) (f contents, err error) {
 	path := j.path + c.suffix
 	defer func() {
@@ -194,7 +195,8 @@ func readContents(tx *sql.Tx, c companion, id string) (contents, error) {
 	return f, err
 }
 
-// hasSchema reports whether a file has a table or a view besides the label and SQLite's own tables.
+// hasSchema reports whether a database has a table or a view other than SQLite's own tables and
+// troupe_journal, which only holds the journal's id.
 func hasSchema(q querier) (found bool, err error) {
 	const query = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name <> '" + labelTable + "' AND name NOT GLOB 'sqlite_*')"
 	err = q.QueryRowContext(context.Background(), query).Scan(&found)

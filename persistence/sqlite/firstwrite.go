@@ -40,12 +40,17 @@ type firstWrite struct {
 	driver.Connector
 	journal journalFile
 	file    companion
-	id      string      // id of the journal that the file belongs to
-	info    fs.FileInfo // identity of the companion file that was validated at opening
+	id      string // id of the journal that the file belongs to
+	// info identifies the database file that was validated at opening, so that a replacement of
+	// that file can be detected.
+	info fs.FileInfo
 
-	labelled atomic.Bool // the companion file contains the journal's id
+	// labelled is set if the watched database file stores the id of the journal that it belongs to.
+	labelled atomic.Bool
 	hasData  atomic.Bool
-	expected atomic.Bool // the journal has recorded that the companion file has data
+	// expected is set once the journal has recorded that the watched file, a separate database next
+	// to the journal, has data.
+	expected atomic.Bool
 	// noted is true once the journal has recorded that the companion file contains both data and
 	// the journal's id. Nothing remains to be watched then.
 	noted atomic.Bool
@@ -61,8 +66,10 @@ type firstWrite struct {
 	closing chan struct{} // closed by Close, to stop the background worker's retries
 	worker  sync.WaitGroup
 
-	mu      sync.Mutex
-	due     bool // the background worker should update the journal's record
+	mu sync.Mutex
+	// due is set if the background worker should record in the journal that the watched database
+	// file has data.
+	due     bool
 	running bool // the background worker's goroutine is running
 	closed  bool // Close was called, so a late commit must not start a worker
 }
@@ -98,9 +105,10 @@ func storesData(change modernc.SQLitePreUpdateData) bool {
 	return err != nil || row[1] != zero || row[2] != zero || row[3] != zero
 }
 
-// committing runs before each commit to the companion file. stores is true if the transaction
-// stored data; the first time, committing records that in the journal. A failure to do so doesn't
-// abort the commit, because the data itself is safe.
+// committing runs before each commit to the companion file, a separate database next to the
+// journal. stores is true if the transaction stored data; the first time, committing records in the
+// journal that the file has data. A failure to do so doesn't abort the commit, because the data
+// itself is safe.
 func (w *firstWrite) committing(stores bool) {
 	if stores && !w.hasData.Swap(true) {
 		_ = w.note(w.journal.waitingAtMost(maxNoteWait)) // the worker tries again
@@ -109,9 +117,9 @@ func (w *firstWrite) committing(stores bool) {
 	w.noteLater()
 }
 
-// labelWhileIdle writes the journal's id to the companion file, if a commit has made that
-// necessary. The idleGate calls it while no connection is in use. After a failure, a later use of
-// the pool tries again, and so does Close.
+// labelWhileIdle writes the journal's id to the companion file (a separate database next to the
+// journal), if a commit has made that necessary. The idleGate calls it while no connection is in
+// use. After a failure, a later use of the pool tries again, and so does Close.
 func (w *firstWrite) labelWhileIdle() {
 	if !w.labelDue.Load() || time.Now().Before(w.labelFrom) {
 		return
@@ -129,8 +137,8 @@ func (j journalFile) waitingAtMost(limit time.Duration) journalFile {
 	return j
 }
 
-// noteLater schedules a background update of the journal's record of the companion file, if that
-// record is out of date.
+// noteLater asks the background worker to record in the journal that the companion file (a separate
+// database next to the journal) has data. It does nothing if that record is up to date.
 func (w *firstWrite) noteLater() {
 	if !w.isBehind() {
 		return
@@ -144,8 +152,8 @@ func (w *firstWrite) noteLater() {
 	}
 }
 
-// work is the background worker. It updates the journal's record, retrying after errors, and exits
-// when no update is pending or the pool is closed.
+// work is the background worker that records in the journal that the watched database file has
+// data. It retries after errors, and exits when no update is pending or the pool is closed.
 func (w *firstWrite) work() {
 	for w.takeDue() {
 		for w.catchUp() != nil {
@@ -158,8 +166,9 @@ func (w *firstWrite) work() {
 	}
 }
 
-// takeDue consumes the pending request for an update. If there is none, or the pool is closed, it
-// marks the worker as stopped and returns false.
+// takeDue reports whether the background worker has been asked to update the journal's record of
+// the watched database file, and clears that request. If there is no request, or the pool is
+// closed, it marks the worker as stopped and returns false.
 func (w *firstWrite) takeDue() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -167,9 +176,9 @@ func (w *firstWrite) takeDue() bool {
 	return w.running
 }
 
-// writeLabel stores the journal's id in the companion file if it is missing, waiting up to
-// journal's BusyTimeout for the lock. If inUse is true, an application's file without tables is
-// left empty; see [label].
+// writeLabel stores the journal's id in the companion file (a separate database next to the
+// journal), unless it is already there. It waits up to journal's BusyTimeout for the lock. If inUse
+// is true, an application's file without tables is left empty; see [label].
 func (w *firstWrite) writeLabel(journal journalFile, inUse bool) error {
 	if w.labelled.Load() || !w.isInPlace() {
 		return nil
@@ -187,13 +196,16 @@ func (w *firstWrite) writeLabel(journal journalFile, inUse bool) error {
 	return nil
 }
 
-// isBehind reports whether the journal has yet to record that the companion file has data, or that
-// the file with that data has since been labelled with the journal's id.
+// isBehind reports whether the journal's record of the companion file (a separate database next to
+// the journal) is out of date. That is so if the file has data, and the journal has yet to record
+// either that fact, or that the journal's id has since been written to the file.
 func (w *firstWrite) isBehind() bool {
 	return w.hasData.Load() && !w.noted.Load() && (w.labelled.Load() || !w.expected.Load())
 }
 
-// catchUp updates the journal's record of the companion file if it is out of date.
+// catchUp records in the journal that the companion file (a separate database next to the journal)
+// has data. It does nothing if that record is up to date, or if the file has been replaced or
+// removed.
 func (w *firstWrite) catchUp() error {
 	if !w.isBehind() || !w.isInPlace() {
 		return nil
@@ -201,8 +213,8 @@ func (w *firstWrite) catchUp() error {
 	return w.note(w.journal)
 }
 
-// note records in the journal that the companion file has data, and whether the file is labelled
-// with the journal's id.
+// note records in the journal that the companion file (a separate database next to the journal) has
+// data, and whether that file stores the journal's id.
 func (w *firstWrite) note(journal journalFile) error {
 	labelled := w.labelled.Load()
 	err := journal.updateRecord(func(r *record) error {
@@ -225,9 +237,10 @@ func (w *firstWrite) note(journal journalFile) error {
 	return nil
 }
 
-// Close is called when the pool is closed. It stops the worker, and brings the journal's record and
-// the file's troupe_journal table up to date, even if the application has dropped that table. It
-// ignores errors, because the next start repeats the work.
+// Close is called when the connection pool of the watched database file is closed. It stops the
+// background worker, and records in the journal that the file has data, if it does. It also stores
+// the journal's id in the file's table troupe_journal, even if the application has dropped that
+// table. It ignores errors, because the next start repeats the work.
 func (w *firstWrite) Close() error {
 	w.mu.Lock()
 	w.closed = true
@@ -260,8 +273,8 @@ func (w *firstWrite) mergeLog() {
 	_ = db.Close()       // after a failure, the next start merges the log
 }
 
-// isInPlace reports whether the companion's path still refers to the file that was validated at
-// opening. A replacement is left for the next start to validate.
+// isInPlace reports whether the path of the watched database still refers to the file that was
+// validated at opening. A replacement is left for the next start to validate.
 func (w *firstWrite) isInPlace() bool {
 	now, err := os.Stat(w.journal.path + w.file.suffix)
 	return err == nil && os.SameFile(now, w.info)

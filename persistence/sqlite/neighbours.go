@@ -20,10 +20,10 @@ type neighbour struct {
 	recorded []secondary
 }
 
-// unregisteredNeighbours returns the paths of journals in j's directory that a backup might miss,
-// because no service there accounts for them. A service accounts for its main journal, those
-// registered with IncludeInBackups, and copies of either. recorded lists j's registered journals.
-// The result is nil unless j is a service's main journal.
+// unregisteredNeighbours returns the paths of the journals in j's directory that a backup might
+// miss. These are all journals there except the services' main journals, the journals registered
+// with IncludeInBackups, and copies of either. recorded lists the journals that are registered with
+// j. The result is nil unless j is a service's main journal.
 func (j journalFile) unregisteredNeighbours(ctx context.Context, recorded []secondary) (paths []string) {
 	if !isMainJournal(j.path) {
 		return nil

@@ -105,9 +105,9 @@ func retryWhileBusy(limit time.Duration, keepOn func() bool, f func() error) err
 	}
 }
 
-// prepare enables the write-ahead log, applies all migrations except contract migrations, and
-// checks or sets the file's owner. It returns the journal's metadata. Several processes may call it
-// at the same time.
+// prepare enables the write-ahead log, migrates the schema, and checks or sets the file's owner. It
+// skips the contract migrations, which remove parts of the schema that earlier releases need. It
+// returns the journal's metadata. Several processes may call it at the same time.
 func prepare(ctx context.Context, db *sql.DB, cfg Config, m migrator) (s metadata, err error) {
 	var mode string
 	err = retryWhileBusy(cfg.busyTimeout(), nil, func() error {

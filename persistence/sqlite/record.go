@@ -12,8 +12,10 @@ import (
 // suffix. There are two: ".tables.db" for the application, and ".runtime.db" for reminders and
 // projection offsets.
 type companion struct {
-	suffix  string
-	bit     int64 // the file's flag in the bit sets record.stored and record.expected
+	suffix string
+	// bit represents this database file in record.stored and record.expected, the bit sets in which
+	// a journal notes which of the files next to it have data.
+	bit     int64
 	content string
 }
 
@@ -56,15 +58,17 @@ type record struct {
 	expected int64
 }
 
-// needs reports whether the companion file c may hold data, so that its absence is an error.
+// needs reports whether c, one of the additional database files next to the journal, may hold data,
+// so that its absence is an error.
 func (r record) needs(c companion) bool { return (r.stored|r.expected)&c.bit != 0 }
 
 // errNoRecord is returned for a journal that has no layout table, because Open hasn't migrated it
 // yet.
 var errNoRecord = errors.New("the journal has no table layout")
 
-// readRecord reads the journal's record of its companion files. For a journal without a layout
-// table, it returns errNoRecord together with the fields that earlier releases stored.
+// readRecord reads the information that a journal stores about the additional database files next
+// to it. For a journal without the table "layout", it returns errNoRecord together with the fields
+// that earlier releases stored.
 func readRecord(ctx context.Context, q querier) (record, error) {
 	r := record{layout: layoutOld}
 	tables, err := texts(q, "SELECT name FROM sqlite_schema WHERE type = 'table'")
@@ -95,8 +99,8 @@ func (r record) write(ctx context.Context, tx *sql.Tx) error {
 	return err
 }
 
-// updateRecord reads the journal's record of its companion files, lets change modify it, and stores
-// the result, all under the journal's write lock.
+// updateRecord reads the information that the journal stores about the additional database files
+// next to it, lets change modify it, and stores the result, all under the journal's write lock.
 func (j journalFile) updateRecord(change func(r *record) error) (err error) {
 	db, err := j.openPool()
 	if err != nil {

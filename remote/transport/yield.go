@@ -14,8 +14,10 @@ const (
 // slow yield. Yields are slow when other work keeps the processors busy, and outgoing messages that
 // wait for the reader are delayed just as long.
 type yieldSkip struct {
-	left int // yields yet to be skipped
-	slow int // slow yields in a row
+	// left is the number of further times that the reading goroutine will skip yielding the
+	// processor.
+	left int
+	slow int // slow counts the consecutive times that yielding the processor took too long.
 }
 
 func (s *yieldSkip) skip() bool {

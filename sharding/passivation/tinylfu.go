@@ -48,7 +48,9 @@ type tinyLFU struct {
 
 	share, step float64
 	uses, hits  int
-	before      float64 // hit rate at the previous adjustment of the window
+	// before is the hit rate that was measured when the policy last resized its window, the
+	// capacity that it reserves for new entities.
+	before float64
 }
 
 func (t *tinyLFU) windowMax() int { return min(t.limit, max(1, int(t.share*float64(t.limit)))) }
@@ -91,8 +93,8 @@ func (t *tinyLFU) promote(id string) (stop string) {
 	return stop
 }
 
-// climb adjusts the size of the window by one step. It reverses the direction if the hit rate has
-// fallen since the previous step.
+// climb grows or shrinks the window, the capacity that is reserved for new entities, by one step.
+// It reverses the direction if the hit rate has fallen since the previous step.
 func (t *tinyLFU) climb() {
 	now := float64(t.hits) / float64(t.uses)
 	change := now - t.before

@@ -33,5 +33,6 @@ func dialerGroup(c net.Conn, _ []int) int {
 	return 0
 }
 
-// groupRuns returns false, because only Linux shows the state of each thread.
+// groupRuns always returns false on this platform. The Linux version reports whether a process
+// group still has running threads, but other systems don't show the state of each thread.
 func groupRuns(int) bool { return false }

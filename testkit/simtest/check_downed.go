@@ -22,10 +22,15 @@ import (
 //
 // The check is active in every world that has a [Clustered] node; see [World.Members].
 type Downed struct {
-	w        *World
-	known    map[downDeclaration]bool
-	due      []downDeadline // downings whose removal margin still runs, oldest first
-	expired  []downDeadline // downings past their margin that await the member's removal
+	w     *World
+	known map[downDeclaration]bool
+	// due lists the processes that were downed while running, and still have time to learn of it
+	// (one removal margin from the downing), oldest first.
+	due []downDeadline
+	// expired lists the processes that were downed more than one removal margin ago. Each is
+	// checked for having learned of its downing once the process that declared it dead has removed
+	// it from the cluster.
+	expired  []downDeadline
 	declared int
 	err      error
 }

@@ -42,9 +42,11 @@ func (o *outcome) skipped() bool {
 }
 
 // rank returns a sort key for failed seeds; the seed with the lowest key is reported. Seeds that
-// failed through [World.T] come first, in list order. If a script fails the enclosing test
-// directly, all running seeds appear to fail. A seed whose script was aborted is then the cause,
-// and ranks before the others; without one, the stable sort selects the seed that finished first.
+// failed through [World.T] come first, in list order.
+//
+// A script may instead fail the enclosing test directly, which makes all running seeds appear to
+// fail. Among those seeds, one whose script was aborted ranks first, because it caused the failure.
+// The rest have equal keys, so the stable sort selects the seed that finished first.
 func (o *outcome) rank() int {
 	switch {
 	case !o.v.outer:

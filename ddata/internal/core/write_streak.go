@@ -21,8 +21,9 @@ const (
 // writeStreak tracks a sequence of successful writes to the store that left no gap in which another
 // node could write.
 type writeStreak struct {
-	writes       int
-	first        time.Time // start of the first write of the streak
+	writes int
+	// first is the time at which the current series of back-to-back writes to the store began.
+	first        time.Time
 	began, ended time.Time // start and end of the latest write to the store
 	resume       time.Time // when this node may write to the store again
 }
@@ -34,8 +35,9 @@ func (t *writeStreak) beginWrite(now time.Time) {
 	t.began = now
 }
 
-// endWrite records a finished write, and starts a pause if the streak has reached its limits. lost
-// is true if every key in the batch conflicted with another node's write.
+// endWrite records a finished write to the store. After a long series of back-to-back writes, it
+// starts a pause, so that other nodes that share the store can write. lost is true if every key in
+// the batch conflicted with another node's write, which ends the series.
 func (t *writeStreak) endWrite(now time.Time, lost bool) {
 	t.ended, t.writes = now, t.writes+1
 	switch {

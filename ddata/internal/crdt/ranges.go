@@ -160,8 +160,8 @@ func (k Keyed) dotsIn(r keyRange) (all dots) {
 	return slices.Compact(all)
 }
 
-// removeIn adds removals to the delta b, for each write in the range r for whose dot removed
-// returns true.
+// removeIn calls removed with the [Dot] (the unique id) of each write in the key range r. If the
+// result is true, it adds the removal of that write to the delta b.
 func (k Keyed) removeIn(r keyRange, removed func(Dot) bool, b *deltaBuilder) {
 	gone := func(x cell) bool { return removed(x.dot) }
 	for key, c := range k.summed().in(r) {

@@ -169,8 +169,9 @@ func (b *Budget) Span(now time.Time) (began time.Time, limit time.Duration) {
 	return b.began, now.Sub(b.began) + left
 }
 
-// End returns the time at which the stop budget runs out, minus reserve. In a tight budget, reserve
-// is scaled down like the reserves of the stages. stated is false if no total was passed to
+// End returns the time at which the stop budget runs out, minus reserve, the time that the caller
+// needs for later work. If the budget is so short that the times reserved for the shutdown stages
+// are reduced, reserve is reduced by the same factor. stated is false if no total was passed to
 // [Budget.Begin].
 func (b *Budget) End(reserve time.Duration) (end time.Time, stated bool) {
 	b.mu.Lock()

@@ -24,7 +24,10 @@ type Refusals struct {
 	mu      sync.Mutex
 	episode Episode
 	last    time.Time
-	lead    int // counter of the majority vote that selects Episode.Target
+	// lead is used to estimate which receiver has the most refused messages. It rises with each
+	// refusal for the current candidate, Episode.Target, and falls with each refusal for another
+	// receiver. At 0, the receiver of the next refused message becomes the candidate.
+	lead int
 }
 
 // maxLead caps the counter of the majority vote for [Episode.Target], so that a newly overloaded

@@ -26,9 +26,11 @@ const (
 
 // sample holds the size and the timing of a completed step.
 type sample struct {
-	size    int
-	took    time.Duration
-	silence time.Duration // longest interval in which none of the step's units finished
+	size int
+	took time.Duration
+	// silence is the longest interval during the measured batch of work in which no work unit
+	// finished.
+	silence time.Duration
 }
 
 // isSimultaneous reports whether the step's units ran concurrently, and so finished at about the
@@ -39,11 +41,19 @@ func (m sample) isSimultaneous() bool { return m.silence >= m.took*3/4 }
 // sizer chooses the sizes of steps and pauses from the durations of earlier steps. The zero value
 // has seen no step.
 type sizer struct {
-	behind   bool          // whether the latest step was too small to meet the due time
-	cycle    time.Duration // duration of the latest step plus the pause after it
-	limit    int           // maximum size of the next step of an Acknowledged job
-	baseline sample        // reference step that shows how long units take without queueing
-	queued   bool          // whether a step was slow because its units had to queue
+	// behind is set if the size limit kept the latest step (batch of work) smaller than the job
+	// needs in order to finish on time.
+	behind bool
+	cycle  time.Duration // duration of the latest step plus the pause after it
+	// limit is the maximum number of work units to start in the next step, for a job whose units
+	// finish asynchronously (Job.Acknowledged).
+	limit int
+	// baseline is the measurement of an earlier step (batch of work) with which later steps are
+	// compared. It shows how long the work takes without queueing for a shared resource.
+	baseline sample
+	// queued is set if a step (batch of work) was slow because its work units had to queue for a
+	// shared resource.
+	queued bool
 	// straggles is set if the pacer has moved on from a step because only exceptionally slow units
 	// remained. It is cleared when a step times out.
 	straggles bool
@@ -79,9 +89,10 @@ func (s *sizer) ended(took time.Duration) (pause time.Duration) {
 	return pause
 }
 
-// timeout returns how long to wait for the latest step, given the number of open (unfinished)
-// steps. It is long enough for a step that has grown by maxGrowth. Otherwise the next step would
-// queue behind that one, and its duration would distort the baseline.
+// timeout returns how long to wait for the latest step (batch of work) before starting another.
+// open is the number of unfinished steps. The timeout allows for a step that is maxGrowth times as
+// large as before. With a shorter one, the next step would queue behind the unfinished step, and
+// distort the measurement of how long a step normally takes.
 func (s *sizer) timeout(open int) time.Duration {
 	return min(time.Duration(open)*max(minTimeout, maxGrowth*s.baseline.took), maxTimeout)
 }
@@ -128,10 +139,10 @@ func (s *sizer) adapt(m sample) {
 	}
 }
 
-// grown returns the increased size limit after step m, which wasn't slow. The size normally
-// doubles, but may grow faster after a long step. The period over which m's units finished may be
-// queueing time, which scales with the size, so the faster growth is capped to keep that period
-// within m's duration.
+// grown returns a larger limit for the number of work units in the next step, after step m has
+// completed without being slow. The size normally doubles. After a long step it may grow by a
+// larger factor: m's duration divided by the part of it in which units were finishing. That part
+// may be queueing time, which grows with the size, and this factor keeps it within m's duration.
 func (s *sizer) grown(m sample) int {
 	factor := 2
 	if m.took >= longStep && !s.queued {

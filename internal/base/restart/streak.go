@@ -84,9 +84,9 @@ func (b Backoff) WithDefaults(defaults Backoff) Backoff {
 	return b
 }
 
-// IsChosen reports whether the program has configured b in a way that replaces the short default
-// delays after panics in asks. If minForAsks is set, such panics always use Min, so configuring
-// only Max doesn't count.
+// IsChosen reports whether the configured backoff b also applies when an actor panics while
+// handling an ask, instead of the shorter default delays for that case. That is so if Min or Max is
+// set. If minForAsks is true, those restarts always use the minimum delay, so only Min counts.
 func (b Backoff) IsChosen(minForAsks bool) bool { return b.Min != 0 || b.Max != 0 && !minForAsks }
 
 // Policy holds the settings that determine the delay of a restart.

@@ -13,8 +13,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// relayDrain tracks, on a relay, whether all messages for a leaving entrance have been passed on.
-// It is updated each time that the entrance polls the relay.
+// relayDrain tracks whether this node has passed on all messages for a leaving entrance. It is used
+// on a relay: a member that forwards messages from other zones while their direct link to the
+// entrance is broken. It is updated each time that the entrance polls the relay.
 type relayDrain struct {
 	mu      sync.Mutex
 	sources []*source
@@ -47,7 +48,8 @@ func (e *relayDrain) add(origin membership.Node, view membership.View) {
 	}), &source{node: origin})
 }
 
-// drainResponder runs on a relay, and answers the departure messages of leaving entrances.
+// drainResponder answers a leaving entrance that asks whether it has received all messages that
+// this node forwards to it from other zones.
 type drainResponder struct{ *Links }
 
 // Deliver handles the departure message of a leaving entrance. It replies true once the entrance
@@ -89,8 +91,8 @@ func (l *Links) sendingSources(e *relayDrain) (sending []*source) {
 	return sending
 }
 
-// hasArrived reports whether the entrance has read the whole backlog. Call it only after the last
-// message was added.
+// hasArrived reports whether entrance has read all messages that this node queued in b for
+// forwarding to it. Call it only after the last message was added.
 func (b *backlog) hasArrived(entrance membership.Node) bool {
 	empty := b.queue.Len() == 0
 	b.relayDrain.mu.Lock()

@@ -79,8 +79,9 @@ type Ledger struct {
 	// no lock.
 	cursor, deletedTo uint64
 
-	empty   bool                   // the last check found no postponed erasures
-	removed []membership.Tombstone // the cluster's removed members, as of the last sweep
+	empty bool // the last check found no postponed erasures
+	// removed lists the cluster's removed members as of the last check for incomplete erasures.
+	removed []membership.Tombstone
 }
 
 // Open creates the ledger in which sys records the postponed erasures of one entity type. Call it
@@ -119,7 +120,8 @@ func (l *Ledger) Record(ctx context.Context, id string, to uint64) error {
 	return nil
 }
 
-// write appends batches until none is left.
+// write appends the queued batches of postponed erasures to the journal, until none is left. After
+// each batch, it wakes the callers that wait for it.
 func (l *Ledger) write() {
 	for {
 		l.mu.Lock()

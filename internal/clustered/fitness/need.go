@@ -17,8 +17,10 @@ const needAfter = 3
 type Need struct {
 	record *record
 
-	mu   sync.Mutex
-	last uint64 // latest readiness run in which the component was queried
+	mu sync.Mutex
+	// last identifies the latest run of the node's readiness checks during which the component was
+	// asked which work it has on this node.
+	last uint64
 	runs int
 }
 

@@ -24,8 +24,9 @@ const (
 	maxParts = 64
 )
 
-// Guard decides when the components of one node may attempt an item. It is safe for concurrent use,
-// and callers may hold their own locks. Without a cluster, it lets everything pass.
+// Guard decides when the components of one node may attempt an item of work. It delays items that
+// were in progress when a host crashed, so that they don't crash one host after another. It is safe
+// for concurrent use, and callers may hold their own locks. Without a cluster, it delays nothing.
 type Guard struct {
 	sys    *actor.System
 	active atomic.Bool
@@ -37,9 +38,12 @@ type Guard struct {
 	// or are no longer members.
 	suspects []membership.Node
 	ledger   ledger
-	open     map[string]*Attempt // this node's attempts in progress, by Item.Source
-	byAge    list.List           // this node's attempts in progress, oldest first
-	unsent   []change
+	// open holds this node's unfinished attempts at work that might crash a host, by the source of
+	// the work (Item.Source).
+	open map[string]*Attempt
+	// byAge lists this node's unfinished attempts at work that might crash a host, oldest first.
+	byAge  list.List
+	unsent []change
 	// announced opens when other members have received the changes that are now in unsent. It is
 	// nil if no attempt is waiting for that.
 	announced *actor.Latch
@@ -60,8 +64,9 @@ func Of(sys *actor.System) *Guard {
 	return g
 }
 
-// Active reports whether any item may have to be announced or delayed. Components check it before
-// they spend time on describing an item.
+// Active reports whether crash-loop protection is currently in effect, so that work may have to be
+// delayed, or announced to the other members before it runs. Components check it before they spend
+// time on building an [Item].
 func (g *Guard) Active() bool { return g.active.Load() }
 
 // OnAlert reports whether a member is suspected or has crashed recently. Work that may have been
@@ -86,7 +91,8 @@ func (g *Guard) LastFault() time.Time {
 	return g.ledger.lastFault
 }
 
-// Check returns the delay of an item, or nil if the item may be attempted now. It logs each delay once.
+// Check returns a Delay if the work item must wait because it was in progress when a host crashed,
+// or nil if it may be attempted now. It logs each delay once.
 func (g *Guard) Check(item Item) *Delay {
 	now := g.sys.Clock().Now()
 	g.mu.Lock()
@@ -109,9 +115,11 @@ func (g *Guard) Check(item Item) *Delay {
 	return &found.Delay
 }
 
-// Begin announces an attempt that [Guard.Check] has allowed. repeated specifies whether a crashed
-// host may have attempted the item before. Begin returns nil if no announcement is needed.
-// Otherwise the caller waits for [Attempt.Announced], does the work, and calls [Attempt.End].
+// Begin announces to the other members that this node is about to attempt item, so that they can
+// delay the item if this node crashes. [Guard.Check] must have allowed the attempt. repeated
+// specifies whether a crashed host may have attempted the item before. Begin returns nil if no
+// announcement is needed. Otherwise the caller waits for [Attempt.Announced], does the work, and
+// calls [Attempt.End].
 func (g *Guard) Begin(item Item, repeated bool) *Attempt {
 	now := g.sys.Clock().Now()
 	g.mu.Lock()
@@ -169,8 +177,10 @@ func (g *Guard) Split(b Batch) (first Item, n int) {
 	return b.prefix(n), n
 }
 
-// Allow combines [Guard.Split], [Guard.Check] and [Guard.Begin]. Unless it returns a delay, the
-// caller may attempt the first n items of the batch.
+// Allow decides how much of the work in b may run now. It returns a Delay if the first item must
+// wait because it may have crashed a host. Otherwise the caller may attempt the first n items.
+// Allow combines [Guard.Split], [Guard.Check] and [Guard.Begin]; see Begin for repeated and for the
+// returned Attempt.
 func (g *Guard) Allow(b Batch, repeated bool) (n int, _ *Attempt, _ *Delay) {
 	item, n := g.Split(b)
 	if delay := g.Check(item); delay != nil {

@@ -64,8 +64,9 @@ func (g *Guard) SetSuspects(suspects []membership.Node) {
 	}
 }
 
-// updateSilent passes the suspects on to the ledger. It omits leaving members, whose connections
-// close too: otherwise each rolling update would count as a crash. The caller holds the lock.
+// updateSilent records the currently suspected members in g.ledger, which tracks the work that may
+// have caused a crash. It omits leaving members, whose connections close too: otherwise each
+// rolling update would count as a crash. The caller holds the lock.
 func (g *Guard) updateSilent() {
 	g.ledger.setSilent(g.sys.Clock().Now(), slices.DeleteFunc(slices.Clone(g.suspects), func(n membership.Node) bool {
 		m, isMember := g.view.Member(n)

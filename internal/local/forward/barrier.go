@@ -27,8 +27,9 @@ func (q *Queue[T]) Barrier() *actor.Latch {
 	return passed
 }
 
-// passBarriers finds the barriers whose entries have all left the queue, and adds their latches to
-// after, to be opened once the lock is released.
+// passBarriers completes the calls of [Queue.Barrier] for which all messages that were waiting at
+// the time of the call have left the queue. It adds their latches to after, to be opened once the
+// lock is released.
 func (q *Queue[T]) passBarriers(after *effects[T]) {
 	for len(q.barriers) > 0 && (len(q.entries) == 0 || q.entries[0].number > q.barriers[0].last) {
 		after.latches = append(after.latches, q.barriers[0].passed)

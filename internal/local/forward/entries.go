@@ -179,8 +179,9 @@ func (q *Queue[T]) removeAt(i int, after *effects[T]) {
 	q.shrunk(after)
 }
 
-// shrunk must be called after entries are removed. It collects the barriers that have been passed
-// and, if the queue is empty, resets its state.
+// shrunk must be called after entries are removed. It adds to after the latches that were waiting
+// for those entries to leave the queue; see [Queue.Barrier]. If the queue is empty, it also resets
+// the queue's state.
 func (q *Queue[T]) shrunk(after *effects[T]) {
 	q.passBarriers(after)
 	if len(q.entries) > 0 {

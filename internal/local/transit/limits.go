@@ -14,7 +14,8 @@ const Max = 2 * time.Minute
 
 func budgetOf(sys *actor.System) *budget.Budget { return access.System(sys).Budget }
 
-// Limit returns an upper bound for the duration of a transfer that begins now.
+// Limit returns an upper bound for how long a stopping node waits for a transfer of messages to or
+// from other nodes, if the transfer begins now.
 func Limit(sys *actor.System) time.Duration {
 	return max(Max, sys.Config().StopBudget, budgetOf(sys).UntilDeadline(sys.Clock().Now()))
 }

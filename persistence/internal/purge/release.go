@@ -35,7 +35,9 @@ type RemoveFunc func(ctx context.Context, id string, unused func(persistence.Hea
 type Releaser struct {
 	heads  Heads
 	remove RemoveFunc
-	stamp  uint64 // largest Epoch.Cluster known to be saved under stampID; used only by drain
+	// stamp is the newest cluster stamp (Epoch.Cluster) known to be saved in the special head
+	// stampID, which preserves the stamp when other heads are removed. Only drain uses this field.
+	stamp uint64
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -55,12 +57,16 @@ type Releaser struct {
 
 // release is a request to remove the head that one claim has created.
 type release struct {
-	id       string
-	epoch    actor.Epoch
-	overlaps uint64 // value of the id's counter in Releaser.overlaps when the claim began
+	id    string
+	epoch actor.Epoch
+	// overlaps is the id's count of repeated claims (Releaser.overlaps) at the start of this claim.
+	// If the count has changed since, another actor may rely on the head, so it must not be
+	// removed.
+	overlaps uint64
 }
 
-// counterOf returns the key of id in Releaser.overlaps.
+// counterOf returns the 16-bit hash under which Releaser.overlaps counts repeated claims of the
+// persistence id.
 func counterOf(id string) uint16 { return uint16(xxhash.Sum64String(id)) }
 
 // NewReleaser returns a Releaser. Close it before the store refuses writes.
@@ -122,7 +128,9 @@ func (c *Claim) Decide(h persistence.Head) (persistence.Head, error) {
 	return next, err
 }
 
-// noteOverlap keeps the claim that created the head of id from removing it.
+// noteOverlap records that id was claimed again with the same epoch while its head was still empty.
+// The second claimant relies on that head for fencing, so the record prevents the first claimant
+// from removing it.
 func (r *Releaser) noteOverlap(id string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -19,11 +19,13 @@ const (
 type backlog struct {
 	chunks   [][]byte // buffers of queued frames, oldest first; the last may grow
 	bytes    int
-	askBytes int      // upper bound on the queued bytes of asks and their answers
-	messages uint64   // number of queued messages, excluding protocol frames
-	high     int      // decaying maximum of the bytes removed for one write
-	spare    [][]byte // written buffers that are kept for the next burst
-	kept     int      // total capacity of the spare buffers, in bytes
+	askBytes int    // upper bound on the queued bytes of asks and their answers
+	messages uint64 // number of queued messages, excluding protocol frames
+	// high is the size in bytes of the largest recent write, and decays with each smaller write. It
+	// determines how much spare buffer memory the queue keeps.
+	high  int
+	spare [][]byte // written buffers that are kept for the next burst
+	kept  int      // total capacity of the spare buffers, in bytes
 }
 
 func (q *backlog) add(frame []byte) {

@@ -24,7 +24,9 @@ type Header struct {
 	// head is the encoded header, or the part before the sender if the sender is an ask. It is
 	// empty for answers to asks.
 	head []byte
-	tail []byte // encoded fields that follow the sending or receiving ask
+	// tail is the pre-encoded end of the header of a request or an answer. It is appended after the
+	// field that identifies the ask, which differs for each message.
+	tail []byte
 }
 
 // NewHeader returns a header that holds a copy of the encoded bytes b. It is for messages whose

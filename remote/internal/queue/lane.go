@@ -20,7 +20,9 @@ type Lane struct {
 
 	timeout backpressure.After // limits a sender's wait at a full queue; nil for no waiting
 
-	deferred atomic.Bool // set while a write is postponed until the reader pauses
+	// deferred is set while the lane batches messages by postponing its write until the goroutine
+	// that reads from the same peer pauses.
+	deferred atomic.Bool
 
 	// form holds the current options for encoding messages. Senders encode without the lock, and
 	// encode again if the options have changed in the meantime.
@@ -32,13 +34,17 @@ type Lane struct {
 	pieces   [][]byte // copy of the flight slice, which the transport may modify
 	demanded bool     // set once the association has been asked for a connection
 	stream   *Stream  // attached connection, or nil
-	first    []byte   // position frame that a new connection must send first
-	messages uint64   // number of messages ever added to the queue
-	puts     uint64   // number of frames ever added, including protocol frames
-	lastPuts uint64   // count of added frames at the last call of CloseUnused
-	pings    uint64   // number of pings queued for the current connection
+	// first is the frame that a new connection must send before any queued frames. It tells the
+	// peer how many of the lane's messages were sent or dropped before this connection.
+	first    []byte
+	messages uint64 // number of messages ever added to the queue
+	puts     uint64 // number of frames ever added, including protocol frames
+	lastPuts uint64 // count of added frames at the last call of CloseUnused
+	pings    uint64 // number of pings queued for the current connection
 	table    *proto.NameTable
-	adopted  []*proto.NameTable // name tables that the queued frames switch to, in order
+	// adopted lists, in order, the name tables that take effect partway through the queued frames.
+	// A name table lets messages use short indexes instead of names.
+	adopted  []*proto.NameTable
 	waiters  backpressure.Waiters
 	receipts receipts
 	peer     uint64 // uid of the incarnation at the other end of the connection
@@ -298,8 +304,8 @@ func (l *Lane) Close() (waiting bool, dropped [][]byte) {
 	return l.wantsStream(), dropped
 }
 
-// leave detaches the current connection, and records how many messages have left the queue in its
-// account. The caller holds l.mu.
+// leave detaches the current connection from the queue. It first stores in the connection's sent
+// counter how many messages have left the queue so far. The caller holds l.mu.
 func (l *Lane) leave() {
 	if l.stream != nil {
 		l.stream.sent.Store(l.messages - l.pending.messages)

@@ -12,7 +12,9 @@ import (
 // pong, which works with every release. The queue's lock guards a receipts value.
 type receipts struct {
 	settled uint64
-	waiting []receipt // latches that await confirmation, in order of position
+	// waiting holds the latches that open once all messages up to a certain position in the send
+	// queue are delivered or lost, in order of that position.
+	waiting []receipt
 	probe   probe
 }
 

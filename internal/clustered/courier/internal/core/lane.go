@@ -43,12 +43,14 @@ const (
 type lane struct {
 	to      outbox.Address
 	entries []*entry
-	bytes   int // total size of the lane's in-memory messages
+	bytes   int // total size of the messages in memory for this receiver
 	parked  Extent
 	unknown bool // the journal may hold more parked messages than are known
 
 	delivery delivery
-	queue    *batchQueue // queue in which the lane waits or occupies a sending slot
+	// queue is the scheduling queue in which this receiver's next batch waits to be sent, or which
+	// counts its current batch as running.
+	queue *batchQueue
 	// inFlight is the lane's element in batches.inFlight. It is nil if no batch is in flight, or if
 	// the batch is overdue.
 	inFlight *list.Element
