@@ -46,19 +46,24 @@ type continuation struct {
 	incarnation uint32
 	await       bool // whether the actor handles no messages until the callback has run
 	detached    bool // whether Detach has lifted the asker's deadline
-	background  bool // whether a Drain may stop the actor without waiting for the callback
-	forRead     bool // whether a read-only request started the work during a move
-	fn          func()
-	msg         any
-	from        *process
-	ctx         *Context // Context of the handler that scheduled the callback; may be nil
-	span        *activeSpan
-	permit      *permit.Permit // the ask's OpenMax permit while the callback holds it, or nil
-	queued      waitingSignal  // preallocated queue entry for the signal that runs the callback
+	// background is set if a graceful stop (lifecycle.Drain) needn't wait for this callback to run.
+	background bool
+	// forRead is set if the handler of a read-only request started this asynchronous work while the
+	// actor was waiting to move to another node.
+	forRead bool
+	fn      func()
+	msg     any
+	from    *process
+	ctx     *Context // Context of the handler that scheduled the callback; may be nil
+	span    *activeSpan
+	// permit is the ask's slot under OpenMax, the limit on asks in progress. It is nil unless this
+	// pending callback holds that slot.
+	permit *permit.Permit
+	queued waitingSignal // preallocated queue entry for the signal that runs the callback
 }
 
-// abandon cleans up after a continuation that will never run. It releases the permit, ends the
-// span, and fails the associated ask if the actor has failed.
+// abandon cleans up after the callback k, which will never run. It frees the ask's slot under the
+// OpenMax limit, ends the tracing span, and fails the ask if the actor has failed.
 func (k *continuation) abandon() {
 	k.releasePermit()
 	k.span.end(ErrStopped)
@@ -69,8 +74,9 @@ func (k *continuation) abandon() {
 // stack with the newest signal on top. The consumer takes all of it at once.
 type signals struct{ top atomic.Pointer[waitingSignal] }
 
-// waitingSignal is a signal in the queue. next is the next older signal in the stack, and
-// the next newer one after the consumer has taken them.
+// waitingSignal is a linked-list node in a cell's queue of signals. While the signal is queued,
+// next points to the next older one. The cell reverses the list when it takes the signals, and next
+// then points to the next newer one.
 type waitingSignal struct {
 	signal
 	next *waitingSignal

@@ -233,7 +233,8 @@ func (s *stashedOwn) due(c *cell, from *process) (envelope, bool) {
 	return envelope{msg: s.msg, from: from}, true
 }
 
-// saved returns the message being handled with its trace and origin, for a later turn.
+// saved returns the current message in a form that can be handled in a later turn. The result
+// includes the message's trace, and the timer, watch or receive timeout that produced it, if any.
 func (c *cell) saved() any {
 	if x := c.x; x != nil && x.origin != nil {
 		return &stashedOwn{origin: x.origin, msg: c.msg, carried: x.carried}
@@ -241,8 +242,8 @@ func (c *cell) saved() any {
 	return c.ctx.carry(c.msg)
 }
 
-// endMessage resets the origin and the stash position of the current message, once it has been
-// handled.
+// endMessage clears the per-message state after a message has been handled: which timer, watch or
+// receive timeout produced the message, and whether it was stashed.
 func (x *extras) endMessage() { x.origin, x.stashedAt = nil, notStashed }
 
 func (c *cell) takeStash() (all []envelope) {

@@ -90,7 +90,9 @@ type priorityQueue struct {
 	asking bool
 	closed bool
 
-	boundSuspended bool // whether lifecycle.MailboxCapacity.Allow has suspended the bound Max
+	// boundSuspended is set while the mailbox may exceed its size limit, so that a proxy can
+	// deliver messages that it has already accepted; see lifecycle.MailboxCapacity.Allow.
+	boundSuspended bool
 	// markerRank is the priority value of the least urgent message that was waiting when the last
 	// move marker (a lifecycle.Drain with Marker set) arrived.
 	markerRank int
@@ -262,8 +264,9 @@ func (d *priorityQueue) pushOwn(env envelope) error {
 	return nil
 }
 
-// outranksMarker reports whether msg is more urgent than at least one message that was waiting when
-// the last move marker (a lifecycle.Drain with Marker set) arrived.
+// outranksMarker reports whether msg has a higher priority than at least one message that was in
+// the mailbox when the actor was last asked to move to another node. That request is a
+// lifecycle.Drain with Marker set.
 func (d *priorityQueue) outranksMarker(msg any) bool {
 	priority := d.rank(msg)
 	d.mu.Lock()
@@ -384,7 +387,8 @@ func (d *priorityQueue) pop() (envelope, bool) {
 	return next, true
 }
 
-// measured returns unstashed messages with their sizes, for prepend.
+// measured converts the unstashed messages envs to queue entries that include their estimated
+// sizes, so that prepend can put them back into the mailbox.
 func (d *priorityQueue) measured(envs []envelope, sys *System) []ranked {
 	all := make([]ranked, len(envs))
 	for i, env := range envs {

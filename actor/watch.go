@@ -144,7 +144,8 @@ func (n *terminatedNote) restore(c *cell) bool {
 	return c.x.watching[n.p] == n.entry
 }
 
-// consume implements origin: it ends the watch.
+// consume implements origin. It removes the watch whose Terminated is about to be handled or
+// discarded, and returns false if that watch has already been cancelled.
 func (n *terminatedNote) consume(c *cell) bool {
 	if c.x.watching[n.p] != n.entry {
 		return false

@@ -24,7 +24,8 @@ const (
 	framesCheckEvery = 1024
 )
 
-// libraryState is the state of a packReader while the library reads from it.
+// libraryState holds the state of the length and stack-depth checks that a packReader applies while
+// the third-party msgpack decoder reads from it.
 type libraryState struct {
 	elements int // remaining budget for the total length of all arrays and maps
 	// codeEnd is the offset after the last single-byte read. The library reads msgpack type codes

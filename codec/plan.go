@@ -267,7 +267,9 @@ type packStruct struct {
 	asArray bool
 	sparse  bool // whether some fields may be omitted from the encoding
 
-	legacyKeys []string // keys that only the legacy dialect writes
+	// legacyKeys lists the map keys that only the legacy encoding of release 0.1 writes for this
+	// struct. They reveal that a payload uses that encoding.
+	legacyKeys []string
 }
 
 // at returns the field of v, or false if a pointer on the path to it is nil.

@@ -59,10 +59,10 @@ type buffer struct {
 	fetched     bool // at least one record has been fetched
 	progress    Progress
 	done        relay.Position
-	begun       bool // at least one record is finished, so progress is valid
+	begun       bool // a record is finished, so the partition has an offset to commit
 	uncommitted bool
 	failure     error // error that keeps the partition paused until Feed.Resume
-	stopped     error // the rejection that has stopped the partition
+	stopped     error // why a rejected record has stopped the partition, or nil
 	stalled     error
 	conditionAt int64 // the offset of the record that has stopped or stalled the partition
 }

@@ -125,7 +125,7 @@ func (o origin) without(committed positions) origin {
 // group's [origin].
 type unrecorded struct {
 	name  string
-	begun bool // the group may already have started to read the topic
+	begun bool // the consumer group may already have started to read the topic
 }
 
 // learn merges o, this member's cached record of starting offsets, with the origins in the metadata

@@ -90,9 +90,10 @@ func (p *plan) add(kind sideEffectKind, value, request any) {
 // maxCopied is the number of side effects below which adding one simply copies the others.
 const maxCopied = 16
 
-// reserve makes it safe to append one side effect. Several effects may be derived from the same
-// effect, and then share its spare capacity. The first one to advance the shared counter may use
-// that capacity, and the others must copy. So a loop that extends one effect takes linear time.
+// reserve makes it safe to append one element to the slice p.then. Plans that were copied from the
+// same plan share that slice's backing array. The first of them to advance the shared counter
+// p.thenUsed may append in place, and the others must copy the slice. So a loop that extends one
+// effect takes linear time.
 func (p *plan) reserve() {
 	used := int64(len(p.then))
 	if p.thenUsed == nil || !p.thenUsed.CompareAndSwap(used, used+1) {

@@ -31,8 +31,10 @@ type recovered struct {
 	omissions
 	// lost lists the fields that the running release knows but whose effect is missing from the
 	// state: the snapshot's writer ignored them, and their events are deleted or can't be replayed.
-	lost     ignoredFields
-	lostBy   error  // replay error that forced the use of an incomplete snapshot, or nil
+	lost ignoredFields
+	// lostBy is the error that prevented a replay of older events, or nil. After such an error, the
+	// recovery has to use a snapshot whose writer ignored some fields of those events.
+	lostBy   error
 	original *Event // stored durable state, kept only if it has unknown fields
 }
 
@@ -45,7 +47,9 @@ type recovery struct {
 	highest  uint64 // sequence number of the last event to read
 	evolving string // name of the event that Evolve is applying; stays set if Evolve panics
 
-	lastChange string // name of the last replayed event other than HandledName
+	// lastChange is the name of the last replayed event that isn't a bookkeeping record
+	// ([HandledName]).
+	lastChange string
 
 	// basis identifies an event that the journal must still contain for the state to be valid. Only
 	// cursors set it.
@@ -53,7 +57,9 @@ type recovery struct {
 
 	// The following fields let a recovery fall back to a snapshot that beginBefore skipped, if the
 	// events before that snapshot can't be replayed.
-	passed      uint64 // sequence number of the newest snapshot skipped only for ignored fields
+	// passed is the sequence number of the newest readable snapshot that the recovery tries to do
+	// without, because the release that wrote it ignored fields that the running release knows.
+	passed      uint64
 	minStart    uint64 // sequence number of the event at which the previous replay attempt failed
 	undecodable bool   // whether the replay stopped at an event that can't be decoded
 }
@@ -138,10 +144,10 @@ func (r *recovery) loadSnapshot() error {
 	return nil
 }
 
-// beginBefore looks for an earlier starting point than the snapshot at seq. That snapshot's writer
-// ignored fields, in data from before Troupe 0.5, that the running release knows, and replaying
-// their events restores their effect. The events may have been deleted, so beginBefore goes back
-// only as far as the journal allows.
+// beginBefore starts the recovery from an older snapshot than the one at seq, or from the first
+// event. It is needed if the release that wrote that snapshot ignored fields that the running
+// release knows, in data from before Troupe 0.5. Replaying the events restores the effect of those
+// fields. Events may have been deleted, so beginBefore goes back only as far as the journal allows.
 func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 	cfg := &r.store.cfg
 	earliest, err := r.earliestStart(seq)

@@ -53,21 +53,29 @@ type replicator struct {
 
 	members members
 	own     ownChunks
-	peers   map[uint64]*peer    // other nodes whose registrations have arrived, by UID
-	buckets map[string]elements // the value of each bucket when it was last read
-	proxies []string            // entity types and singletons advertised as having a proxy here
+	peers   map[uint64]*peer // other nodes whose registrations have arrived, by UID
+	// buckets holds the last value read from each bucket, by name. A bucket is a replicated set
+	// with registrations of entities and singletons.
+	buckets map[string]elements
+	proxies []string // entity types and singletons advertised as having a proxy here
 	// probes records, by UID, which receptionist is run by each member that has replicated no
 	// chunks.
-	probes    map[uint64]*probe
-	legacy    legacy
-	announced map[string]*announcement // confirmation state of each subscription that a stream awaited
+	probes map[uint64]*probe
+	legacy legacy
+	// announced tracks which members have confirmed each of this node's topic subscriptions. It
+	// covers only subscriptions for which a stream has awaited that confirmation.
+	announced map[string]*announcement
 	// absent records, by UID, since when each node that still has registrations in the distributed
 	// data has been missing from the membership.
 	absent map[uint64]time.Time
 
-	changed      map[string]bool // changed keys of the distributed data, not yet read
-	syncPending  bool            // whether a syncDue message is pending
-	checking     bool            // whether a readyCheck message is scheduled
+	changed map[string]bool // changed keys of the distributed data, not yet read
+	// syncPending is set while a syncDue message is pending, which makes the replicator write local
+	// changes to the distributed data and read those of other nodes.
+	syncPending bool
+	// checking is set while a timer is pending to check again whether this node has received the
+	// registrations that existed when it joined.
+	checking     bool
 	synchronized bool
 }
 

@@ -32,8 +32,10 @@ type delivery struct {
 	// got is the number of messages that have arrived on this lane, including on its earlier
 	// connections.
 	got      uint64
-	refusing bool      // set while low memory makes this node refuse new work
-	arrived  time.Time // when the current read arrived; zero until first needed
+	refusing bool // set while low memory makes this node refuse new work
+	// arrived is the arrival time of the bytes that are being decoded. It is zero until it is first
+	// needed.
+	arrived time.Time
 
 	receivers names[*receiver]
 	senders   names[actor.PID]
@@ -42,7 +44,9 @@ type delivery struct {
 	port      actor.Port // this connection's handle for batched delivery to local actors
 	key       []byte     // reusable buffer for building cache keys
 	ask       receiver   // reusable receiver value for messages addressed to asks
-	links     []link     // preallocated links for replying to the next incoming asks
+	// links holds the unused objects behind the reply refs of future incoming asks. They are
+	// allocated in batches.
+	links []link
 
 	delivered uint64 // delivered messages not yet added to the peer's statistics
 	sampling  sampling

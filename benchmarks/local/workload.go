@@ -72,8 +72,8 @@ func each(n int, d time.Duration) figures {
 
 func sized(full, scale int) int { return max(full/scale, 1000) }
 
-// workloads returns the benchmarks L1 to L6, with their sizes divided by scale. Only those with
-// "tuned" in their id use code that is optimised for speed.
+// workloads returns the benchmarks of local tells, asks and memory use (ids L1 to L6), with their
+// sizes divided by scale. Only those with "tuned" in their id use code that is optimised for speed.
 func workloads(scale int) []workload {
 	million, ten := sized(1_000_000, scale), sized(10_000_000, scale)
 	oneWay := func(id, what string, target float64, senders, pairs, n int) workload {

@@ -29,7 +29,9 @@ type Resolver struct {
 	history    history   // all links that were broken during the wait for a decision
 	due        bool      // a downing decision is due, but this node isn't the one to make it
 	lease      leasing
-	askedFor   []membership.Node // members with proof of death for which the lease was last requested
+	// askedFor lists the members, all proven dead, that this node wanted to down when it last
+	// requested the downing lease. It prevents a second request for the same members.
+	askedFor []membership.Node
 	// cutOffJoiners maps each Joining or WeaklyUp member that has a broken link to the time since
 	// which it has had one.
 	cutOffJoiners map[membership.Node]time.Time

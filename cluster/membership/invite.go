@@ -81,7 +81,9 @@ type watched struct {
 	addr string
 	due  time.Time // when to probe the seed's address next
 	met  Node      // non-member that was found at the seed's address, or zero
-	lost time.Time // time until which the seed is probed even if it is a member
+	// lost is set when the connection to the seed node breaks. Until this time the seed is probed
+	// even if it is still a reachable member, because it may be restarting.
+	lost time.Time
 }
 
 // watchSeeds initializes the list of seed addresses that this member probes whenever they are
@@ -130,7 +132,8 @@ func (c *Core) met(n Node) {
 	}
 }
 
-// discovered handles a node that may belong to another cluster of this name.
+// discovered handles a node n that may belong to another cluster with the same name as this one. If
+// this node may invite others, it invites n, unless n is a member or has been removed.
 func (c *Core) discovered(n Node) {
 	switch {
 	case !c.representsCluster() || c.state.has(n):

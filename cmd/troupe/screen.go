@@ -68,7 +68,8 @@ func (s *screen) measure() bool {
 	return n == 2 && s.height > 0 && s.width > 0
 }
 
-// There is nowhere to report an error.
+// write writes text to the terminal. It ignores errors, because there is nowhere else to report
+// them.
 func (s *screen) write(text string) { _, _ = io.WriteString(s.tty, text) }
 
 const keysHelp = "sort: w waiting, o oldest, b busiest, r restarts   n next node   q quit"

@@ -56,9 +56,10 @@ func (s *Store) getHead(ctx context.Context, id string, get getter) (h tickets.H
 	return h, nil
 }
 
-// settle ensures that no append to id that was announced at or before t can still succeed, and
-// returns the resulting head. Even a process that doesn't own the journal may call it: no event
-// changes, and an affected writer simply announces its append again.
+// settle blocks the unfinished appends to id that were announced at or before t, so that they can
+// never succeed, and returns the resulting head. A writer announces each append to the journal's
+// readers before it stores the events. Even a process that doesn't own the journal may call settle:
+// no event changes, and an affected writer simply announces its append again.
 func (s *Store) settle(ctx context.Context, id string, t tickets.Time) (tickets.Head, error) {
 	for range maxSwaps {
 		h, err := s.readHeadSerially(ctx, id)

@@ -96,7 +96,7 @@ type Status struct {
 	Missed uint64
 }
 
-// Internal messages.
+// Internal messages that wake the projection's actor, or report on its background tasks.
 type (
 	// checkJournal wakes the projection when the journal may have new events, or when a backoff has
 	// elapsed.

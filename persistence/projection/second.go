@@ -35,10 +35,11 @@ func (nodeProgress) Error() string { return "the progress belongs to the node's 
 // store. The projection then reads that store directly.
 var errSameJournal = errors.New("the journal of the entities is the node's store")
 
-// claimBeside claims the progress of a projection whose entities use a journal other than node, the
-// node's default store. If the stored progress refers to node, and node never had an event of these
-// entities, then nothing was handled yet and the progress is reset. If node has such events, the
-// claim is refused.
+// claimBeside takes ownership of a projection's stored progress, for entities that have a journal
+// of their own. The parameter node is the node's default journal, to which the stored offset may
+// still refer. In that case, claimBeside resets the progress if the default journal has no events
+// of these entities, because nothing can have been handled yet. If it has such events, claimBeside
+// fails.
 func (c *call) claimBeside(ctx context.Context, cfg Config, node persistence.ReadJournal) (Progress, error) {
 	c.node.id, c.node.schema = identify(ctx, node)
 	if c.node.has(c.source) {

@@ -10,8 +10,9 @@ import (
 // several round trips, whose latency would otherwise dominate the copy.
 const maxWorkers = 64
 
-// forEach calls f for each id and its index, concurrently if the destination is an importer. After a
-// failure it starts no further call, and returns the error of the first id that has failed.
+// forEach calls f for each id and its index. The calls are concurrent if the destination store has
+// an Import method for bulk appends. After a failure forEach starts no further call, and returns
+// the error of the first id that has failed.
 func (c *copier) forEach(ids []string, f func(i int, id string) error) error {
 	errs := make([]error, len(ids))
 	var taken atomic.Int64

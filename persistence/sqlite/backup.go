@@ -75,15 +75,18 @@ func (d Driver) backup(ctx context.Context, at persistence.Location, dir string)
 	return &IncompleteBackupError{dir, set.omitted}
 }
 
-// source is a journal that is being backed up, together with its [companion] files.
+// source is a journal that is being backed up, together with the databases next to it that hold the
+// application's tables, reminders and projection offsets; see [companion].
 type source struct {
 	journalFile
 	id     string // expected id of a secondary journal; empty for the main journal
 	subdir string // directory for the copies, relative to the backup's root
 
-	db      *sql.DB
-	tx      *sql.Tx  // transaction that holds the journal's write lock, or nil
-	readTxs []readTx // read transactions on the journal (first) and its companion files
+	db *sql.DB
+	tx *sql.Tx // transaction that holds the journal's write lock, or nil
+	// readTxs holds a read transaction on each file to copy: first the journal, then the
+	// ".tables.db" and ".runtime.db" databases next to it, if they are in use.
+	readTxs []readTx
 }
 
 // checkAvailable verifies that a secondary journal exists, can be locked, and has the id that the
@@ -127,8 +130,8 @@ func (s *source) unlock() error {
 	return s.db.Close()
 }
 
-// beginReadTxs starts a read transaction on the journal and on each of its companion files. The caller
-// must hold the journal's write lock.
+// beginReadTxs starts a read transaction on the journal, and on the ".tables.db" and ".runtime.db"
+// databases next to it if they are in use. The caller must hold the journal's write lock.
 func (s *source) beginReadTxs(ctx context.Context) error {
 	paths, err := s.filesInUse(ctx, s.tx)
 	if err != nil {
@@ -144,8 +147,9 @@ func (s *source) beginReadTxs(ctx context.Context) error {
 	return nil
 }
 
-// copyTo copies the journal and its companion files into s.subdir below the backup directory root.
-// It sets the permissions of each directory from there up to root to mode, and syncs it.
+// copyTo copies the journal and its ".tables.db" and ".runtime.db" databases into s.subdir below
+// the backup directory root. For each directory from there up to root, it sets the permissions to
+// mode and syncs the directory.
 func (s *source) copyTo(ctx context.Context, root string, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Join(root, s.subdir), 0o700); err != nil {
 		return err
@@ -174,7 +178,9 @@ func (s *source) close() error {
 	return err
 }
 
-// filesInUse returns the paths of the journal and of the companions that a node would use.
+// filesInUse returns the paths of the database files that a node would use with this journal. The
+// journal comes first. It is followed by the ".tables.db" file (the application's tables) and the
+// ".runtime.db" file (reminders and projection offsets), if they exist and are in use.
 func (j journalFile) filesInUse(ctx context.Context, tx *sql.Tx) ([]string, error) {
 	r, err := readRecord(ctx, tx)
 	if err != nil && !errors.Is(err, errNoRecord) {

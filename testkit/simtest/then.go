@@ -16,7 +16,7 @@ import (
 // these callbacks to the system's executor, which is the simulated process.
 type then struct {
 	place   string // source location of the callback; empty if unknown
-	stored  bool   // the append has taken effect
+	stored  bool   // the events that the callback waits for have been stored
 	skipped bool   // the entity stopped, so the callback will never run
 	write   *entry // timeline entry of the append; nil until it is sent
 }

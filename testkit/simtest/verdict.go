@@ -21,9 +21,11 @@ type verdict struct {
 
 	failed, skipped bool
 	outer           bool // the enclosing test was failed directly, not via World.T
-	exited          bool // the script was aborted by a Goexit that bypassed World.T
-	text            []string
-	cleanups        []func()
+	// exited is set if the simulation's test function was aborted by a runtime.Goexit that didn't
+	// come from World.T, such as a call of Fatal on the enclosing test.
+	exited   bool
+	text     []string
+	cleanups []func()
 	// at is the virtual time of the run's first failure.
 	at   time.Duration
 	site string // file and line of the first failure in the user's code

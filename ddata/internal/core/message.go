@@ -21,13 +21,15 @@ const (
 	Different
 )
 
-// The messages. Optional fields are at the end, and are only written if they are set. Earlier releases
-// ignore them.
+// The messages that replicators exchange. Optional fields are encoded last, and only if they are
+// set. Earlier releases ignore them.
 type (
 	// Changes carries deltas or whole values for the receiver to merge. It isn't acknowledged.
 	Changes struct {
 		Items []Item
-		Hello *Hello // optional greeting, which [Replicas] handles
+		// Hello announces the sending replicator and its capabilities to the receiver's [Replicas].
+		// It may be nil.
+		Hello *Hello
 	}
 	// Hello is the greeting with which a replicator announces itself and its capabilities. Sending
 	// it implies support for fingerprints (incremental digests). It is encoded after the items of a

@@ -13,11 +13,13 @@ import (
 
 // replicaScan is the result of the periodic scan of all values for metadata about removed nodes.
 type replicaScan struct {
-	at time.Time // when the next scan is due
+	at time.Time // when to next scan the values for metadata of removed nodes
 	// since maps each non-member that appears in the values' metadata to the time at which a scan
 	// first found it.
 	since map[crdt.Replica]time.Time
-	sets  map[uint64]bool // sets of retired replicas to which values refer
+	// sets holds the ids of the sets of removed nodes that the scanned values refer to. A pruned
+	// value keeps one such id instead of metadata for each removed node.
+	sets map[uint64]bool
 }
 
 // pruneRound is the state of a pruning round on the node that leads it. The round checks that all
@@ -93,7 +95,8 @@ func (c *Core) beginPruning(now time.Time, out *Output) {
 	c.endPruning(out)
 }
 
-// trace returns a digest of the metadata that all values hold about the retired replicas in set.
+// trace returns a digest of the metadata that all values hold about a set of removed nodes. set is
+// the id of that set in c.retired.
 func (c *Core) trace(set uint64) uint64 {
 	h := xxhash.New()
 	var b []byte
@@ -155,8 +158,8 @@ func (c *Core) endPruning(out *Output) {
 	c.round = nil
 }
 
-// prune removes the metadata about the retired replicas in set from all values. Nodes that miss the
-// [Prune] message receive the pruned values by gossip.
+// prune removes the metadata about a set of removed nodes from all values. set is the id of that
+// set in c.retired. Nodes that miss the [Prune] message receive the pruned values by gossip.
 func (c *Core) prune(set uint64) {
 	for _, e := range c.entries.All() {
 		if e.Value == nil {

@@ -61,8 +61,9 @@ func (c *Core) sendRecent(e *entry, window int, out *Output) {
 	}
 }
 
-// readAgain retries the read o after a peer has replied that its large value differs. After
-// repeated mismatches it starts a reconciliation, or falls back to whole values.
+// readAgain retries the read o of a large value, after the peer from has replied that its digest of
+// the value differs. After repeated mismatches, it starts an exchange of the differing parts with
+// that peer (see [Reconcile]), or falls back to requesting whole values.
 func (c *Core) readAgain(now time.Time, from membership.Node, o *operation, out *Output) {
 	o.mismatches++
 	switch e, ok := c.entries.Get(o.key); {
@@ -130,8 +131,9 @@ func (c *Core) found(now time.Time, from membership.Node, m Found, out *Output) 
 	c.check(now, o, out)
 }
 
-// mergeRecent merges the recent changes in the reply m into the local value. It reports whether
-// applying them to r.compared reproduces the replying node's value, as judged by its fingerprint.
+// mergeRecent merges the recent changes in m, a peer's reply to a read, into the local value. It
+// also applies them to r.compared, the local version whose digest was sent in the request, and
+// reports whether the result has the same digest as the peer's value.
 func (c *Core) mergeRecent(now time.Time, from membership.Node, r *request, m Found, out *Output) bool {
 	if !c.mergeAll(now, from, []Item{m.Item}, out) || r.compared.Value == nil || m.Item.Value == nil {
 		return false
@@ -148,9 +150,9 @@ func (c *Core) mergeRecent(now time.Time, from membership.Node, r *request, m Fo
 	return digest == m.Fingerprint && c.merge(now, theirs, out) == nil
 }
 
-// needsConfirmation reports whether the read o needs a second round of fingerprint comparisons.
-// That is the case if all peers that replied have the reader's changes, but some sent newer changes
-// that may not have reached enough nodes.
+// needsConfirmation reports whether the read o must compare digests of the value with its peers a
+// second time. That is the case if all peers that replied have this node's changes, but some sent
+// newer changes that may not have reached enough nodes.
 func (o *operation) needsConfirmation() bool {
 	r := o.request
 	return !o.writing && !o.confirming && o.version == 0 && r != nil && r.ahead && r.allEqual()
@@ -164,8 +166,8 @@ func (c *Core) disagree(o *operation) bool {
 	return ok && r != nil && !r.allEqual() && len(r.upToDate(e)) < len(r.answered)
 }
 
-// allEqual reports whether there is at least one reply, and every peer that replied has all changes
-// of r.compared.
+// allEqual reports whether at least one peer has replied to the read request, and each of those
+// peers has all changes of r.compared, the local version whose digest was sent.
 func (r *request) allEqual() bool { return len(r.equal) > 0 && len(r.equal) == len(r.answered) }
 
 // upToDate returns the peers whose replies to the read request r show that they have e's current

@@ -68,9 +68,10 @@ func (c cells) align(p *RetiredSets) (err error) {
 	return err
 }
 
-// prune returns c with the retired replicas in set pruned from its counters. Every counter receives
-// the total that results from merging all of them. If each were pruned separately, a merge would
-// keep only the largest total, and could lose increments.
+// prune returns c, the concurrent versions of one key's counter, with the counts of some removed
+// replicas folded into one total. set is the id of those replicas in p. The total is computed from
+// the merge of all versions, and stored in each. If each version were pruned separately, a later
+// merge would keep only the largest total, and could lose increments.
 func (c cells) prune(set uint64, p *RetiredSets) (cells, error) {
 	value, err := c.value()
 	count, ok := value.(Counter)
@@ -141,7 +142,8 @@ func (c cells) same(o cells) bool {
 	return slices.EqualFunc(c, o, func(a, b cell) bool { return a.dot == b.dot && sameValue(a.value, b.value) })
 }
 
-// within reports whether seen explicitly lists the dots of all writes in c.
+// within reports whether the causal context seen explicitly stores the id of every write in c; see
+// [Context.lists].
 func (c cells) within(seen Context) bool {
 	return !slices.ContainsFunc(c, func(x cell) bool { return !seen.lists(x.dot) })
 }

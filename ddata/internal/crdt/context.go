@@ -35,7 +35,8 @@ func (c Context) Has(dot Dot, p *RetiredSets) bool {
 	return c.lists(dot) || p.has(c.retired, dot.Replica)
 }
 
-// lists reports whether c contains dot explicitly. Unlike Has, it disregards retired replicas.
+// lists reports whether c explicitly stores the change id dot. Unlike Has, it doesn't assume that c
+// contains all changes of the removed replicas that were pruned from it.
 func (c Context) lists(dot Dot) bool {
 	n, _, _ := c.upTo(dot.Replica)
 	return dot.N <= n || c.rest.has(dot)
@@ -76,8 +77,9 @@ func (c Context) Join(o Context, p *RetiredSets) (Context, error) {
 	return c.union(o).prune(retired, p), nil
 }
 
-// prune returns c with the dots of retired replicas replaced by retired, the id of their set. That
-// set must include the set c.retired.
+// prune returns c without the individual change ids (dots) of a set of removed replicas. The result
+// instead stores retired, the id of that set in p. The set must include the replicas that were
+// pruned from c earlier.
 func (c Context) prune(retired uint64, p *RetiredSets) Context {
 	if retired == 0 {
 		return c
@@ -92,8 +94,9 @@ func (c Context) prune(retired uint64, p *RetiredSets) Context {
 	return Context{without(c.first), without(c.rest), retired}
 }
 
-// union returns the dots that c or o lists explicitly. The caller must set the result's retired
-// replicas.
+// union returns a context with the change ids (dots) that c or o stores individually or in its
+// version vector. The caller must set the result's field retired, which covers the changes of
+// pruned replicas.
 func (c Context) union(o Context) Context {
 	switch {
 	case len(o.first) == 0 && len(o.rest) == 0:

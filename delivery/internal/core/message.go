@@ -13,7 +13,7 @@ import (
 // when the producer restarts or the consumer joins again.
 type Stream struct {
 	Producer uint64 // random id of the producer's incarnation
-	Attempt  uint64 // number of the consumer's attempt to join
+	Attempt  uint64 // identifies the consumer's attempt to connect to the producer
 }
 
 // The messages from consumers to producers.
@@ -86,7 +86,8 @@ const registeredPrefix = "registered as "
 // RegisteredType formats a wire name for the field Type of a [Join] or an [Invite].
 func RegisteredType(name string) string { return registeredPrefix + name }
 
-// RegisteredName is the inverse of [RegisteredType]. It returns false for a Go name.
+// RegisteredName extracts the wire name from typ, a result of [RegisteredType]. It returns false if
+// typ is the name of a Go type instead.
 func RegisteredName(typ string) (string, bool) { return strings.CutPrefix(typ, registeredPrefix) }
 
 // offerSeparator precedes the producer's wire name at the end of Refused.Problem. The name is
@@ -104,9 +105,11 @@ func OfferedType(problem string) string {
 
 // Item is a user's message together with its delivery metadata.
 type Item struct {
-	ID   uint64 // number assigned by the producer; kept on redelivery
-	Ack  bool   // asks the consumer to report the confirmation immediately
-	Skip bool   // marks a placeholder for a message that couldn't be encoded
+	ID uint64 // number assigned by the producer; kept on redelivery
+	// Ack asks the consumer to notify the producer as soon as the application has confirmed this
+	// message.
+	Ack  bool
+	Skip bool // marks a placeholder for a message that couldn't be encoded
 	// Msg is the message. It is a [Stored] if it was stored, and a [Problem] if it couldn't be
 	// decoded.
 	Msg any

@@ -133,8 +133,8 @@ func (g *Generator) usersAt(since time.Duration) int {
 	return max(1, int(float64(g.config.Users)*float64(since)/float64(g.config.Ramp)))
 }
 
-// start queues the request a for pair p, and starts a goroutine for the queue if none is running.
-// It drops the request if too many are outstanding.
+// start queues the request a for the user and artifact of p, and starts a goroutine for that queue
+// if none is running. It drops the request if too many are outstanding.
 func (g *Generator) start(p *pair, a arrival) {
 	if g.outstanding.Add(1) > int64(g.config.OutstandingMax) {
 		g.outstanding.Add(-1)
@@ -146,7 +146,8 @@ func (g *Generator) start(p *pair, a arrival) {
 	}
 }
 
-// work carries out the requests of a pair one after another, until none are waiting.
+// work sends the queued requests for p, one combination of user and artifact, one after another
+// until none are waiting.
 func (g *Generator) work(p *pair) {
 	for {
 		a, ok := p.pop()
@@ -204,9 +205,9 @@ type Verification struct {
 	Wrong []string
 }
 
-// Verify reads back every pair that was used and compares it with the model. It repeats
-// unanswered requests until ctx ends; a pair that never answers is an error. Call it after
-// Run, any number of times.
+// Verify reads the service's state for every pair of user and artifact that the run used, and
+// compares it with the expected state. It repeats unanswered requests until ctx is done; a pair
+// that can't be read is an error. Call it after Run, any number of times.
 func (g *Generator) Verify(ctx context.Context) (Verification, error) {
 	var mu sync.Mutex // guards v and failed
 	var v Verification
@@ -245,7 +246,8 @@ func (g *Generator) Verify(ctx context.Context) (Verification, error) {
 	return v, failed
 }
 
-// readBack reads one pair, and retries until there is an answer.
+// readBack reads the service's state for the user and artifact of p. It retries until there is an
+// answer or ctx is done.
 func (g *Generator) readBack(ctx context.Context, p *pair) (Outcome, error) {
 	for {
 		out := g.perform(ctx, p, &operations[opVerify], time.Now())

@@ -97,12 +97,13 @@ func (c *class) accept(now time.Time, a *Ask) bool {
 	return true
 }
 
-// spares counts an ask of tenant, and reports whether the tenant is within its fair share and so
-// exempt from the limit.
+// spares counts an ask of tenant, and reports whether the tenant is within its fair share of the
+// traffic and so exempt from load shedding.
 //
-// A tenant with little traffic may be alone in its class, yet share the real queue with a busy
-// tenant of another class. So if the shares of the class exempt no tenant, the shares of the whole
-// group apply.
+// Shares are computed for c, and also for c's group: all classes of asks with the same declared
+// name. A tenant with little traffic may be alone in c, yet wait in the same queue as a busy tenant
+// of another class. So the group's shares apply if those of c exempt no tenant, and c's latency is
+// below two thirds of its timeout.
 func (c *class) spares(now time.Time, tenant string) bool {
 	inClass := c.tenants.offer(now, tenant)
 	inGroup := c.group.tenants.offer(now, tenant)
@@ -156,11 +157,13 @@ func (c *class) succeedQuickly(now time.Time, t *ticket) {
 	}
 }
 
-// running returns the counterpart of c for actors that are already running, if c is a class of asks
-// that start their actors. It returns nil if there is no such counterpart.
+// running returns the class that has the same request type and timeout as c, but whose asks go to
+// actors that are already running. It returns nil if there is none, or if c isn't a class of asks
+// that have to start their actors.
 //
-// Quick answers in c also count as evidence against limiting the counterpart. An overloaded actor
-// is always running, whereas most of the unaffected actors may have to be started first.
+// Quick answers in c also count as evidence against shedding asks of the returned class. An
+// overloaded actor is always running, whereas most of the unaffected actors may have to be started
+// first.
 func (c *class) running() *class {
 	if !c.starts {
 		return nil

@@ -90,8 +90,10 @@ type bypass struct {
 }
 
 type feature struct {
-	hash  uint32
-	quick uint32 // number of consecutive quick answers with this feature
+	hash uint32
+	// quick counts the consecutive quick answers to asks that share one feature: the same receiving
+	// actor, or a similar value in a request field.
+	quick uint32
 	// slowUntil is the time, in Unix nanoseconds, until which this feature can't predict a quick
 	// answer, because a slow ask had it.
 	slowUntil int64

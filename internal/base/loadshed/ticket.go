@@ -42,17 +42,23 @@ type ticket struct {
 	older, newer   *ticket
 	began, expires time.Time
 	place          Place
-	slow           bool // the class has counted the ask as slow
-	delayed        bool // the ask spent a sixth of its timeout or more in a mailbox
-	withinLimit    bool // the ask was accepted under a limit that was in force
-	prediction     prediction
-	features       features
+	// slow is set once the ask has been counted as slow, because it stayed unanswered for
+	// [class.quickLimit].
+	slow    bool
+	delayed bool // the ask spent a sixth of its timeout or more in a mailbox
+	// withinLimit is set if load shedding was limiting asks when this ask arrived, and the ask
+	// fitted within the limit.
+	withinLimit bool
+	prediction  prediction
+	features    features
 }
 
-// IsObserved reports whether a gate waits for the answer of the ask.
+// IsObserved reports whether load shedding is tracking the ask, that is, whether a [Gate] is
+// waiting to record its answer.
 func (s *Slot) IsObserved() bool { return s.ticket.Load() != nil }
 
-// with calls f with the ticket of the slot, if there is one, under the lock of its gate.
+// with calls f with the ticket, the record by which a [Gate] tracks this slot's ask, while holding
+// that gate's lock. It does nothing if the ask isn't tracked.
 func (s *Slot) with(f func(*ticket)) {
 	t := s.ticket.Load()
 	if t == nil {

@@ -47,7 +47,9 @@ type Heap struct {
 	// low is the minimum of the counted bytes since the heap was last measured. The heap is
 	// measured again when the count exceeds low by more than step.
 	low, step atomic.Int64
-	starts    atomic.Int64 // assumed bytes of all entities started so far, startBytes each
+	// starts estimates the memory allocated by all entity starts so far, at startBytes per start.
+	// Its growth triggers heap measurements.
+	starts atomic.Int64
 
 	trend trend
 
@@ -119,9 +121,10 @@ func (h *Heap) Verify() (collected bool) {
 	return true
 }
 
-// watch measures the heap if the counted bytes have grown enough since the last measurement. The
-// required growth adapts, but never exceeds most bytes. b describes the queue that is growing.
-// watch may block for a garbage collection.
+// watch measures the live heap if the estimated bytes of queued messages and started entities have
+// grown by more than a threshold since the last measurement. The threshold adapts to the heap's
+// growth, and the parameter most is its upper bound. b describes the queue that is growing. watch
+// may block for a garbage collection.
 func (h *Heap) watch(b backlog, most int64) {
 	position := b.used + h.starts.Load()
 	if position-h.low.Load() <= min(h.step.Load(), most) {
@@ -171,8 +174,8 @@ type backlog struct {
 	mayFlood bool
 }
 
-// partOf divides bytes proportionally among all queues whose size estimates are incomplete, and
-// returns the share of this queue.
+// partOf returns this queue's share of bytes. The bytes are divided among the queues whose messages
+// may be larger than estimated, in proportion to each queue's estimated size.
 func (b backlog) partOf(bytes int64) int64 {
 	return int64(float64(bytes) * float64(b.held) / float64(b.opaque))
 }

@@ -25,15 +25,20 @@ type Config struct {
 	Report func(typ reflect.Type, err error)
 }
 
-// Checker verifies that the messages sent to components, and the replies, can be encoded. It treats
-// as a reply anything sent to an asker, and anything that the actor that handled a message sends to
-// that message's sender. It is safe for concurrent use.
+// Checker verifies that messages can be encoded if they are sent to a component that could run on
+// another node, such as a singleton. It checks the replies too. A message counts as a reply if it
+// is sent to an asker, or from the actor that handled a request to that request's sender. A Checker
+// is safe for concurrent use.
 type Checker struct {
 	cfg Config
 
-	mu       sync.Mutex
-	requests map[sentRequest]string // receiving component of each request that an actor has sent
-	replies  map[replyRoute]string  // component from which a reply is expected on each route
+	mu sync.Mutex
+	// requests maps the sender and type of each request to a description of the component, such as
+	// a singleton, to which it was sent.
+	requests map[sentRequest]string
+	// replies maps the sender and receiver of each expected reply to a description of the
+	// component, such as a singleton, that received the request.
+	replies  map[replyRoute]string
 	reported map[reflect.Type]bool
 
 	errors opaque.Map // set of the descriptions of the errors already reported
@@ -118,8 +123,9 @@ func (c *Checker) Handling(handler, sender Ref, msg any) {
 	}
 }
 
-// Sending reports whether msg is a reply from a component. If so, it checks that msg can be
-// encoded, and returns the component's description. toAsker indicates that the receiver is an ask.
+// Sending reports whether msg is a reply from a component that could run on another node, such as a
+// singleton. If so, it checks that msg can be encoded, and returns the component's description.
+// toAsker indicates that the receiver is an ask.
 func (c *Checker) Sending(msg any, from, to Ref, toAsker bool) (component string, isReply bool) {
 	route := replyRoute{from, to}
 	if toAsker {

@@ -138,9 +138,10 @@ func (d *dispatcher) reportProgress(ctx *actor.Context) {
 	})
 }
 
-// hasCapacity reports whether the dispatcher can accept more messages. It can't while the core's
-// buffer is full. Too many undeleted encryption keys also block new messages, but only while the
-// core has work: keys are deleted during a save, and an idle core would never save.
+// hasCapacity reports whether the courier can accept more messages from the journal. It can't while
+// the protocol core's buffer is full, or while too many encryption keys of IfRefused commands await
+// deletion. The second limit doesn't apply to an idle core: keys are deleted when the progress is
+// saved, and an idle core would never save.
 func (d *dispatcher) hasCapacity() bool {
 	return d.core.HasCapacity() && (!d.keys.isFull() || !d.core.NeedsTick())
 }

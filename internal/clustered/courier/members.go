@@ -87,8 +87,9 @@ func startMarker(sys *actor.System) error {
 // askAgainAfter is how long a member that hasn't answered is assumed to run a current release.
 const askAgainAfter = 10 * time.Second
 
-// releases caches which members declare one type's outbox while running release 0.6, whose courier
-// can't decrypt returned messages.
+// releases caches which members run Troupe 0.6 and declare the outbox of one entity type. Their
+// couriers can't decrypt the IfRefused commands that are returned to the senders of refused
+// messages.
 type releases struct {
 	mu    sync.Mutex
 	known map[membership.Node]release
@@ -101,10 +102,10 @@ type release struct {
 	expires time.Time
 }
 
-// canDecrypt reports whether returned messages may be encrypted. It is false only if a member is
-// known to declare the outbox with release 0.6, which can't decrypt them. In case of doubt it is
-// true: encryption can at worst delay a message, whereas an unencrypted copy would stay in the
-// journal.
+// canDecrypt reports whether all possible couriers can decrypt the IfRefused commands that are
+// returned to the senders of refused messages. It is false only if a member is known to declare the
+// outbox with release 0.6, which can't. In case of doubt it is true: encryption can at worst delay
+// a message, whereas an unencrypted copy would stay in the journal.
 func (r *releases) canDecrypt(ctx context.Context, s store) bool {
 	members, now := s.cfg.Cluster.State().Members(), s.sys.Clock().Now()
 	var unknown []membership.Node

@@ -60,12 +60,16 @@ func (o *origin) progress() uint64 {
 // break. It holds no lock while it sends, because dropping a message may run the asker's code.
 type channel struct {
 	*origin
-	target   Target
-	self     actor.PID
-	direct   actor.PID // plain ref to the target, without relay or epoch check
-	testedAt time.Time // time by which broken links to the zone will be detected
+	target Target
+	self   actor.PID
+	direct actor.PID // plain ref to the target, without relay or epoch check
+	// testedAt is the time by which any broken network links to the target's zone will have been
+	// detected. Until then, the choice of a route allows for undetected ones.
+	testedAt time.Time
 	sending  atomic.Int64
-	window   atomic.Int64 // bytes sent through a relay since the last probe
+	// window counts the bytes sent through a relaying node since the channel last checked that its
+	// messages arrive. At windowMax, further messages wait for the next check.
+	window atomic.Int64
 	// holds counts the calls of [Follow] that make this channel wait until a previous entrance has
 	// been flushed.
 	holds atomic.Int64
@@ -90,13 +94,16 @@ type channel struct {
 	// flushing is set while the queue is being sent and may be waiting for capacity on the
 	// connection. That wait has its own timeout, so it counts as progress.
 	flushing bool
-	movedAt  time.Time // when messages sent before the queued ones last advanced
+	// movedAt is when the channel's earlier messages last made progress towards the other zone.
+	// Queued messages don't expire until DeliverBy after that time.
+	movedAt time.Time
 
 	heldProgress backpressure.Progress
 }
 
-// epochRoute is a route together with the ref that sends along it. The ref's path includes the
-// route epoch, which the entrance uses to reject late messages.
+// epochRoute is a route to another zone, together with the ref that sends along it. The ref's path
+// includes the route epoch, a number that grows with each change of route, so that the entrance can
+// reject late messages from earlier routes.
 type epochRoute struct {
 	route
 	ref actor.PID
@@ -299,8 +306,9 @@ func (c *channel) setOpen(w epochRoute, legacy bool) {
 	c.open, c.legacy = w, legacy
 }
 
-// newEpoch allocates a new route epoch, and returns r with the ref that sends along r in that
-// epoch.
+// newEpoch returns the route r with a ref that sends along it. The ref's path contains a new,
+// higher sequence number (the route epoch), by which the entrance can reject late messages from
+// earlier routes.
 func (c *channel) newEpoch(r route) epochRoute {
 	isDirect := r.first == c.target.Node
 	path := gateName{origin: c.Self, epoch: c.epochs.Add(1), retrace: r.retrace && isDirect, target: c.target.Path}.path()
@@ -348,7 +356,8 @@ func (c *channel) awaits(t *trial) bool {
 	return slices.ContainsFunc(c.routes(nil), func(r route) bool { return r.first == t.first })
 }
 
-// await calls advance when a probe is answered, or after checkEvery.
+// await schedules the next step of the channel's state machine ([channel.advance]) for when the
+// probe t is answered, or after checkEvery at the latest. It doesn't block.
 func (c *channel) await(t *trial) {
 	wake := &actor.Latch{}
 	timer := c.System.Clock().AfterFunc(checkEvery, func() { wake.Open() })
@@ -393,8 +402,9 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 	return false
 }
 
-// closeAbandoned returns a final probe for the abandoned route, if there is such a route and t has
-// just opened a new one. Otherwise it returns nil.
+// closeAbandoned returns a final probe for c.abandoned, a route that the channel stopped using
+// without confirmation that its last message arrived. It returns nil unless there is such a route
+// and the probe t has just found a working one.
 //
 // A paused entrance looks like a broken link, but it still reads the messages on the abandoned
 // route when it resumes. Such an entrance was also slow to answer t, so the final probe is given as

@@ -11,8 +11,10 @@ import (
 type relay struct {
 	*replies
 	backlog *backlog
-	fence   *fence // used only to record when the sender last used this relay
-	to      actor.PID
+	// fence is this node's record of the sender in the other zone. A relay uses it only to note
+	// when that sender last sent a message through the relay.
+	fence *fence
+	to    actor.PID
 }
 
 func (*relay) Traits() ref.Traits { return ref.Traits{Isolated: true} }

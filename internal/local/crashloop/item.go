@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
-// Position orders the items of one source, as an offset does. It is the same on every node.
+// Position locates a piece of work within its source, such as a projection or a feed, as an offset
+// does. It is the same on every node.
 type Position struct{ Major, Minor uint64 }
 
 func (p Position) before(q Position) bool {
@@ -35,7 +36,8 @@ func (i Item) overlaps(other Item) bool {
 	return !i.Last.before(other.First) && !other.Last.before(i.First)
 }
 
-// Batch describes the next items of a source.
+// Batch describes the pieces of work, such as events or records, that a projection, feed or other
+// source is about to process.
 type Batch struct {
 	// Source is the [Item.Source] of all items, and Title is its name for an operator.
 	Source, Title string
@@ -49,7 +51,8 @@ type Batch struct {
 // namesMax is how many items of a batch the log names one by one.
 const namesMax = 5
 
-// prefix returns the first n items of the batch as one item.
+// prefix returns a single [Item] that describes the first n pieces of work in b, with their names
+// and their range of positions.
 func (b Batch) prefix(n int) Item {
 	item := Item{Source: b.Source, Count: n, First: b.Position(0), Last: b.Position(0)}
 	var names []string
@@ -79,7 +82,7 @@ type Delay struct {
 	Until time.Time
 }
 
-// Error names the blamed work and the end of the delay.
+// Error names the work that is suspected of crashing a host, and the time of its next attempt.
 func (d *Delay) Error() string {
 	return fmt.Sprintf("%s was in progress when a host crashed, and may be the cause; the next attempt waits until %s",
 		d.Blamed.Name, d.Until.UTC().Format(time.RFC3339))

@@ -15,24 +15,29 @@ type Sender struct {
 	kept     []Frame
 	consumed uint64 // number of consumed batches, which is the Seq of kept[0]
 	released Window // total size of the batches that the receiver has consumed
-	unasked  Window // amount produced since the last batch with WantsCredit
+	// unasked counts the elements and bytes produced since the sender last asked the receiver for
+	// more flow-control credit.
+	unasked  Window
 	received uint64
 	sent     uint64
 
-	needsNoProbes bool // whether the receiver needs no probes as a sign of life
+	// needsNoProbes is set if the stream's receiver has declared that it needs no periodic probe
+	// frames to know that the sender is alive.
+	needsNoProbes bool
 	probes        uint64
-	idle          int // ticks since the last probe
+	idle          int // timer ticks since the sender last probed the receiver
 	// evaluated is the number of the last probe before the latest loss was handled. Replies to
 	// probes up to that number trigger no retransmission.
 	evaluated uint64
-	stalls    int // number of probes that have found the same batch missing
+	stalls    int // how often the receiver has reported the same batch as missing
 }
 
 // Limit returns how much the producer may have produced since the beginning. The producer may add an
 // element as long as its total doesn't reach the limit.
 func (s *Sender) Limit() Window { return s.released.plus(s.window) }
 
-// Window returns the window of the receiver. It is zero until the first credit.
+// Window returns how many unconsumed elements and bytes the receiver allows the sender to send. It
+// is zero until the receiver's first [Credit] frame arrives.
 func (s *Sender) Window() Window { return s.window }
 
 // Step advances the sender by one input, and returns the actions that the caller must perform.

@@ -61,7 +61,8 @@ func BatchOf(msg any) (Batch, bool) {
 	return Batch{}, false
 }
 
-// AppendWire appends the log, and for each item whether it is rejected, and its message.
+// AppendWire appends the encoded batch to b: m.Log, followed by each durable message with a flag
+// that is set if an operator has rejected it.
 func (m DurableBatch) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(wire.AppendString(b, m.Log), uint64(len(m.Items)))
 	var posted []byte
@@ -88,7 +89,8 @@ func (m *DurableBatch) DecodeWire(s codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// Durable returns the durable message of a step, or nil for the record of a feed.
+// Durable returns the durable message that s delivers to the entity, or nil if s delivers a feed's
+// record.
 func (s *Step) Durable() *outbox.Posted { return s.run.items[s.index].Durable }
 
 // Blame records whether a failure of the entity from now on should be attributed to this step's

@@ -17,8 +17,9 @@ const (
 
 var _ overload.Caller = (*ticket)(nil)
 
-// noteLoad switches the reporting of asks by the actor system on or off. It is on while the open
-// requests reach a sixteenth of the port's smaller limit. The caller holds p.mu.
+// noteLoad tells the actor system whether to report which actors each HTTP request asks. Reporting
+// is on only while the server is busy: while the open requests amount to at least a sixteenth of
+// the request limit or the connection limit, whichever is smaller. The caller holds p.mu.
 func (p *Port) noteLoad() {
 	many := p.requests+p.waiting >= min(p.cfg.Limits.Requests, p.cfg.Limits.Connections)/16
 	if c := p.cfg.Callers; c != nil && c.Many.Load() != many {
@@ -104,10 +105,11 @@ func (p *Port) forgetAsker(t *ticket) {
 	t.asks = nil
 }
 
-// hasCapacityFor reports whether the request t may join the requests that wait for receiver. If the
-// port is nearly full, those requests may occupy no more slots or connections than remain free.
-// Each threshold here is reached before the corresponding one that refuses a whole route. The
-// caller holds p.mu.
+// hasCapacityFor reports whether the HTTP request t may ask the actor receiver, given how many
+// requests of its kind already wait for that actor. If the server is near its request or connection
+// limit, those requests may use no more of the limit than remains free. These thresholds are lower
+// than those for a whole HTTP route, so requests to one slow actor are refused first. The caller
+// holds p.mu.
 func (p *Port) hasCapacityFor(t *ticket, receiver any) bool {
 	same, most := p.byReceiver[askerKey{receiver, t.kind}], p.cfg.Limits.Requests
 	switch {

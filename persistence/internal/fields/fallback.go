@@ -93,9 +93,10 @@ func isQuantity(word string) bool {
 	return isPlural || isParticiple || slices.Contains(quantityWords, word)
 }
 
-// settleRoles adjusts the roles that depend on a struct's other fields. An integer with the role
-// number is treated as identifying if it is the first field, or if the struct has no better
-// candidate. If there is still no candidate, notes and descriptions are treated as identifying.
+// settleRoles refines the guess of which fields identify a struct, by considering all its fields
+// (members) together. In a struct with several fields, an integer of unclear purpose counts as
+// identifying if it is the first field, or if there is no better candidate. If there is still no
+// candidate, free-text fields such as notes and descriptions count as identifying.
 func settleRoles(members []*field) {
 	members = slices.DeleteFunc(slices.Clone(members), func(f *field) bool { return f.embedded && f.kind == structure })
 	identified := slices.ContainsFunc(members, (*field).mayIdentify)

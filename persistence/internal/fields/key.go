@@ -24,9 +24,10 @@ func (n *node) isPinned() bool { return n.layout.pinned && !n.hasKey() && !n.isI
 
 func (n *node) isIdentified() bool { return n.hasKey() || n.isPinned() || n.isInMap() }
 
-// mayMove reports whether the struct n may be matched with a struct at a different location in the
-// other state. All zeroed structs look alike, so a zero struct qualifies only where its presence is
-// significant: in a list or, with the key 0, in a map or a nilable field.
+// mayMove reports whether the struct n may be recognised as the same object at different locations
+// in the stored and the next state. A struct that is identified by its location may not. All zeroed
+// structs look alike, so a zero struct qualifies only if it is a list element, or if it has a key
+// field with the valid value 0 and is in a map or a nilable field.
 func (n *node) mayMove() bool {
 	return !n.isPinned() && (!n.isZero() || n.isInList() || n.hasKey() && (n.isInMap() || n.nilable))
 }
@@ -62,8 +63,10 @@ func onlyPinnedPartsDiffer(old, next *node) bool {
 	return true
 }
 
-// surveyKeys counts the declared keys in both states, and sets mapKeys, keyStored and keyDecides in
-// each struct's node.
+// surveyKeys counts how often each value of the fields tagged `troupe:"key"` occurs in the stored
+// and the next state. For each struct, it records whether its key occurs in the stored state
+// (keyStored), whether the key alone shows what became of the struct (keyDecides), and the map keys
+// on its path (mapKeys).
 func (m *matcher) surveyKeys() {
 	all := slices.Concat(m.olds, m.nexts)
 	acceptZeroKeys(all)
@@ -104,8 +107,9 @@ func (n *node) hasNestedEmbedding() bool {
 	return slices.ContainsFunc(n.layout.members, func(f *field) bool { return f.embedded && f.kind == structure && n.child(f.name) != nil })
 }
 
-// pairSiblings pairs the nodes in olds and nexts whose declared key occurs exactly once on each
-// side. The lists are the children of a stored node and of its counterpart in the next state.
+// pairSiblings marks a struct in olds and one in nexts as the same object if their `troupe:"key"`
+// fields are equal, and that key occurs exactly once in each list. The lists are the children of a
+// value in the stored state, and of its counterpart in the next state.
 func (m *matcher) pairSiblings(olds, nexts []*node) {
 	isCandidate := func(n *node) bool { return n.partner == nil && n.hasKey() && n.mayMove() }
 	olds = filter(olds, isCandidate)
@@ -117,9 +121,10 @@ func (m *matcher) pairSiblings(olds, nexts []*node) {
 	}
 }
 
-// followKeys pairs the stored and next structs whose declared keys are unique in the whole state,
-// wherever they have moved. The exception is when an enclosing struct was replaced by one with a
-// different declared key or map key: the structs inside the replacement inherit nothing.
+// followKeys pairs each struct of the stored state with the struct of the next state that has the
+// same values in its `troupe:"key"` fields, wherever it has moved. The key must be unique in each
+// state. If an enclosing struct was replaced by one with a different key or map key, the structs
+// inside aren't paired, and so inherit no unknown fields.
 func (m *matcher) followKeys() {
 	isCandidate := func(n *node) bool { return n.partner == nil && n.keyDecides && n.mayMove() }
 	replacesByKey := func(gone, added *node) bool {
@@ -135,8 +140,9 @@ func (m *matcher) followKeys() {
 	}
 }
 
-// isSettled reports whether the declared key of the stored struct n determines its verdict, even if
-// the verdict of an enclosing struct is unclear.
+// isSettled reports whether the `troupe:"key"` tags of the stored struct n suffice to decide
+// whether the next state still contains the same object, even if that is unclear for an enclosing
+// struct.
 func (n *node) isSettled() bool {
 	if !n.isPinned() || n.partner == nil {
 		return n.keyDecides
@@ -167,8 +173,9 @@ func underOtherKeys(old, next *node) bool {
 	return old.hasMapKeys() && next.hasMapKeys() && old.mapKeys != next.mapKeys
 }
 
-// scopedTrait is a key for grouping structs. It selects those that share a [trait], either in the
-// whole state or only under certain map keys.
+// scopedTrait is an index key for finding structs of one type with the same identity or value (a
+// [trait]). It covers the whole state if all is set, and otherwise only the structs that are
+// reached through the map keys mapKeys.
 type scopedTrait struct {
 	trait
 	all     bool
@@ -186,8 +193,9 @@ func groupInScopes(nodes []*node, by func(*node) trait) map[scopedTrait][]*node 
 	return groups
 }
 
-// scopes returns the keys of the groups in which to look for structs with the trait t that could
-// match n. It excludes structs that are under different map keys than n.
+// scopes returns the index keys under which to look up structs that could be the same object as n,
+// and that share the trait t (the type, with an identity or a value). If n is inside a map, the
+// lookup excludes structs that are under different map keys.
 func (n *node) scopes(t trait) []scopedTrait {
 	if n.hasMapKeys() {
 		return []scopedTrait{{trait: t}, {trait: t, mapKeys: n.mapKeys}}

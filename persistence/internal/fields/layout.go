@@ -31,8 +31,10 @@ type layout struct {
 	elem    *layout
 	// plain lists the names of the struct's fields that can't contain unknown fields, in
 	// declaration order.
-	plain  []string
-	pinned bool // whether the struct is identified by its location (key tag on _)
+	plain []string
+	// pinned is set if the struct has a field named _ with the tag `troupe:"key"`. The tag declares
+	// that structs at the same location in the stored and the next state are the same object.
+	pinned bool
 }
 
 type field struct {

@@ -196,7 +196,8 @@ func (msgpack) isMarked(value []byte) bool {
 	return len(value) > 0 && (value[0] == map32 || value[0] == list32)
 }
 
-// unmark restores the shortest header of a msgpack value whose header mark has widened.
+// unmark reverses [msgpack.mark], which flags a map or array by giving its header a 32-bit length.
+// It returns value with the shortest possible header, or unchanged if value isn't flagged.
 func (m msgpack) unmark(value []byte) []byte {
 	if !m.isMarked(value) {
 		return value

@@ -103,7 +103,8 @@ func NeverIssued(after, common persistence.Offset) error {
 		after, persistence.ErrOffsetAhead, common)
 }
 
-// Events implements persistence.ReadJournal.Events, and obeys a scan.Scan in ctx.
+// Events implements persistence.ReadJournal.Events. If ctx carries a [scan.Scan], a request for a
+// single page of events, Events reads only that page and records the result in the Scan.
 func (src Source) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return func(yield func(persistence.Envelope, error) bool) {
 		each := func(e persistence.Envelope) bool { return yield(e, nil) }

@@ -19,8 +19,10 @@ type Reminder struct {
 type Row struct {
 	Name  string
 	Token string // unique id of the stored reminder; never reused
-	Seq   uint64 // first sequence number of the append that was to set the reminder
-	Once  bool   // the reminder doesn't repeat
+	// Seq is the sequence number of the first event in the journal write that sets the reminder.
+	// That write may have failed.
+	Seq  uint64
+	Once bool // the reminder doesn't repeat
 }
 
 // Store holds the reminders of one entity. The methods that take a context may block.

@@ -23,10 +23,12 @@ type lane struct {
 	since time.Time // when the current connection was opened
 	// until is the deadline of the current phase: the handshake timeout while dialing, the next
 	// dial while waiting, and the next idle check while open.
-	until          time.Time
-	attempts       int
-	failing        time.Time // start of the current series of connection failures, or zero
-	goodbyePending bool      // set while the lane's goodbye frame is unacknowledged
+	until    time.Time
+	attempts int
+	failing  time.Time // start of the current series of connection failures, or zero
+	// goodbyePending is set while the peer has yet to acknowledge, on this lane, the goodbye frame
+	// that announces this node's shutdown.
+	goodbyePending bool
 
 	// pingAt, pinged and awaitingPong are used to detect a dead connection. They only apply to open
 	// lanes for user messages.

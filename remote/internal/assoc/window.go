@@ -13,11 +13,13 @@ import (
 // Messages that don't fit into the window wait in the backlog. The slices of frames that its
 // methods return are valid until the next call.
 type outWindow struct {
-	acked   uint64    // sequence number of the last acknowledged message
-	kept    frames    // unacknowledged frames in the window, numbered from acked+1
-	backlog backlog   // messages that wait for free capacity in the window
-	resent  int       // number of resends since the peer last acknowledged a message
-	nacked  bool      // set once the window has been resent for the current gap
+	acked   uint64  // sequence number of the last acknowledged message
+	kept    frames  // unacknowledged frames in the window, numbered from acked+1
+	backlog backlog // messages that wait for free capacity in the window
+	resent  int     // number of resends since the peer last acknowledged a message
+	// nacked is set once the unacknowledged messages have been resent because the peer reported one
+	// as missing. Repeated reports of that gap are then ignored.
+	nacked  bool
 	dueAt   time.Time // when unacknowledged messages are next resent
 	movedAt time.Time // when the window last advanced, or stopped being empty
 
@@ -54,7 +56,7 @@ type WindowLimits struct {
 	Count      int           // maximum number of system messages in flight
 	Bytes      int           // maximum bytes in flight; a larger message is sent alone
 	Resend     actor.Backoff // backoff between resends of unacknowledged messages
-	ResendSize int           // byte limit for one resend after a late acknowledgement
+	ResendSize int           // maximum bytes resent at once when an acknowledgement is overdue
 
 	// Backlog is the limit in bytes for system messages that wait for the send window or for a
 	// handshake. Beyond it, the incarnation is declared gone.

@@ -33,21 +33,25 @@ type Large struct {
 	maxFollow int                // capacity in bytes for small messages behind large ones
 	timeout   backpressure.After // limits a sender's wait at a full queue; nil for no waiting
 
-	mu       sync.Mutex
-	waiting  []largeEntry
-	own      []byte // protocol frames, which are sent after all queued messages
-	inParts  load   // count and size of the queued large messages
-	follow   load   // count and size of the small messages behind large ones
-	asks     load   // count and size of the queued requests and answers of asks
-	at       int    // bytes of the first queued message that have been sent
+	mu      sync.Mutex
+	waiting []largeEntry
+	own     []byte // protocol frames, which are sent after all queued messages
+	inParts load   // count and size of the queued large messages
+	// follow is the number and total size of the small messages that are queued here so that they
+	// don't overtake a large message to the same receiver.
+	follow   load
+	asks     load // count and size of the queued requests and answers of asks
+	at       int  // bytes of the first queued message that have been sent
 	flight   []byte
 	demanded bool
 	stream   *Stream
-	detached *Stream // connection removed by Detach, whose credit still counts
+	// detached is the connection that Detach took off this queue, or nil. The queue still accepts
+	// flow-control credit that the peer grants on it.
+	detached *Stream
 	peer     proto.Identity
 	partMax  int
 	first    []byte
-	taken    uint64 // payload bytes of parts sent on the current connection
+	taken    uint64 // bytes of large messages sent on the current connection
 	granted  uint64 // total payload bytes that the peer allows on this connection
 	messages uint64 // number of messages ever added to the queue
 	lastBig  uint64 // ordinal of the latest large message among all added messages
@@ -56,8 +60,11 @@ type Large struct {
 	pings    uint64 // number of pings sent on the current connection
 	over     bool
 
-	waiters   backpressure.Waiters // senders that wait for free capacity
-	returning backpressure.Waiters // senders that wait to switch back to an ordinary connection
+	waiters backpressure.Waiters // senders that wait for free capacity
+	// returning holds the blocked senders of small messages. They wait until the peer has confirmed
+	// their receiver's messages in this queue, so that they can use the ordinary connection again
+	// without overtaking.
+	returning backpressure.Waiters
 	receipts  receipts
 	unsettled unsettled
 }
@@ -200,9 +207,9 @@ func (l *Large) Answered(s *Stream, pongs uint64) {
 	backpressure.Open(due...)
 }
 
-// settled lets the receivers whose messages are all confirmed or lost use their ordinary
-// connections again. It returns due, extended by the latch of the senders that wait for this. The
-// caller opens the latches after unlocking.
+// settled stops diverting small messages to this queue for each receiver whose messages here are
+// all confirmed or lost. It appends the latch of the senders that wait for this to due, and returns
+// the result. The caller opens the latches after unlocking.
 func (l *Large) settled(due []*actor.Latch) []*actor.Latch {
 	l.unsettled.settle(l.receipts.settled)
 	return append(due, l.returning.Release())
@@ -291,8 +298,8 @@ func (l *Large) filter(keep func(index int, e *largeEntry) bool) {
 	l.waiting = kept
 }
 
-// Grant records that the peer allows a total of n payload bytes of parts on the connection s, and
-// resumes sending.
+// Grant records flow-control credit from the peer, and resumes sending. n is the total number of
+// bytes of large messages that the peer allows on the connection s.
 func (l *Large) Grant(s *Stream, n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -354,8 +361,8 @@ func (l *Large) CloseUnused() bool {
 	return unused
 }
 
-// leave detaches the current connection, and records how many messages have left the queue in its
-// account. The caller holds l.mu.
+// leave detaches the current connection from the queue. It first sets the connection's count of
+// sent messages to the number of messages dequeued so far. The caller holds l.mu.
 func (l *Large) leave() {
 	if l.stream != nil {
 		l.stream.sent.Store(l.dequeued())
