@@ -45,7 +45,9 @@ func Adapt[In, Out any](ctx *Context, convert func(In) Out) Ref[In] {
 type adapter struct {
 	process
 	owner *cell
-	temp  atomic.Uint64 // number in System.temps; 0 until one is assigned
+	// temp is the number of the temporary address at which other nodes can reach this adapter. It
+	// is 0 until an address is needed.
+	temp atomic.Uint64
 	// convert converts a message for the owner, and returns false if the message has the wrong
 	// type. It is accessed only on the owner's turn.
 	convert func(any) (any, bool)

@@ -62,8 +62,9 @@ func (s *System) bindPermit(asker *process, p *permit.Permit) {
 	})
 }
 
-// holdPermit keeps the ask that k works for counted against RequestTraits.OpenMax until k has run
-// or is abandoned, even if the asker gives up. It does nothing if the ask has no permit.
+// holdPermit applies to the ask whose handler registered the callback k. It keeps that ask counted
+// against the limit RequestTraits.OpenMax until k has run or is abandoned, even if the asker gives
+// up. It does nothing if the ask isn't counted against such a limit.
 func (k *continuation) holdPermit() {
 	if a := askScopeOf(k.from); a != nil && k.permit == nil {
 		if p := a.permit(); p != nil && p.BeginWork() {

@@ -16,9 +16,10 @@ const (
 // cacheLine is padding that prevents false sharing between adjacent stripes.
 type cacheLine [64]byte
 
-// stripesFor returns the number of stripes, which is a power of two. A system whose runs must be
-// repeatable has one stripe: the number of processors must not affect the names of its asks, or the
-// order in which they end.
+// stripesFor returns the number of stripes, the separately locked parts into which the tables of
+// open asks are divided. The result is a power of two. A system whose runs must be repeatable has
+// one stripe: the number of processors must not affect the names of its asks, or the order in which
+// they end.
 func stripesFor(cfg Config) int {
 	if cfg.Seed != 0 || cfg.Executor != nil {
 		return 1

@@ -88,7 +88,9 @@ type endWatch struct {
 	over    Latch
 	ended   atomic.Bool
 	refused atomic.Pointer[error] // why the actor can't be stopped or watched
-	temp    atomic.Uint64         // number in System.temps; assigned for a remote watch
+	// temp is the number of the temporary address at which other nodes can reach this watcher. It
+	// is assigned only if the watched actor is on another node.
+	temp atomic.Uint64
 }
 
 // fail aborts the wait if err shows that the stop request can never succeed. It ignores other dead

@@ -39,7 +39,9 @@ type mailbox struct {
 	// trimmed is the value of workerMonitor.period when the mailbox last tried to free its buffer.
 	// Only the turn accesses it.
 	trimmed uint16
-	own     atomic.Int32 // number of queued runtime messages, which the bound ignores
+	// own is the number of queued messages that the runtime itself has sent. They don't count
+	// towards the limit on the mailbox's length.
+	own atomic.Int32
 }
 
 // The flags of a mailbox.
@@ -304,8 +306,8 @@ func (m *mailbox) appendSegment(segment []envelope, l limits) (taken int, other 
 	return len(segment), other
 }
 
-// arrive records that n messages have been appended, and sets the filled flag. The caller must hold
-// b.mu.
+// arrive records that n messages have been appended to b, and sets the flag that tells the actor's
+// turn to collect them. The caller must hold b.mu.
 func (m *mailbox) arrive(b *buffer, n int32) {
 	b.arrived += n
 	if m.state.Load()&filled == 0 {

@@ -34,8 +34,10 @@ type idle struct {
 // SetReceiveTimeout creates a new one, so ticks from earlier calls can be ignored. It passes
 // through the mailbox so that messages that arrived earlier count as activity.
 type idleTick struct {
-	last    time.Time // when the actor last handled a message that counts as activity
-	stashed bool      // whether a ReceiveTimeout from this tick may be in the stash
+	last time.Time // when the actor last handled a message that counts as activity
+	// stashed is set if the actor's stash may contain a ReceiveTimeout that this timer has
+	// produced.
+	stashed bool
 }
 
 func (c *cell) setIdle(d time.Duration) {

@@ -31,12 +31,17 @@ const (
 // comparison finds the differences between this node's declarations (see [Declaration]) and those
 // of other nodes. It does no I/O; [comparer] drives it.
 type comparison struct {
-	self   membership.Node
-	own    []Declaration // this node's declarations, sorted by kind and name
+	self membership.Node
+	// own describes how this node has configured each distributed component, such as a singleton.
+	// It is sorted by kind and name.
+	own    []Declaration
 	digest uint64
 	view   membership.View
-	peers  []comparedPeer // members that have sent their declarations, sorted by node
-	open   []difference   // unresolved differences, as of the last call of evaluate
+	// peers holds the members that have sent their component settings for comparison, sorted by
+	// node.
+	peers []comparedPeer
+	// open holds the configuration differences between nodes that the last call of evaluate found.
+	open []difference
 	// dirty is set if the view or any declaration has changed since the last comparison.
 	dirty  bool
 	cursor int // index of the last member chosen round-robin for comparison
@@ -44,16 +49,20 @@ type comparison struct {
 
 // comparedPeer is a node that has sent its declarations.
 type comparedPeer struct {
-	node         membership.Node
-	digest       uint64 // hash of the peer's declarations, or 0 if unknown
-	knows        uint64 // hash of this node's declarations as the peer last received them
+	node   membership.Node
+	digest uint64 // hash of the peer's component settings, or 0 if unknown
+	// knows is the hash of this node's component settings, as the peer last received them. If it is
+	// outdated, this node sends the settings again.
+	knows        uint64
 	declarations []Declaration
 }
 
 // difference is a configuration problem found by comparing nodes: a setting with different values,
 // or a component that is missing on some or all nodes.
 type difference struct {
-	about string // key of the difference: the component and the aspect that differs
+	// about identifies the configuration difference from one comparison to the next. It names the
+	// component and the aspect in which the nodes differ.
+	about string
 	text  string
 	// wrong is true if this node is in the minority on a setting that must match, which makes the
 	// node unready.
@@ -95,7 +104,8 @@ func (a *comparison) setView(v membership.View) {
 	a.peers = slices.DeleteFunc(a.peers, func(p comparedPeer) bool { _, ok := v.Member(p.node); return !ok })
 }
 
-// due returns those of neighbours that haven't confirmed this node's current declarations yet.
+// due returns the nodes in neighbours to which this node must send its component settings (see
+// [Declaration]), because they haven't confirmed the current version yet.
 func (a *comparison) due(neighbours []membership.Node) (tell []membership.Node) {
 	for _, n := range neighbours {
 		if p := a.peer(n); (p == nil || p.knows != a.digest) && len(tell) < maxPeers {

@@ -16,8 +16,8 @@ import (
 // here catch the remaining values, which would decode without an error but incorrectly, because the
 // two dialects choose different encoding methods of their type.
 
-// foundLegacy records that the body is in the legacy dialect. It returns the error that aborts
-// decoding, so that Type.retry starts again in that dialect.
+// foundLegacy records that the payload is in the legacy dialect, the encoding of release 0.1. It
+// returns the error that aborts decoding, so that Type.retry starts again in that dialect.
 func (r *packReader) foundLegacy() error {
 	r.verdict = errLegacyForm
 	return errLegacyForm
@@ -82,7 +82,9 @@ func detecting(p *plan, own *pair) func(*packReader, reflect.Value) error {
 type ambiguous struct {
 	current *plan
 	legacy  func() *plan
-	bin     bool // whether the current dialect always writes the type as msgpack bin
+	// bin is set if the current encoding, as opposed to that of release 0.1, always writes this
+	// type as a msgpack bin value.
+	bin bool
 }
 
 func (a *ambiguous) unpack(r *packReader, v reflect.Value) error {

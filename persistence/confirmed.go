@@ -243,9 +243,10 @@ func (f *feedPositions) collect(ctx *actor.Context, current positions, then func
 	})
 }
 
-// surviving returns the feed positions that a deletion preserves: stored, merged with those in
-// memory and with current. current belongs to the deleting command, and overrides the others
-// without a comparison, because it may be the two-part offset of a durable message.
+// surviving returns the feed positions that the entity keeps when it deletes its data. For each
+// feed, it takes the latest position found in stored or in memory. The positions in current, which
+// belong to the deleting command, then override those unconditionally: they may hold the two parts
+// of a durable message's offset, which can't be compared separately.
 func (f *feedPositions) surviving(stored, current positions) positions {
 	// The deliveries in f.known date from before an earlier deletion. Put them first, so that they
 	// are the first to be trimmed.

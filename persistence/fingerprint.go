@@ -13,9 +13,9 @@ import (
 // errReplaced reports that the journal no longer has an event that a read relies on.
 var errReplaced = fmt.Errorf("%w: the journal has lost or deleted events during the read; read again", ErrUnavailable)
 
-// fingerprint returns the sequence number and a checksum of e. It first removes the mark that
-// Troupe adds to stored payloads, because replays deliver that mark and projections don't, and both
-// must give the same result.
+// fingerprint returns the sequence number and a checksum of e. The checksum excludes the flag that
+// marks a stored payload as written by Troupe 0.5 or later. Replayed events include that flag and
+// the events of projections don't, but both must have the same fingerprint.
 func (s *storage) fingerprint(e Event) states.Fingerprint {
 	payload := fields.Unmark(s.sys.Registry(), e.Name, e.Payload)
 	return states.Fingerprint{Seq: e.Seq, Sum: checksum("", e.Seq, e.Epoch, e.Name, e.Time, payload)}

@@ -71,8 +71,9 @@ func (c *command) stores() bool {
 	return len(c.plan.events) > 0 || len(c.tokens) > 0 || c.plan.deletes || c.plan.sends
 }
 
-// positions returns the feed positions to store with the command. For an entity's first durable
-// message, they include the senderLog marker.
+// positions returns the feed positions to store with the command. If the command sends the entity's
+// first durable message, the result also contains senderLog, a marker that makes later deletions of
+// the entity's events wait for the delivery of its messages.
 func (c *command) positions() positions {
 	if c.marksSender {
 		return append(positions{{log: senderLog}}, c.position...)
@@ -218,8 +219,9 @@ func (e *entity) unhandled(ctx *actor.Context, c *command) {
 	}
 }
 
-// prepareReminders writes the effect's new reminders to the reminder store, and then continues with
-// carryOut. The reminders become valid only when their tokens are appended to the journal.
+// prepareReminders writes the effect's new reminders to the reminder store, and then executes the
+// rest of the effect. A reminder becomes valid only when its token, the unique id of its row in
+// that store, is appended to the journal.
 func (e *entity) prepareReminders(ctx *actor.Context, c command) {
 	e.reminders.prepare(ctx, &c.plan, e.seq+1, func(changes tokens, err error) {
 		if err != nil {

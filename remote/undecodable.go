@@ -17,10 +17,13 @@ const (
 
 // undecodableQuota limits the undecodable messages of one incarnation on one lane.
 type undecodableQuota struct {
-	uid        uint64
-	spent      bucket
-	until      time.Time // time until which the incarnation may not reconnect
-	violations int       // times that the quota was exceeded since the last reset
+	uid   uint64
+	spent bucket
+	// until is when the peer may reconnect, after it has sent too many undecodable messages.
+	until time.Time
+	// violations is how often the peer has exceeded its quota of undecodable messages. Each
+	// violation lengthens the wait before the peer may reconnect, up to maxThrottle.
+	violations int
 }
 
 // take counts an undecodable message from the incarnation uid. If the quota is exceeded, over is

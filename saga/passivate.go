@@ -38,7 +38,9 @@ const (
 // rows describes the records that a passivated saga keeps in the reminder store: its index entry
 // and its wake-up reminder.
 type rows struct {
-	entry entry     // the saga's index entry; zero if it has none
+	// entry is the saga's record in the index of unfinished, passivated sagas. It is zero if the
+	// saga has none.
+	entry entry
 	wake  time.Time // time of the wake-up reminder; zero if there is none
 }
 
@@ -60,10 +62,16 @@ func wakeName(at time.Time) string { return "wake-" + strconv.FormatInt(at.UnixN
 // passivation holds the state that determines when a saga may leave memory, and tracks the saga's
 // rows in the reminder store.
 type passivation struct {
-	used    time.Time // time of the saga's latest request or event
-	unasked bool      // the saga is finished, but nobody has asked for it yet
-	rows    rows      // the reminder and index entry that may be in the store
-	stored  bool      // the reminder and index entry are known to be stored
+	used time.Time // time of the saga's latest request or event
+	// unasked is set if the saga finished while no caller was waiting for it, and it has received
+	// no request since.
+	unasked bool
+	// rows describes the records that the saga may have in the reminder store: its wake-up
+	// reminder, and its entry in the index of passivated sagas.
+	rows rows
+	// stored is set if the saga's wake-up reminder, and its entry in the index of passivated sagas,
+	// are known to be stored.
+	stored bool
 	// orphans holds the times of wake-up reminders that an earlier incarnation of the saga may have
 	// left in the store.
 	orphans  []time.Time
@@ -76,9 +84,13 @@ type passivation struct {
 // the reminder store.
 type rowsUpdated struct {
 	removed bool
-	kept    rows // the rows that a removal has left in the store
-	swept   bool // reminders left by earlier incarnations were removed too
-	err     error
+	// kept describes the saga's records that remain in the reminder store after the outdated ones
+	// were removed.
+	kept rows
+	// swept is set if the removal also covered the reminders that earlier incarnations of the
+	// saga's actor left in the store.
+	swept bool
+	err   error
 }
 
 // wanted returns the index entry and the wake-up reminder that the saga needs in order to passivate

@@ -41,11 +41,13 @@ type region struct {
 	*coordination
 	host         *host.Host
 	registration *registration
-	workers      *workers     // the daemon's state on this node; nil for ordinary entities
-	leases       *leases      // this node's lease; nil unless nodes need leases to host shards
-	shardLeases  *shardLeases // the shards' leases; nil without Config.LeasePerShard
-	ended        *actor.Latch
-	need         *fitness.Need
+	// workers is this node's state of a sharded daemon. It is nil if the region runs ordinary
+	// entities.
+	workers     *workers
+	leases      *leases      // this node's lease; nil unless nodes need leases to host shards
+	shardLeases *shardLeases // the shards' leases; nil without Config.LeasePerShard
+	ended       *actor.Latch
+	need        *fitness.Need
 
 	// core is the protocol's state machine. It and the following fields are used only during the
 	// region's turn.

@@ -63,8 +63,8 @@ func (b *bridge) send(manager actor.PID, host *failover.Peer, e envelope) (retry
 }
 
 // hold appends e to buffer if host is suspected and the capacity reserved for that host isn't used
-// up, and reports whether it did. It adds e as an inherited message of the queue, because those are
-// never evicted and block no sender. host may be nil.
+// up, and reports whether it did. It puts e into the part of the queue for messages inherited from
+// a previous host, because those are never evicted and block no sender. host may be nil.
 func (b *bridge) hold(buffer *forward.Queue[envelope], host *failover.Peer, e envelope) bool {
 	if buffer.Len() == 0 {
 		b.release()

@@ -38,7 +38,9 @@ type proxy struct {
 	// messages are inserted ahead of the others.
 	buffer  *forward.Queue[envelope]
 	lookups []*lookup
-	flushes []actor.PID // senders of flush requests that haven't been answered yet
+	// flushes holds the askers that are waiting for confirmation that this proxy has forwarded all
+	// earlier messages.
+	flushes []actor.PID
 	// hostLeaves is set while any host of the singleton is leaving. The buffer's limit is raised
 	// during that time, because senders in other zones can't be made to wait for the hand-over.
 	hostLeaves bool

@@ -99,7 +99,8 @@ type endpoint struct {
 	expiry      time.Duration // how long to wait for a peer
 	done        bool
 
-	dormant bool // whether ticks are suspended because the stream is idle
+	// dormant is set while the endpoint's periodic timer is stopped because the stream is idle.
+	dormant bool
 	// unwatch unregisters the endpoint from the watcher of its peer's node. It is set when a remote
 	// stream becomes dormant, and cleared when the next frame arrives.
 	unwatch func()

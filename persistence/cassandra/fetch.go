@@ -33,8 +33,9 @@ func (r *reader) fetch(ctx context.Context, f persistence.Filter, after, end per
 	return x.fetchTickets(ctx, r.surveyed)
 }
 
-// fetchTickets reads the events that the tickets in pages announce, and adds those that match the
-// filter and the offset range to the result.
+// fetchTickets adds to the result the events that match the filter and the offset range. It finds
+// them through the tickets in pages; a ticket is the record that announces an append before its
+// events are written.
 func (x *fetching) fetchTickets(ctx context.Context, pages []tickets.Page) error {
 	var wanted []tickets.Resolution
 	for _, p := range pages {
@@ -58,8 +59,8 @@ func (x *fetching) fetchTickets(ctx context.Context, pages []tickets.Page) error
 	return nil
 }
 
-// nextBatch splits wanted into a batch of reads that roughly fills the result page, and the rest.
-// The events of one ticket may be split between the two.
+// nextBatch splits wanted, the ranges of events still to be read, into a batch that roughly fills
+// the result page, and the rest. The events of one append may be split between the two.
 func (x *fetching) nextBatch(wanted []tickets.Resolution) (batch []*tickets.Resolution, rest []tickets.Resolution) {
 	events, bytes := uint64(min(max(x.events, minFetchEvents), maxHistoryEvents)), min(x.bytes, storekit.PageBytes)
 	for len(wanted) > 0 && events > 0 && (bytes > 0 || len(batch) == 0) {

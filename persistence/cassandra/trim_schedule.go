@@ -45,8 +45,10 @@ type trimSchedule struct {
 
 	// seen is the checkpoint that this process last read or wrote. Only the goroutine of run uses
 	// seen and changedAt.
-	seen      trimProgress
-	changedAt time.Time // when this process last saw the stored checkpoint change
+	seen trimProgress
+	// changedAt is when this process last saw the stored progress of the periodic clean-up
+	// ([Store.Trim]) change. It is used to detect a stalled clean-up.
+	changedAt time.Time
 }
 
 // run periodically checks whether a trimming pass is due and performs it, until ctx is done.
@@ -61,7 +63,8 @@ func (t *trimSchedule) run(ctx context.Context) {
 	}
 }
 
-// step starts a trimming pass if one is due, or takes over a pass that has stalled.
+// step runs the periodic clean-up (see [Store.Trim]) if it is due, or continues an unfinished
+// clean-up whose stored progress has stopped advancing.
 func (t *trimSchedule) step(ctx context.Context, now time.Time) error {
 	var version, began, next int64
 	found, err := t.s.db.Get(ctx, cql.New(readTrimCQL, trimRow), &version, &began, &next)
@@ -94,8 +97,9 @@ func (t *trimSchedule) observe(p trimProgress) {
 	t.seen = p
 }
 
-// pass takes over the checkpoint p and trims from there. It saves a checkpoint after each batch, so
-// that a long pass finishes even if processes restart.
+// pass makes this process responsible for the periodic clean-up (see [Store.Trim]), and runs it
+// from the stored progress p. It saves the progress after each batch, so that a long clean-up
+// finishes even if processes restart.
 func (t *trimSchedule) pass(ctx context.Context, p trimProgress) error {
 	table := newVersionedTable("leases", `nanoseconds = ?, fencing_token = ?`)
 	save := func(next tickets.Time) error {

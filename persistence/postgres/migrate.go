@@ -203,8 +203,10 @@ func (m migrator) migrate(ctx context.Context, conn *pgx.Conn) error {
 	return permanentError{mismatch}
 }
 
-// upgrade applies the pending base migrations, repairs and expand migrations. Each expand migration
-// has its own transaction, so that few tables are locked at a time.
+// upgrade applies the pending repairs and base migrations, which create the schema that every
+// supported release knows. It then applies the expand migrations, which extend the schema without
+// breaking earlier releases. Each expand migration has its own transaction, so that few tables are
+// locked at a time.
 func (m migrator) upgrade(ctx context.Context, conn *pgx.Conn, st schemaState) error {
 	if m.breaksOlder(st) {
 		if err := m.awaitOlder(ctx, conn); err != nil {

@@ -30,7 +30,9 @@ type claimed struct {
 // that the application adds. Other stores ignore it.
 type call struct {
 	claimed
-	whole string // projection's name without the suffix of a part
+	// whole is the projection's base name. If the projection is split into parallel parts, each
+	// part adds a suffix to this name.
+	whole string
 	// node identifies the node's default store. It is set only during the claim of a projection
 	// whose entities have a separate journal; see [twoJournals].
 	node nodeJournal

@@ -23,9 +23,13 @@ func New(cfg Config) actor.Receiver[Command] { return &projection{cfg: cfg, whol
 // claiming its progress, handling a batch, or storing an operator's command. On its own turns it
 // processes the result and chooses the next task.
 type projection struct {
-	cfg   Config
-	whole string // name given to New or NewShare, without a part's suffix
-	parts int    // total number of parts (Share.Parts); 0 if not shared
+	cfg Config
+	// whole is the name that was passed to New or NewShare. If the projection is split into
+	// parallel parts, each part adds a suffix to this name.
+	whole string
+	// parts is the number of parallel parts into which the projection is split (Share.Parts), or 0
+	// if it isn't split.
+	parts int
 
 	random  *rand.Rand
 	self    actor.PID

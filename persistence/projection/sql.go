@@ -199,8 +199,9 @@ func (t progressTable) each(ctx context.Context, db querier, condition, arg stri
 	return rows.Err()
 }
 
-// bind writes source to the named projection's row. It does nothing if source is empty or the table
-// has no source column.
+// bind stores source, which identifies the journal, filter and number of parts for which the
+// progress is valid, in the named projection's row. It does nothing if source is empty, or if the
+// table is from an earlier release and lacks that column.
 func (t progressTable) bind(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch, source string) (err error) {
 	if source != "" && t.hasSource {
 		_, err = tx.ExecContext(ctx, t.sql(updateSource), source, name, sortable(epoch))

@@ -128,5 +128,5 @@ func (a floodedActor) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive discards the ballast.
+// Receive discards the dummy messages with which [World.Burst] has filled the mailbox.
 func (floodedActor) Receive(*actor.Context) {}

@@ -21,8 +21,8 @@ func (Inquiry) sponsorInput()   {}
 func (Witness) sponsorInput()   {}
 func (PlainAck) sponsorInput()  {}
 
-// Decision tells the owner to hand a join request to the membership protocol. The node may only be
-// admitted if Passed is true.
+// Decision tells the caller of [Sponsor.Step] to pass a join request to the membership protocol.
+// The joining node may only be admitted if Passed is true.
 type Decision struct {
 	Join   membership.Join
 	Passed bool

@@ -69,11 +69,13 @@ type Core struct {
 	unsent  []*operation // operations whose requests the next Flush sends
 	// requests holds the requests that await replies from peers, by ascending number.
 	requests []*request
-	last     uint64          // latest number assigned to an operation or a request
-	part     uint32          // hash partition of the keys that gossip compared last
-	gossip   time.Time       // when the next round of gossip is due
-	source   membership.Node // peer from which this node makes its initial copy
-	pulled   bool            // whether the initial copy from this zone is complete
+	last     uint64    // latest number assigned to an operation or a request
+	part     uint32    // hash partition of the keys that gossip compared last
+	gossip   time.Time // when the next round of gossip is due
+	// source is the peer from which this node copies the existing data after joining.
+	source membership.Node
+	// pulled is set once this node, after joining, has copied the existing data of its own zone.
+	pulled bool
 	// knownToPeer is set once a peer has sent a page of the initial copy, which proves that the
 	// peer counts this node as a replica.
 	knownToPeer bool
@@ -81,18 +83,30 @@ type Core struct {
 	// newPeers lists the peers that couldn't serve the initial copy, because they hadn't finished
 	// their own.
 	newPeers []membership.Node
-	after    string    // last key that the initial copy has received
-	asked    time.Time // when the initial copy's current page was last requested
+	// after is the last key that this node has received while copying the existing data from a
+	// peer. The next page starts after this key.
+	after string
+	// asked is when this node last requested a page of the existing data, which a new node copies
+	// from a peer.
+	asked time.Time
 
-	firstAsked time.Time // when the initial copy's current page was first requested
-	pulls      int       // number of requests for the initial copy's current page
+	// firstAsked is when this node first requested the page that it is waiting for, while it copies
+	// the existing data from a peer after joining.
+	firstAsked time.Time
+	// pulls is how often this node has requested the page that it is waiting for, while it copies
+	// the existing data from a peer after joining.
+	pulls int
 	// pageTook is how long the previous page of the initial copy took to arrive, counted from its
 	// first request.
 	pageTook time.Duration
 
-	retired crdt.RetiredSets // sets of removed nodes to which pruned values refer
+	// retired holds sets of removed nodes. To save space, a value can refer to one of these sets
+	// instead of keeping metadata for each node in it.
+	retired crdt.RetiredSets
 	scan    replicaScan
-	round   *pruneRound // pruning round that this node is leading, or nil
+	// round is this node's running check that all members have the same metadata about some removed
+	// nodes, so that the metadata can be pruned. It is nil if no check is running.
+	round *pruneRound
 	// promised identifies the set of removed nodes in the last pruning round that this node
 	// answered. A [Prune] is obeyed only for this set.
 	promised  uint64
@@ -103,8 +117,10 @@ type Core struct {
 	partSums  partSums
 	transfer  *transfer // transfer of this leaving node's data in progress, or nil
 	closed    error     // error with which local changes fail; nil if allowed
-	sealed    bool      // set by Seal, before a leaving node's last data transfer
-	ended     error     // why this node's membership ended; nil until then
+	// sealed is set when this leaving node is about to transfer its data for the last time. From
+	// then on, it refuses local changes if other replicas remain.
+	sealed bool
+	ended  error // why this node's membership ended; nil until then
 }
 
 // New returns a Core that holds no keys yet.

@@ -76,14 +76,18 @@ type entry struct {
 	Item
 	own     uint64 // number of changes that this node has made to the key
 	version uint64 // incremented at every local or remote change of the key
-	slot    int    // index in Core.slots, or the constant dropped
+	// slot is the entry's index in Core.slots, the list of all entries. It is set to the constant
+	// named dropped when the entry is removed.
+	slot    int
 	digest  uint64 // cached hash of the item; valid if hashed == version
 	hashed  uint64
 	size    int         // encoded size in bytes, as last measured
 	counted int         // bytes that this entry contributes to sizes.total
 	large   *largeValue // comparison state of a large value; nil for other values
-	small   bool        // whether the value was small when it was last hashed
-	stale   bool        // whether the entry awaits rehashing in partSums.stale
+	// small is set if the value, when last hashed, didn't qualify for incremental hashing, which is
+	// only used for large sets and maps.
+	small bool
+	stale bool // whether the entry is queued to have its hash recomputed
 }
 
 // dropped is the value of entry.slot after the entry has been removed from the core.
@@ -92,14 +96,22 @@ const dropped = -1
 // largeValue holds the extra state for comparing a large set or map (see [crdt.IsLarge]) with the
 // copies on other nodes.
 type largeValue struct {
-	fingerprint      crdt.Fingerprint
-	digest           uint64 // cached fingerprint; valid if hashed is the entry's version
-	hashed           uint64
-	compared         uint64    // the version at the last comparison with another node
-	mismatches       int       // comparisons in a row that have found a difference
-	reconciled       uint64    // the version at which this node last began a reconciliation
-	fruitless        int       // reconciliations started since the value last changed
-	readReconciledAt time.Time // when a read last started a reconciliation
+	fingerprint crdt.Fingerprint
+	// digest is the cached hash of the large value. It is valid while the field hashed equals the
+	// entry's version.
+	digest     uint64
+	hashed     uint64
+	compared   uint64 // the version at the last comparison with another node
+	mismatches int    // comparisons in a row that have found a difference
+	// reconciled is the version that the entry had when this node last began to reconcile the value
+	// with another node's copy.
+	reconciled uint64
+	// fruitless counts the attempts to reconcile this value with another node's copy since the
+	// value last changed.
+	fruitless int
+	// readReconciledAt is when a read last found that another node's copy of the value differs, and
+	// began an exchange to find the differing elements.
+	readReconciledAt time.Time
 	history          history
 }
 

@@ -10,9 +10,11 @@ import (
 // entries. Only changed entries are hashed again, so the cost of a gossip round doesn't grow with
 // the number of keys.
 type partSums struct {
-	sums  []uint64          // checksum of each partition of the keys
-	stale []*entry          // entries to rehash at the next refresh
-	large map[string]*entry // entries that were large at the last refresh
+	sums  []uint64 // checksum of each partition of the keys
+	stale []*entry // entries to rehash at the next refresh
+	// large holds, by key, the entries whose set or map was large enough for incremental hashing
+	// when the checksums were last updated.
+	large map[string]*entry
 	// faded is a cursor into Core.deletions. The tombstones before it are past half of their
 	// lifetime, and are already excluded from the checksums.
 	faded string
@@ -89,7 +91,9 @@ func (c *Core) sumOf(now time.Time, part, parts uint32) (sum uint64) {
 	return max(sum, 1)
 }
 
-// advanceHistories tells the histories of all large values that a round of gossip begins.
+// advanceHistories records the current version of each large set or map at the start of a gossip
+// round. Recent versions are kept so that other nodes can be sent only the changes, instead of the
+// whole value.
 func (c *Core) advanceHistories() {
 	for _, e := range c.partSums.large { //det:ok each is changed by itself
 		if k, ok := e.Value.(crdt.Keyed); ok && e.large != nil {

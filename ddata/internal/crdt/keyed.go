@@ -212,7 +212,8 @@ func (k Keyed) prune(set uint64, p *RetiredSets) (Value, error) {
 	return pruned, nil
 }
 
-// set replaces was, the current cells of key, with c. If they are the same, it leaves the tree
+// set stores c as the current writes to key; a key has several if replicas have written
+// concurrently. was holds the key's previous writes. If was and c are the same, set leaves the tree
 // untouched, because [Same] detects unchanged values by comparing pointers.
 func (k *Keyed) set(key string, was, c cells) {
 	switch {

@@ -5,17 +5,23 @@ import "slices"
 // flow is a queue of messages, together with the consumers that receive them. A producer for
 // entities has one flow for each entity with recent messages; any other producer has a single flow.
 type flow[P comparable] struct {
-	entity  string
-	number  uint64       // flow's id in Invite and Join; 0 if not for an entity
+	entity string
+	// number identifies this message queue in the Invite and Join messages by which an entity
+	// becomes its consumer. It is 0 if the producer doesn't send to entities.
+	number  uint64
 	streams []*stream[P] // one stream per consumer, oldest first
 	queue   []Item       // messages not yet assigned to a consumer, in ID order
-	open    int          // number of unconfirmed messages in the flow
+	open    int          // number of this queue's messages that no consumer has confirmed
 
 	// The remaining fields are used only if the flow belongs to an entity.
-	used  bool // a message was added since the last tick
-	idle  int  // consecutive ticks without new or unconfirmed messages
-	wait  int  // ticks until the next invitation
-	tries int  // invitations since a message was last confirmed
+	used bool // a message was added since the last tick
+	idle int  // consecutive ticks without new or unconfirmed messages
+	// wait is the number of timer ticks until the producer again invites the entity to connect as a
+	// consumer.
+	wait int
+	// tries counts the attempts to make the entity connect as a consumer since it last confirmed a
+	// message. It determines the backoff between attempts.
+	tries int
 }
 
 // stream is the producer's state for one consumer.
@@ -25,7 +31,9 @@ type stream[P comparable] struct {
 	sent  uint64 // highest sequence number assigned to a message
 	upTo  uint64 // highest sequence number that the consumer's window allows
 	items []Item // consumer's unconfirmed messages, in sequence order
-	due   int    // number of trailing items that Take has yet to send
+	// due is the number of messages that are assigned to this consumer, but that [Producer.Take]
+	// hasn't returned for sending yet. They are the last elements of items.
+	due int
 }
 
 // out returns the highest sequence number that [Producer.Take] has returned for sending.
@@ -34,8 +42,8 @@ func (s *stream[P]) out() uint64 { return s.sent - uint64(s.due) }
 // freeSlots returns how many more messages fit into the consumer's window.
 func (s *stream[P]) freeSlots() int { return int(s.upTo - s.sent) }
 
-// active returns the streams that may be assigned messages: all of them with work pulling, and
-// otherwise only the oldest.
+// active returns the streams of the consumers that may be assigned messages. If workPulling is
+// true, all consumers share the messages; otherwise only the oldest consumer receives any.
 func (f *flow[P]) active(workPulling bool) []*stream[P] {
 	if workPulling {
 		return f.streams

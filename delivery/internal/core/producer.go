@@ -34,18 +34,20 @@ type Producer[P comparable] struct {
 	registered string // message type's wire name (see RegisteredType), or ""
 	// refusal is the reason why a consumer with the wrong message type was last refused, for
 	// diagnostics. It is cleared when a consumer joins.
-	refusal   string
-	flows     []*flow[P]          // message queues, sorted by flow number
-	byName    map[string]*flow[P] // flow of each entity id; the key is "" without entities
-	peers     map[P]*flow[P]
-	last      uint64 // number given to the most recently created flow
-	open      int    // number of unconfirmed messages in all flows
-	openMax   int    // memory-based limit on unconfirmed messages; 0 if none
-	lastID    uint64
-	stored    uint64 // highest stored message ID; later messages are held back
-	ready     bool
-	due       []*stream[P] // streams with new messages for the next Take
-	postponed []Item       // messages withheld from all consumers until Resume
+	refusal string
+	flows   []*flow[P]          // message queues, sorted by flow number
+	byName  map[string]*flow[P] // flow of each entity id; the key is "" without entities
+	peers   map[P]*flow[P]
+	last    uint64 // number given to the most recently created flow
+	open    int    // number of unconfirmed messages in all flows
+	openMax int    // memory-based limit on unconfirmed messages; 0 if none
+	lastID  uint64
+	stored  uint64 // highest stored message ID; later messages are held back
+	ready   bool
+	// due lists the consumers that have new messages, which the next call of [Producer.Take]
+	// returns for sending.
+	due       []*stream[P]
+	postponed []Item // messages withheld from all consumers until Resume
 	out       Output[P]
 }
 

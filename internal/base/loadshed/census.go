@@ -17,7 +17,9 @@ type census struct {
 	peak int       // highest recorded length of the queue; 0 if unknown
 	grew time.Time // when the queue last grew beyond its recorded peak length
 
-	hasExpired bool // whether an ask that is typical of the mailbox has expired
+	// hasExpired is set if an ask has expired in the mailbox. Asks whose timeout is unusually short
+	// for this mailbox don't count.
+	hasExpired bool
 }
 
 const (
@@ -75,9 +77,10 @@ func (c *census) isUnderControl(now time.Time, h Head) bool {
 	return c.peak >= minLong && !grows && !c.hasExpired
 }
 
-// represents reports whether asks with the given timeout and declaration d are typical of the
-// mailbox. At least half of the recent asks must have a similar or shorter timeout. If some asks
-// have a much longer timeout, their declaration must be d too.
+// represents reports whether asks with the given timeout are typical of the mailbox, meaning that
+// at least half of the recent asks have a similar or shorter timeout. d holds the request class and
+// read-only flag of the asks in question. The result is false if the recent ask in c.longTimeout
+// has a much longer timeout and a different class or flag.
 func (c *census) represents(timeout time.Duration, d Declaration) bool {
 	if c.longTimeout.Declaration != d && isMuchLonger(c.longTimeout.Timeout, timeout) {
 		return false

@@ -31,8 +31,10 @@ const (
 // idempotent, so a write in doubt is simply repeated. A ledger isn't safe for concurrent use.
 type ledger struct {
 	store
-	id      string
-	log     string // stream name under which receivers store their offsets
+	id string
+	// log identifies this outbox to the receiving entities. Each receiver stores under this name
+	// the offset of the last message that it has accepted or refused.
+	log     string
 	retired *retirements
 
 	progress outbox.Progress

@@ -22,8 +22,12 @@ var errOvertaken = errors.New("the message has waited for a broken link between 
 // fence records, on an entrance, the newest route epoch of the messages from one sending node to
 // one actor path. Messages of older epochs are dropped, because they would arrive out of order.
 type fence struct {
-	mu    sync.Mutex // held during a delivery, so that a message of the next epoch can't overtake
-	epoch uint64     // highest route epoch of any delivered message
+	// mu is held during a delivery, so that a message that took a newer route from the other zone
+	// can't overtake the one being delivered.
+	mu sync.Mutex
+	// epoch is the number of the newest route over which a message has been delivered. The sending
+	// node gives each new route to this zone a higher number.
+	epoch uint64
 	// probed is the highest route epoch of any probe. A probe reorders no messages, so it doesn't
 	// cause older epochs to be rejected.
 	probed uint64
@@ -40,7 +44,8 @@ type replies struct {
 	passed  atomic.Uint64 // number of messages received from other zones
 }
 
-// note records that a message from another zone has arrived for the flow that f belongs to.
+// note counts a message that has arrived from another zone. It records the arrival time in f, the
+// state for the message's sending node and target actor.
 func (r *replies) note(f *fence) {
 	f.used.Store(r.sys.Clock().Now().UnixNano())
 	r.passed.Add(1)
@@ -77,8 +82,9 @@ func (r *replies) through(from actor.PID) actor.PID {
 	return promise.PID()
 }
 
-// gate is the ref on an entrance that receives the messages of one route epoch, and forwards them
-// to the target actor.
+// gate is the ref on an entrance that receives messages from a node of another zone, and forwards
+// them to the target actor. The sending node numbers its successive routes to the entrance, and
+// each gate serves one of those routes.
 type gate struct {
 	*replies
 	gateName

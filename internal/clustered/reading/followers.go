@@ -48,7 +48,9 @@ type followedEntity struct {
 	// followers lists each *follower of the entity. followers.mu guards this field and those below.
 	followers list.List
 	requested uint64 // number of the latest request to refresh the state
-	joined    uint64 // number of the refresh request made by the newest follower
+	// joined is the serial number of the read of the entity's state that the newest follower has
+	// requested. That read wakes the followers even if the state hasn't changed.
+	joined uint64
 	// thorough is the number of the latest refresh request that must also check for lost events,
 	// instead of only comparing sequence numbers.
 	thorough uint64

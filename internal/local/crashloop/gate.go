@@ -19,18 +19,30 @@ type Gate struct {
 	next  func() (b Batch, repeated bool)
 	wake  func()
 
-	fault  time.Time     // value of Guard.LastFault at the previous batch
-	waited time.Duration // time spent waiting for announcements since a member failed
+	// fault is when a member last became suspected or was found to have crashed, as known when the
+	// previous batch of work items was checked.
+	fault time.Time
+	// waited is the total time, since a member last failed, that work items have waited while this
+	// node told the other members that it was about to handle them.
+	waited time.Duration
 
-	attempt    *Attempt // attempt for the current batch; nil if it isn't announced
-	allowed    int      // number of items that may still pass without a new check
-	announcing bool     // whether the current batch is still being announced
+	// attempt represents the notice to the other members that this node is handling the current
+	// batch, which lets them blame the batch if the node crashes. It is nil if no notice was sent.
+	attempt *Attempt
+	// allowed is how many more work items may be handled before the gate checks again whether any
+	// is suspected of crashing a node.
+	allowed int
+	// announcing is set while the current batch of work items waits until the other members have
+	// been told that this node is about to handle it.
+	announcing bool
 	delay      *Delay
-	timer      actor.Timer // timer that calls wake when an item's delay has passed
+	// timer calls wake when a work item that is suspected of crashing a node may be tried again.
+	timer actor.Timer
 }
 
-// NewGate returns a gate. next describes the waiting items, and reports whether they may be repeated
-// work. wake is called on any goroutine when [Gate.Pass] should be tried again, and must not block.
+// NewGate returns a [Gate] for one stream of work items. next describes the waiting items, and
+// reports whether they may have been attempted before. wake is called on any goroutine when
+// [Gate.Pass] should be tried again, and must not block.
 func (g *Guard) NewGate(next func() (b Batch, repeated bool), wake func()) Gate {
 	return Gate{guard: g, next: next, wake: wake}
 }
@@ -80,15 +92,16 @@ func (g *Gate) Done() {
 	}
 }
 
-// RenewBudget resets the time that the stream has spent waiting for announcements, which waitBudget
-// limits. Call it when the stream reaches the items that a crashed host may have attempted.
+// RenewBudget allows the gate to spend another waitBudget on telling the other members which work
+// items this node is about to handle. Call it on reaching the items that a crashed host may have
+// attempted, because one of them may have caused the crash.
 func (g *Gate) RenewBudget() { g.waited = 0 }
 
 // Delay returns why the next item is delayed, or nil.
 func (g *Gate) Delay() *Delay { return g.delay }
 
-// Reset ends the current attempt and forgets the waiting items. Call it when the stream ends or
-// starts over.
+// Reset records that this node has stopped handling the current batch of work items, and forgets
+// the items that were waiting. Call it when the stream of items ends or starts over.
 func (g *Gate) Reset() {
 	g.attempt.End()
 	if g.timer != nil {

@@ -41,16 +41,20 @@ type Directory struct {
 	unheard      unheard
 }
 
-// entry holds the actors that are registered under one [Key], and the listeners of that key.
-// Differing descriptions of the same message type have separate entries.
+// entry holds the actors that are registered under one [Key], and the listeners that are notified
+// when those actors change. Keys whose Type fields differ have separate entries, even if they
+// denote the same message type.
 type entry struct {
 	key       Key
 	local     set[actor.PID]
 	remote    []*remoteRefs  // actors on other nodes, sorted by node
 	durable   []*durableRefs // registered entities and singletons, sorted by zone
 	listeners set[actor.PID]
-	listings  map[actor.PID]func(Found) any // function that builds each listener's listing message
-	listed    bool                          // whether a listing has been sent to any listener
+	// listings holds, for each listener, the function that converts the list of registered actors
+	// into the message that the listener receives.
+	listings map[actor.PID]func(Found) any
+	// listed is set once the list of the actors under this key has been sent to any listener.
+	listed bool
 }
 
 func (e *entry) hasActors() bool { return e.local.size+len(e.remote)+len(e.durable) > 0 }

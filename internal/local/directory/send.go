@@ -25,12 +25,14 @@ type target struct {
 
 // delivery tracks one message while it is sent to the recipients under a key.
 type delivery struct {
-	d         *Directory
-	key       Key
-	msg       any
-	sender    actor.PID
-	toOne     bool
-	served    set[Address] // subscriber groups in which one member has the message
+	d      *Directory
+	key    Key
+	msg    any
+	sender actor.PID
+	toOne  bool
+	// served holds the topic's subscriber groups in which a local actor has already been sent the
+	// message. Each group must receive it only once.
+	served    set[Address]
 	delivered bool
 	// mayBlock specifies whether the sender waits for a full connection. dropped is set once the
 	// message has been reported as a dead letter for some recipient.

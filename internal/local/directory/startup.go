@@ -24,11 +24,15 @@ type startup struct {
 	active bool
 	ended  error                    // reason why this node's membership has ended, or nil
 	held   *forward.Queue[delivery] // messages that wait for the registrations of other nodes
-	timed  bool                     // whether a timer is set to release the held messages
+	// timed is set while a timer limits how long messages wait for the registrations of other
+	// nodes.
+	timed bool
 	// removals holds deregistrations of entities and singletons. They are repeated once the
 	// registrations of other nodes have arrived.
 	removals set[durableEntry]
-	unlisted set[*entry] // entries whose listeners still await their first listing
+	// unlisted holds the keys whose listeners haven't been sent their first list of actors, because
+	// this starting node doesn't know any actors for those keys yet.
+	unlisted set[*entry]
 	waiters  set[*actor.Latch]
 }
 

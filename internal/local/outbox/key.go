@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Key encrypts one returned message.
+// Key encrypts one IfRefused command, which is returned to the sender of a durable message when the
+// receiver refuses that message.
 //
 // A refusal and its IfRefused command must be stored atomically, so both go into the receiver's
 // history. But the command contains the sender's data, and a journal can't delete an event from the

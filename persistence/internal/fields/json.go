@@ -105,8 +105,8 @@ func (jsonText) equalsCount(value []byte, n int) bool { return string(value) == 
 
 func (jsonText) typed([]byte) (string, []byte, bool) { return "", nil, false }
 
-// mark marks a JSON object or array by appending a newline, which the codec never writes at the end
-// of a payload; see [Index.Mark].
+// mark flags a JSON object or array as written by Troupe 0.5 or later; see [Index.Mark]. The flag
+// is a trailing newline, which the codec never writes at the end of a payload.
 func (j jsonText) mark(value []byte) []byte {
 	if k, _ := j.open(value); k == opaque || j.isMarked(value) {
 		return value

@@ -38,9 +38,10 @@ func (m *matcher) matchExtended(olds, nexts []*node) {
 	}
 }
 
-// doubtDuplicates handles a group of equal elements in the next list, of which some are new. It
-// marks the stored counterparts of the others as unclear, unless they have kept their indexes and
-// precede the new elements.
+// doubtDuplicates detects when the unknown fields of a stored list element could belong to any of
+// several identical elements in the list's new version. equal holds those identical elements. If
+// some of them were newly added, the stored counterpart of each other element is marked as
+// ambiguous, unless that element has kept its index and precedes the added ones.
 func doubtDuplicates(equal []*node) {
 	added := unpaired(equal)
 	if len(added) == 0 {
@@ -53,8 +54,9 @@ func doubtDuplicates(equal []*node) {
 	}
 }
 
-// matchRemaining handles a list from which elements were only removed. It pairs the elements whose
-// neighbours show which of several equal elements they are.
+// matchRemaining pairs the elements of olds, a stored list, with those of nexts, its new version,
+// if the only change is that elements were removed. An element of nexts stays unpaired if the order
+// of the list doesn't reveal which of several equal stored elements it is.
 func (m *matcher) matchRemaining(olds, nexts []*node) {
 	if len(nexts) >= len(olds) {
 		return
@@ -160,8 +162,9 @@ func (m *matcher) matchEdited(olds, nexts []*node, by func(*node) trait) {
 	}
 }
 
-// matchByPosition compares each unpaired stored element with the unpaired next element at the same
-// index. It pairs the clear matches, and adds the others to m.undecided.
+// matchByPosition compares the still unpaired elements that have the same index in olds, a stored
+// list, and nexts, its new version. It pairs two elements if they are evidently versions of the
+// same element, and leaves doubtful or replaced elements in m.undecided for a later decision.
 func (m *matcher) matchByPosition(olds, nexts []*node) {
 	left := unpaired(nexts)
 	positions, identities := group(left, byPosition), group(left, byIdentity)

@@ -21,17 +21,24 @@ type node struct {
 	slot     string // field name or map key under which the parent holds the node
 	key      []byte // encoded name of the struct field that holds the node, as stored
 	at       int    // index among the parent's encoded items; -1 if the encoder omitted it
-	nilable  bool   // the node is in a field that can be nil
+	nilable  bool   // whether the struct field that holds this value can be nil
 
 	// The following fields are set only if the node is a struct.
-	values   [][]byte // encoded value of each known field; nil if zero
-	names    []string // for each field, its value if it may identify the struct; else empty
-	first    *field   // field that comes first in the struct's encoding
+	values [][]byte // encoded value of each known field; nil if zero
+	// names has one element for each field of the struct. If the field can help to recognise the
+	// struct in another version of the state, as an id can, the element is its encoded value.
+	// Otherwise the element is empty.
+	names    []string
+	first    *field // field that comes first in the struct's encoding
 	identity identity
 
 	// The following fields describe the node's keys, and are set by [matcher.surveyKeys].
-	mapKeys   string // concatenated keys of the enclosing maps; see findMapKeys
-	keyStored bool   // a struct of the stored state has the same declared key
+	// mapKeys is the concatenation of the map keys on the path to this value. See findMapKeys for
+	// where that path starts.
+	mapKeys string
+	// keyStored is set if the stored state contains a struct whose key fields (those tagged
+	// `troupe:"key"`) have the same values as this struct's.
+	keyStored bool
 	// keyDecides is set if the declared key alone shows what happened to the struct: the key occurs
 	// exactly once in each state, or not at all in the next state.
 	keyDecides bool
@@ -43,8 +50,10 @@ type node struct {
 
 	// The following fields are set when the stored and the next state are matched.
 	partner *node // corresponding node in the other state (stored or next), or nil
-	moved   bool  // whether the node's location differs between the two states
-	fate    verdict
+	// moved is set if this value has a different location in the stored state than in the state
+	// that is about to replace it.
+	moved bool
+	fate  verdict
 }
 
 // shape is the kind, encoding and struct type of a node. Only nodes with equal shapes can be

@@ -24,8 +24,10 @@ type Association struct {
 	lim  Limits
 	rand *rand.Rand // source of jitter for redial delays; nil disables jitter
 
-	peer            proto.Identity // current incarnation at the address; UID is 0 if unknown
-	gone            []uint64       // uids of the incarnations that are gone, newest last
+	peer proto.Identity // current incarnation at the address; UID is 0 if unknown
+	// gone holds the uids of the peer's incarnations with which communication has ended
+	// permanently, newest last.
+	gone            []uint64
 	pendingInbounds []pendingInbound
 	// unconfirmedUID is a uid that an outgoing message has addressed, but that differs from the known
 	// incarnation. A probe is finding out which of the two is current. It is 0 otherwise.

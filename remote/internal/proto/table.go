@@ -164,7 +164,9 @@ func validKey(kind int, key string) bool {
 type Tally struct {
 	max    int // maximum number of entries in each section of a name table
 	counts [TableKinds]map[string]int
-	Used   [TableKinds][]int // recent uses of each index of the current name table
+	// Used counts how often messages have recently used each entry of the connection's [NameTable],
+	// which abbreviates receivers, senders and type names.
+	Used   [TableKinds][]int
 	keys   [TableKinds][]string
 	seen   int
 	period int

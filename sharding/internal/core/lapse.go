@@ -32,9 +32,11 @@ type leaseState struct {
 	session uint64
 	// sessionAt is when the coordinator learned of the region's current lease, or that it has none.
 	sessionAt time.Time
-	lapsed    uint64 // number of the latest lease session that was found expired
-	leased    bool   // the region hosts shards only while it holds a lease
-	failover  bool
+	// lapsed is the number of the region's latest session that is known to have expired. A session
+	// is one uninterrupted period in which the region holds its lease.
+	lapsed   uint64
+	leased   bool // the region hosts shards only while it holds a lease
+	failover bool
 }
 
 // Holders replaces the set of nodes that are known to hold a lease, or to have held one. Each

@@ -39,9 +39,13 @@ const (
 // are always slow.
 type warmUp struct {
 	warming bool
-	costly  bool // entity starts took significant time in the latest warm-up
-	since   time.Time
-	busy    time.Duration // total duration of the entity starts finished in this warm-up
+	// costly is set if entity starts queued up, or took significant time, after the region last
+	// received new shards.
+	costly bool
+	since  time.Time
+	// busy is the total duration of the entity starts that have finished during the warm-up, the
+	// period after the region has received new shards.
+	busy time.Duration
 
 	measured bool
 	quickest time.Duration
@@ -103,8 +107,9 @@ func (r *Region) LimitLeave(spare time.Duration) {
 	r.leavesAtFullSpeed = time.Duration(r.entities)*timePerEntity+scheduleSlack > spare
 }
 
-// entitiesToPace returns the entity count from which the coordinator sizes small hand-off batches,
-// or 0 to request normal batches.
+// entitiesToPace returns the number of entities to report to the coordinator, which uses it to hand
+// off this region's shards in small batches. It returns 0, which requests batches of the normal
+// size, if the region must leave too quickly for small ones.
 func (r *Region) entitiesToPace() uint32 {
 	if r.leavesAtFullSpeed {
 		return 0

@@ -49,8 +49,10 @@ type Entity struct {
 	state       State
 	observation observation
 	announced   bool
-	tickRounds  int                // consecutive idle checks that found only timer messages
-	activity    lifecycle.Activity // the entity's work, stash and backlog as last reported
+	// tickRounds counts the consecutive checks for an idle moment that found only timer messages
+	// waiting for the entity.
+	tickRounds int
+	activity   lifecycle.Activity // the entity's work, stash and backlog as last reported
 
 	began  time.Time
 	usedAt time.Time // when the entity's latest message arrived
@@ -59,8 +61,10 @@ type Entity struct {
 	workBegan time.Time
 	// scanAt is the earliest time to check whether the entity can be stopped with messages in its
 	// mailbox, which then move with it.
-	scanAt   time.Time
-	forcedAt time.Time // when the move became forced; zero while it is voluntary
+	scanAt time.Time
+	// forcedAt is when the entity was given a deadline for moving to another host. It is zero while
+	// the move has no deadline.
+	forcedAt time.Time
 	deadline time.Time // time by which the entity must stop in a forced move
 }
 
@@ -181,9 +185,9 @@ func (e *Entity) isOutOfTime(now time.Time) bool {
 	return e.IsForced() && (!now.Before(e.deadline) || onlyStash && now.Sub(e.forcedAt) >= stashWait)
 }
 
-// isLastCall reports whether the entity should stop now instead of starting more work. That is so
-// if its latest work began during the forced move, and the time until the deadline is at most
-// lastCall and at most twice that work's duration.
+// isLastCall reports whether the entity should stop now, because more work might not finish before
+// the deadline of its move. That is so if its latest work began after the deadline was set, and the
+// remaining time exceeds neither the constant lastCall nor twice that work's duration.
 func (e *Entity) isLastCall(now time.Time) bool {
 	return e.IsForced() && e.workBegan.After(e.forcedAt) && e.deadline.Sub(now) <= min(lastCall, 2*now.Sub(e.workBegan))
 }

@@ -71,7 +71,9 @@ type Core struct {
 	// cleared contains the hosts that have promised, with HandOverDone, never to run the instance
 	// again.
 	cleared map[membership.Node]bool
-	upTo    uint64 // largest up-number in the HandOverDone messages received
+	// upTo is the largest up-number known to any host that has handed over the singleton. This node
+	// starts no instance until its own view of the members has reached that number.
+	upTo uint64
 
 	failures  restart.Streak
 	restartAt time.Time
@@ -322,8 +324,9 @@ func (c *Core) servesProxies() bool {
 	return len(c.informedProxies) > 0 && (c.phase == phaseOldest || c.phase == phaseWasOldest) && !c.Roster.SelfEnded()
 }
 
-// nextPhase computes the phase that this node should be in, from the membership, the promises of
-// other hosts and the state of the local instance.
+// nextPhase computes the phase that this node should be in. That depends on the membership, on the
+// state of the local instance, and on which other hosts have promised never to run the instance
+// again.
 func (c *Core) nextPhase(now time.Time) phase {
 	self := c.Roster.Self()
 	if c.phase == phaseEnded {

@@ -21,8 +21,10 @@ const moveWithin = 10
 
 // move records another host's announcement that the instance is moving to a chosen destination.
 type move struct {
-	to     membership.Node
-	behind Rank // a rank that sorts after the destination of the move
+	to membership.Node
+	// behind is a position in the hosts' order of succession that is later than the destination's.
+	// This node moves back to that position so that the destination can run the singleton.
+	behind Rank
 	until  time.Time
 }
 

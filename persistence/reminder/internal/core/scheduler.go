@@ -178,8 +178,9 @@ func (s *Scheduler) release(reminder Key) {
 	delete(s.held, reminder)
 }
 
-// extra returns the number of additional slots granted for records that other transactions have
-// locked, so that those records don't block other deliveries.
+// extra returns by how many the reminders in progress may exceed the limit Config.Slots. The
+// allowance makes up for reminders whose records other transactions have locked, so that those
+// don't block other deliveries.
 func (s *Scheduler) extra() int { return min(len(s.locked), 4*s.cfg.Slots) }
 
 // full reports whether the reminders in progress have reached Config.Slots or Config.Bytes.
@@ -273,8 +274,9 @@ func (s *Scheduler) deliver(i Item, out *Actions) {
 	out.Deliver = append(out.Deliver, newDelivery(i))
 }
 
-// change queues c for the next write, and reserves a slot for the reminder until then. It does
-// nothing if the reminder is already in progress or no slot is free.
+// change queues c, an update of the reminder i, for the next write to the store. The reminder
+// counts as in progress until then. change does nothing if the reminder is already in progress, or
+// if the limit on reminders in progress is reached.
 func (s *Scheduler) change(i Item, c Change, marked *Item) {
 	if _, held := s.held[i.Reminder]; !held && !s.full() {
 		s.hold(i.Reminder, 0)
