@@ -18,9 +18,11 @@ type draining struct {
 	// awaitsTimerWork is set if work started by timer ticks and Terminated messages also delays the
 	// stop.
 	awaitsTimerWork bool
-	rounds          int // consecutive times that the Drain was requeued behind messages
-	timers          []Timer
-	workBegan       time.Time // when the actor last started work during a move
+	// rounds counts how many times in a row the stop request (lifecycle.Drain) was put back at the
+	// end of the mailbox because other messages were waiting.
+	rounds    int
+	timers    []Timer
+	workBegan time.Time // when the actor last started work during a move
 	// readWork is the part of cell.accepted that read-only requests have started during a move.
 	readWork int
 	// repeat is the Drain that the actor sends itself in order to check again. It shares the

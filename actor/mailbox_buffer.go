@@ -13,19 +13,29 @@ import (
 // The senders' fields and the consumer's fields have a cache line each: with 128 bytes, a buffer
 // is aligned to cache lines.
 type buffer struct {
-	mu      sync.Mutex // guards in, arrived, uncharged and long
-	in      []envelope // segment to which senders append
-	arrived int32      // number of appended messages that the turn hasn't collected
+	mu sync.Mutex // guards in, arrived, uncharged and long
+	in []envelope // slice to which senders append new messages
+	// arrived is the number of messages that senders have added since the actor last took a batch
+	// of messages from the mailbox.
+	arrived int32
 	// uncharged is the size in bytes of the appended messages that haven't been charged to the
 	// system's account yet. It is negative if bytes were charged in advance.
 	uncharged int32
-	firstIn   [1]envelope // initial backing array of in, which saves an allocation
+	// firstIn is the initial backing array of the slice to which senders append. It saves an
+	// allocation.
+	firstIn [1]envelope
 
-	out      []envelope   // segment from which the actor's turn reads
-	next     int32        // index in out of the next message to handle
-	taken    atomic.Int32 // number of messages left in out and in long.more
-	long     *backlog     // further segments and byte accounting; nil until needed
-	firstOut [1]envelope  // initial backing array of out, which saves an allocation
+	out  []envelope // slice of messages that the actor is working through
+	next int32      // index of the next message to handle in buffer.out
+	// taken is the number of messages that remain in the batch that the actor is working through
+	// (buffer.out and backlog.more).
+	taken atomic.Int32
+	// long holds the further slices of messages of a long mailbox, and the count of its bytes. It
+	// is nil until either is needed.
+	long *backlog
+	// firstOut is the initial backing array of the slice from which the actor reads. It saves an
+	// allocation.
+	firstOut [1]envelope
 }
 
 func newBuffer() *buffer {
@@ -36,17 +46,24 @@ func newBuffer() *buffer {
 
 // backlog holds the additional segments of a mailbox that needs more than one.
 type backlog struct {
-	filled [][]envelope // the senders' full segments, oldest first
-	more   [][]envelope // segments that the turn reads after buffer.out, oldest first
-	passed int          // number of leading entries of more that are consumed and nil
+	// filled holds the slices of messages that senders have filled and the actor hasn't taken yet,
+	// oldest first.
+	filled [][]envelope
+	// more holds the slices of messages that the actor has taken, and will read after its current
+	// slice, oldest first.
+	more [][]envelope
+	// passed is the index of the next unread slice of messages in backlog.more; earlier entries are
+	// nil.
+	passed int
 
 	charges *charges // the mailbox's byte accounting; nil until bytes are charged
 }
 
-// rest returns the segments that the consumer has not started.
+// rest returns the slices of messages that the actor has taken, but hasn't begun to read.
 func (b *backlog) rest() [][]envelope { return b.more[b.passed:] }
 
-// pass removes and returns the oldest segment that the consumer hasn't started.
+// pass removes and returns the oldest slice of messages that the actor has taken, but hasn't begun
+// to read.
 func (b *backlog) pass() []envelope {
 	segment := b.more[b.passed]
 	b.more[b.passed] = nil
@@ -134,8 +151,9 @@ func (b *buffer) exchange(segment []envelope) []envelope {
 	return newSegment()
 }
 
-// advance replaces the exhausted segment b.out with the next one. It returns true if the turn had
-// no segments left, and has therefore collected those that the senders have filled.
+// advance replaces b.out, the slice of messages that the actor has finished reading, with the next
+// one. It returns true if the actor's batch was used up, so that advance took all newly arrived
+// messages as the next batch.
 func (b *buffer) advance() (took bool) {
 	l := b.long
 	switch {

@@ -142,9 +142,12 @@ type charges struct {
 	// buffer.mu guards it.
 	arrived int64
 
-	// Only the actor's turn accesses taken and messages.
-	taken    int64 // bytes charged for the messages that the turn has collected
-	messages int64 // number of collected messages left at the last release
+	// taken is the number of bytes that still count towards Config.MailboxBytes for the batch of
+	// messages that the actor is working through. Only the actor's turn accesses taken and messages.
+	taken int64
+	// messages is the number of messages whose total size is in the field taken. It is used to
+	// compute their average size, and is updated whenever that total changes.
+	messages int64
 }
 
 // maxBatchBytes limits how many bytes a mailbox with a long backlog charges to the system's account
@@ -160,7 +163,8 @@ func (ch *charges) batchOf(backlog int64) int64 {
 	return min(backlog/2, maxBatchBytes)
 }
 
-// chargesIn returns the charges of a buffer, and creates them if necessary. The caller holds the lock.
+// chargesIn returns the record of how many bytes b has added to a, the system's total of mailbox
+// bytes. It creates the record if necessary. The caller must hold b.mu.
 func (b *buffer) chargesIn(a *overload.Account) *charges {
 	l := b.backlog()
 	if l.charges == nil {
@@ -199,8 +203,9 @@ func (b *buffer) charge(a *overload.Account, msg any, size int64, force bool) bo
 	return true
 }
 
-// takeCharges transfers the charged bytes from the senders to the consumer, after the consumer has
-// collected the senders' segments. The caller must hold b.mu.
+// takeCharges is called after the actor has taken all newly arrived messages as its next batch. It
+// assigns their bytes to that batch, so that they are subtracted from the system's total of mailbox
+// bytes as the messages are dequeued. The caller must hold b.mu.
 func (m *mailbox) takeCharges(b *buffer) {
 	b.uncharged = 0
 	if b.long != nil && b.long.charges != nil && b.long.charges.arrived > 0 {
@@ -220,8 +225,9 @@ func (m *mailbox) planRelease(b *buffer, ch *charges) {
 	}
 }
 
-// isReleaseDue reports whether the turn should now return bytes to the system's account. left is
-// the number of collected messages that remain.
+// isReleaseDue reports whether it is time to subtract the bytes of dequeued messages from the
+// system's total of mailbox bytes. left is the number of messages that remain in the actor's
+// current batch.
 func (m *mailbox) isReleaseDue(left int32) bool {
 	return m.releaseShift != 0 && left&(1<<((m.releaseShift-1)&31)-1) == 0
 }

@@ -25,7 +25,9 @@ func (c *Cluster) RemovalMargin(want time.Duration) (time.Duration, error) {
 // it, broken down by the cause of the delay.
 type lag struct {
 	detector, gossip, lease time.Duration
-	off                     bool // automatic downing is off, so no side stops itself
+	// off is set if automatic downing is disabled, so that neither side of a partition stops
+	// itself.
+	off bool
 }
 
 func (l lag) sum() time.Duration { return l.detector + l.gossip + l.lease }

@@ -14,8 +14,8 @@ import (
 // Unlike the library's decoder, the plans here refuse numbers that don't fit, and return times in
 // UTC.
 
-// legacyPlanner builds the plans for the legacy dialect. They decode values themselves, and leave
-// encoding to the msgpack library.
+// legacyPlanner builds the encoder and decoder of each type for [DialectLegacy], the format of
+// release 0.1. Decoding is implemented here, and encoding is left to the msgpack library.
 type legacyPlanner struct {
 	plans map[reflect.Type]*plan
 }
@@ -171,7 +171,9 @@ func inUTC(value any) any {
 
 type legacyStruct struct {
 	packStruct
-	currentOnly map[string]bool // keys that only the current dialect writes
+	// currentOnly marks the field names that the current encoding writes, but the encoding of
+	// release 0.1 doesn't.
+	currentOnly map[string]bool
 	// promoted is the struct's only field with a decoding method, or nil. If that field was once
 	// embedded, its method may have encoded the whole struct.
 	promoted *packField

@@ -110,9 +110,9 @@ func (d *decoder) table(to reflect.Value, t reflect.Type, v *value, path string)
 	to.Set(all)
 }
 
-// inside calls decode, and discards the leaves that it records. Use it when decoding into a
-// temporary value, such as a map entry: once that value has been copied, changing its leaves would
-// have no effect.
+// inside calls decode, and then removes the fields that it has set from d.leaves, the list of
+// configured fields. Use it when decoding into a temporary value, such as a map entry: once that
+// value has been copied, changing its fields through the list would have no effect.
 func (d *decoder) inside(decode func()) {
 	n := len(d.leaves)
 	decode()
@@ -152,8 +152,9 @@ func (d *decoder) object(to reflect.Value, t reflect.Type, v *value, path string
 
 func join(path, key string) string { return strings.TrimPrefix(path+"."+key, ".") }
 
-// form decodes v into to, a field that isn't plain data. all lists the possible forms of the
-// field's type; if there are several, v must select one by name.
+// form decodes v into the field to, whose type isn't plain data but, for example, an interface. all
+// lists the ways in which a configuration file can specify such a value; if there are several, v
+// must select one by name.
 func (d *decoder) form(to reflect.Value, all []form, v *value, path string) {
 	f := all[0]
 	if len(all) > 1 {
@@ -191,8 +192,9 @@ func (d *decoder) form(to reflect.Value, all []form, v *value, path string) {
 	to.Set(reflect.ValueOf(result).Convert(to.Type()))
 }
 
-// choose returns the index in all of the form that v names, or -1 if there is none. It also returns
-// the settings that v has below that name.
+// choose determines which of a setting's alternatives, such as the downing strategies, the parsed
+// value v names. It returns that alternative's index in all, or -1 if there is none, and the
+// settings that v has below the name.
 func choose(all []form, v *value) (int, *value) {
 	name, inner := setting.Trim(v.text), (*value)(nil)
 	if v.kind == mapping && len(v.keys) == 1 {

@@ -28,8 +28,12 @@ type write struct {
 	next     statePointer // entity's state after the new events
 	outcome  outcome      // command's id and replies; zero if it isn't deduplicated
 
-	outcomeAt   int        // index in the batch of the event reserved for the id and replies
-	positionsAt int        // index in the batch of the event that holds feed positions
+	// outcomeAt is the index, among the events to append, of the bookkeeping record for the
+	// command's id and replies.
+	outcomeAt int
+	// positionsAt is the index, among the events to append, of the bookkeeping record that notes
+	// how far the entity has processed its feeds.
+	positionsAt int
 	few         [2]any     // backing array for the decoded events; saves an allocation
 	single      [1]Event   // backing array for the batch's events; saves an allocation
 	call        submission // state of the pending append; inline to save an allocation
@@ -132,9 +136,9 @@ func (e *entity) checkWithJournal(w *write) error {
 	return e.store.checker.CheckAppendLimits(e.store.cfg.ID, w.batch.events)
 }
 
-// noteExtent writes the number of remaining events of the append into its first durable message, or
-// else into its positions record. Package repair uses that number to avoid truncating in the middle
-// of the append.
+// noteExtent stores, in one record of the append, how many events of the same append follow that
+// record. It uses the first durable message, or else the record of feed positions. Package repair
+// reads the number to avoid truncating in the middle of the append.
 func (w *write) noteExtent() {
 	at := w.positionsAt
 	if w.outboxReady {

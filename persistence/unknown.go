@@ -55,8 +55,9 @@ func (o omissions) records() (records []outcome) {
 	return records
 }
 
-// checked returns a copy of o in which only the fields in ignored, the result of
-// [archive.checkIgnored], remain in o.ignored. The other fields move to o.obsolete.
+// checked returns a copy of o with its unknown fields reclassified. The parameter ignored lists
+// those that [archive.checkIgnored] found in data written by Troupe 0.5 or later; they stay in
+// o.ignored. The others occur only in older data, and move to o.obsolete.
 func (o omissions) checked(ignored ignoredFields) omissions {
 	obsolete := slices.Clone(o.obsolete)
 	for _, path := range o.ignored {
@@ -87,8 +88,9 @@ func cutIgnored(outcomes []outcome, number uint64) (f ignoredFields, others []ou
 	return f, outcomes[1:]
 }
 
-// stillIgnored divides the fields that a snapshot lists into those that this release lacks and
-// those that it knows. It omits the fields that were removed on purpose since.
+// stillIgnored examines listed, the stored fields that were unknown to the program that wrote a
+// snapshot. It returns those that the running program still lacks, and those that it knows. It
+// omits fields that have since been removed on purpose.
 func (a archive) stillIgnored(listed ignoredFields) (still, known ignoredFields) {
 	for _, path := range listed {
 		switch status := a.counts.layouts.Status(a.sys.Registry(), path); {
@@ -103,9 +105,9 @@ func (a archive) stillIgnored(listed ignoredFields) (still, known ignoredFields)
 }
 
 // preserves reports whether the unknown fields of a payload must be preserved, because they may
-// belong to a newer release. This is true of payloads that Troupe 0.5 or later has marked. It is
-// true of every payload for a replica, which deletes no events and must agree with the other
-// replicas.
+// belong to a newer release of the program. This is true if the payload has the marker that Troupe
+// adds since 0.5. It is always true for a replicated entity, which deletes no events and must agree
+// with its other replicas.
 func (s *storage) preserves(name string, payload []byte) bool {
 	return s.counts.layouts.IsMarked(s.sys.Registry(), name, payload) || s.isReplica()
 }
@@ -170,8 +172,9 @@ func (s *storage) logFields(ctx *actor.Context, level zerolog.Level, paths []fie
 	}
 }
 
-// logGuesses warns about struct types whose unknown fields were preserved by a heuristic, because
-// they declare no key. It warns once for each type in a system.
+// logGuesses warns that, in order to preserve unknown fields, changed values of the given struct
+// types had to be matched to their stored versions by a heuristic, because the types declare no key
+// field. It warns once for each type in a system.
 func (s *storage) logGuesses(ctx *actor.Context, structs []reflect.Type) {
 	for _, t := range structs {
 		if s.isFirstLog(t) {
@@ -202,10 +205,11 @@ func (s *storage) logLost(ctx *actor.Context, lost ignoredFields, cause error) {
 	}
 }
 
-// checkIgnored returns the fields in listed that occur in an event or snapshot, up to the sequence
-// number seq, that Troupe 0.5 or later has marked. Only those fields should suspend the deletion of
-// events. Troupe 0.4 also listed the fields of older data, but then kept the events and the
-// complete snapshots, so they are available for this check.
+// checkIgnored returns those of the unknown fields in listed that occur in data written by Troupe
+// 0.5 or later. It searches the events and snapshots up to the sequence number seq. Only such
+// fields may belong to a newer release of the program, and so should suspend the deletion of
+// events. Snapshots of Troupe 0.4 also list the fields of older data. In that case Troupe 0.4 kept
+// the events and the complete snapshots, so they are available for this check.
 func (a archive) checkIgnored(l *idleTimeout, listed ignoredFields, seq uint64) (ignoredFields, error) {
 	absent := slices.Clone(listed)
 	found := func(paths []fields.Path) {
@@ -243,9 +247,10 @@ func (a archive) checkIgnored(l *idleTimeout, listed ignoredFields, seq uint64) 
 	return slices.DeleteFunc(slices.Clone(listed), func(p fields.Path) bool { return slices.Contains(absent, p) }), nil
 }
 
-// dropIncomplete prunes the latest run of snapshots that were saved with ignored fields, down to
-// Config.SnapshotsKept. newest is the sequence number of the last one. Earlier complete snapshots
-// and all events are kept, for a release that knows the fields.
+// dropIncomplete deletes surplus incomplete snapshots, whose state was built while unknown fields
+// were ignored. Of the consecutive incomplete snapshots that end at the sequence number newest, it
+// keeps the latest Config.SnapshotsKept. Earlier complete snapshots and all events are kept, for a
+// release that knows the fields.
 func (a archive) dropIncomplete(l *idleTimeout, newest uint64) error {
 	var seqs []uint64
 	for to := newest - 1; to > 0; {

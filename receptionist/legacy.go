@@ -29,13 +29,18 @@ type mirrorDue struct{}
 
 // legacy holds the state for exchanging registrations with nodes of release 0.2.
 type legacy struct {
-	keys    map[string]legacyKey // last value read of each key in the format of release 0.2
-	ownZone map[uint64]int       // number of legacy registrations in this zone, by node UID
+	keys map[string]legacyKey // last value read of each key in the format of release 0.2
+	// ownZone counts this zone's registrations in the format of release 0.2, by node UID.
+	ownZone map[uint64]int
 
 	mirroring bool
-	mirrored  map[string]bool // services and topics whose legacy keys list this node's actors
-	outdated  map[string]bool // services and topics whose legacy keys must be rewritten
-	timerSet  bool
+	// mirrored is the set of services and topics for which this node has copied its registrations
+	// into the format of release 0.2.
+	mirrored map[string]bool
+	// outdated is the set of services and topics whose copies in the format of release 0.2 must be
+	// rewritten.
+	outdated map[string]bool
+	timerSet bool
 }
 
 // legacyKey holds the refs that were last read from one key in the format of release 0.2.

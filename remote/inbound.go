@@ -32,11 +32,13 @@ type inbound struct {
 	open     atomic.Bool // set once this node has accepted the handshake
 	dead     atomic.Bool // set once further input is to be ignored
 
-	mu         sync.Mutex
-	busy       bool       // set while a call of Data is running
-	successors []*inbound // replacement connections that wait for Data to return
-	stopping   bool       // set once inbound.stop has been called to stop reading
-	last       []byte     // refusal frame to send last, after reading has stopped
+	mu   sync.Mutex
+	busy bool // set while the Data method is processing received bytes
+	// successors are newer connections that replace this one. Their handshakes wait until this
+	// connection has finished processing its current read.
+	successors []*inbound
+	stopping   bool   // set once inbound.stop has been called to stop reading
+	last       []byte // refusal frame to send last, after reading has stopped
 	linger     actor.Timer
 	over       bool
 
@@ -513,8 +515,8 @@ func (i *inbound) finish() {
 	i.closeWritten()
 }
 
-// flushPosition tells the peer value how many user messages have been read on this connection's
-// lane, so that system messages which wait for those messages can be delivered.
+// flushPosition records in i.peer how many user messages have been read on this connection's lane,
+// so that system messages which must not overtake those messages can be delivered.
 func (i *inbound) flushPosition() {
 	if i.lane.CarriesMessages() && i.open.Load() {
 		i.peer.arrived(i.who.UID, i.lane, i.got)

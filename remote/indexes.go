@@ -31,13 +31,16 @@ type indexTable struct {
 type receiver struct {
 	actor actor.PID // the receiving actor; zero if the receiver is an ask
 	path  string    // path of the receiving actor
-	ask   []byte    // path of the receiving ask; aliases the frame's bytes
-	id    uint64    // id of the receiving ask
+	// ask is the path of the temporary reply ref, if the message is addressed to an ask. It aliases
+	// the frame's bytes.
+	ask []byte
+	id  uint64 // id of the ask to which the message is addressed
 }
 
 var errIndex = fmt.Errorf("%w: an index that is not in the table", proto.ErrMalformed)
 
-// isDue counts a message and reports whether it is time to offer another table.
+// isDue counts a received message, and reports whether it is time to offer the peer a new table of
+// short indexes for frequently used names.
 func (x *indexes) isDue() bool { return x.tally != nil && x.tally.Due() }
 
 func (x *indexes) count(kind int, key []byte) {

@@ -27,8 +27,9 @@ const (
 
 func isGuard(step string) bool { return strings.HasPrefix(step, guardPrefix) }
 
-// guardPlan returns the steps that release 0.5 sees in place of a branching saga's real steps: the
-// placeholders that make it park the saga, followed by the Await steps.
+// guardPlan returns the steps that Troupe 0.5, which can't run branching sagas, sees in place of
+// the real steps. They begin with placeholders that no application defines, so that Troupe 0.5
+// parks the saga. The Await steps follow, so that it still stores signals.
 func guardPlan(steps []planned) (plan []planned) {
 	for i := range guards {
 		plan = append(plan, planned{Name: fmt.Sprint(guardPrefix, i), Compensates: true})

@@ -225,8 +225,8 @@ func (w *workers) guard(factory host.Factory) host.Factory {
 	}
 }
 
-// forwarder passes the messages that were on their way to an outdated worker to the current worker
-// with the same index, and passivates.
+// forwarder is an entity that stands in for a sharded daemon's worker that a rescale has replaced.
+// It passes late messages to the current worker with the same index, and then passivates.
 type forwarder struct {
 	workers *workers
 	index   int

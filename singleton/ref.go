@@ -29,8 +29,10 @@ type front struct {
 	mu sync.Mutex
 	// accepted counts the messages in the manager's mailbox that came from senders that may block.
 	accepted int
-	buffered int  // number of messages in the proxy's buffer
-	paced    bool // the buffered messages are waiting for a full connection
+	buffered int // number of messages in the proxy's buffer
+	// paced is set while the singleton's buffered messages wait because the connection to its host
+	// has no free capacity.
+	paced bool
 	// overflows is set while the host is suspected and the capacity for holding back its messages
 	// is used up.
 	overflows bool
@@ -42,7 +44,8 @@ type front struct {
 // another node.
 func (f *front) Actor() actor.PID { return f.manager }
 
-// Traits makes actor.System.Info and Pending describe the manager.
+// Traits declares that this node's manager actor stands in for the singleton, so that
+// actor.System.Info and Pending describe the manager when they are given the singleton's ref.
 func (f *front) Traits() ref.Traits { return ref.Traits{Front: f, StandsIn: true, Locator: f} }
 
 // Send passes e to the manager. If the buffer is full and the sender may block, Send instead

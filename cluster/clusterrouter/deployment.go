@@ -40,8 +40,10 @@ type deployment struct {
 	retiring map[actor.PID]membership.Node
 	// published is set once the router has received its first list of routees, or maxStartWait has
 	// passed.
-	published      bool
-	publishPending bool // set while a publishDue timer is running
+	published bool
+	// publishPending is set while a timer is scheduled to pass the updated list of routees to the
+	// router.
+	publishPending bool
 	// drained is the callback to run when all routees have stopped. It is nil until pool.Drain is
 	// called.
 	drained func()
@@ -49,10 +51,12 @@ type deployment struct {
 
 // slotState is the deployment's record of one slot, the child actor that keeps one routee running.
 type slotState struct {
-	node   membership.Node
-	slot   actor.PID
-	routee actor.PID // the slot's routee; zero while none is running
-	failed bool      // set if the last attempt to start the routee failed
+	node membership.Node
+	slot actor.PID
+	// routee is the routee that this slot, a child actor of the deployment, keeps running. It is
+	// zero while none is running.
+	routee actor.PID
+	failed bool // set if the last attempt to start the routee failed
 }
 
 func (s *slotState) running() bool { return !s.routee.IsZero() }
@@ -185,8 +189,9 @@ func (d *deployment) reconcile(ctx *actor.Context, unwanted func(*slotState) boo
 	}
 }
 
-// grow adds up to n slots, each on the node with the fewest slots. It prefers nodes on which the
-// last start didn't fail.
+// grow adds up to n slots, which are child actors that each keep one routee running. Each new slot
+// is assigned to the node with the fewest slots. Nodes on which the last start of a routee didn't
+// fail are preferred.
 func (d *deployment) grow(ctx *actor.Context, n int) {
 	perNode, count := d.pool.cfg.PerNode, d.countByNode()
 	for _, s := range d.slots {
@@ -213,8 +218,9 @@ func (d *deployment) grow(ctx *actor.Context, n int) {
 	}
 }
 
-// removeSlots removes the slots for which the given predicate returns true, and returns their
-// number. Their routees stop after they have handled the messages in their mailboxes.
+// removeSlots removes the slots (child actors that each keep one routee running) for which the
+// given predicate returns true, and returns their number. Their routees stop after they have
+// handled the messages in their mailboxes.
 func (d *deployment) removeSlots(ctx *actor.Context, which func(*slotState) bool) int {
 	before := len(d.slots)
 	d.slots = slices.DeleteFunc(d.slots, func(s *slotState) bool {
@@ -240,7 +246,8 @@ func (d *deployment) count(which func(*slotState) bool) (n int) {
 	return n
 }
 
-// usable returns the number of slots that run a routee or are starting one.
+// usable returns the number of routees that are running or being started. It omits those whose last
+// start failed.
 func (d *deployment) usable() int { return d.count(func(s *slotState) bool { return !s.failed }) }
 
 func (d *deployment) countByNode() map[membership.Node]int {
@@ -251,8 +258,9 @@ func (d *deployment) countByNode() map[membership.Node]int {
 	return count
 }
 
-// excess returns the slots to remove so that no more than total usable slots remain. It first picks
-// slots without a running routee, and then the newest slots on the nodes with the most slots.
+// excess selects the slots (child actors that each keep one routee running) to remove, so that at
+// most total routees are running or starting. It first picks slots without a running routee, and
+// then the newest slots on the nodes with the most slots.
 func (d *deployment) excess(total int) map[*slotState]bool {
 	excess, count := map[*slotState]bool{}, d.countByNode()
 	for range d.usable() - total {

@@ -55,9 +55,9 @@ func (s *Store) importBatchSize(events []persistence.Event) int {
 	return len(events)
 }
 
-// importBatch stores one batch of events. It first announces all of them, which fixes their offsets
-// in the given order. Each id's events can then be stored with one write, concurrently with the
-// other ids.
+// importBatch stores one batch of events. It first writes their tickets, the records through which
+// readers find events, and so fixes their offsets in the given order. Each id's events can then be
+// stored with one write, concurrently with the other ids.
 func (s *Store) importBatch(ctx context.Context, events []persistence.Event) error {
 	appends, wanted, err := s.planImport(events)
 	if err != nil {
@@ -92,7 +92,8 @@ func (s *Store) importBatch(ctx context.Context, events []persistence.Event) err
 }
 
 // planImport validates a batch of events. It returns one append for each persistence id, and the
-// tickets that announce the events in their original order.
+// tickets: records that are stored before the events, and lead readers to them in their original
+// order.
 func (s *Store) planImport(events []persistence.Event) (appends map[string]*appending, wanted []tickets.Ticket, err error) {
 	appends = map[string]*appending{}
 	for len(events) > 0 {

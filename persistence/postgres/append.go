@@ -203,8 +203,9 @@ func (c *call) encode(writer pgtype.UUID) [][]byte {
 	return p[:]
 }
 
-// resetHeadCache clears the writer's cached heads and abandons its row in the writer table. The
-// next transaction inserts a new row.
+// resetHeadCache clears the writer's cached heads. It also abandons the writer's row in the writer
+// table, which entitled it to append without reading those heads. The next transaction inserts a
+// new row.
 func (w *writer) resetHeadCache() {
 	w.rowID = pgtype.UUID{}
 	w.cache.forgetAll()

@@ -156,7 +156,9 @@ type locator struct {
 	journal persistence.ReadJournal
 	filter  persistence.Filter
 	handled persistence.Offset
-	plain   bool // set if a journal wrapper makes scan.Scan unreliable
+	// plain is set if only ordinary journal reads may be used, because a wrapper around the journal
+	// makes the extra results in a scan.Scan unreliable.
+	plain bool
 }
 
 // end returns an offset that the projection reaches once it has handled all committed events.

@@ -122,8 +122,8 @@ func (j journalFile) migrate() error {
 	return store.Close()
 }
 
-// migrateAndUpdateRecord is like updateRecord, but first migrates a journal that has no layout
-// table yet.
+// migrateAndUpdateRecord applies change to the journal's record of the additional database files
+// next to it. If the journal has no table for that record yet, it migrates the journal first.
 func (j journalFile) migrateAndUpdateRecord(change func(r *record) error) error {
 	err := j.updateRecord(change)
 	if !errors.Is(err, errNoRecord) {
@@ -135,8 +135,9 @@ func (j journalFile) migrateAndUpdateRecord(change func(r *record) error) error 
 	return j.updateRecord(change)
 }
 
-// arrange creates the companion file that s.layout requires, removes an unneeded ".runtime.db"
-// file, and updates s.record. The caller must hold the journal's write lock.
+// arrange creates the database file for reminders and projection offsets, unless s.layout keeps
+// them in the journal's own file. It also removes an unneeded ".runtime.db" file, and updates
+// s.record. The caller must hold the journal's write lock.
 func (j journalFile) arrange(s *survey) error {
 	if s.layout == layoutRuntime {
 		s.observe(runtimeFile(), s.runtime)
@@ -156,8 +157,8 @@ func (j journalFile) arrange(s *survey) error {
 	return j.create(applicationFile())
 }
 
-// create creates the companion file c, empty and with the journal's permissions, unless it exists.
-// SQLite uses the same permissions for its log files.
+// create creates c, an additional database file next to the journal, unless it exists. The file is
+// empty and has the journal's permissions. SQLite uses the same permissions for its log files.
 func (j journalFile) create(c companion) error {
 	mode := fs.FileMode(0o600)
 	if info, err := os.Stat(j.path); err == nil {
@@ -182,8 +183,9 @@ func createFile(path string, mode fs.FileMode) error {
 	return os.Chmod(path, mode)
 }
 
-// openUnbound opens the companion file c without linking it to a journal. It is used if the journal
-// doesn't exist, as in an application's tests.
+// openUnbound opens c, one of the additional database files that accompany a journal, without
+// storing a journal's id in it. It is used if the journal doesn't exist, as in an application's
+// tests.
 func (j journalFile) openUnbound(c companion) (*sql.DB, error) {
 	if err := j.create(c); err != nil {
 		return nil, err
@@ -195,9 +197,9 @@ func (j journalFile) openUnbound(c companion) (*sql.DB, error) {
 	return j.connect(c, connector)
 }
 
-// openCompanion opens a pool on the companion file c, and arranges for the journal's id to be
-// stored in the file. f describes the file, which must have passed survey.check, and r is the
-// journal's record of its companions.
+// openCompanion opens a connection pool for c, an additional database file next to the journal, and
+// arranges for the journal's id to be stored in that file. f describes the file, which must have
+// passed survey.check, and r is the journal's record of its additional files.
 func (j journalFile) openCompanion(c companion, f contents, r record) (*sql.DB, error) {
 	connector, err := j.connector(c)
 	if err != nil {
@@ -238,8 +240,8 @@ func (j journalFile) connector(c companion) (driver.Connector, error) {
 	return modernc.NewConnector(dsn(j.path+c.suffix, j.cfg.waiting(), j.cfg.Durability.pragma(), secureDelete) + "&_txlock=immediate")
 }
 
-// connect returns a pool, and turns the write-ahead log on. Without the log, queries and the commits of
-// projections block each other.
+// connect returns a connection pool for the database file c, and turns on its write-ahead log.
+// Without the log, queries and the commits of projections block each other.
 func (j journalFile) connect(c companion, connector driver.Connector) (*sql.DB, error) {
 	db := sql.OpenDB(connector)
 	err := retryWhileBusy(j.cfg.busyTimeout(), nil, func() error {

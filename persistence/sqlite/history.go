@@ -18,8 +18,8 @@ const eraOrigin = 1_577_836_800_000_000
 // pending means that the open transaction started it, and begun that it is committed.
 type eraState struct{ pending, begun bool }
 
-// end updates the state after a commit or a rollback. An era that was rolled back must be started
-// again.
+// end updates e after a commit or a rollback. If the transaction that started the connection's
+// range of event positions was rolled back, a later transaction must start the range again.
 func (e *eraState) end(committed bool) { *e = eraState{begun: e.begun || e.pending && committed} }
 
 // beginEra starts an era, a new range of event positions, if the connection is about to insert its

@@ -41,23 +41,29 @@ type end struct {
 	local, remote string // the addresses of both ends, as this end sees them
 	lifeline      bool   // set for a lifeline, whose Close sends a TCP reset
 
-	h               transport.Handler
-	flushing        bool // an event that fetches outgoing bytes is scheduled
-	full            bool // sending is paused because the send window is full
-	wroteAfterBreak bool // a write after the break has scheduled a timeout
+	h        transport.Handler
+	flushing bool // an event that fetches outgoing bytes is scheduled
+	full     bool // sending is paused because the send window is full
+	// wroteAfterBreak is set by the first write after the connection has broken. Only that write
+	// schedules a timeout error.
+	wroteAfterBreak bool
 	gone            bool // this end is closed or has failed, or its process is dead
 
 	// queue holds the segments in flight from this end to the peer.
-	queue      []segment
-	armed      bool // the arrival of the first queued segment is scheduled
-	lastAt     int64
-	busyTill   int64 // virtual time at which all queued bytes are transmitted
-	inFlight   int
-	window     int
-	stalled    bool   // delivery is suspended by a cut link until a retransmission
-	stall      uint64 // generation counter that invalidates old stall timeouts
-	ackBlocked bool   // sent bytes arrived, but a cut blocks their acknowledgement
-	unacked    int    // bytes the peer read while acknowledgements were blocked
+	queue    []segment
+	armed    bool // the arrival of the first queued segment is scheduled
+	lastAt   int64
+	busyTill int64 // virtual time at which all queued bytes are transmitted
+	inFlight int
+	window   int
+	stalled  bool // delivery is suspended by a cut link until a retransmission
+	// stall identifies the current timeout for a blocked link. Incrementing it cancels the timeouts
+	// that were scheduled earlier.
+	stall uint64
+	// ackBlocked is set if the bytes that this end sent have arrived, but can't be acknowledged
+	// because the link is cut in the opposite direction.
+	ackBlocked bool
+	unacked    int // bytes the peer read while acknowledgements were blocked
 
 	in            []byte // received bytes not yet passed to the handler
 	dataScheduled bool   // delivery of received bytes to the handler is scheduled

@@ -15,12 +15,14 @@ import (
 // diskRecorder adds database reads and writes, and the starts of entities and projections, to the
 // timeline of a failure report. It records only during the detailed rerun of a failed seed.
 type diskRecorder struct {
-	w        *World
-	owners   map[string]*process                 // process that last started each entity or projection
-	reads    map[*process][]persistence.Envelope // journal events that each process has read most recently
-	formers  map[string]*process                 // previous process of each entity or projection
-	handled  map[string]bool                     // handled events, keyed by projection name and event
-	starting map[instanceKey]*entry              // start entries of entities that haven't made their claim
+	w       *World
+	owners  map[string]*process                 // process that last started each entity or projection
+	reads   map[*process][]persistence.Envelope // journal events that each process has read most recently
+	formers map[string]*process                 // previous process of each entity or projection
+	handled map[string]bool                     // handled events, keyed by projection name and event
+	// starting holds the timeline entry of each entity that has started, but hasn't yet claimed its
+	// persistence id in the journal.
+	starting map[instanceKey]*entry
 	// reminders maps the storage key of a reminder to the name that the application gave it, if the
 	// two names differ.
 	reminders map[reminderKey]string

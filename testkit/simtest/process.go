@@ -30,8 +30,12 @@ type process struct {
 	skew    time.Duration
 
 	memoryLimit int64
-	floods      int // number of bursts that currently fill the mailboxes
-	shortages   int // number of bursts that currently simulate low memory
+	// floods is the number of simulated overloads ([World.Burst]) that are currently using up the
+	// process's memory budget for mailboxes.
+	floods int
+	// shortages is the number of simulated overloads ([World.Burst]) that currently make the
+	// process appear low on memory.
+	shortages int
 
 	booted    bool // the node's Boot function has returned successfully
 	stopped   bool // World.Stop has asked this process to stop

@@ -41,7 +41,9 @@ type World struct {
 	nodes   []*Node // all nodes, in the order of creation
 	current *strand // the running coroutine; nil for the script and for timer functions
 	idle    []*strand
-	left    []*strand // coroutines suspended in runtime.Goexit until close
+	// left holds the coroutines that have called runtime.Goexit. They stay suspended until the
+	// world is closed.
+	left    []*strand
 	strands uint64
 	// contexts lists the contexts that are polled between events, in order to run a callback when
 	// they are done.
@@ -66,21 +68,29 @@ type World struct {
 	histories []func()       // Check method of each History, called after the script
 	// identity, if set, is the fingerprint by which shrinking recognises this run's failure.
 	// Otherwise one is derived from the failure's message and stack.
-	identity  string
-	drawn     Swarm // settings from SetSwarm, kept after Chaos turns faults off
-	checkers  []Checker
-	members   *Membership // membership checker; nil until Members is called
-	about     []string    // ids or addresses on which the failure report focuses
-	campaign  *campaign
-	repeats   int  // number of duplicate or late protocol messages delivered
-	mayRepeat bool // some process has started with Swarm.Stale
-	busy      bool // the leak check ignores timers and waits (StaysBusy)
-	failed    bool
-	closed    bool
+	identity string
+	// drawn holds the fault settings that were passed to SetSwarm. They are kept here even after
+	// [World.Chaos] has turned the faults off.
+	drawn    Swarm
+	checkers []Checker
+	members  *Membership // membership checker; nil until Members is called
+	about    []string    // ids or addresses on which the failure report focuses
+	campaign *campaign
+	repeats  int // number of duplicate or late protocol messages delivered
+	// mayRepeat is set once a process has started with the fault Swarm.Stale, which delivers
+	// protocol messages twice or late.
+	mayRepeat bool
+	// busy is set by [World.StaysBusy], and makes the final leak check ignore pending timers and
+	// blocked functions.
+	busy   bool
+	failed bool
+	closed bool
 
 	availability Availability
-	majority     *majority // checker added by RequireMajority, or nil
-	proofs       *proofs   // proof-of-death checker; nil until a process needs it
+	// majority checks that no process downs all members while a majority of them is healthy and
+	// connected. It is nil unless [World.RequireMajority] was called.
+	majority *majority
+	proofs   *proofs // proof-of-death checker; nil until a process needs it
 }
 
 func newWorld(t testing.TB, seed uint64) *World {

@@ -21,8 +21,10 @@ type history struct {
 	// value.
 	older, newer crdt.Keyed
 
-	rounds  int          // gossip rounds until recording stops; 0 if not recording
-	last    crdt.Keyed   // the version after the last recorded change
+	// rounds is the number of further gossip rounds during which the value's changes are recorded;
+	// 0 if they aren't being recorded.
+	rounds  int
+	last    crdt.Keyed   // the replicated value after its last recorded change
 	changes []crdt.Keyed // deltas, oldest first
 }
 

@@ -22,11 +22,13 @@ type operation struct {
 	writing  bool
 	// version is the version of the key that must be stored before the operation completes, if the
 	// key is durable.
-	version    uint64
-	found      Item     // the value that a read returns
-	request    *request // request whose replies are awaited; nil until it is sent
-	ended      bool
-	mismatches int // number of retries of a read because fingerprints differed
+	version uint64
+	found   Item     // the value that a read returns
+	request *request // request whose replies are awaited; nil until it is sent
+	ended   bool
+	// mismatches counts how often a read was retried because a peer's digest of the value differed
+	// from this node's. It may jump to maxComparisons, which makes the read fetch whole values.
+	mismatches int
 	// confirming is set during a read's second round, which checks that enough nodes have the value
 	// that the first round merged.
 	confirming bool
@@ -46,11 +48,15 @@ type request struct {
 	// For a Read with a fingerprint, compared is the local item whose fingerprint was sent, and
 	// version is its version. equal lists the peers that are known to have all changes of that
 	// item.
-	compared    Item
-	version     uint64
-	equal       []membership.Node
-	ahead       bool             // whether a peer had newer changes than the compared item
-	fingerprint crdt.Fingerprint // incremental digest of the compared item, if it is large
+	compared Item
+	version  uint64
+	equal    []membership.Node
+	// ahead is set if a peer's answer to a read showed that it has newer changes than the local
+	// value whose digest was sent.
+	ahead bool
+	// fingerprint is the incremental digest of the local value that a retried read compares with
+	// the peers' values. It is set only for large values.
+	fingerprint crdt.Fingerprint
 }
 
 // Query starts a read of key from as many nodes as level requires, and returns the operation's
@@ -173,8 +179,9 @@ func (c *Core) hasStayingMajority(o *operation) bool {
 	return all == 0 || votes > all/2
 }
 
-// check completes o if it has reached its level, and fails o if it no longer can. If a read has
-// found differing values, check first starts a round that confirms or repairs them.
+// check completes the read or write o if enough nodes have answered for its consistency level, and
+// fails o if that is no longer possible. If a read has found differing values, check first starts a
+// round that confirms or repairs them.
 func (c *Core) check(now time.Time, o *operation, out *Output) {
 	have, need, all := c.count(o)
 	switch {
@@ -281,8 +288,8 @@ func (c *Core) end(o *operation, err error, out *Output) {
 	out.Done = append(out.Done, Result{o.number, err, o.found, o.survivors})
 }
 
-// checkAll completes the pending operations that have reached their level, and fails those that no
-// longer can.
+// checkAll completes the pending reads and writes that enough nodes have answered for their
+// consistency level, and fails those that can no longer reach that level.
 func (c *Core) checkAll(now time.Time, out *Output) {
 	for _, o := range slices.Clone(c.ops) {
 		c.check(now, o, out)

@@ -37,8 +37,10 @@ type Replicas struct {
 	settings    uint64
 	members     []*candidate // other members that have the data's role, sorted by node
 	unconfirmed int          // number of members not known to run a replicator
-	changed     bool         // whether Describe's result changed since the last TakeChange
-	settled     bool         // whether all members run a replicator and have sent a Hello
+	// changed is set if this node has learnt something new about the members' replicators since the
+	// last call of TakeChange.
+	changed bool
+	settled bool // whether all members run a replicator and have sent a Hello
 	// late is set if a member that had no replicator has started one, and the peers have yet to be
 	// told.
 	late     bool
@@ -70,15 +72,17 @@ const (
 
 type candidate struct {
 	Candidate
-	presence   presence
-	upSince    time.Time
-	probing    bool      // a probe is in flight
-	probed     time.Time // when the member was last probed
-	held       []Message // messages buffered until the member's replicator is found
-	greeted    time.Time // when the member was last sent a Hello
-	hello      bool      // whether the member has sent a Hello
-	settings   uint64    // digest of the member's retention settings, from its Hello
-	reconciles bool      // whether the member supports Reconcile, from its Hello
+	presence presence
+	upSince  time.Time
+	probing  bool      // a probe is in flight
+	probed   time.Time // when the member was last probed
+	held     []Message // messages buffered until the member's replicator is found
+	greeted  time.Time // when the member was last sent a Hello
+	hello    bool      // whether the member has sent a Hello
+	settings uint64    // digest of the member's retention settings, from its Hello
+	// reconciles is set if the member has announced support for [Reconcile], the exchange that
+	// finds the differing entries of a large value.
+	reconciles bool
 }
 
 // NewReplicas returns the Replicas of a node. settings is a digest of its settings, see [Hello].
@@ -117,8 +121,9 @@ func (r *Replicas) IsAbsent(n membership.Node) bool {
 	return c != nil && c.presence == absent
 }
 
-// Describe fills in the fields Absent, Greeted, Reconciling, SettingsUnknown and SettingsDiffer of
-// m.
+// Describe records in m what is known about the other members' replicators: which members run none
+// (Absent), which have sent a [Hello] (Greeted), and which support [Reconcile] (Reconciling). It
+// also records whether any member's settings are still unknown, or differ from this node's.
 func (r *Replicas) Describe(m *Members) {
 	for _, c := range r.members {
 		switch {

@@ -18,8 +18,12 @@ type Index struct {
 	// conversion, the two are identical.
 	Value Value
 
-	canonical treap.Map[string]   // this release's encoding of each differently encoded key
-	aliases   treap.Map[[]string] // other releases' encodings of each canonical key
+	// canonical maps each stored key that another release of the program has encoded differently to
+	// this release's encoding of that key.
+	canonical treap.Map[string]
+	// aliases maps this release's encoding of a key to the different encodings under which other
+	// releases of the program have stored it.
+	aliases treap.Map[[]string]
 }
 
 // Of returns the index of stored, a [Keyed] or [Grow] that is another version of x.Stored.
@@ -76,7 +80,8 @@ func (x *Index) forget(name, alias string) {
 	}
 }
 
-// encodings returns a canonical key and its aliases.
+// encodings returns name, a key as this release of the program encodes it, followed by the other
+// stored encodings of the same key.
 func (x Index) encodings(name string) []string {
 	aliases, _ := x.aliases.Get(name)
 	return append([]string{name}, aliases...)

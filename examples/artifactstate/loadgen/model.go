@@ -72,8 +72,8 @@ type pair struct {
 	touched bool
 }
 
-// push queues the request a. It returns true if no goroutine is draining the pair's queue; the
-// caller must then start one.
+// push queues the request a for p's user and artifact. It returns true if no goroutine is draining
+// that queue; the caller must then start one.
 func (p *pair) push(a arrival) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -86,8 +86,8 @@ func (p *pair) push(a arrival) bool {
 	return true
 }
 
-// pop removes and returns the pair's next queued request. If the queue is empty, pop returns false,
-// and the caller must stop working on the pair.
+// pop removes and returns the next queued request for p's user and artifact. If the queue is empty,
+// pop returns false, and the caller must stop working on p.
 func (p *pair) pop() (arrival, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,9 +11,13 @@ import (
 type sample struct {
 	length time.Duration
 
-	begun   int // number of asks newly found to be slow
-	delayed int // number of newly slow asks that had waited long in a mailbox
-	quick   int // number of quick answers
+	// begun counts the asks that were found in this interval to be slow: not answered within a
+	// twentieth of their timeout.
+	begun int
+	// delayed counts the asks that were found to be slow in this interval, and had waited long in a
+	// mailbox.
+	delayed int
+	quick   int // number of asks answered within 1/20 of their timeout
 	refused int
 	// skipped counts the asks that expired without an answer and are no longer tracked, or whose
 	// work was cancelled at the deadline.
@@ -27,9 +31,11 @@ type sample struct {
 	// could have refused them needlessly.
 	exposed int
 
-	answers  latencies // latencies of the slow asks that were answered
-	late     int       // number of slow asks answered after their deadline
-	accepted latencies // latencies of the slow asks that were accepted under a limit
+	answers latencies // latencies of the slow asks that were answered
+	late    int       // number of slow asks answered after their deadline
+	// accepted holds the latencies of the slow asks that were accepted while a limit on unanswered
+	// asks was in force.
+	accepted latencies
 	newest   time.Time // latest start time among the slow asks answered so far
 
 	open   int           // number of unanswered asks at the end of the interval
@@ -67,7 +73,7 @@ func (l latencies) mean() time.Duration { return l.sum / time.Duration(max(l.n, 
 // about one latency, the limit is adjusted according to the ratio of the target to the observed
 // latency. That keeps the queue short, but never empty.
 type limiter struct {
-	timeout  time.Duration // typical timeout of the class's asks
+	timeout  time.Duration // typical timeout of the asks that this limiter controls
 	detector detector
 
 	limit   float64       // maximum number of unanswered asks; 0 means no limit
@@ -132,9 +138,10 @@ func (l *limiter) step(now time.Time, s sample) {
 	}
 }
 
-// vote checks whether the limit did more harm than good in the round that r summarises. It
-// estimates how many asks would have been answered quickly without the limit. If they outnumber the
-// answers from the queue, it increments l.outvoted, and otherwise resets it.
+// vote checks whether the limit on unanswered asks did more harm than good in the period that r
+// summarises. That is the case if the asks that bypass the overloaded queue, including an estimate
+// of those that the limit refused, outnumber the answers from that queue. l.outvoted counts such
+// periods in a row, and the limit is removed when it reaches maxOutvoted.
 func (l *limiter) vote(r sample) {
 	stands := r.answers.least >= l.timeout/6 // otherwise quick answers may come from the bottleneck itself
 	refusedBystanders := r.refused * r.exposed / max(r.exposed+r.answers.n, 1)

@@ -53,7 +53,8 @@ func (t *tally) refuse(now time.Time, actor uint64, p Place) {
 	t.refused[0]++
 }
 
-// reports returns a report for each place that has recently caused refusals.
+// reports summarises the asks that g has recently refused. It returns one report for each [Place],
+// such as a mailbox or a store, in which a backlog caused refusals.
 func (g *Gate) reports(now time.Time) (all []Report) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -11,7 +11,9 @@ import (
 // account's total includes it only for the longest queues. The zero value is ready for use, and is
 // safe for concurrent use.
 type fanouts struct {
-	inUse atomic.Bool // whether any recent payload is being tracked
+	// inUse is set while recent message payloads are remembered in order to detect that one is sent
+	// to many queues.
+	inUse atomic.Bool
 
 	mu     sync.Mutex
 	recent [8]fanout
@@ -22,8 +24,10 @@ type fanout struct {
 	payload uint64
 	// msg is retained to keep its payload from being garbage collected, because another payload
 	// could otherwise reuse the addresses that identify it.
-	msg   any
-	payer *Queue // the queue for which the shared payload is counted in full
+	msg any
+	// payer is the queue for which a broadcast message's payload is counted in full in the memory
+	// total, although several queues share that payload.
+	payer *Queue
 
 	// first holds the postponed discounts of the first two additional queues that receive the
 	// payload. A forwarded message also appears in a few queues, but leaves all except the last. So

@@ -15,18 +15,21 @@ const (
 	minDrain = 8 * time.Second
 )
 
-// backlog describes a step that is still waiting for its units to finish.
+// backlog describes the progress of a step: a batch of asynchronous work units that the pacer has
+// started, and is still waiting for.
 type backlog struct {
-	waited  time.Duration
-	done    []time.Duration // finish times of units since the step began, ascending
-	pending int             // number of the step's units that haven't finished
+	waited time.Duration
+	// done holds, in ascending order, the times at which the work units of the current batch
+	// finished, measured from the start of the batch.
+	done    []time.Duration
+	pending int // number of unfinished work units in the current batch
 	// earlier is the number of slow units from earlier steps that are still running. late is the
 	// number of such units that finished during this step.
 	earlier, late int
 }
 
-// hasOnlyStragglers reports whether further waiting for the step is pointless: some units finished
-// promptly, and hardly any of the rest are finishing.
+// hasOnlyStragglers reports whether it is pointless to keep waiting for the current batch of work
+// units: some finished promptly, and hardly any of the rest are finishing.
 func (b backlog) hasOnlyStragglers() bool {
 	if len(b.done) == 0 || b.waited < stragglerFactor*b.median() {
 		return false
@@ -48,8 +51,8 @@ func (b backlog) doneAfter(d time.Duration) int {
 	return len(b.done) - before
 }
 
-// drains reports whether the given number of units would finish within minDrain, at a rate of ended
-// units per interval.
+// drains reports whether the given number of work units would finish within minDrain. The parameter
+// ended is the number of units that finish in each interval.
 func drains(units, ended int, interval time.Duration) bool {
 	return time.Duration(units)*interval < time.Duration(ended)*minDrain
 }

@@ -34,14 +34,17 @@ type Peers struct {
 	sys        *actor.System
 	handle     *access.SystemHandle
 	connection remote.Config
-	kept       atomic.Int64 // number of asks remembered for resending, in all keepers
+	// kept is the total number of unanswered asks that are remembered so that they can be resent if
+	// their host fails.
+	kept atomic.Int64
 
 	mu       sync.Mutex
 	all      []*Peer
 	suspects suspicion.Set
-	stopped  bool                // set by StopHolding: messages are no longer held back
-	calmAt   time.Time           // time until which requests may still need to be resent
-	lostAt   map[actor.PID]*Peer // for each pending ask, the first host that lost it
+	// stopped is set by StopHolding. From then on, messages for suspected hosts aren't held back.
+	stopped bool
+	calmAt  time.Time           // time until which requests may still need to be resent
+	lostAt  map[actor.PID]*Peer // for each pending ask, the first host that lost it
 }
 
 // Peer is one incarnation of a host.
@@ -161,7 +164,7 @@ func (ps *Peers) Members(v membership.View) (someGone bool) {
 }
 
 // IsStable reports whether no peer has recently been suspected or has failed a request. If so, the
-// caller needn't check its keepers for requests to resend.
+// caller needn't check whether any of its unanswered requests must be resent.
 func (ps *Peers) IsStable(now time.Time) bool {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

@@ -16,8 +16,10 @@ import (
 type Stall struct {
 	idle     After
 	progress func() uint64
-	at       atomic.Uint64 // progress counter at the latest timeout, plus 1; 0 if none
-	stalls   atomic.Uint32 // number of waits that have timed out
+	// at is 1 plus the value that the queues' progress counter had when a blocked sender last timed
+	// out, or 0 if no timeout is recorded. It shows whether the queues have moved since.
+	at     atomic.Uint64
+	stalls atomic.Uint32 // number of waits that have timed out
 }
 
 // Mark is the number of timeouts that a [Stall] had seen when a queue became non-empty. It shows

@@ -26,7 +26,7 @@ type entry[T any] struct {
 // name.
 type Settings struct {
 	Messages reflect.Type // the type of the component's messages
-	Config   string       // the component's other settings, as text
+	Config   string       // the component's settings, except its message type, as text
 }
 
 // On returns the system's registry for T.

@@ -70,10 +70,12 @@ type Port struct {
 	cfg  PortConfig
 	seed maphash.Seed
 
-	mu       sync.Mutex     // guards the fields below, cfg.Random, and the fields of each ticket
-	gate     *Gate          // connection limiter; nil until Guard is called
-	requests int            // number of requests that count towards the request limit
-	byPath   map[uint64]int // number of requests within the limit, by hash of URL path
+	mu       sync.Mutex // guards the fields below, cfg.Random, and the fields of each ticket
+	gate     *Gate      // connection limiter; nil until Guard is called
+	requests int        // number of requests that count towards the request limit
+	// byPath counts the open requests for each hash of a URL path. It omits requests that are
+	// exempt from the request limit.
+	byPath map[uint64]int
 	// recent holds the *ticket of each request that counts towards the request limit, oldest first.
 	// It is empty if cfg.Now is nil.
 	recent        list.List

@@ -18,7 +18,9 @@ type Hello struct {
 	Features        Features
 	Nonce           [NonceSize]byte
 	LargeMax        int
-	Lifeline        uint64 // acceptor's expected uid if a lifeline is requested, else 0
+	// Lifeline, if not 0, requests a lifeline connection. It is the uid of the node incarnation
+	// that the dialer expects to reach.
+	Lifeline uint64
 }
 
 // Capabilities returns the protocol version, features and size limit that the dialer offers.

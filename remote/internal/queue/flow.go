@@ -71,9 +71,10 @@ func onNext(bytes int, deferred bool) action {
 // worthwhile.
 func yields(replied bool, n uint64) bool { return replied || n >= idleEvery }
 
-// wasCutShort reports whether a yield has probably ended before all receivers have run, given how
-// many messages were read before the yield, and sent during it. Go's scheduler resumes a goroutine
-// that yields after at most 61 others.
+// wasCutShort reports whether the reading goroutine, after yielding the processor, has probably
+// resumed before all receiving actors could reply. read is the number of messages read before the
+// yield, and sent is the number sent during it. Go's scheduler resumes a goroutine that yields
+// after at most 61 others.
 func wasCutShort(read, sent uint64) bool { return sent > 0 && sent < read }
 
 // takeSingle reports whether the last read from the peer contained just one message, so that the
@@ -105,11 +106,17 @@ func (f *Flow) sent() (n uint64) {
 //	p.Pause(…)
 //	p.End()
 type ReadPacer struct {
-	flow    *Flow
-	sent    uint64 // count of messages queued for the peer at the last Begin
-	replied bool   // whether anything was sent between the last two Begin calls
+	flow *Flow
+	// sent is the total number of messages that had been queued for the peer when the latest read
+	// from it began to be processed.
+	sent uint64
+	// replied is set if this node queued a message for the peer between the starts of the last two
+	// reads from that peer.
+	replied bool
 
-	pausedAt, yieldedAt uint64 // count of messages read at the last pause and the last yield
+	// pausedAt and yieldedAt are the numbers of messages that had been read when the reading
+	// goroutine last paused to write replies, and when it last yielded the processor.
+	pausedAt, yieldedAt uint64
 }
 
 // Reader returns a pacer for a new inbound connection from the peer.

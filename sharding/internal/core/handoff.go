@@ -27,7 +27,9 @@ type handOff struct {
 	// limit on concurrent moves.
 	slow bool
 
-	holding map[*peer]bool // regions that haven't yet confirmed that they are buffering
+	// holding is the set of regions that have yet to confirm that they are buffering their messages
+	// for the moving shards.
+	holding map[*peer]bool
 	begun   time.Time
 	// movedAt is when the owner last reported data arriving from a region that hasn't confirmed the
 	// hand-off yet. It is zero if that never happened.
@@ -146,10 +148,11 @@ func (c *Coordinator) held(now time.Time, p *peer, m Held) {
 	}
 }
 
-// arriving extends the deadline of a leaving owner's hand-offs while the owner is still receiving
-// data from another region (from), whose LastSent may be queued behind that data. It also resends
-// BeginHandOff to all regions, which extends the owner's shutdown and keeps blocked senders on
-// other nodes waiting.
+// arriving extends the deadlines of the hand-offs of owner, a leaving region, while it is still
+// receiving data from another region, from. The hand-offs wait for that region's [LastSent] marker,
+// which may be queued behind the data. arriving also resends BeginHandOff to all regions. They
+// treat it as progress, so that the owner's shutdown and blocked senders on other nodes keep
+// waiting.
 func (c *Coordinator) arriving(now time.Time, owner, from *peer) {
 	for _, h := range c.handOffs {
 		if h.owner != owner || !h.must || h.stopping || !h.holding[from] || now.Sub(h.movedAt) < arrivingEvery/2 {

@@ -13,13 +13,15 @@ const PointsMax = 500
 
 // Config configures a [Core].
 type Config struct {
-	Self         membership.Node
-	Cluster      string
-	Required     int           // nodes needed to form a cluster, including this one
-	Margin       time.Duration // how long the contact points must be stable to form a cluster
-	Fresh        time.Duration // maximum age of an answer, measured from sending the probe
-	JoinOnly     bool          // set if this node must never form a cluster
-	IgnoreSilent bool          // allows forming a cluster despite silent contact points
+	Self     membership.Node
+	Cluster  string
+	Required int           // nodes needed to form a cluster, including this one
+	Margin   time.Duration // how long the contact points must be stable to form a cluster
+	Fresh    time.Duration // maximum age of an answer, measured from sending the probe
+	JoinOnly bool          // set if this node must never form a cluster
+	// IgnoreSilent allows this node to form a cluster even if some contact points don't answer its
+	// probes.
+	IgnoreSilent bool
 }
 
 // Answer is a node's response to a bootstrap probe. It describes the node, and lists the seed nodes
@@ -157,8 +159,9 @@ func (c *Core) otherCluster(p point) bool {
 	return !p.asked.IsZero() && p.answer.Cluster != c.cfg.Cluster
 }
 
-// forget removes the contact points that haven't been seen or reported for the stable margin. While
-// lookups fail, it removes none, because this node may be the one that is cut off.
+// forget removes the contact points that this node hasn't seen, and no other node has reported, for
+// longer than Config.Margin. While lookups fail, it removes none, because this node may be the one
+// that is cut off.
 func (c *Core) forget(now time.Time) {
 	if !c.lookedUp(now) {
 		return
@@ -168,7 +171,8 @@ func (c *Core) forget(now time.Time) {
 	})
 }
 
-// lookedUp reports whether a lookup has succeeded within the stable margin.
+// lookedUp reports whether a lookup of the contact points has succeeded within the last
+// Config.Margin.
 func (c *Core) lookedUp(now time.Time) bool {
 	return !c.lastLookup.IsZero() && now.Sub(c.lastLookup) <= c.cfg.Margin
 }

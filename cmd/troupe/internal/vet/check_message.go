@@ -9,9 +9,13 @@ import (
 // shared is a part of a message that refers to the sender's memory.
 type shared struct {
 	place
-	expr    ast.Expr
-	read    ast.Node // node at which the sender reads the reference that it sends
-	address bool     // the message holds the location's address, not a copy of its value
+	expr ast.Expr
+	// read is the syntax node at which the sender reads the pointer, slice or map that it puts into
+	// the message.
+	read ast.Node
+	// address is set if the message holds the address of the sender's variable or field, rather
+	// than a copy of its value.
+	address bool
 }
 
 // includes reports whether a write to the location l changes memory that the message's receiver can

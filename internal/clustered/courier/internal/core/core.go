@@ -155,8 +155,8 @@ func (c *Core) read(now time.Time, r Read) {
 	c.reached, c.paused = r.Reached, r.Paused
 }
 
-// proceed schedules the next batch of l, or marks l idle if it has no messages. l must have no
-// batch in flight.
+// proceed schedules the next batch from l, the queue of messages for one receiver, or marks l idle
+// if it is empty. l must have no batch in flight.
 func (c *Core) proceed(l *lane) {
 	l.delivery = idle
 	if l.hasParked() || len(l.entries) > 0 {
@@ -202,8 +202,9 @@ func (c *Core) startBatches(now time.Time) {
 	}
 }
 
-// batchSize returns the maximum number of messages in the next batch of l. After a failure it is 1,
-// because the batch's size or one of its later messages may have caused the failure.
+// batchSize returns the maximum number of messages in the next batch from l, the queue for one
+// receiver. After a failure it is 1, because the batch's size or one of its later messages may have
+// caused the failure.
 func (c *Core) batchSize(l *lane) int {
 	if l.failures > 0 {
 		return 1
@@ -236,8 +237,8 @@ func (c *Core) sent(now time.Time, l *lane, s Sent) {
 	c.effects = append(c.effects, Pause{Due{l.to, l.attempt}, l.failures})
 }
 
-// release removes the messages of l up to the offset through from memory, once they are decided or
-// parked.
+// release frees the messages in l, the queue for one receiver, up to and including the given
+// offset. It is called once they are decided or parked.
 func (c *Core) release(l *lane, through outbox.Offset) {
 	for len(l.entries) > 0 && !l.entries[0].message.Offset.After(through) {
 		c.window.remove(l.entries[0])
