@@ -106,8 +106,8 @@ func (c *Context) Forward(to Addressable) {
 }
 
 // send sends msg to the ref to, with from as the sender. It has a fast path for the most common
-// case: a message to another local actor from an actor without extras, which implies that there is
-// no observer or trace.
+// case: the receiver is another local actor, and the sender has no optional state ([extras]), so
+// there is no observer or trace.
 func (c *Context) send(to Addressable, msg any, from *process) {
 	pid := to.PID()
 	if self := c.cell; self.x == nil && from == &self.process && pid.p != nil {

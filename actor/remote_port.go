@@ -163,8 +163,9 @@ func (p *Port) Watched(addr string, uid uint64) bool { return p.sys.remoteWatche
 // messages weren't kept.
 func (p *Port) Lost(n uint64) { p.sys.deadLetters.counts[DropConnectionLost].Add(n) }
 
-// Drop records a message to the actor at to as a dead letter. reason specifies why it wasn't
-// delivered. cause is an additional error for an asker, or nil; see [DeadLetterError].
+// Drop records msg as a dead letter. The parameter to is the location of its intended receiver, and
+// reason specifies why it wasn't delivered. cause is an additional error for an asker, or nil; see
+// [DeadLetterError].
 func (p *Port) Drop(to Location, msg any, from PID, reason DropReason, cause error) {
 	p.sys.dropBecause(p.sys.RefOf(to), msg, from, reason, cause)
 }

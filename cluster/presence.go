@@ -48,11 +48,17 @@ type presence struct {
 
 	// busy is set while a request to the lease store is in progress. This field and those below it
 	// are used only within the actor's turns.
-	busy      bool
-	confirmed bool // whether the presence record has ever named this cluster
+	busy bool
+	// confirmed is set once the lease store has named this cluster, rather than another of the same
+	// name, as the one that is running.
+	confirmed bool
 	seen      lease.Record
-	readAt    time.Time     // time of the last successful read of the presence record
-	unchanged time.Duration // how long the presence record has gone without a renewal
+	// readAt is when this node last succeeded in reading the lease store's record of which cluster
+	// is running under this name.
+	readAt time.Time
+	// unchanged is how long the lease store's record of which cluster is running under this name
+	// has gone without a renewal.
+	unchanged time.Duration
 }
 
 type presenceDue struct{}

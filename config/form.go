@@ -23,7 +23,9 @@ import (
 // form describes one way to write a value that isn't plain data, such as an interface, in the
 // configuration file.
 type form struct {
-	name    string       // key that selects this form if the type has several
+	// name is the YAML key that selects this way of writing a value, if the value's type can be
+	// written in several ways.
+	name    string
 	about   string       // description for reference.yaml; may be empty
 	written reflect.Type // plain type that the YAML is decoded into
 	pointer bool         // set if the result is a pointer to the decoded value
@@ -49,7 +51,8 @@ func (f form) begin(to reflect.Value) reflect.Value {
 	return written
 }
 
-// end converts written, the pointer from begin, into the field's value after decoding.
+// end converts decoded YAML into the value of the config field. written is the pointer that
+// [form.begin] returned, into which the YAML has been decoded.
 func (f form) end(d *decoder, written reflect.Value) (any, error) {
 	switch {
 	case f.make != nil:

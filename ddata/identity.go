@@ -18,7 +18,8 @@ func fixedEncoding[E any]() bool {
 	return false
 }
 
-// canonicalizerOf returns the canonicalizer for elements of type E, or nil if they need none.
+// canonicalizerOf returns a function that converts an encoded element of type E to this release's
+// encoding of the same value. It returns nil if every release encodes E in the same way.
 func canonicalizerOf[E any](s codec.Scope) canonicalizer {
 	if fixedEncoding[E]() {
 		return nil

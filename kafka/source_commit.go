@@ -74,14 +74,15 @@ func (s *session) commitProgress(ctx context.Context, progress positions) error 
 	return s.commit(ctx, progress, func(feed.Partition) string { return progressMark })
 }
 
-// commit commits the offsets in own, which belong to this member's partitions. The metadata of each
-// offset is the prefix that markOf returns, followed by the encoded [origin] for as many partitions
-// as maxOriginBytes allows.
+// commit commits the offsets in own, which belong to this consumer's partitions. The metadata of
+// each offset begins with the prefix that markOf returns. For as many partitions as maxOriginBytes
+// allows, it continues with the encoded [origin]: the consumer group's record of the offsets at
+// which partitions start.
 //
-// If the origin is too large for the metadata, commit shrinks it by committing the starting offsets
-// that it lists directly, even for partitions of other members. That skips no new records, because
-// those offsets were determined before the group's first commit. If the origin is still too large,
-// it is omitted.
+// If the origin is too large for the metadata, commit shrinks it by directly committing the
+// starting offsets that it lists, even for partitions of other consumers. That skips no new
+// records, because those offsets were determined before the group's first commit. If the origin is
+// still too large, it is omitted.
 func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Partition) string) error {
 	known, all := s.source.originCache.load().without(own), own
 	send := func(text string) error {

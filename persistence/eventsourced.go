@@ -95,7 +95,7 @@ func (a *eventSourced[S, C, E]) PreStart(ctx *actor.Context) error { return a.en
 // can forget the id.
 func (a *eventSourced[S, C, E]) PostStop(*actor.Context) { a.entity.stop() }
 
-// Receive passes a command through the pipeline.
+// Receive passes command to the non-generic [entity], which handles it.
 func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 	var none C
 	a.command = command

@@ -31,8 +31,8 @@ func (t tokens) record() (o outcome) {
 	return o
 }
 
-// apply sets and cancels the tokens listed in record, a result of [tokens.record]. It returns t, or
-// a new map if t was nil.
+// apply updates t, a map from reminder names to row ids, with the reminders that record sets and
+// cancels. record is a result of [tokens.record]. apply returns t, or a new map if t was nil.
 func (t tokens) apply(record outcome) tokens {
 	for _, a := range record.answers {
 		if t == nil {
@@ -47,9 +47,10 @@ func (t tokens) apply(record outcome) tokens {
 	return t
 }
 
-// tokensUpTo reconstructs the reminder tokens as of the sequence number snapshot from the rows in
-// store. This is needed when the snapshot was saved without Config.Reminders, and so has no tokens.
-// The result may include a cancelled reminder, which is better than losing one.
+// tokensUpTo reconstructs from store which reminders the entity had at the sequence number
+// snapshot, and returns their row ids by name. This is needed when the snapshot was saved without
+// Config.Reminders, and so doesn't list them. The result may include a cancelled reminder, which is
+// better than losing one.
 func tokensUpTo(ctx context.Context, store remind.Store, snapshot uint64) (tokens, error) {
 	rows, err := store.Rows(ctx)
 	slices.SortStableFunc(rows, func(x, y remind.Row) int { return cmp.Compare(x.Seq, y.Seq) })
@@ -65,11 +66,13 @@ func tokensUpTo(ctx context.Context, store remind.Store, snapshot uint64) (token
 // reminderSet tracks the current reminders of an [entity], and keeps the reminder store consistent
 // with them.
 type reminderSet struct {
-	store    *storage
-	current  tokens
-	outdated []string // tokens of reminders whose rows are yet to be removed
-	removing bool     // whether a background removal of outdated reminders is running
-	pruned   int      // number of reminders left after the last check against the reminder store
+	store   *storage
+	current tokens
+	// outdated holds the row ids of cancelled or replaced reminders that are yet to be removed from
+	// the reminder store.
+	outdated []string
+	removing bool // whether a background removal of outdated reminders is running
+	pruned   int  // number of reminders left after the last check against the reminder store
 }
 
 // delivered reports whether a command is the delivery of a reminder that an effect has set.
@@ -91,9 +94,9 @@ func (r *reminderSet) drop(ctx *actor.Context, row remind.Row) {
 	}
 }
 
-// prepare writes the reminders that p sets to the reminder store, and calls then with the token
-// changes to append to the journal. seq is the first sequence number of that append. The actor
-// handles no messages meanwhile.
+// prepare writes the reminders that the effect p sets to the reminder store. It then passes the new
+// row ids and the cancellations to the callback then, to be appended to the journal. seq is the
+// first sequence number of that append. The actor handles no messages meanwhile.
 func (r *reminderSet) prepare(ctx *actor.Context, p *plan, seq uint64, then func(tokens, error)) {
 	set, cancelled := p.reminderChanges()
 	if err := r.check(p, len(set)); err != nil {
@@ -187,8 +190,8 @@ func addRows(l *idleTimeout, store remind.Store, seq uint64, set []Reminder, kno
 	return changes, nil
 }
 
-// apply updates the current tokens after the journal has stored changes, and starts removing the
-// replaced and cancelled reminders from the reminder store.
+// apply updates the entity's set of current reminders after the journal has stored changes, and
+// starts removing the replaced and cancelled reminders from the reminder store.
 func (r *reminderSet) apply(ctx *actor.Context, changes tokens) {
 	if len(changes) == 0 {
 		return
@@ -208,8 +211,9 @@ func (r *reminderSet) apply(ctx *actor.Context, changes tokens) {
 // removes them.
 func (r *reminderSet) applyDeletion() { r.current = nil }
 
-// appendRecord adds the current tokens to the bookkeeping records of a snapshot. If reminders are
-// configured, it adds even an empty record, so that a recovery knows that there are none.
+// appendRecord adds the names and row ids of the entity's current reminders to the bookkeeping
+// records of a snapshot. If reminders are configured, it adds even an empty record, so that a
+// recovery knows that there are none.
 func (r *reminderSet) appendRecord(records []outcome) []outcome {
 	if len(r.current) == 0 && r.store.reminderStore() == nil {
 		return records

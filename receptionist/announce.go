@@ -139,8 +139,9 @@ func (r *replicator) pinned(ctx *actor.Context, m pinResult) {
 	r.advance(ctx, m.of)
 }
 
-// withdraw is called after this node has removed the subscription element. It tells the members
-// that were asked to pin the subscription to release it; see [pin].
+// withdraw is called after this node has removed the topic subscription that element encodes. Some
+// members may have been asked to treat this node as a subscriber regardless of the replicated data
+// (see [pin]); withdraw cancels those requests.
 func (r *replicator) withdraw(ctx *actor.Context, element string) {
 	a := r.announced[element]
 	if a == nil || r.own.places[element] != nil {
@@ -155,8 +156,9 @@ func (r *replicator) withdraw(ctx *actor.Context, element string) {
 	}
 }
 
-// pin handles another node's request to pin or unpin its subscription. It refuses to pin if this
-// node wouldn't publish to that node yet, because that node is unreachable or none of its data has
+// pin handles another node's request to be treated as a subscriber of a topic regardless of the
+// replicated data, or the cancellation of that request. It refuses the request if this node
+// wouldn't publish to that node yet, because that node is unreachable or none of its data has
 // arrived.
 func (r *replicator) pin(ctx *actor.Context, m pin) {
 	key, valid := directory.Decode(m.Key)
@@ -184,7 +186,8 @@ func (r *replicator) unpin(ctx *actor.Context, p *peer, element string) {
 	}
 }
 
-// expirePins releases those of p's pinned subscriptions that expire at or before the given time.
+// expirePins removes the pins of the node p that expire at or before the given time. A [pin] is a
+// request to be treated as a topic's subscriber regardless of the replicated data.
 func (r *replicator) expirePins(ctx *actor.Context, p *peer, by time.Time) {
 	for _, element := range slices.Sorted(maps.Keys(p.pins)) {
 		if !p.pins[element].After(by) {

@@ -58,15 +58,22 @@ func actorElement(key directory.Key, at actor.Location) string {
 // ownChunks assigns this node's encoded registrations (elements) to its bounded, replicated sets
 // (chunks), and tracks the changes that haven't been written yet.
 type ownChunks struct {
-	zone   string
-	self   directory.Node
-	next   int                   // the number of the next new chunk
-	places map[string]*placement // chunk and reference count of each encoded registration
+	zone string
+	self directory.Node
+	// next is the number that will name the next new chunk (replicated set of registrations).
+	next int
+	// places maps each encoded registration to its reference count and to the replicated set that
+	// holds it.
+	places map[string]*placement
 	// shared holds the encoded form of each local registration. It is kept for the removal, because
 	// a stopped actor may no longer have a location to encode.
 	shared map[localEntry]string
-	spare  []*chunk // chunks with fewer than maxChunk elements
-	dirty  []*chunk // chunks with changes that haven't been written
+	// spare lists the replicated sets that hold fewer than maxChunk registrations, and so can
+	// accept more.
+	spare []*chunk
+	// dirty lists the sets of registrations whose changes haven't been written to the distributed
+	// data yet.
+	dirty  []*chunk
 	byName map[string]*chunk
 }
 
@@ -83,9 +90,11 @@ type placement struct {
 }
 
 type chunk struct {
-	name    string
-	size    int
-	pending map[string]bool // unwritten changes: true adds the element, false removes it
+	name string
+	size int
+	// pending holds the encoded registrations that have yet to be added to this replicated set
+	// (true) or removed from it (false).
+	pending map[string]bool
 }
 
 func newOwnChunks(zone string, self directory.Node) ownChunks {
@@ -142,16 +151,18 @@ func (o *ownChunks) note(c *chunk, element string, add bool) {
 	c.pending[element] = add
 }
 
-// rewrite schedules all of this node's elements to be written again. No other change may be
-// pending, or be made before they are written, because two changes of one element cancel out.
+// rewrite schedules all of this node's registrations to be written to the distributed data again.
+// No other change may be pending, or be made before they are written, because two changes of one
+// registration cancel out.
 func (o *ownChunks) rewrite() {
 	for _, element := range slices.Sorted(maps.Keys(o.places)) {
 		o.note(o.places[element].chunk, element, true)
 	}
 }
 
-// evacuate moves this node's elements from the named chunk to other chunks. It is needed when
-// another node has deleted that chunk because it never learned that this node is a member.
+// evacuate moves this node's registrations from the named chunk (one of the replicated sets that
+// store them) to other chunks. It is needed when another node has deleted that chunk because it
+// never learned that this node is a member.
 func (o *ownChunks) evacuate(name string) {
 	deleted := o.byName[name]
 	if deleted == nil {
@@ -167,7 +178,8 @@ func (o *ownChunks) evacuate(name string) {
 	}
 }
 
-// share records the local change c in this node's chunks, for writeChunks to replicate.
+// share records c, a local registration or deregistration, so that writeChunks replicates it to the
+// other nodes.
 func (r *replicator) share(ctx *actor.Context, c directory.Change) {
 	entry := localEntry{c.Key, c.Ref}
 	if !c.Add {

@@ -21,8 +21,8 @@ const (
 	otherZoneProbeDelay = 2 * time.Second
 )
 
-// probe records whether a member that has replicated no chunks runs no receptionist, or that of
-// release 0.2.
+// probe records why no replicated registrations have arrived from a member: it may run no
+// receptionist, or the receptionist of release 0.2.
 type probe struct {
 	lacksReceptionist bool
 	legacy            bool
@@ -66,8 +66,8 @@ func (r *replicator) planProbes(ctx *actor.Context) {
 	r.setMirroring(ctx, legacyNodes)
 }
 
-// endProbe stops probing the member uid. It is called when that member's first chunk arrives, which
-// shows that it runs a current receptionist.
+// endProbe stops checking which receptionist the member uid runs. It is called when that member's
+// first replicated set of registrations arrives, which shows that it runs a current receptionist.
 func (r *replicator) endProbe(ctx *actor.Context, uid uint64) {
 	if r.probes[uid] != nil {
 		delete(r.probes, uid)

@@ -16,16 +16,17 @@ const stalledAfter = 10 * time.Second
 // for each message in a budget that all connections share, and only then allows the sender to send
 // the rest of the message.
 type parts struct {
-	node    *node
-	budget  *budget
-	conn    uint64 // id of the connection, which identifies it to the budget
+	node   *node
+	budget *budget
+	// conn identifies this connection in requests to the shared memory budget for large messages.
+	conn    uint64
 	back    *replyStream
 	stalled func() // called when a message makes no progress for too long
 
 	mu       sync.Mutex
 	assembly *proto.Assembly
 	message  uint64 // number of the message that is arriving
-	held     int    // bytes reserved in the budget for the current message
+	held     int    // bytes of memory reserved for the large message that is arriving
 	waits    bool   // set while the current message waits for memory
 	over     bool
 	timer    actor.Timer // checks for a stall; nil unless a message is being collected

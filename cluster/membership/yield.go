@@ -52,9 +52,13 @@ type poll struct {
 	rival   Invite
 	since   time.Time
 	awaited []Node
-	own     [][]Setting   // settings of this node and of each member that has answered
-	theirs  []InitJoinAck // answers from members of the other cluster
-	leave   bool          // whether this node was asked to leave, and will do so after the poll
+	// own holds the settings of this node, and of each member of its cluster that has answered the
+	// request for them.
+	own    [][]Setting
+	theirs []InitJoinAck // answers from members of the other cluster
+	// leave is set if this node was asked to leave while it was checking whether its cluster must
+	// shut down in favour of another. The node leaves after that check.
+	leave bool
 
 	// journalKey is the key of the setting that identifies the journal. It is only set if this
 	// node's very first read of the journal found a newer cluster's stamp.

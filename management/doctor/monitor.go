@@ -56,7 +56,9 @@ type monitor struct {
 // episode tracks the current burst of increases in a cumulative error counter, so that a finding
 // based on the counter can disappear once the errors stop.
 type episode struct {
-	before, total uint64 // counter value before the current burst, and latest value
+	// before is the value of an error counter before the current burst of errors, and total is its
+	// latest value.
+	before, total uint64
 	changed       time.Time
 }
 

@@ -12,9 +12,10 @@ import (
 const maxIDPages = 128
 
 // fetchID reads the events for a filter that selects one persistence id. For a short offset range
-// it follows the tickets, which normally needs no write. For a long range it is faster to block all
-// of the id's unfinished appends in that range with one write, and then read its partition
-// directly. That write creates a head even for an id without events.
+// it finds them through the records that announce each append (tickets), which normally needs no
+// write. For a long range it is faster to block all of the id's unfinished appends in that range
+// with one write, and then read its partition directly. That write creates a head even for an id
+// without events.
 func (x *fetching) fetchID(ctx context.Context) error {
 	id := x.filter.ID
 	untagged := x.filter
@@ -36,7 +37,8 @@ func (x *fetching) fetchID(ctx context.Context) error {
 	return x.fetchPartition(ctx, id, h)
 }
 
-// nextPages returns up to maxIDPages pages of tickets, from the offset x.after towards x.end.
+// nextPages returns up to maxIDPages batches of the records that announce appends to readers, from
+// the offset x.after towards x.end.
 func (x *fetching) nextPages(ctx context.Context) (next []tickets.Page, err error) {
 	err = x.pages.scan(ctx, tickets.Time(x.after.Commit), func(p tickets.Page) (bool, error) {
 		if x.after.Before(p.End()) {
@@ -47,9 +49,9 @@ func (x *fetching) nextPages(ctx context.Context) (next []tickets.Page, err erro
 	return next, err
 }
 
-// fetchByTickets reads the rest of the offset range by following the tickets. It is the fallback
-// when an id's partition has a corrupt or missing event, because only the ticket still has that
-// event's offset.
+// fetchByTickets reads the rest of the offset range through tickets, the records that announce each
+// append to readers. It is the fallback when an id's partition has a corrupt or missing event,
+// because only the ticket still has that event's offset.
 func (x *fetching) fetchByTickets(ctx context.Context) error {
 	for !x.full && x.after.Before(x.end) {
 		next, err := x.nextPages(ctx)

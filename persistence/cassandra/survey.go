@@ -75,8 +75,9 @@ func (r *reader) survey(ctx context.Context, f persistence.Filter, after persist
 }
 
 // raiseAndRepeat makes the last appends of a deregistered writer readable, which its heartbeats can
-// no longer do. It raises the writers' high-water mark to the newest page, and repeats the survey
-// v.
+// no longer do. It raises the writers' high-water mark, which limits how far readers may read, to
+// the newest announced append. It then repeats v, the search for the next readable range of
+// offsets.
 func (r *reader) raiseAndRepeat(ctx context.Context, v *survey) (*survey, error) {
 	_, newest, err := r.pages.last(ctx, tickets.TimeMax)
 	if err != nil {
@@ -99,8 +100,9 @@ const (
 	maxSurveyPages = 4096
 )
 
-// survey is the first step of a read in offset order. It scans the pages of tickets after an offset
-// to determine the next readable range, without reading any events.
+// survey is the first step of a read in offset order. It determines the next readable range after
+// an offset without reading any events, by scanning the records (tickets) with which writers
+// announce their appends.
 type survey struct {
 	filter  persistence.Filter
 	after   persistence.Offset
@@ -111,7 +113,9 @@ type survey struct {
 	pages  []tickets.Page
 	events int  // number of events found after the starting offset
 	issued bool // set once the starting offset is known to be valid
-	beyond int  // number of inspected pages that aren't readable yet
+	// beyond counts the scanned batches of append announcements that are later than the time up to
+	// which readers may read.
+	beyond int
 	// orphaned is set if a page isn't readable yet and its writer is no longer registered; see
 	// [tickets.Horizon.IsOrphaned].
 	orphaned bool
@@ -131,7 +135,8 @@ func (r *reader) run(ctx context.Context, v *survey) error {
 	return r.findEnd(ctx, v)
 }
 
-// visit processes the next page of tickets, and reports whether the scan should continue.
+// visit extends the readable range of offsets by p, the next batch of append announcements, if
+// possible. It reports whether the scan should continue.
 func (v *survey) visit(p tickets.Page) bool {
 	v.issued = v.issued || uint64(p.Time) == v.after.Commit
 	switch {
@@ -152,8 +157,9 @@ func (v *survey) visit(p tickets.Page) bool {
 	return true
 }
 
-// visitHeld inspects a page that isn't readable yet, and records in v.Held the time of the first
-// append that may match the filter. It reports whether the scan should continue.
+// visitHeld inspects p, a batch of announced appends that readers may not read yet. It records in
+// v.Held the time of the first append that may match the filter, and reports whether the scan
+// should continue.
 func (v *survey) visitHeld(p tickets.Page) bool {
 	v.beyond++
 	v.orphaned = v.orphaned || v.horizon.IsOrphaned(p)
@@ -165,8 +171,9 @@ func (v *survey) visitHeld(p tickets.Page) bool {
 	return v.Held.IsZero() && v.beyond < maxHeldPages
 }
 
-// findEnd completes a survey that has no limit on the number of events. Instead of scanning all
-// pages, it looks up the last readable one directly.
+// findEnd finds the end of the readable range of offsets for v, when there is no limit on the
+// number of events. Instead of scanning all batches of append announcements, it looks up the last
+// readable one directly.
 func (r *reader) findEnd(ctx context.Context, v *survey) (err error) {
 	if v.More {
 		v.More = false

@@ -11,8 +11,10 @@ const maxCachedHeads = 1 << 15
 // recent generation is full, it replaces the older one; this needs half the memory of an LRU list.
 type headCache struct {
 	recent, older generation // cached heads; an entry in recent overrides one in older
-	most          int        // capacity of a generation; 0 means maxCachedHeads
-	batch         uint64     // serial number of the batch of writes being processed
+	// most is the number of heads that each of the cache's two halves can hold. Values below
+	// maxCachedHeads, such as 0, mean maxCachedHeads.
+	most  int
+	batch uint64 // serial number of the batch of writes being processed
 }
 
 // generation is one half of a [headCache]. Its map holds indexes into a slice, so that an entry can

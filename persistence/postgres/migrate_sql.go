@@ -94,8 +94,9 @@ CREATE TABLE @migration_checksum (version integer PRIMARY KEY, name text NOT NUL
 GRANT SELECT ON @migration_checksum TO PUBLIC;
 `
 
-// baseSteps returns the steps that create the schema if necessary, apply the base migrations with
-// versions above from, run the repairs, and record missing checksums.
+// baseSteps returns the steps that build the schema that every supported release knows. They create
+// the schema if necessary, apply the [migration.Base] scripts with versions above from, fix
+// contents that don't match the recorded version, and record missing checksums.
 func (m migrator) baseSteps(from int) []step {
 	schema := m.cfg.schema()
 	steps := []step{
@@ -121,7 +122,8 @@ func (m migrator) baseSteps(from int) []step {
 }
 
 // requireSteps returns a step that aborts the transaction unless all migrations up to version have
-// been applied, not counting contract migrations. It returns nil for version 0.
+// been applied. It ignores those that lock out older releases ([migration.Contract]), which only an
+// operator applies. It returns nil for version 0.
 func (m migrator) requireSteps(version int) []step {
 	var applied []string
 	for _, s := range m.scripts[:version] {

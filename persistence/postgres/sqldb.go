@@ -87,7 +87,8 @@ func (c poolConnector) Connect(ctx context.Context) (conn driver.Conn, err error
 	return conn, err
 }
 
-// Close removes the pool from its group.
+// Close removes the connection pool from the [poolGroup] that coordinates this node's pools, and
+// closes that group if c owns it.
 func (c poolConnector) Close() error {
 	c.group.remove(c.pool)
 	if c.ownsGroup {

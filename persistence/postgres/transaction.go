@@ -188,7 +188,8 @@ func isOfNewID(row [][]byte) bool {
 }
 
 // scanLast reads the results of lastEventsSQL, and raises each head's Highest to the id's last
-// stored event. The head rows can be behind, because fast-path appends don't update them.
+// stored event. The head rows can be behind, because a writer that has cached a head appends
+// without updating its row.
 func (tx *transaction) scanLast(rows pgx.Rows) error {
 	var id pgtype.DriverBytes
 	var seq int64

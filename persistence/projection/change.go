@@ -76,7 +76,7 @@ func (p *projection) dequeue() change {
 }
 
 // refuseChange removes the first queued operator command, if any, and answers it with the reason
-// why the store has refused the projection's claim.
+// why the projection couldn't take ownership of its stored progress.
 func (p *projection) refuseChange(ctx *actor.Context) {
 	if len(p.changes) > 0 {
 		p.answer(ctx, p.dequeue(), fmt.Errorf("%w: %s", persistence.ErrInvalid, p.halt.text))
@@ -143,7 +143,8 @@ func (p *projection) applyChange(ctx *actor.Context) {
 	})
 }
 
-// changed updates the projection's state after an operator's command has stored the progress to.
+// changed updates the projection's state after an operator's command has modified the stored
+// progress. The parameter to is the new progress.
 func (p *projection) changed(ctx *actor.Context, command Command, to Progress) {
 	switch command.(type) {
 	case Resume:

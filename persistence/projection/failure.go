@@ -50,16 +50,20 @@ func (a attempt) temporary() bool {
 // halt describes why a projection has stopped handling events and waits for an operator. The zero
 // value means that it hasn't stopped.
 type halt struct {
-	kind      haltKind
-	text      string
-	unclaimed bool // set if the progress store refused the projection's claim
+	kind haltKind
+	text string
+	// unclaimed is set if the store refused to let the projection take ownership of its stored
+	// progress.
+	unclaimed bool
 	// pause is set if an operator sent Pause while the claim was refused. The pause can't be stored
 	// then, so a later Rewind stores it.
 	pause bool
 	// paused is set if the projection has paused itself in the store, so that it stays stopped
 	// after a restart. A Rewind removes such a pause.
-	paused      bool
-	reservation *reservation // for haltInUse, the other instance that uses the name
+	paused bool
+	// reservation identifies the other projection on this node that uses the same name, if that
+	// conflict is the reason for stopping (haltInUse).
+	reservation *reservation
 }
 
 type haltKind uint8
@@ -128,9 +132,10 @@ func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
 	}
 }
 
-// applyFailed records a failure of the target and forces a new claim. The error alone doesn't show
-// what happened: the progress may have been stored anyway, and ErrFenced or ErrConflict may come
-// from the handler. After the claim, [projection.resolveFailure] determines the outcome.
+// applyFailed records that handling a batch of events or storing the progress has failed, and makes
+// the projection claim and read its stored progress again. The error alone doesn't show what
+// happened: the progress may have been stored anyway, and ErrFenced or ErrConflict may come from
+// the handler. After the read, [projection.resolveFailure] determines the outcome.
 func (p *projection) applyFailed(a attempt) {
 	p.failures.pending, p.known, p.mayHaveEvents = &a, false, true
 	if a.stored > 0 {
@@ -138,9 +143,9 @@ func (p *projection) applyFailed(a attempt) {
 	}
 }
 
-// resolveFailure determines the outcome of the failed attempt a from the progress that a new claim
-// has just read. The batch may have succeeded after all, been lost under AtMostOnce, conflicted
-// with another instance, or need a retry.
+// resolveFailure determines the outcome of a, a failed attempt at a batch of events, from the
+// stored progress that the projection has just read again. The batch may have succeeded after all,
+// been lost under AtMostOnce, conflicted with another instance, or need a retry.
 func (p *projection) resolveFailure(ctx *actor.Context, a attempt) {
 	_, own := errors.AsType[storeError](a.err)
 	moved, arrived := p.status.Progress != a.from, p.status.Offset == a.reached

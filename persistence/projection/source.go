@@ -83,8 +83,9 @@ func (r record) refuse(kind haltKind, format string, args ...any) error {
 	return &refusal{halt{kind: kind, text: "stopped: " + fmt.Sprintf(format, args...)}, r.progress}
 }
 
-// recorded returns the encoded [source] and witnesses that Save must store with the progress, or ""
-// if the stored value should stay unchanged.
+// recorded returns the JSON that Save must store with the progress, or "" if the stored value
+// should stay unchanged. The JSON identifies the projection's journal and filter (see [source]),
+// and some recently handled events, by which a restore of the journal is detected.
 func (c *call) recorded() string {
 	if !c.accept && len(c.witnesses) == 0 {
 		return ""

@@ -177,9 +177,9 @@ func (m Message) lastWriter(origin string) uint64 {
 	return writer
 }
 
-// continues reports whether m, the answer to a pull, leaves no gap for a replica with the version
-// vector seen. A gap occurs if the pull's position dates from before the answering journal was
-// restored.
+// continues reports whether m, another replica's answer to a request for its events, leaves no gap
+// for a replica with the version vector seen. A gap occurs if the requested position dates from
+// before the answering replica's journal was restored.
 func (m Message) continues(seen Version) bool {
 	lacks, complete := Log{Seen: seen}.missing(m)
 	after := Version{}

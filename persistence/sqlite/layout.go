@@ -6,8 +6,9 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// survey combines a journal's record of its [companion] files with their actual contents. Both are
-// read under the journal's write lock.
+// survey describes the two database files next to a journal, ".tables.db" and ".runtime.db": what
+// the journal has recorded about them, and what they actually contain. Both descriptions are read
+// under the journal's write lock.
 type survey struct {
 	record
 	path            string // path of the journal's file
@@ -24,8 +25,9 @@ func (j journalFile) surveyTables(r record) (s survey, err error) {
 	return s, s.check(applicationFile(), s.tables)
 }
 
-// surveyAll inspects and checks both companion files, and sets s.layout to the file that should
-// hold reminders and offsets.
+// surveyAll inspects the two database files next to the journal, ".tables.db" and ".runtime.db",
+// and checks them against the journal's record r. It sets s.layout to the file that should hold
+// reminders and offsets.
 func (j journalFile) surveyAll(r record) (s survey, err error) {
 	if s, err = j.surveyTables(r); err != nil {
 		return s, err
@@ -74,8 +76,8 @@ func (s survey) prepared() bool {
 	return !s.runtime.opened && !s.runtime.foreign(s.id) && !hides
 }
 
-// check returns an error if the companion file c, described by f, contains data of another journal,
-// or if data that was stored in it has been lost.
+// check returns an error if c, a database file next to the journal, contains data of another
+// journal, or if data that was stored in it has been lost. f describes the file's contents.
 func (s survey) check(c companion, f contents) error {
 	switch {
 	case f.blank: // an operator creates an empty file to accept the loss
@@ -105,8 +107,8 @@ func (s survey) refuse(c companion, format string, args ...any) error {
 	return fmt.Errorf("open %s: %w: %s", s.path+c.suffix, persistence.ErrCorrupt, fmt.Sprintf(format, args...))
 }
 
-// observe updates the record of whether the companion file c holds data. f describes the file,
-// which must have passed survey.check.
+// observe updates the journal's record of whether c, a database file next to the journal, holds
+// data. f describes the file, which must have passed survey.check.
 func (r *record) observe(c companion, f contents) {
 	if f.blank || f.labelled && !f.hasSchema { // the operator or the application has emptied the file
 		r.stored &^= c.bit

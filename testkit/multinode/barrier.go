@@ -10,11 +10,13 @@ const endBarrier = ""
 
 // barriers is the state of the barriers of one test. It has no clock and does no I/O.
 type barriers struct {
-	roles   []string
-	absent  map[string]bool // roles that are dead or frozen, for which no barrier waits
-	passed  []string
-	next    map[string]int // index in the list passed of the next barrier of each role
-	open    string         // name of the barrier at which nodes currently wait
+	roles  []string
+	absent map[string]bool // roles that are dead or frozen, for which no barrier waits
+	passed []string
+	// next maps each role to the number of completed barriers (barriers.passed) that it has already
+	// moved past.
+	next    map[string]int
+	open    string // name of the barrier at which nodes currently wait
 	waiting []string
 }
 

@@ -189,7 +189,9 @@ type arrivals struct {
 	rate      float64
 	clients   int
 	rng       *rand.Rand
-	planned   map[operationID]bool // operations that a shrunk run keeps; nil means all
+	// planned holds the operations to run when a failing seed is replayed with fewer operations, to
+	// simplify the failure. If it is nil, all operations run.
+	planned map[operationID]bool
 
 	origin      time.Duration // virtual time from which operation times are measured
 	from, until time.Duration

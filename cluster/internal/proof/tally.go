@@ -157,9 +157,10 @@ func (t *Tally) subjectOf(n membership.Node) *subject {
 	return s
 }
 
-// conclude marks members as proven dead. It finds the largest group of reported members for which
-// all monitors outside the group have sent a notice. Groups are needed because processes that exit
-// together, for example on one machine, can't report each other.
+// conclude marks members as proven dead. Among the members whose lifelines were reported closed, it
+// finds the largest group for which all monitors outside the group have sent such a report. Groups
+// are needed because processes that exit together, for example on one machine, can't report each
+// other.
 func (t *Tally) conclude() {
 	group := slices.Clone(t.subjects)
 	for {
@@ -174,8 +175,9 @@ func (t *Tally) conclude() {
 	}
 }
 
-// isUnanimous reports whether s has at least one active monitor outside group, and all such
-// monitors have sent a notice about s.
+// isUnanimous reports whether the member s has at least one active monitor outside group, the
+// members that may have died with it, and all those monitors have reported that their lifeline to s
+// has closed.
 func (t *Tally) isUnanimous(s *subject, group []*subject) bool {
 	remaining := 0
 	for _, n := range s.monitors {
@@ -199,7 +201,7 @@ func (t *Tally) prove(s *subject) {
 	}
 }
 
-// repeat sends this node's notices if they are due.
+// repeat broadcasts this node's reports of closed lifelines, if their next repetition is due.
 func (t *Tally) repeat(now time.Time) {
 	if t.repeatAt.IsZero() || now.Before(t.repeatAt) {
 		return

@@ -41,7 +41,9 @@ func (r *removals) setAgreement(now time.Time, m Members) {
 // isKept reports whether the changes of a key are written to the store.
 func (c *Core) isKept(key string) bool { return c.durable(key) || c.store.orphans[key] }
 
-// allAgree reports whether all nodes have this node's settings, and have had them for long enough.
+// allAgree reports whether all nodes are known to have this node's retention settings, and the
+// waiting period after the last mismatch has passed. It returns false until this node is Up and has
+// copied its zone's data.
 func (c *Core) allAgree(now time.Time) bool {
 	return c.up && c.pulled && !c.store.unknown && !now.Before(c.store.until)
 }

@@ -69,10 +69,10 @@ func guardsOnlyData(t reflect.Type) bool {
 	return true
 }
 
-// isData reports whether only plain data is reachable from type t. A function, a channel, an unsafe
-// pointer or an interface other than error indicates a service. Locks and atomic variables are
-// excluded too, because the data behind them could change during the copy. seen holds the types
-// already visited.
+// isData reports whether only plain, copyable data is reachable from type t. Functions, channels,
+// unsafe pointers and interfaces other than error don't count, because they suggest a live service
+// rather than a value. Locks and atomic variables are excluded too, because the data behind them
+// could change during the copy. seen holds the types already visited.
 func isData(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || isImmutable(t) {
 		return true

@@ -49,14 +49,19 @@ type Gate struct {
 	// nanoseconds since the gate was created.
 	crowded atomic.Int64
 
-	mu       sync.Mutex
-	watched  time.Time // time until which the gate observes every ask, not a sample
-	groups   groups
-	open     int
-	spare    []*ticket
-	mailbox  tally
-	fixed    tally              // counts of the asks accepted and refused by fixed limits
-	atLimit  string             // name of the class that last reached its fixed limit
+	mu sync.Mutex
+	// watched is the time until which load shedding examines every ask instead of a sample.
+	watched time.Time
+	groups  groups
+	open    int
+	spare   []*ticket
+	mailbox tally
+	// fixed counts the asks that were accepted and refused under OpenMax, the limit that a request
+	// may declare for the number of unanswered asks of its class.
+	fixed tally
+	// atLimit names the class of requests that most recently reached its declared limit on
+	// unanswered asks (OpenMax).
+	atLimit  string
 	shedding [minCrowd]shedding // actors whose mailboxes last refused asks, most recent first
 }
 
@@ -122,8 +127,8 @@ func (g *Gate) NoteMailbox(now time.Time, actor uint64, timeout time.Duration, r
 	}
 }
 
-// NoteFixedLimit records, for the gate's reports, whether the fixed limit of the named class has
-// refused or accepted an ask.
+// NoteFixedLimit records, for the gate's reports, whether an ask was refused or accepted under the
+// limit on unanswered asks (OpenMax) that the named class of requests declares.
 func (g *Gate) NoteFixedLimit(now time.Time, class string, refused bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -147,7 +152,9 @@ func (g *Gate) watch(until time.Time) {
 	}
 }
 
-// classOf returns the class of an ask, or nil if the ask can't be observed.
+// classOf returns the state that the gate keeps for the class of requests to which a belongs. It
+// returns nil if the gate can't track a, for example because its timeout is extremely short or
+// long.
 func (g *Gate) classOf(now time.Time, a *Ask) *class {
 	if a.Timeout < sampleEvery || a.Timeout > 24*time.Hour { // the multiples of a longer timeout would overflow
 		return nil

@@ -71,8 +71,10 @@ type cohort struct {
 	// arrived and reached are when the cohort's first ask entered and left the mailbox. They are
 	// zero if no cohort has begun.
 	arrived, reached time.Time
-	handled          int // number of messages of any kind handled during the cohort
-	expired          bool
+	// handled counts the messages of any kind that the actor has handled while working through this
+	// cohort (a group of asks that arrived at about the same time).
+	handled int
+	expired bool
 }
 
 const (
@@ -196,9 +198,10 @@ func (s *Shedder) proves(now time.Time, h Head) bool {
 	return ended.expired || s.strikes > minStrikes && h.backlogAt(ended.handled, now.Sub(ended.reached)) >= 1
 }
 
-// strike reports whether the finished cohort, ended, waited longer than earlier cohorts or
-// contained expired asks, and updates s.strikes accordingly. span is the period over which its asks
-// arrived, and next is the first ask after it.
+// strike reports whether ended, a group of asks that arrived at about the same time, shows a sign
+// of overload: it waited longer than earlier groups, or contained expired asks. It updates
+// s.strikes, the count of those signs. span is the period over which the group's asks arrived, and
+// next is the first ask after the group.
 func (s *Shedder) strike(now time.Time, ended cohort, next Head, span time.Duration) bool {
 	wait := min(next.waited(), next.Timeout)
 	catchesUp := now.Sub(ended.reached) < span/4 // as at the end of a pause

@@ -55,29 +55,38 @@ type queuedJob struct {
 	next int
 }
 
-// portion is a range of a job's units.
+// portion is the range [from, to) of a background job's units of work.
 type portion struct {
 	job      *queuedJob
 	from, to int
 }
 
-// progress tracks the started and the finished units of one step. Pacer.mu guards it.
+// progress tracks one step: a group of work units that the pacer starts together before it pauses.
+// Pacer.mu guards it.
 type progress struct {
 	sample
 	id           Step
 	acknowledged bool
-	began, heard time.Time       // when the step began, and when one of its units last finished
-	quota        int             // number of further units that this step may start
-	pending      int             // number of started units for which Done is expected
-	done         []time.Duration // finish time of each unit, relative to the start of the step
-	late         int             // slow units of earlier steps that finished during this step
+	// began is when the pacer began to start this group of work units, and heard is when one of
+	// them last finished.
+	began, heard time.Time
+	quota        int // number of work units that may still be started in this group
+	// pending is the number of work units started in this group that finish asynchronously, with a
+	// call of [Pacer.Done].
+	pending int
+	// done holds the time at which each finished unit of work ended, measured from the start of its
+	// group.
+	done []time.Duration
+	// late counts the slow work units of earlier groups that finished while this group was running.
+	late int
 	// needed is the number of units that must finish for the step to complete. It is 0 while the
 	// step is still starting units.
 	needed int
 }
 
-// Pacer runs jobs in steps. It is safe for concurrent use, and holds no lock while it calls a job.
-// So callers of Add and Done may hold the locks that their jobs take.
+// Pacer runs background jobs a few units of work at a time, with pauses, so that requests don't
+// queue behind them. It is safe for concurrent use, and holds no lock while it calls a job. So
+// callers of Add and Done may hold the locks that their jobs take.
 type Pacer struct {
 	now   func() time.Time
 	after func(time.Duration, func()) Timer
@@ -95,7 +104,9 @@ type Pacer struct {
 	// stragglers holds the number of unfinished units of each step that the pacer gave up waiting
 	// for because only very slow units remained.
 	stragglers map[Step]int
-	deadline   Timer // timer for the next check of the latest step; nil unless waiting
+	// deadline triggers the next check on the latest group of work units. It is nil unless the
+	// pacer is waiting for that group to finish.
+	deadline Timer
 }
 
 // New returns a pacer without jobs.
@@ -184,8 +195,8 @@ func (p *Pacer) runStep() {
 	}
 }
 
-// beginStep chooses the size of the next step, and returns its record. If no job is left, it resets
-// the pacer and returns nil.
+// beginStep chooses how many units of work to start next, and returns the record that tracks them.
+// If no job is left, it resets the pacer and returns nil.
 func (p *Pacer) beginStep() *progress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -206,7 +217,8 @@ func (p *Pacer) beginStep() *progress {
 	return s
 }
 
-// runBatch starts the next units of a step.
+// runBatch starts the next work units of the group s. It then schedules a further batch if the
+// group is large, or else arranges to wait for the started units.
 func (p *Pacer) runBatch(s *progress) {
 	pending := 0
 	for _, part := range p.takeBatch(s) {
@@ -234,8 +246,8 @@ func (p *Pacer) takeBatch(s *progress) (parts []portion) {
 	return parts
 }
 
-// continues reports whether step s can start more units. A step never mixes jobs with different
-// values of [Job.Acknowledged]. The caller holds p.mu.
+// continues reports whether more work units can be started in the group s. A group never mixes jobs
+// whose units report their completion ([Job.Acknowledged]) with other jobs. The caller holds p.mu.
 func (p *Pacer) continues(s *progress) bool {
 	return s.quota > 0 && len(p.jobs) > 0 && p.jobs[0].Acknowledged == s.acknowledged
 }
@@ -309,15 +321,15 @@ func (p *Pacer) checkStep(s *progress, interval, timeout time.Duration) {
 	}
 }
 
-// complete adapts the size of future steps to the duration of s, enough of whose units have
-// finished. The caller holds p.mu.
+// complete is called when enough work units of the group s have finished. It uses their duration to
+// adapt the size of future groups. The caller holds p.mu.
 func (p *Pacer) complete(s *progress) {
 	s.took = p.now().Sub(s.began)
 	p.sizer.adapt(s.sample)
 	clear(p.open)
 }
 
-// endStep schedules the next step. The caller holds the lock.
+// endStep schedules the group of work units that follows s, after a pause. The caller holds p.mu.
 func (p *Pacer) endStep(s *progress) {
 	p.after(p.sizer.ended(p.now().Sub(s.began)), p.runStep)
 }

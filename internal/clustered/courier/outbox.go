@@ -82,8 +82,9 @@ func Outboxes(sys *actor.System) []*Outbox { return started.All[*Outbox](sys) }
 // Senders returns the name of the entity type whose messages this outbox delivers.
 func (o *Outbox) Senders() string { return o.cfg.Senders }
 
-// CanDecrypt reports whether the courier can be assumed to decrypt returned messages on any member
-// that may run it. It implements outbox.Declaration.CanDecrypt.
+// CanDecrypt reports whether a receiver that refuses a durable message may return it in encrypted
+// form, because the courier can be assumed to decrypt it on any member that may run the courier. It
+// implements outbox.Declaration.CanDecrypt.
 func (o *Outbox) CanDecrypt(ctx context.Context) bool {
 	return o.releases.canDecrypt(ctx, store{sys: o.sys, cfg: o.cfg})
 }

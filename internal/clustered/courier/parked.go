@@ -156,8 +156,8 @@ func (p page) outline() outline {
 	return o
 }
 
-// after returns the queue's extent once the first count messages of the page are removed. The page
-// must not be empty.
+// after returns the range of sequence numbers that remains in the stored queue once the first count
+// of the messages described by o are removed. o must describe at least one message.
 func (o outline) after(count int) core.Extent {
 	e := o.extent
 	e.Done += uint64(count)

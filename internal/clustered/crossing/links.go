@@ -36,9 +36,10 @@ type Links struct {
 	backlogs map[membership.Node]*backlog // messages that this node is relaying to each entrance
 }
 
-// flow identifies an ordered stream of messages by the remote node and the target actor's path. A
-// flow must have only one channel, because a second channel's newer route epochs would make the
-// entrance drop the first one's messages.
+// flow identifies an ordered stream of messages between zones, by the remote node and the target
+// actor's path. A flow must have only one sending channel. Channels number the routes that they
+// use, and a second channel's higher numbers would make the entrance drop the first one's messages
+// as outdated.
 type flow struct {
 	peer membership.Node // the remote node: the entrance or the original sender
 	path string

@@ -16,14 +16,15 @@ import (
 // maxQueries is how many queries a node answers at the same time.
 const maxQueries = 512
 
-// server answers the queries of nodes that don't host a type. It is a virtual ref, so an unused
-// server costs nothing.
+// server reads an entity type's stored data on behalf of nodes that don't host that type. It is a
+// virtual ref, so an unused server costs nothing.
 type server struct {
 	sys  *actor.System
 	busy atomic.Int32
 }
 
-// serve starts the server of a system, unless it runs already.
+// serve makes sys answer other nodes' queries for the stored data of entities, unless it does so
+// already.
 func serve(sys *actor.System) error {
 	_, err := actor.Extension(sys, func(sys *actor.System) (*server, error) {
 		s := &server{sys: sys}

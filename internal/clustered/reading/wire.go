@@ -23,8 +23,8 @@ const (
 	changes
 )
 
-// query asks a host to read from the stores of a type. Hosts keep nothing between queries, so any
-// host can answer.
+// query asks a host of an entity type to read that type's stored data. Hosts keep nothing between
+// queries, so any host can answer.
 type query struct {
 	Subject   subject
 	Type      string

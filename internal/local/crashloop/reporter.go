@@ -25,9 +25,10 @@ const (
 	expireEvery = 30 * time.Second
 )
 
-// Start connects the guard to the other members. The cluster calls it once, and
-// then reports each change with [Guard.MembersChanged] and [Guard.SetSuspects]. With a negative
-// firstDelay, the guard stays off and discards the reports of other members.
+// Start connects this node's crash-loop guard to the other members. The cluster calls it once, and
+// then reports each change with [Guard.MembersChanged] and [Guard.SetSuspects]. firstDelay is the
+// initial delay for work that is blamed for a crash. If it is negative, the guard stays off and
+// discards the reports of other members.
 func (g *Guard) Start(firstDelay time.Duration) error {
 	pid, err := g.sys.Internal().Spawn(reporterName, func() actor.Actor {
 		return &reporter{guard: g, links: map[membership.Node]*link{}}
@@ -41,23 +42,28 @@ func (g *Guard) Start(firstDelay time.Duration) error {
 	return nil
 }
 
-// reporter is the actor that sends the guard's changes to the other members, and receives theirs.
-// Only one round of announcements is in flight, so a busy node sends larger reports, not more.
+// reporter is the actor that tells the other members which work this node begins and finishes, so
+// that they know what to blame if the node crashes. It also receives their reports. Only one round
+// of announcements is in flight, so a busy node sends larger reports, not more.
 type reporter struct {
 	guard *Guard
 	links map[membership.Node]*link
 
 	// round opens when the announcements in flight are acknowledged or overdue, which lets their
 	// attempts start. It is nil if none are in flight.
-	round   *actor.Latch
-	awaited []*actor.Latch // delivery receipts for the announcements in flight
+	round *actor.Latch
+	// awaited holds a latch for each member whose acknowledgement this node waits for before it
+	// begins the work that it has announced. The latch opens when the announcement is delivered.
+	awaited []*actor.Latch
 }
 
 // link tracks the reports that have been sent to one member.
 type link struct {
-	seq     uint64       // the sequence number of the latest report sent
-	current bool         // whether the member has been sent all changes so far
-	receipt *actor.Latch // opens when the latest awaited report has arrived; may be nil
+	seq     uint64 // the sequence number of the latest report sent
+	current bool   // whether the member has been sent all changes so far
+	// receipt opens when the member has received the latest report for which this node requested an
+	// acknowledgement. It is nil if none was requested.
+	receipt *actor.Latch
 }
 
 // Messages that the reporter sends to itself. roundOverdue and expiryDue also serve as timer keys.
@@ -95,7 +101,8 @@ func (r *reporter) Receive(ctx *actor.Context) {
 	}
 }
 
-// PostStop turns the guard off, so that no attempt waits for an announcement that is never sent.
+// PostStop turns the crash-loop guard off. Otherwise work would wait for the stopped reporter to
+// announce it to the other members.
 func (r *reporter) PostStop(*actor.Context) {
 	g := r.guard
 	g.mu.Lock()
@@ -121,8 +128,9 @@ func (r *reporter) received(ctx *actor.Context, m report) {
 
 func isPending(receipt *actor.Latch) bool { return receipt != nil && !receipt.IsOpen() }
 
-// send sends the unsent changes to the other members. It does nothing while earlier announcements
-// await acknowledgement; endRound then triggers it again.
+// send reports to the other members which items of work have begun, ended or been blamed for a
+// crash since the last report. It does nothing while earlier announcements of work await
+// acknowledgement; endRound then triggers it again.
 func (r *reporter) send(ctx *actor.Context) {
 	if r.round != nil {
 		return
@@ -185,8 +193,8 @@ func (r *reporter) reachable(v membership.View, silent []membership.Node) (membe
 	return members
 }
 
-// sendTo sends changes to the member n, with m as the header of each report. If attempts are
-// waiting for this announcement, it also requests a delivery receipt.
+// sendTo sends changes to the member n, with m as the header of each report. If the changes
+// announce work that waits until other members know of it, sendTo also requests a delivery receipt.
 func (r *reporter) sendTo(ctx *actor.Context, n membership.Node, m report, changes []change) {
 	g, l := r.guard, r.links[n]
 	to := g.sys.RefOf(actor.Location{System: g.sys.Name(), Addr: n.Addr, UID: n.UID, Path: ctx.Self().Path()})
@@ -216,8 +224,9 @@ func (r *reporter) sendTo(ctx *actor.Context, n membership.Node, m report, chang
 	})
 }
 
-// endRound stops waiting for acknowledgements, which lets the announced attempts begin. It then
-// triggers a report of the changes that have accumulated in the meantime.
+// endRound stops waiting for other members to acknowledge the work that this node has announced,
+// which lets that work begin. It then triggers a report of the changes that have accumulated in the
+// meantime.
 func (r *reporter) endRound(ctx *actor.Context) {
 	if r.round == nil {
 		return

@@ -24,7 +24,8 @@ type recentCrash struct {
 	Ago time.Duration
 }
 
-// change is one entry of a report: an attempt has begun or ended, or an item is blamed for a crash.
+// change is one entry of a report to other members. It states that the sender has begun or ended an
+// item of work, such as handling a durable message, or that an item is blamed for a crash.
 type change struct {
 	Kind changeKind
 	Item Item
@@ -45,7 +46,8 @@ const (
 // reportBytes is about the largest size of a report. Longer lists of changes are split.
 const reportBytes = 32 << 10
 
-// split divides changes among reports. It returns at least one part, which may be empty.
+// split divides changes into parts of up to about reportBytes, each to be sent in one report. It
+// returns at least one part, which may be empty.
 func split(changes []change) (parts [][]change) {
 	const overhead = 144 // the numbers and the field names of one change
 	first, size := 0, 0
@@ -58,7 +60,8 @@ func split(changes []change) (parts [][]change) {
 	return append(parts, changes[first:])
 }
 
-// Register registers the message type in which members report their attempts to each other.
+// Register registers the message type in which members tell each other what work they are doing, so
+// that a crash can be attributed to that work.
 func Register(reg *codec.Registry) error {
 	return codec.Register[report](reg, "troupe.cluster.Attempts.v1", codec.PermissionMember, codec.HighPriority)
 }

@@ -138,7 +138,9 @@ func (d *Directory) TakeChanges() []Change {
 	return changes
 }
 
-// recordLocal notes a change of e.local for the replicator.
+// recordLocal queues the registration of ref under e.key, or its removal if add is false, for
+// replication to other nodes. For a topic, it queues only the arrival of the first local subscriber
+// and the removal of the last.
 func (d *Directory) recordLocal(e *entry, ref actor.PID, add bool) {
 	r := &d.replication
 	switch {

@@ -30,11 +30,15 @@ type (
 
 // work holds the pending tasks of the receptionist actor: watches to update and listings to send.
 type work struct {
-	watches  set[actor.PID] // actors to watch or unwatch
-	notices  []notice
-	listened set[*entry]   // entries with listeners
-	outdated set[*entry]   // entries whose listings are postponed to batch changes
-	delay    time.Duration // how long to postpone the batched listings
+	watches set[actor.PID] // actors to watch or unwatch
+	notices []notice
+	// listened holds the entries of the service keys whose changes some actor has subscribed to.
+	listened set[*entry]
+	// outdated holds the entries of the changed service keys whose subscribers have yet to receive
+	// the new list of actors. That list is delayed, to combine several changes.
+	outdated set[*entry]
+	// delay is how long to collect changes of registrations before notifying subscribers.
+	delay    time.Duration
 	timerSet bool
 	woken    bool // whether a workDue message is pending
 }

@@ -11,7 +11,9 @@ import (
 // example updates for a page that nobody has open, so the system doesn't count them as lost.
 type unheard struct {
 	count atomic.Uint64
-	to    actor.PID // recipient named in the DeadLetter events of such publications
+	// to is the recipient named in the DeadLetter event of a publication to a topic without
+	// subscribers.
+	to actor.PID
 }
 
 // Unheard returns the number of publications that had no subscriber.

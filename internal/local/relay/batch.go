@@ -78,7 +78,8 @@ func Register(reg *codec.Registry) error {
 	)
 }
 
-// AppendWire appends the log, and the position, trace and message of each item.
+// AppendWire appends the name of the batch's source (m.Log), and then the position, trace and
+// message of each item.
 func (m Batch) AppendWire(s codec.Scope, b []byte) (_ []byte, err error) {
 	b = wire.AppendUvarint(wire.AppendString(b, m.Log), uint64(len(m.Items)))
 	for i := range m.Items {

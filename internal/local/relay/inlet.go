@@ -46,12 +46,16 @@ type Positionless interface{ StoresNoFeedPositions() }
 type Inlet struct {
 	sys    *actor.System
 	entity Entity
-	blamed atomic.Bool // whether to attribute a failure to a durable message
+	// blamed is set if a failure of the entity at this point should count as caused by a durable
+	// message that it has received; see [Inlet.TakeBlame].
+	blamed atomic.Bool
 
 	// mu guards the cursors, their runs and their steps. It is never held while a message is sent.
 	mu      sync.Mutex
 	cursors []*cursor
-	known   actor.PID // the last actor for which Entity.Runs was true
+	// known caches the actor that was last verified to be the receiving entity or one of its
+	// descendants, to avoid repeated calls of Entity.Runs.
+	known actor.PID
 }
 
 // cursor tracks an entity's progress through the records from one feed partition or courier.
@@ -59,7 +63,9 @@ type cursor struct {
 	log       string
 	opened    time.Time // time at which the first batch from this source arrived
 	confirmed Position
-	begun     bool // whether the field confirmed holds a valid position
+	// begun is set once the entity has confirmed a record from this feed partition. Until then, the
+	// position in cursor.confirmed is meaningless.
+	begun bool
 	// current is the batch in progress, or nil. If a newer batch replaces it, the older one ends
 	// after its current record.
 	current *run
@@ -72,8 +78,8 @@ type run struct {
 	from       actor.PID
 	items      []Item
 	endAttempt func() // endAttempt tells the crash-loop guard that the batch has finished. It may be nil.
-	step       *Step  // reply ref of the item that the entity is handling
-	spare      []Step // preallocated steps for the following items
+	step       *Step  // step is the ref that receives the entity's reply to the record that it is handling.
+	spare      []Step // preallocated reply refs for the batch's next records
 	next       int    // index of the item that the entity is handling
 	duplicates int
 	timer      actor.Timer
@@ -124,7 +130,7 @@ func (in *Inlet) cursor(log string) *cursor {
 	return in.cursors[i]
 }
 
-// Steps returns the steps of the records that are waiting for the entity's reply.
+// Steps returns the reply ref ([Step]) of each record that is waiting for the entity's reply.
 func (in *Inlet) Steps() (steps []*Step) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -136,8 +142,8 @@ func (in *Inlet) Steps() (steps []*Step) {
 	return steps
 }
 
-// advance skips confirmed items, and returns the next step; nil if there is none. The caller holds
-// the lock.
+// advance skips the batch's records that the entity has already confirmed, and returns a reply ref
+// for the next record, or nil if none is left. The caller must hold Inlet.mu.
 func (r *run) advance() *Step {
 	for c := r.cursor; r.next < len(r.items) && c.begun && !r.items[r.next].At.After(c.confirmed); r.next++ {
 		r.duplicates++
@@ -184,9 +190,10 @@ func (r *run) answer(err error, refused bool) {
 // StepOf returns the [Step] behind sender, or nil if sender is another kind of ref.
 func StepOf(sender actor.PID) *Step { return ref.Of[*Step](sender) }
 
-// OwnStep returns the step of the message that an actor is handling, if the record is for the
-// actor's entity. It returns nil for a record that another entity has forwarded. Forwarded records
-// have no order, so their positions can't identify duplicates.
+// OwnStep returns the reply ref ([Step]) of the feed record or durable message that an actor is
+// handling, if that record is addressed to the actor's entity. It returns nil for a record that
+// another entity has forwarded. Forwarded records have no order, so their positions can't identify
+// duplicates.
 func OwnStep(ctx *actor.Context) *Step {
 	s := StepOf(asker.Peek(ctx))
 	if s == nil {
@@ -288,8 +295,8 @@ func (s *Step) endAndUnlock(err error, refused bool) {
 	r.answer(err, refused)
 }
 
-// isOver reports whether the step has already been answered or its batch has ended. The caller must
-// hold Inlet.mu.
+// isOver reports whether the entity has already replied to the record that s belongs to, or the
+// record's batch has ended. The caller must hold Inlet.mu.
 func (s *Step) isOver() bool { return s.run.ended || s.run.next != s.index || s.hold == withheld }
 
 // Confirm marks the record as handled, and sends the entity the next one. duplicate specifies that
@@ -336,9 +343,9 @@ func (s *Step) confirmAndUnlock(duplicate bool) {
 	}
 }
 
-// Actor returns a ref through which other nodes can reply to the step, so that the entity can
-// forward the record to another node. It creates that ref on demand, unless the step is already
-// finished.
+// Actor returns a ref through which other nodes can confirm or refuse the record that s belongs to,
+// so that the entity can forward the record to another node. It creates that ref on demand, unless
+// the record has been answered or its batch has ended.
 func (s *Step) Actor() actor.PID {
 	in := s.run.inlet
 	in.mu.Lock()
@@ -358,7 +365,7 @@ func (s *Step) Actor() actor.PID {
 	return s.promise.PID()
 }
 
-// Path returns the placeholder path for a step that has already been answered.
+// Path returns the placeholder path that the reply ref s has once its record has been answered.
 func (s *Step) Path() string { return "/feed/record" }
 
 // release frees p, the promise of a finished step. p may be zero.

@@ -76,14 +76,22 @@ type WorkOff struct {
 	// unfinished holds the backlog trend of each worker that hasn't finished. It is nil until a
 	// snapshot finds the shared queue empty.
 	unfinished map[actor.PID]trend
-	reopened   map[actor.PID]bool // the workers that have received a burst after they were idle
+	// reopened holds the workers that became idle during the node's stop and then received a burst
+	// of jobs. The node waits for only one such burst per worker.
+	reopened map[actor.PID]bool
 }
 
 // trend tracks whether the backlog of one worker is shrinking.
 type trend struct {
-	low      WorkerBacklog // snapshot at the latest minimum of the worker's backlog
-	peak     int           // largest number of waiting jobs since the latest minimum
-	hadBurst bool          // whether the one permitted burst of extra jobs has occurred
+	// low is the worker's state at the moment when its number of waiting jobs last reached a
+	// minimum.
+	low WorkerBacklog
+	// peak is the largest number of jobs that have waited for the worker since its backlog last
+	// reached a minimum.
+	peak int
+	// hadBurst is set once the worker has received a burst of jobs on top of its backlog. A
+	// stopping node waits for only one such burst.
+	hadBurst bool
 }
 
 // burstJobs is the smallest change of a backlog that marks the beginning or the end of a burst.

@@ -26,7 +26,8 @@ func Adopt(server *http.Server) *Server {
 	return newServer(server, f)
 }
 
-// foreignListeners is the connSource of an adopted server, whose listeners belong to the program.
+// foreignListeners implements connSource for an http.Server that was passed to [Adopt], and whose
+// listeners the program opens itself.
 type foreignListeners struct {
 	shutDown     context.Context // cancelled when Shutdown is called on the http.Server
 	noteShutDown func()

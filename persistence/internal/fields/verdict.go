@@ -16,8 +16,9 @@ const (
 	unclear
 )
 
-// identity is the key by which a struct is looked up in the other state. It consists of the values
-// of the fields that are most likely to identify the struct.
+// identity is the key by which a struct in an entity's state is matched with its counterpart before
+// or after a command. It consists of the values of the fields that are most likely to identify the
+// struct.
 type identity struct {
 	// role is the kind of field that the identity is built from: declaredKey, ownID or text. It is
 	// attribute if the struct has none of those, and its serial number or first field is used
@@ -26,8 +27,9 @@ type identity struct {
 	values string
 }
 
-// identify computes n.names and n.identity for a struct. children holds the node of each field, or
-// nil for a field that has none.
+// identify finds the field values, such as ids and names, by which the struct n can be recognised
+// after the state has changed. It stores them in n.names and n.identity. children holds the node of
+// each field, or nil for a field that has none.
 func (n *node) identify(children []*node) {
 	n.names = make([]string, len(children))
 	named := false
@@ -152,9 +154,10 @@ func judgeByRoles(old, next *node) verdict {
 	return unclear
 }
 
-// judgeZeroed returns the verdict for a struct without a key whose known fields have all become
-// zero. That normally means a replacement. The verdict is unclear if only one field changed, and it
-// is a number, a flag or a field of the top-level state, because an ordinary edit looks the same.
+// judgeZeroed decides whether a command has edited or replaced old, a struct without a key field
+// whose known fields have all become zero. That normally means a replacement. The verdict is
+// unclear if only one field changed, and it is a number, a flag or a field of the top-level state,
+// because an ordinary edit looks the same.
 func judgeZeroed(old *node, d difference) verdict {
 	switch {
 	case len(d.changed) > 1:
@@ -165,8 +168,9 @@ func judgeZeroed(old *node, d difference) verdict {
 	return replaced
 }
 
-// content returns the encoded value by which a moved struct is recognised. For a list element, it
-// omits a leading integer field, which may be a line number that changes when the element moves.
+// content returns the encoded value by which the struct n is recognised if a command moves it
+// within the entity's state. For a list element, it may omit a leading integer field, which could
+// be a line number that changes when the element moves.
 func (n *node) content() string {
 	f := n.first
 	switch {

@@ -44,9 +44,10 @@ type Heads interface {
 	Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error)
 }
 
-// SearchUnmarked completes, in the background, the deletions that Troupe 0.4 and earlier left
-// unfinished. Those have no markers, so find has to inspect every head. The first page of heads is
-// searched at once. The rest is searched later, unless some process has done so recently.
+// SearchUnmarked completes, in the background, the deletions of events that Troupe 0.4 and earlier
+// left unfinished. Those releases didn't mark a deletion as unfinished, so find has to inspect
+// every head. The first page of heads is searched at once. The rest is searched later, unless some
+// process has done so recently.
 func (p *Purger) SearchUnmarked(find Finder, heads Heads) {
 	p.running.Go(func() {
 		next := p.finishPage(p.ctx, find, "")

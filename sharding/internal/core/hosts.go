@@ -159,8 +159,9 @@ func (c *Coordinator) checkFitness(now time.Time) {
 	}
 }
 
-// isUnfit reports whether region p must give up its shards because it has never been ready, while
-// at least half of the hosts have been for unfitAfter.
+// isUnfit reports whether region p must give up its shards. It must if its node has never been
+// ready although at least half of the reachable hosts have, and that situation has lasted for
+// unfitAfter.
 func (c *Coordinator) isUnfit(now time.Time, p *peer) bool {
 	return p.passedOver && now.Sub(p.fitAt) >= unfitAfter
 }

@@ -62,8 +62,8 @@ func (c *Coordinator) endLingerGroup(p *peer, g Grant) {
 	}
 }
 
-// declareOver sends region p those of the linger groups in awaited that no longer exist, so that p
-// can start their entities.
+// declareOver tells region p which of the linger groups that it is waiting for (awaited) no longer
+// exist, so that p can start their entities.
 func (c *Coordinator) declareOver(p *peer, awaited []Home) {
 	over := slices.DeleteFunc(slices.Clone(awaited), func(h Home) bool {
 		return h.Shard >= c.Shards || slices.Contains(c.shards[h.Shard].lingerGroups, h)

@@ -2,7 +2,7 @@ package move
 
 import "time"
 
-// Limits are the settings that limit a move.
+// Limits specifies how long the move of a shard to another host waits for busy entities.
 type Limits struct {
 	// HandOff is how long an entity has to finish in a forced move. It is also how long a voluntary
 	// move waits for a mailbox backlog before moving the backlog with the entity.

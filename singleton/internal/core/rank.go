@@ -52,9 +52,13 @@ const (
 // succession holds the core's state for changing the order in which hosts take over the instance;
 // see [Rank]. With the zero value, hosts are ordered by age.
 type succession struct {
-	ranks      map[membership.Node]Rank // current rank of each host that has yielded the instance
+	// ranks maps each host that has given up the singleton to its new position in the order in
+	// which hosts take over.
+	ranks      map[membership.Node]Rank
 	announceAt time.Time
-	announced  int // number of times this node has announced its current rank
+	// announced counts how often this node has sent other hosts its current position in the order
+	// in which they take over the singleton.
+	announced int
 
 	// answers records, for each host that has answered Unfit, whether it could run the instance. It
 	// is nil unless this node is looking for a replacement.
@@ -158,8 +162,8 @@ func (c *Core) yieldIfStopped(now time.Time) {
 	c.announce(now)
 }
 
-// announce sends this node's rank to the hosts that may precede it, if this node has yielded the
-// instance and an announcement is due.
+// announce sends this node's position in the singleton's order of succession to the hosts that may
+// precede it. It does so only if this node has given up the singleton, and an announcement is due.
 func (c *Core) announce(now time.Time) {
 	own, yielded := c.ranks[c.Self]
 	if !yielded || now.Before(c.announceAt) || c.phase == phaseEnded {

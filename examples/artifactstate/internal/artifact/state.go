@@ -7,7 +7,7 @@ type State struct {
 	InFeed bool `msgpack:"inFeed"`
 }
 
-// Event is a change of a pair's state, as it is stored: [ArtifactRead], [AddedToFeed] or
+// Event is a stored change of one artifact's state for one user: [ArtifactRead], [AddedToFeed] or
 // [RemovedFromFeed].
 type Event interface{ isEvent() }
 

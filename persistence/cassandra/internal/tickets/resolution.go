@@ -23,15 +23,17 @@ type Head struct {
 	Revision uint64
 }
 
-// Excludes reports whether h permanently refuses all appends that were announced at or before t. A
-// head that may still be removed doesn't, because its Settled would be lost.
+// Excludes reports whether h permanently refuses all appends that were announced at or before t. It
+// returns false for a provisional head without events, because that head may still be removed
+// together with its cut-off time for appends, h.Settled.
 func (h Head) Excludes(t Time) bool {
 	removable := h.Provisional != 0 && h.Highest == 0
 	return h.Settled >= t && !removable
 }
 
-// CanTrim reports whether the ticket t can be removed because all its events are deleted. The
-// ticket of the newest deleted event is kept, so that readers can report the deletion.
+// CanTrim reports whether t, the record through which readers find an append, can be removed
+// because all events of that append are deleted. The record for the newest deleted event is kept,
+// so that readers can report the deletion.
 func (h Head) CanTrim(t Ticket) bool {
 	return t.Last() <= h.DeletedTo && t.OffsetOf(t.Last()) != h.DeletedAt
 }
@@ -90,8 +92,12 @@ type Resolution struct {
 	// is neither stored nor deleted. It is 0 if no event is lost.
 	Lost uint64
 
-	found []Event // all events read, including those that other appends stored
-	final uint64  // the id's highest sequence number after the Settle query
+	// found holds all events that were read at the sequence numbers of the append being checked,
+	// even if a different append stored them.
+	found []Event
+	// final is the persistence id's highest sequence number, as read after the append being checked
+	// was prevented from succeeding later; see [Settle].
+	final uint64
 }
 
 // Step processes the answer to the query r.Next, and sets r.Next to the following query.

@@ -27,9 +27,9 @@ type Horizon struct {
 	Unheard []Log
 }
 
-// IsOrphaned reports whether p is later than h.Top although its writer is no longer registered. No
-// heartbeat of that writer will ever make p readable, so the reader must raise Top itself with
-// [GetHorizon].
+// IsOrphaned reports whether p, a batch of announced appends, is later than the high-water mark of
+// all writers (h.Top) although its writer is no longer registered. No heartbeat of that writer will
+// ever make p readable, so the reader must raise Top itself with [GetHorizon].
 func (h Horizon) IsOrphaned(p Page) bool {
 	return p.Time > h.Top && !slices.ContainsFunc(h.Rows, func(r Row) bool { return r.Log == p.Log })
 }
@@ -49,9 +49,11 @@ const (
 // It also deregisters writers whose heartbeats have stopped, so that they don't block readers
 // forever. It handles one [GetHorizon] at a time. The zero Watch is ready for use.
 type Watch struct {
-	state   watchState
-	top     Time // high-water mark (Horizon.Top) from the previous read
-	reached Time // latest Horizon.Time computed so far
+	state watchState
+	// top is [Horizon.Top] as of the previous read of the table of active writers: an upper bound
+	// on the times up to which any writer had allowed readers to read.
+	top     Time
+	reached Time // latest time up to which readers were allowed to read
 	heard   map[Log]lastHeartbeat
 	// seenAt is when the table of active writers was last read. It is reset to 0 if that was more
 	// than pauseMax ago.

@@ -28,8 +28,9 @@ const (
 	checking                     // page stored; checking that readers still wait for this writer
 )
 
-// Writer is the state machine that announces one process's appends. It stores their tickets in
-// pages, assigns their offsets, and publishes heartbeats that tell readers how far they may read.
+// Writer is the state machine that announces one process's appends to readers before the events are
+// written. It stores the announcements (tickets) in batches (pages), assigns the events' offsets,
+// and publishes heartbeats that tell readers how far they may read.
 type Writer struct {
 	// Clock generates this process's journal timestamps.
 	Clock Clock
@@ -41,16 +42,30 @@ type Writer struct {
 	joined Time
 	usedAt Time // local time of the last finished append or registration
 
-	waiting   []Request    // requests that wait to be put into the next page
-	page      Page         // page that is currently being written or checked
-	announced []Request    // requests in the current page, in the order of its tickets
-	held      map[Key]Time // page time of each announced append that hasn't finished
+	// waiting holds the appends that have yet to be announced to readers, in the next [Page].
+	waiting []Request
+	// page is the batch of append announcements that is currently being stored or checked.
+	page Page
+	// announced holds the appends whose announcements are being stored as one batch (Writer.page),
+	// in the order of that batch.
+	announced []Request
+	// held maps each unfinished append to the time at which it was announced to readers. The
+	// writer's heartbeats keep readers from advancing to those times.
+	held map[Key]Time
 
-	beating   Time  // timestamp of the heartbeat being written; 0 if none
-	published Time  // highest Row.Promise that was successfully stored
-	finished  Time  // latest page time of any finished append
-	flushing  []Key // Flush requests that wait for the heartbeat in progress
-	unflushed []Key // Flush requests that wait for the next heartbeat
+	beating Time // timestamp of the heartbeat being written; 0 if none
+	// published is the latest time up to which a stored heartbeat has told readers that they
+	// needn't wait for this writer; see [Row.Promise].
+	published Time
+	// finished is the latest announcement time among the finished appends. A heartbeat must let
+	// readers advance to this time before they can see all those appends.
+	finished Time
+	// flushing identifies the [Flush] requests that wait for the heartbeat in progress to make
+	// finished appends visible to readers.
+	flushing []Key
+	// unflushed identifies the [Flush] requests that wait for the next heartbeat to make finished
+	// appends visible to readers.
+	unflushed []Key
 
 	effects []Effect
 }
@@ -90,8 +105,8 @@ func (w *Writer) Step(now Time, in Input) []Effect {
 
 func (w *Writer) emit(e Effect) { w.effects = append(w.effects, e) }
 
-// advance starts the operations that waiting requests need: registering the writer, writing the
-// next page, or sending a heartbeat for a Flush.
+// advance starts the operations that waiting requests need: registering the writer, storing the
+// next batch of append announcements, or sending a heartbeat for a [Flush].
 func (w *Writer) advance(now Time, isTick bool) {
 	switch {
 	case len(w.waiting) == 0:
@@ -112,8 +127,9 @@ func (w *Writer) advance(now Time, isTick bool) {
 	}
 }
 
-// row returns the writer's next heartbeat. Its Promise stays below the times of unfinished appends;
-// otherwise readers would find their events absent and cancel them.
+// row returns the writer's next heartbeat. Its Promise, the time up to which readers may read,
+// stays below the times of unfinished appends. Otherwise readers would find the events of those
+// appends absent, and cancel the appends.
 func (w *Writer) row(now Time) Row {
 	beat := w.Clock.Next(now)
 	promise := beat
@@ -246,9 +262,9 @@ func (w *Writer) onSeal(now Time, result SealRead) {
 	}
 }
 
-// rejoin abandons the current page, because readers have given up on this writer and may have read
-// past the page. Requests that are still waiting are announced again after the writer has
-// re-registered.
+// rejoin abandons the current batch of append announcements, because readers have given up on this
+// writer and may have read past that batch. Appends that are still waiting are announced again
+// after the writer has re-registered.
 func (w *Writer) rejoin(now Time) {
 	var again []Request
 	for _, r := range w.announced {

@@ -108,8 +108,8 @@ func (i Item) begin(now time.Time) Change {
 	return i.change(Occurrence{Due: i.Due, At: i.scheduled(i.tryAt(), time.Duration(missed+1)), Tries: i.Tries})
 }
 
-// postpone returns the Change that reschedules i to just after the next delivery attempt of the
-// unconfirmed occurrence that i has replaced.
+// postpone is used when i has replaced a reminder whose delivery is still unconfirmed. It returns
+// the Change that reschedules i to just after the next attempt at that delivery.
 func (i Item) postpone() Change {
 	return i.change(Occurrence{Due: i.Due, At: i.scheduled(i.Predecessor.Add(time.Nanosecond), 0), Tries: i.Tries})
 }

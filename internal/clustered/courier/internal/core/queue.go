@@ -14,8 +14,8 @@ type queue struct {
 
 func (q *queue) add(l *lane) { q.waiting = append(q.waiting, l) }
 
-// next removes and returns the first waiting lane. It returns nil if none is waiting, or if limit
-// operations are already running.
+// next removes and returns the first waiting lane (one receiver's pending messages). It returns nil
+// if none is waiting, or if the number of running operations has reached limit.
 func (q *queue) next(limit int) *lane {
 	if len(q.waiting) == 0 || q.running >= limit {
 		return nil
@@ -35,16 +35,18 @@ const (
 	failing
 )
 
-// batchQueue holds the lanes that wait to send a batch, for one scheduling class and one entity
-// type. Types are kept apart because the receivers of a type often stop answering together.
+// batchQueue holds the receivers for which the courier waits to send a batch of messages, for one
+// scheduling [class] and one entity type. Types are kept apart because the receivers of a type
+// often stop answering together.
 type batchQueue struct {
 	queue
 	receivers string
 	class     class
 }
 
-// batches limits the batches in flight, and chooses the lane that sends next. An overdue batch
-// releases its slot, so unresponsive receivers can't block a queue for long.
+// batches limits how many batches of durable messages are in flight, and chooses the receiver to
+// send to next. An overdue batch stops counting towards the limit, so unresponsive receivers can't
+// block a queue for long.
 type batches struct {
 	queues []*batchQueue
 	// inFlight lists each *lane whose batch is in flight and not yet overdue, oldest batch first.
@@ -69,8 +71,8 @@ func (b *batches) queueOf(receivers string, c class) *batchQueue {
 	return q
 }
 
-// next dequeues a lane that may send a batch now, or returns nil. The caller must then call begin
-// or add for the lane, or mark it idle.
+// next dequeues a lane (one receiver's pending messages) from which a batch may be sent now, or
+// returns nil. The caller must then call begin or add for the lane, or mark it idle.
 func (b *batches) next(limits *Limits) *lane {
 	for _, q := range b.queues {
 		limit := limits.ParkedBatches
