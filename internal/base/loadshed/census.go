@@ -17,8 +17,8 @@ type census struct {
 	peak int       // highest recorded length of the queue; 0 if unknown
 	grew time.Time // when the queue last grew beyond its recorded peak length
 
-	// hasExpired is set if an ask has expired in the mailbox. Asks whose timeout is unusually short
-	// for this mailbox don't count.
+	// hasExpired is set if an ask has expired in the mailbox. An ask with an unusually short
+	// timeout may be disregarded, provided that the queue didn't grow while it waited.
 	hasExpired bool
 }
 
