@@ -45,8 +45,10 @@ func (c *cell) Run() {
 	}
 }
 
-// reportTurn records the start of a turn for the [Observer]'s check of Context use, and tells the
-// actor's shared queue, if any, that the actor is busy.
+// reportTurn is called at the start of a turn. If there is an [Observer], it records who runs the
+// turn, so that a use of the Context from elsewhere can be detected. If the actor takes messages
+// from a queue that it shares with other actors, reportTurn tells that queue that the actor is
+// busy.
 func (c *cell) reportTurn() {
 	if c.sys.observer != nil {
 		c.x.turnOn.Store(c.runner())
@@ -56,9 +58,10 @@ func (c *cell) reportTurn() {
 	}
 }
 
-// reportEndOfTurn records the end of a turn for the [Observer]'s check and the actor's shared
-// queue. It must be called before the next turn can be scheduled, because that turn may run on
-// another goroutine.
+// reportEndOfTurn reports that the turn is over: to the message queue that the actor shares with
+// other actors, if any, and to the [Observer]'s check for use of a Context outside its turn. It
+// must be called before the next turn can be scheduled, because that turn may run on another
+// goroutine.
 func (c *cell) reportEndOfTurn() {
 	if c.spec.consumer != nil {
 		c.reportIdle()
@@ -241,8 +244,8 @@ func (c *cell) consumesOwn(env envelope) bool {
 	return true
 }
 
-// handleAsk passes the request of an ask to the actor, and records what the handler has done about
-// the ask.
+// handleAsk passes the request of an ask to the actor, and records whether the handler has left the
+// ask unanswered.
 func (c *cell) handleAsk(a *askScope, env envelope) {
 	a.askRecord.Apply(askstate.Handle, c.asHandler())
 	ctx := c.contextOf(a, env.from)

@@ -11,8 +11,10 @@ import (
 // messages received so far. The oldest waiting message is at least as old as the oldest mark whose
 // count the actor hasn't reached yet. The error is at most the interval between two scans.
 type backlogs struct {
-	mu    sync.Mutex
-	marks map[*cell][]mark // marks of each actor that had a backlog at the last scan
+	mu sync.Mutex
+	// marks holds timestamped counts of received messages for each actor that had a backlog at the
+	// last scan. They are used to estimate how long messages have waited.
+	marks map[*cell][]mark
 }
 
 // mark records the total number of messages that an actor had received at a given time.
@@ -55,7 +57,8 @@ func (b *backlogs) addTo(all []TypeStats, root *cell, now time.Time) {
 }
 
 // age returns a lower bound for how long c's oldest message has been waiting. waiting is the length
-// of c's backlog. age stores c's updated marks in marks, for the next scan.
+// of c's backlog. The estimate uses timestamped counts of received messages from earlier scans; age
+// stores the updated list in marks, for the next scan.
 func (b *backlogs) age(c *cell, waiting int, now time.Time, marks map[*cell][]mark) time.Duration {
 	if age, exact := c.oldest(now); exact {
 		return age

@@ -31,8 +31,10 @@ type askStripe struct {
 	mu      sync.Mutex
 	held    heldAsks
 	evicted processTable
-	evicts  bool // whether any ask has been moved to the evicted table
-	_       cacheLine
+	// evicts is set once any unanswered ask has been moved to the overflow table (evicted), which
+	// lookups must then search too.
+	evicts bool
+	_      cacheLine
 }
 
 // intern returns the ref to the ask at loc, and calls make if there is none.
@@ -61,8 +63,8 @@ func (s *askStripe) evict(t *remoteTarget) {
 	interned(&s.evicted).GetOrMake(t.loc, func() *process { return &t.process })
 }
 
-// answered removes the ask at loc from the stripe's strongly held asks. It is called just before
-// the answer is sent.
+// answered removes the remote ask at loc from the table of unanswered asks, so that its ref can be
+// garbage collected. It is called just before the answer is sent.
 func (s *askStripe) answered(loc *Location) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

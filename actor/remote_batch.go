@@ -7,9 +7,11 @@ const batchMax = 32
 // batch holds consecutive messages that a connection has received for the same actor, so that they
 // can be added to its mailbox in one step.
 type batch struct {
-	to   *process
-	few  []envelope
-	many []envelope // mailbox segment for the messages beyond batchMax, or nil
+	to  *process
+	few []envelope
+	// many holds the received messages that follow the first batchMax, in a block that the mailbox
+	// can adopt without copying. It may be nil.
+	many []envelope
 }
 
 // Collect delivers a message to an actor of this system, now or later: at the latest when
@@ -73,8 +75,8 @@ func (b *batch) deliverFew() {
 	b.few = b.few[:0]
 }
 
-// deliverMany hands the segment over to the mailbox. If the mailbox keeps it, the batch
-// gets an empty one in exchange.
+// deliverMany delivers the block of messages in b.many. If the receiver's mailbox adopts the block
+// instead of copying it, the batch receives an empty block in exchange.
 func (b *batch) deliverMany() {
 	taken := 0
 	if c := b.cell(); c != nil {

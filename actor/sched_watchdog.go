@@ -48,7 +48,7 @@ type watchdog struct {
 	// accesses this field and those below.
 	queues       []turnWatch
 	last         time.Time // time of the last check for slow turns
-	logged       int       // number of slow turns logged since suppressedAt
+	logged       int       // number of slow turns logged in the current rate-limit window
 	suppressedAt time.Time
 }
 
@@ -111,7 +111,8 @@ const (
 	budgetPerTurn = 25_000
 )
 
-// begin records the start of a turn on a goroutine without a queue.
+// begin starts timing a turn of c on w, a worker that owns no run queue, so that the turn is
+// reported if it is slow.
 func (d *watchdog) begin(w *worker, c *cell) {
 	w.current.Store(c)
 	d.follow(w)
@@ -135,7 +136,7 @@ func (d *watchdog) follow(w *worker) {
 	}
 }
 
-// end records the end of a turn on a goroutine without a queue.
+// end stops timing the turn of w, a worker that owns no run queue.
 func (d *watchdog) end(w *worker) {
 	w.current.Store(nil)
 	if d.limit <= 0 {
@@ -201,7 +202,9 @@ func (d *watchdog) check() {
 	}
 }
 
-// keepReported keeps a slow message from being reported again after its worker has lost its queue.
+// keepReported prevents a second report of the slow message in old. When a blocked worker's run
+// queue is handed to another worker, the watchdog tracks the turn in a new record, and keepReported
+// marks that record as already reported.
 func (d *watchdog) keepReported(old *turnWatch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -95,26 +95,43 @@ type queue struct {
 	ready   fifo
 	waiting atomic.Int32 // length of ready; read without the lock
 
-	idleSince atomic.Int64 // when the owner last went to sleep; see idleTimes
+	// idleSince is when this queue's worker last went to sleep, in nanoseconds since [idleTimes]
+	// began measuring.
+	idleSince atomic.Int64
 
 	// Only the goroutine of the workerMonitor accesses still and checks.
-	still  bool   // whether no turn began between the last two checks for blocking
-	checks uint64 // number of checks for blocking that found a new turn
+
+	// still is set if this queue's worker began no turn between the last two periodic checks for
+	// blocked workers.
+	still bool
+	// checks counts the periodic checks for blocked workers at which this queue had begun a new
+	// turn. The watchdog uses it to tell turns apart.
+	checks uint64
 }
 
 // worker is a goroutine that runs cells.
 type worker struct {
-	p         *workers
-	queue     *queue // run queue that the worker owns; nil for a spare worker
-	wake      chan struct{}
-	sends     int    // messages sent in the current turn
-	inRow     int    // number of consecutive cells taken from queue.next
-	turns     uint64 // number of calls of take, which approximates the turns run
-	measure   uint64 // value of turns at which the meter samples the next turn
-	searching bool   // whether the worker is counted in workers.searching
-	assigned  *cell  // single cell for a spare worker to run; set before it is woken
+	p     *workers
+	queue *queue // run queue that the worker owns; nil for a spare worker
+	wake  chan struct{}
+	sends int // messages sent in the current turn
+	// inRow counts how many times in a row the worker has run the most recently woken actor instead
+	// of the one that has waited longest.
+	inRow int
+	// turns counts the worker's attempts to take an actor from its queue, which approximates the
+	// number of turns that it has run.
+	turns uint64
+	// measure is the turn count at which this worker next times a turn, for the statistics of actor
+	// types.
+	measure uint64
+	// searching is set if the worker has been woken and hasn't found work yet. workers.searching
+	// counts such workers.
+	searching bool
+	assigned  *cell // single cell for a spare worker to run; set before it is woken
 
-	requested bool // whether the worker is counted in workerMonitor.requested
+	// requested is set while this spare worker has been woken or created by the worker monitor, but
+	// isn't running yet. workerMonitor.requested counts such workers.
+	requested bool
 
 	// current is the cell of the worker's latest turn, or nil while the worker sleeps. The queue
 	// can't keep that cell, because the worker may lose its queue between taking a cell and running
@@ -252,7 +269,8 @@ func (w *worker) turn(c *cell) {
 	c.Run()
 }
 
-// turnInBulkhead runs a cell on a goroutine that has no queue.
+// turnInBulkhead runs one turn of the [Dedicated] or [Pinned] actor c. Such a turn runs outside the
+// workers' run queues, so it is registered explicitly with the watchdog for slow turns.
 func (w *worker) turnInBulkhead(c *cell) {
 	w.p.watchdog.begin(w, c)
 	defer w.p.watchdog.end(w)
@@ -351,8 +369,8 @@ func (q *queue) takeReady() *cell {
 	return c
 }
 
-// takeInbox takes the worker's share of the inbox: it returns one cell and puts the rest
-// into its queue.
+// takeInbox returns a cell from the global run queue that all workers share, or nil if it is empty.
+// It also moves this worker's fair share of the remaining cells to the worker's own queue.
 func (w *worker) takeInbox() *cell {
 	in := &w.p.inbox
 	c := in.pop()
@@ -516,8 +534,9 @@ func (w *worker) sent() {
 // exhausted reports whether the current turn has sent enough messages and should end.
 func (w *worker) exhausted() bool { return w != nil && w.sends >= sendsPerTurn }
 
-// share moves the next cell to where other workers can steal it. A turn that continues
-// beyond sendsPerTurn gives up its queue and yields the processor.
+// share lets other workers steal the actor that this worker would run next. Each time the current
+// turn has sent another sendsPerTurn messages, share also offers the whole run queue to a spare
+// worker, and yields the processor.
 func (w *worker) share() {
 	if q := w.queue; q != nil && q.owner.Load() == w {
 		if c := q.takeNext(); c != nil {

@@ -75,12 +75,14 @@ type System struct {
 	suspended   suspendedActors
 	shutdown    *shutdown.Coordinator
 	gone        Latch
-	life        *ending.Context // cancelled when the system has stopped, after gone opens
-	types       actorTypes
-	backlogs    backlogs
-	notices     notices
-	sendable    *sendable.Checker // checks that messages can be encoded; nil without Observer.Unsendable
-	mistakes    mistakes
+	// life is cancelled when the system has stopped, after the latch of [System.Stopped] has
+	// opened.
+	life     *ending.Context
+	types    actorTypes
+	backlogs backlogs
+	notices  notices
+	sendable *sendable.Checker // checks that messages can be encoded; nil without Observer.Unsendable
+	mistakes mistakes
 	// proxies maps the *process of a proxy actor to a contract.Explainer, which reports why the
 	// proxy's messages are delayed.
 	proxies opaque.Map

@@ -102,7 +102,8 @@ func (t *actorTypes) stats() []TypeStats {
 
 // status is the part of an actor's state that other goroutines may read: its type number in the low
 // bits, and flags in the high bits. The flag halted is set from a failure until the actor runs
-// again. Only the actor's turn changes the status, except for the flag served.
+// again. Only the actor's turn changes the status, except that any goroutine may set the flag
+// served, which records that the actor has answered an ask.
 type status struct{ atomic.Uint32 }
 
 const (

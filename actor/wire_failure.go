@@ -86,8 +86,9 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// appendOutcome appends to b whether the request was handled or really refused, if err looks like a
-// refusal. The asker needs this because a handler may have passed on the refusal of a nested ask.
+// appendOutcome adds a field to the encoded failure b if err suggests that the request was refused
+// before a handler received it. The field states whether that is true. The asker can't tell from
+// err alone, because a handler may have run and then replied with the refusal of an ask of its own.
 func appendOutcome(b []byte, err error, text string) []byte {
 	switch {
 	case !looksRefused(err):

@@ -31,13 +31,15 @@ type interning struct {
 	// dictionary is then used, and nothing is inferred.
 	tagged     bool
 	candidates []string // field strings read so far that may have been interned, in order
-	certain    int      // number of leading candidate strings known to have been interned
-	incomplete bool     // whether a skipped field may have contained interned strings
+	// certain is how many of the first strings read from the payload are known to be in its
+	// dictionary of interned strings.
+	certain    int
+	incomplete bool // whether a skipped field may have contained interned strings
 }
 
 // resolve returns the interned string with the given dictionary index, or errInternTag if the
-// string can't be inferred. A reference to index n after exactly n+1 candidate strings proves that
-// all of those were interned.
+// string can't be inferred. It infers the dictionary from the strings read so far: a reference to
+// index n, after exactly n+1 strings that may have been interned, proves that all of them were.
 func (in *interning) resolve(index int) (string, error) {
 	if index+1 == len(in.candidates) && !in.incomplete {
 		in.certain = index + 1
@@ -86,9 +88,9 @@ func unpackLegacyString(r *packReader, v reflect.Value) error {
 	return err
 }
 
-// legacyStringField returns p, the legacy plan for field f, extended to handle interned strings if
-// f is a string or an interface. The tag option intern takes precedence over the decoding methods
-// of f's type.
+// legacyStringField adds support for interned strings to p, the decoder of field f in the format of
+// release 0.1. It returns p unchanged unless f is a string or an interface. The tag option intern
+// takes precedence over the decoding methods of f's type.
 func legacyStringField(f field, p *plan) *plan {
 	kind := f.typ.Kind()
 	if kind != reflect.String && kind != reflect.Interface {

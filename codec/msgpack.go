@@ -17,8 +17,9 @@ type packers struct {
 	decoders sync.Pool
 }
 
-// packWriter is the writer behind a msgpack encoder. It carries the scope, and it stops the
-// encoding of a value that contains itself before the stack overflows.
+// packWriter is the buffer into which a msgpack encoder writes. It carries the [Scope] for users'
+// encoding methods. It also limits the nesting depth, so that encoding a cyclic value fails before
+// the stack overflows.
 type packWriter struct {
 	scope   Scope
 	buf     []byte
@@ -84,7 +85,9 @@ type packReader struct {
 	dec   *msgpack.Decoder
 	libraryState
 	interning interning
-	scratch   []byte // buffer for re-encoding values to detect their dialect
+	// scratch is a buffer in which decoded values are encoded again, to detect whether the input
+	// has the current format or that of release 0.1.
+	scratch []byte
 	// verdict is errLegacyForm or errCurrentForm once a value has revealed the dialect of the body,
 	// and nil until then.
 	verdict error
@@ -172,9 +175,10 @@ func (p *packers) unpack(s Scope, body []byte, plan *plan, into reflect.Value) e
 	return nil
 }
 
-// failure converts the decoding error err into the form that [Type.retry] expects: errLegacyForm if
-// the body is known to be in the legacy dialect, a [conclusive] error if it is known not to be, and
-// otherwise err wrapped in ErrMalformed.
+// failure converts the decoding error err into a form that tells [Type.retry] whether to decode the
+// body again in the format of release 0.1. It returns errLegacyForm if the body is known to have
+// that format, a [conclusive] error if it is known not to, and otherwise err wrapped in
+// ErrMalformed.
 func (r *packReader) failure(err error) error {
 	err = fmt.Errorf("%w: %w", ErrMalformed, err)
 	switch r.verdict {

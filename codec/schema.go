@@ -83,7 +83,7 @@ func (t *Type) Fields() []Field {
 // description collects the fields of one type for a schema.
 type description struct {
 	tag    string
-	legacy bool // whether to list the fields as the legacy dialect encodes them
+	legacy bool // whether to list the fields as release 0.1 encoded them
 	pair   func(reflect.Type) (*pair, error)
 	fields []Field
 	busy   map[reflect.Type]string // field path of each enclosing struct type, to detect recursion

@@ -93,9 +93,9 @@ func (d *decoder) follows(wrong string) bool {
 	return slices.ContainsFunc(word.FindAllString(wrong, -1), func(w string) bool { return slices.Contains(d.failed, w) })
 }
 
-// cause returns a setting in section that makes the error message wrong disappear when it is unset,
-// or nil if there is none. If there are several, it prefers the one that the message mentions
-// first.
+// cause finds the setting in section that makes validate fail with the error text in the parameter
+// wrong. It unsets each setting in turn, and checks whether the error disappears. It returns nil if
+// no setting has that effect. If several do, it prefers the one that the error mentions first.
 func (d *decoder) cause(section, wrong string, validate func() error) (found *leaf) {
 	// -1 wraps around, so unmentioned fields rank last.
 	rank := func(l *leaf) uint { return uint(strings.Index(wrong, l.name)) }

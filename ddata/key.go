@@ -56,8 +56,9 @@ func Use[T Type[T]](d *Data, name string) (Key[T], error) {
 // Name returns the name of the key.
 func (k Key[T]) Name() string { return k.name }
 
-// wrap converts the untyped value stored to a T. earlier is nil, or the element index of another
-// version of the value, which saves decoding the unchanged elements.
+// wrap converts the untyped replicated value stored to the key's type T. earlier is nil, or an
+// index of the elements that were already decoded for another version of the value; wrap doesn't
+// decode those elements again.
 func (k Key[T]) wrap(stored crdt.Value, earlier *crdt.Index) T {
 	var zero T
 	v := untyped{value: stored, base: stored, env: &k.data.env, origin: k.origin}

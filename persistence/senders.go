@@ -14,8 +14,10 @@ import (
 // senders tracks the one-time preparations that a system makes for an entity type that sends
 // durable messages.
 type senders struct {
-	started atomic.Bool // whether the type's start marker (outbox.StartID) is known to be stored
-	held    sync.Once   // registers the check that delays deletions until messages are delivered
+	// started is set once the journal is known to contain the marker event (outbox.StartID) at
+	// which the entity type's courier begins to read.
+	started atomic.Bool
+	held    sync.Once // registers the check that delays deletions until messages are delivered
 }
 
 // becomeSender marks the entity as a sender of durable messages, and returns the shared entry of

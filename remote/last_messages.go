@@ -20,22 +20,30 @@ const probeIDBase = 0xf3a9_6c1d << 32
 // that actor, whichever connections they use. The answer to an ordinary ask could overtake them.
 // Every release answers an Identify, so the owner's node needs no knowledge of probes.
 type lastMessages struct {
-	active atomic.Bool // set once the shutdown probes owners; until then, deliveries skip the lock
+	// active is set once this stopping node waits for messages in transit to the actors that other
+	// nodes have spawned on it. Until then, deliveries aren't recorded, and take no lock.
+	active atomic.Bool
 
-	mu     sync.Mutex
-	byName map[string]*ownerTraffic // traffic from the owner's node, by name of the spawned actor
+	mu sync.Mutex
+	// byName maps the name of each actor that another node has spawned here to a record of the
+	// messages received from that node.
+	byName map[string]*ownerTraffic
 }
 
-// ownerTraffic records what has arrived for one spawned actor from its owner's node.
+// ownerTraffic records, during a shutdown, the messages that a remotely spawned actor receives from
+// the node that spawned it.
 type ownerTraffic struct {
 	ownerAddr string
-	received  uint64 // messages from the owner's node since probing began
+	// received counts the messages that a remotely spawned actor has received from the node that
+	// spawned it, since the shutdown began to wait for messages in transit.
+	received uint64
 	// acknowledged is set if the owner has answered a probe (an actor.Identify), and no other
 	// message from its node has arrived since the probe was created.
 	acknowledged bool
 }
 
-// spawnedNameOf returns the name of the spawned actor at or above a path, or "" if there is none.
+// spawnedNameOf returns the name of the remotely spawned actor that has the given path or is an
+// ancestor of it. It returns "" if there is none.
 func spawnedNameOf(path string) string {
 	below, ok := strings.CutPrefix(path, spawnedPath+"/")
 	if !ok {
@@ -64,8 +72,9 @@ func (l *lastMessages) nextProbe(spawned, owner actor.PID) (probe actor.Identify
 	return actor.Identify{ID: probeIDBase + t.received}, !t.acknowledged
 }
 
-// noteArrival records a message from the node at addr to the actor at path. It reports whether the
-// message answers a probe, in which case the actor must not see it.
+// noteArrival records a message from the node at addr to the actor at path. It returns true if msg
+// answers a probe, which this stopping node has sent in the actor's name to check for messages in
+// transit. The actor must not receive such an answer.
 func (l *lastMessages) noteArrival(addr, path string, msg any) (answersProbe bool) {
 	name := spawnedNameOf(path)
 	if name == "" {

@@ -221,9 +221,10 @@ func (n *node) deny(who proto.Identity, class Class, what string, path string, w
 // liveCount counts open connections, dials in progress and cleanup work, so that Close can wait
 // until none are left.
 type liveCount struct {
-	mu   sync.Mutex
-	n    int
-	none func() // optional callback for when the count drops to 0
+	mu sync.Mutex
+	n  int
+	// none is an optional callback that runs when no connections, dials or cleanup work are left.
+	none func()
 }
 
 func (l *liveCount) begin() {

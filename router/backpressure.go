@@ -56,8 +56,10 @@ func (c *byRouter) progress() uint64 {
 	return c.moved.Load()
 }
 
-// toOne sends e to the routee picked. If that routee applies backpressure and the logic permits it,
-// e is diverted to another routee. The sender has to wait only if no routee has free capacity.
+// toOne sends e to the routee picked. If that routee applies backpressure, the outcome depends on
+// the routing logic. With a key-based or custom logic, the sender has to wait for that routee, even
+// if others are free. With any other logic, e is diverted to a routee that is keeping up and has
+// free capacity, and the sender waits only if there is none.
 func (r *routingRef) toOne(t *table, picked actor.PID, e ref.Envelope, c sendPolicy) (retry *actor.Latch, err error) {
 	congested := r.congested.Load()
 	if congested {

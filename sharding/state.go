@@ -165,7 +165,8 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 	return state, nil
 }
 
-// explainNeverIdle adds the entities that linger on a node to the explanations of their shards.
+// explainNeverIdle extends why, which holds a diagnostic text for each shard, with the lingering
+// entities that haven't had an idle moment yet. on is the node that runs them, and c is its report.
 func explainNeverIdle(why map[uint32]string, on membership.Node, c counts) {
 	for _, entities := range c.NeverIdle {
 		if account, known := why[entities.Shard]; known {

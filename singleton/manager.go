@@ -571,8 +571,8 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 
 // canHandOverBuffer reports whether this leaving host, which runs no instance, has buffered
 // messages or a state that it can send to the next host. It returns false if the next host hasn't
-// acknowledged Pause. That host may be dead, so the messages stay buffered until the next instance
-// is located.
+// acknowledged the request to stop sending to the instance (Pause). That host may be dead, so the
+// messages stay buffered until the next instance is located.
 func (m *manager) canHandOverBuffer() bool {
 	next, _, ok := m.core.Successor()
 	return ok && !slices.Contains(m.core.Pausing(), next) && (m.proxy.buffer.Len() > 0 || m.postponed.State != nil)

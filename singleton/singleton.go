@@ -251,8 +251,9 @@ func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
 	}
 }
 
-// instanceOptions adds the defaults to the program's spawn options. By default an instance that fails
-// is stopped, and the manager starts the next one after the backoff.
+// instanceOptions adds the defaults to chosen, the program's spawn options for the singleton
+// instance. By default an instance that fails is stopped, and the manager starts the next one after
+// the backoff. The second result is the field MinBackoffForAsks of the chosen [actor.Supervise].
 func instanceOptions(sys *actor.System, chosen []actor.SpawnOption, backoff restart.Backoff) (_ []actor.SpawnOption, minBackoffForAsks bool) {
 	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 	options := append([]actor.SpawnOption{stop, actor.ShedAsks(true)}, chosen...)

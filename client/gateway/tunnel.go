@@ -29,7 +29,9 @@ type tunnel struct {
 	front   *front
 	holding *heldMessage // message that is waiting for send buffer capacity, or nil
 
-	used uint64    // the tunnel's use count at the last idle check
+	// used is how often the client's session had used this tunnel at the last idle check. If the
+	// count has changed by the next check, the tunnel isn't idle.
+	used uint64
 	peer actor.PID // cluster-side endpoint of the relayed stream, or zero
 	busy bool      // a message was forwarded since the last idle check
 }

@@ -102,10 +102,10 @@ func (s assessment) delays(before assessment, g *graph) bool {
 		slices.ContainsFunc(s.survivors, joined)
 }
 
-// leavesBehind reports whether s had at least two active members, and all of them are Down or
-// removed in the view next. If this node isn't Down itself, the deciding member didn't know of it
-// yet. It must then stop too, because some of the downed members may never learn of the decision
-// and keep running.
+// leavesBehind reports whether the whole cluster has been downed: s had at least two active
+// members, and all of them are Down or removed in the view next. If this node isn't Down itself,
+// the member that made the decision didn't know of this node yet. This node must then stop too,
+// because some of the downed members may never learn of the decision and keep running.
 func (s assessment) leavesBehind(next membership.View) bool {
 	downed := false
 	for _, n := range s.counted {

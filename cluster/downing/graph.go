@@ -124,9 +124,11 @@ func (g *graph) lowest() int { return slices.Index(g.counts, true) }
 // class is a group of members whose broken links lead to exactly the same members. They survive or
 // are downed together, so the search for the survivors treats them as one unit.
 type class struct {
-	members  []int
-	weight   int
-	conflict []bool // conflict[i] is true if this class has broken links to class i
+	members []int
+	weight  int
+	// conflict[i] is true if the network links between this group of members and group i are
+	// broken.
+	conflict []bool
 }
 
 // largest returns the fully connected group with the most counted members (active, with the graph's
@@ -189,9 +191,11 @@ func (g *graph) classes(must, not []int) []*class {
 type search struct {
 	g       *graph
 	classes []*class
-	best    []bool // best group found so far, indexed like graph.members
-	weight  int
-	steps   int
+	// best is the best group of survivors found so far: best[i] is true if it includes
+	// graph.members[i].
+	best   []bool
+	weight int
+	steps  int
 }
 
 func (s *search) run(at int, in, barred []bool, weight int) {
@@ -226,8 +230,8 @@ func (s *search) run(at int, in, barred []bool, weight int) {
 	s.run(at+1, without, barredWithout, weight)
 }
 
-// free reports whether the class with the index at is connected to every class that the search
-// hasn't excluded (barred).
+// free reports whether the group of members s.classes[at] has intact links to all other groups that
+// may still survive. barred[i] is true if the search has excluded group i.
 func (s *search) free(at int, barred []bool) bool {
 	for j, c := range s.classes[at].conflict {
 		if c && !barred[j] {
@@ -261,8 +265,8 @@ func (s *search) offer(in []bool, weight int) {
 	}
 }
 
-// better breaks a tie between two groups with equally many counted members, and reports whether a
-// wins over b. See [graph.largest] for the rules.
+// better reports whether group a should survive rather than group b, when both have equally many
+// active members with the strategy's role. See [graph.largest] for the rules that break the tie.
 func (g *graph) better(a, b []bool) bool {
 	sizeA, sizeB, first := 0, 0, -1
 	for i := range a {

@@ -146,7 +146,7 @@ func (c *Core) seedIsSelf(addr string) {
 	c.seeding.seeds--
 }
 
-// inviter is a member that has invited this node.
+// inviter records which member has invited this node to join its cluster, and when.
 type inviter struct {
 	by Node
 	at time.Time

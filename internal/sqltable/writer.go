@@ -37,8 +37,9 @@ func WithIdleTimeout(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, idleTimeoutKey{}, d)
 }
 
-// Writer writes to one database, with the guarantees of the package. The zero Writer is ready for
-// use. A Writer is safe for concurrent use and must not be copied.
+// Writer runs writes on one SQL database. In PostgreSQL it ensures that a successful write is on
+// disk; the package comment lists all guarantees. The zero Writer is ready for use. A Writer is
+// safe for concurrent use and must not be copied.
 type Writer struct {
 	postgres atomic.Pointer[bool]
 	// unreplicated caches the server's settings from the last query that found no synchronous

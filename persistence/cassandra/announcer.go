@@ -43,9 +43,9 @@ func (a *announcer) observe(t tickets.Time) {
 	a.writer.Clock.Observe(a.clock(), min(t, tickets.TimeMax-tickets.TimeMax/4))
 }
 
-// announce stores the tickets in wanted, each of which announces an append, and returns them with
-// offsets that increase in the given order. The caller must call finish after its append, because
-// readers can't pass the tickets until then.
+// announce stores wanted, the index entries (tickets) that tell readers about upcoming appends. It
+// returns them with offsets that increase in the given order. The caller must call finish after its
+// append, because readers can't advance beyond those offsets until then.
 func (a *announcer) announce(ctx context.Context, wanted []tickets.Ticket) (granted []tickets.Ticket, finish func(), err error) {
 	keys, answers := make([]tickets.Key, len(wanted)), make([]<-chan tickets.Effect, len(wanted))
 	for i, t := range wanted {
@@ -90,8 +90,9 @@ func (a *announcer) flush(ctx context.Context) error {
 	}
 }
 
-// call passes a request with a new key to the writer, and returns the key and the channel that will
-// receive the answer.
+// call passes a request to the [tickets.Writer], the state machine that announces appends to
+// readers. It builds the request with a new key that identifies the call, and returns that key and
+// the channel that will receive the answer.
 func (a *announcer) call(request func(tickets.Key) tickets.Input) (tickets.Key, <-chan tickets.Effect) {
 	// The channel is buffered because the answer is sent under mu, and the caller may have stopped
 	// waiting.

@@ -73,8 +73,9 @@ const (
 	backwards direction = -1
 )
 
-// walk calls visit with the buckets of each minute that has any. It starts at the minute that
-// contains from, and proceeds in direction d until visit returns false.
+// walk calls visit for each minute in which appends were recorded, with the keys of the table
+// partitions (buckets) that hold those records. It starts at the minute that contains from, and
+// proceeds in direction d until visit returns false.
 func (x *index) walk(ctx context.Context, from tickets.Time, d direction, visit func(minute []bucket) (bool, error)) error {
 	first := bucketOf(from, 0)
 	if d == backwards {
@@ -98,8 +99,9 @@ type walker struct {
 	visit     func(minute []bucket) (bool, error)
 }
 
-// node visits the buckets below the tree node identified by level and parent, starting at the child
-// from. It reports whether the walk should continue.
+// node visits the partition keys (buckets) below one node of the index's radix tree, starting at
+// the child from. level and parent identify the node. The result reports whether the walk should
+// continue.
 func (w *walker) node(ctx context.Context, level int, parent, from int64) (bool, error) {
 	for {
 		children, err := w.children(ctx, level, parent, from)

@@ -28,8 +28,8 @@ func (s *Store) Trim(ctx context.Context) (removed int, err error) {
 	return t.removed, annotate("trim", err)
 }
 
-// trimming holds the state of one pass that removes the tickets of deleted events; see
-// [Store.Trim].
+// trimming holds the state of one pass that removes the index entries (tickets) of deleted events;
+// see [Store.Trim].
 type trimming struct {
 	*Store
 	// save checkpoints the pass after each batch. next is the journal time from which an
@@ -40,13 +40,15 @@ type trimming struct {
 	// newest deleted event lacks.
 	keepTags bool
 
-	batch   []tickets.Page
-	tickets int // tickets in the current batch, counting an empty page as one
+	batch []tickets.Page
+	// tickets is the number of index entries in the batch that is being trimmed. An empty index
+	// page counts as one.
+	tickets int
 	removed int
 }
 
-// run removes the tickets of deleted events from all readable pages, starting at the journal time
-// from.
+// run removes the index entries (tickets) of deleted events from all index pages that are visible
+// to readers, starting at the journal time from.
 func (t *trimming) run(ctx context.Context, from tickets.Time) error {
 	if err := t.journal.checkOwner(); err != nil {
 		return err
@@ -105,12 +107,15 @@ func (t *trimming) flush(ctx context.Context, next tickets.Time) error {
 
 // deletion describes the deleted events of one id.
 type deletion struct {
-	head   tickets.Head
-	newest tickets.Ticket // the ticket of the newest deleted event; read only if tags matter
+	head tickets.Head
+	// newest is the index entry (ticket) of the id's newest deleted event. It is loaded only if its
+	// tags are needed to decide which older entries can be removed.
+	newest tickets.Ticket
 }
 
-// dependsOnTags reports whether t, although its events are deleted, may be needed by a reader with
-// a tag filter to notice that it has missed them; see [fetching.reportDeletion].
+// dependsOnTags reports whether the tags of the index entry t decide if it can be removed. The
+// entry's events are deleted, but a reader that filters by tag may need the entry to notice that it
+// has missed them; see [fetching.reportDeletion].
 func (d *deletion) dependsOnTags(t tickets.Ticket) bool {
 	return len(t.Tags) > 0 && d.head.CanTrim(t) && t.At.Before(d.head.DeletedAt)
 }

@@ -112,7 +112,8 @@ func (s *sharing) Receive(ctx *actor.Context, command Command) {
 	}
 }
 
-// catchUp answers when all parts have caught up.
+// catchUp forwards a [CatchUp] request to each part of the projection that this worker runs. It
+// replies when all of them have caught up with the journal, or one has failed.
 func (s *sharing) catchUp(ctx *actor.Context) {
 	parts := slices.Sorted(maps.Keys(s.parts))
 	left := len(parts)

@@ -30,8 +30,8 @@ func (t progressTable) sql(statement string) string {
 	return strings.Replace(strings.Replace(statement, "{source}", source, 1), ownTable, t.name, 1)
 }
 
-// tableOf returns the progress table in which the named projection was claimed, or the default
-// table if it hasn't been claimed.
+// tableOf returns the table that was chosen when the named projection took ownership of its stored
+// progress. If that hasn't happened, it returns the default table.
 func (o *SQLOffsets) tableOf(ctx context.Context, name string) (progressTable, error) {
 	if t := callOf(ctx).table; t.name != "" {
 		return t, nil
@@ -43,8 +43,9 @@ func (o *SQLOffsets) tableOf(ctx context.Context, name string) (progressTable, e
 	return progressTable{name: found}, err
 }
 
-// locate finds the progress table for a claim of the named projection. If the table lacks the
-// source column and the column can't be added, locate records the reason in call.unbound.
+// locate finds the table in which the named projection stores its progress. Older tables lack the
+// column "source", which records the journal and filter that the progress belongs to. If the column
+// is missing and can't be added, locate stores the reason in call.unbound.
 func (o *SQLOffsets) locate(ctx context.Context, name string) (t progressTable, err error) {
 	c := callOf(ctx)
 	if c.hold == nil { // called by the application, not by a projection
@@ -128,8 +129,8 @@ func (o *SQLOffsets) journalTable(ctx context.Context, id, schema string) (strin
 
 // choose returns the PostgreSQL table that already holds the named projection's progress, or else
 // the progress table in the journal's schema. Several tables are searched because earlier releases
-// used ownTable if it existed, and otherwise the default schema. Rows are never moved, so that
-// nodes of those releases still find them.
+// used the standalone table troupe_projection if it existed, and otherwise the default schema. Rows
+// are never moved, so that nodes of those releases still find them.
 func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, error) {
 	journalTable, err := o.journalTable(ctx, c.source.Journal, c.schema)
 	named := "" // table used if Config.Journal once named the entities' journal directly
@@ -185,8 +186,8 @@ func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, 
 	return first, nil
 }
 
-// foreign reports whether r, which was found in another journal's schema, belongs to a projection
-// of that other journal rather than to the calling projection.
+// foreign reports whether the stored progress r, which was found in another journal's schema,
+// belongs to a projection of that other journal rather than to the calling projection.
 func (c *call) foreign(ctx context.Context, r record) (bool, error) {
 	if s, bound := r.bound(); bound {
 		return !s.sameJournal(c.source) && !c.node.has(s), nil

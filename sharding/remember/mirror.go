@@ -43,8 +43,8 @@ func (m *mirror) change(c sharedSet, epoch actor.Epoch, started, stopped []strin
 	return c
 }
 
-// follow merges the new parts of c into the cached set, like [entitySet.Merge] but in place. The
-// caller must hold m.mu.
+// follow updates the cached set of entities with the changes that the replicated set c has received
+// since the last call. It works like [entitySet.Merge], but in place. The caller must hold m.mu.
 func (m *mirror) follow(c sharedSet) {
 	for part := range c.Since(m.seen) {
 		header := entitySet{Claimed: part.Claimed, Epoch: part.Epoch, Version: part.Version}

@@ -108,8 +108,8 @@ func (l *link) write(from, to net.Conn, pieces <-chan piece, way, opposite func(
 	}
 }
 
-// awaitDue waits until a piece is due. A lower latency shortens the wait, and closing the proxy
-// ends it.
+// awaitDue waits until the simulated network delay of the data in p has passed. Lowering the
+// configured latency meanwhile shortens the wait, and closing the proxy ends it.
 func (l *link) awaitDue(p piece, way func(*Faults) *Direction) {
 	l.p.mu.Lock()
 	defer l.p.mu.Unlock()

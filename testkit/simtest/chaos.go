@@ -202,7 +202,8 @@ func (c *chaos) sides() (a, b []*Node) {
 	return a, b
 }
 
-// oneWay reduces the result of across(a, b) to the links from a to b.
+// oneWay returns only the links from one group of nodes to another. links must list each of them
+// followed by its reverse direction, as the function across does.
 func oneWay(links [][2]*Node) (half [][2]*Node) {
 	for i := 0; i < len(links); i += 2 {
 		half = append(half, links[i])

@@ -9,8 +9,10 @@ import (
 // plan selects which of a seed's client operations and faults a run includes. The zero plan
 // includes all of them. Shrinking searches for a small plan that still fails in the same way.
 type plan struct {
-	off   []string       // fields of Swarm that are set to zero
-	sizes map[string]int // upper limits for World.Size
+	off []string // kinds of fault to disable in this run, as field names of Swarm
+	// sizes holds upper limits, by name, for the quantities that a test obtains from [World.Size],
+	// such as its number of nodes.
+	sizes map[string]int
 	// from and until restrict each Chaos and Load to this time window, measured from its start. If
 	// until is 0, the window extends to the end.
 	from, until time.Duration
@@ -29,7 +31,9 @@ type injection struct {
 	chaos  int // index of the Chaos call that injected the fault
 	family string
 	at     time.Duration // time of the fault, from the start of its Chaos call
-	draws  int           // position in the random stream just before the fault
+	// draws is how many random numbers had been drawn before the fault, so that a replay can
+	// restore the generator's position.
+	draws int
 }
 
 // mishap records that one call or write was lost or delayed, or that its reply was lost. Its key is
@@ -58,11 +62,15 @@ type usage struct {
 	mishaps    []mishap
 	sizes      map[string]int
 	span       time.Duration // duration of the longest Chaos or Load
-	first      time.Duration // offset of the first operation or fault in its Load or Chaos
-	last       time.Duration // offset of the last operation or fault in its Load or Chaos
-	loads      int
-	chaoses    int
-	repeats    map[uint64]uint64 // how often each call was made, by the hash of its content
+	// first is the time of the first client operation or fault, measured from the start of the Load
+	// or Chaos call that produced it.
+	first time.Duration
+	// last is the time of the last client operation or fault, measured from the start of the Load
+	// or Chaos call that produced it.
+	last    time.Duration
+	loads   int
+	chaoses int
+	repeats map[uint64]uint64 // how often each call was made, by the hash of its content
 }
 
 // window returns the time range to simulate of a Chaos or Load with the duration d. The range is 0
@@ -98,9 +106,10 @@ func (w *World) identify(content string) uint64 {
 	return mix(h^before, 0x9e3779b97f4a7c15)
 }
 
-// decide returns the fault to inject into the call with the given key, and records it for
-// shrinking. Normally this is the random choice drawn. If a shrunk run has a list of faulty calls,
-// that list decides instead.
+// decide returns the fault to inject into the call with the given key. It records the fault, so
+// that a failing run can be reduced to fewer faults (shrunk). Normally the result is drawn, which
+// the caller has chosen at random. If a shrunk run has a list of faulty calls, that list decides
+// instead.
 func (w *World) decide(key uint64, drawn fate) fate {
 	m := mishap{key: uint32(key), fate: drawn}
 	if w.plan.mishaps != nil {

@@ -64,14 +64,16 @@ type Conn struct {
 	// faster than waking the writer.
 	idle atomic.Bool
 
-	mu               sync.Mutex
-	stream           transport.Conn // underlying connection; nil until it is established
-	cancel           func()         // cancels the dial in progress
-	out              []byte         // outgoing frames queued for the next batch of writes
-	writing          []byte         // batch of outgoing frames that is being written
-	written          int            // bytes of the current batch that have been written
-	handed           int            // bytes of the current batch passed to the transport
-	counted          int            // number of unsent bytes last reported to Counted
+	mu      sync.Mutex
+	stream  transport.Conn // underlying connection; nil until it is established
+	cancel  func()         // cancels the dial in progress
+	out     []byte         // outgoing frames queued for the next batch of writes
+	writing []byte         // batch of outgoing frames that is being written
+	written int            // bytes of the current batch that have been written
+	handed  int            // bytes of the current batch passed to the transport
+	// counted is the number of unsent bytes when a change was last reported to the callback
+	// Conn.Counted.
+	counted          int
 	senders          backpressure.Waiters
 	lowWatermark     int       // blocked senders wake when the unsent bytes fall to this level
 	pieces           [1][]byte // reusable result of Outgoing, to avoid an allocation

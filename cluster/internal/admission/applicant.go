@@ -82,12 +82,13 @@ type Applicant struct {
 
 	request  Request
 	awaits   awaited
-	members  []membership.Node // members that this node must reach, from the latest Roster
+	members  []membership.Node // members that this node must reach before it may join, as last received
 	rosterAt time.Time
 	peers    map[membership.Node]peer
 
-	since    time.Time // when the first Roster arrived
-	warning  string    // text of the last warning that was logged
+	// since is when this joining node first received the list of members that it must reach.
+	since    time.Time
+	warning  string // text of the last warning that was logged
 	warnedAt time.Time
 }
 
@@ -183,8 +184,9 @@ func (a *Applicant) isSilent(n membership.Node) bool {
 	return !a.now.Before(a.peers[n].answered.Add(validFor))
 }
 
-// advance sends the application once its receiver has answered a probe, or emits [Refer] once all
-// members have answered.
+// advance continues joining once the awaited nodes have proved reachable. If the receiver of the
+// join request has answered a probe, advance sends the request. If all members have answered, it
+// emits [Refer], which causes the request to be sent again at once.
 func (a *Applicant) advance() {
 	switch {
 	case a.awaits == awaitsTarget && !a.isSilent(a.request.To):

@@ -120,7 +120,9 @@ const zoneWait = 2 * time.Second
 // [Core.Ready] depends on this copy. Reads and writes never wait for other zones, and gossip
 // delivers whatever the copy misses.
 type zoneCopy struct {
-	until time.Time // when the copy is abandoned; zero if none is in progress
+	// until is the deadline for the initial copy of the data from another zone. It is zero if no
+	// copy is in progress.
+	until time.Time
 	asked time.Time
 	after string // the last key copied so far
 }

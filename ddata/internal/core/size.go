@@ -40,8 +40,10 @@ func (l Large) String() string {
 // sizes tracks the encoded size of the data as of the last gossip, and which size warnings have
 // been issued.
 type sizes struct {
-	total    int
-	reported int // total size at the last warning; 0 while below AllBytes
+	total int
+	// reported is the total size of the data at the last size warning. It is 0 while the size is
+	// below the warning threshold, AllBytes.
+	reported int
 	// large maps each key that has reached KeyBytes to its size at the last warning, or to 0 before
 	// the first warning.
 	large map[string]int

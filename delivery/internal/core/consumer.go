@@ -26,10 +26,14 @@ type Consumer struct {
 	current uint64 // current window size, which may have grown
 	size    int    // largest average message size of any batch, in bytes
 	granted uint64 // highest sequence number that the producer may send
-	before  uint64 // send limit before its latest increase; see grow
+	// before is the highest sequence number that the producer was allowed to send before the
+	// consumer last raised that limit. The window grows only once that message has arrived.
+	before uint64
 
-	busy      bool
-	delivered Delivery // the message that must be confirmed next, if busy
+	busy bool
+	// delivered is the message last passed to the user's actor. It awaits confirmation while busy
+	// is set.
+	delivered Delivery
 }
 
 // Limits on the automatic growth of a consumer's window.
@@ -61,8 +65,8 @@ type Result struct {
 }
 
 // NewConsumer returns a consumer for messages of the type named typ. window is the maximum number
-// of unconfirmed messages that the producer may send it. For an entity, flow is the Flow of the
-// [Invite]; otherwise it is 0.
+// of unconfirmed messages that the producer may send it. If the consumer is an entity, flow is the
+// id of the producer's queue for that entity, as received in [Invite]; otherwise it is 0.
 func NewConsumer(typ string, window int, flow uint64) *Consumer {
 	c := &Consumer{typ: typ, window: uint64(window), flow: flow}
 	c.reset(Stream{})
@@ -244,9 +248,10 @@ func (c *Consumer) advance(ack bool, out *Result) {
 	}
 }
 
-// grow is called when the consumer has run out of messages, and doubles the window if the window is
-// the bottleneck. That is assumed if the producer has used up the previous grant, because the
-// latest grant is probably still in transit.
+// grow is called when the consumer has run out of messages, and doubles the flow-control window if
+// the window is the bottleneck. That is assumed if the producer has sent all messages that the
+// previous send limit allowed. The latest limit isn't used, because it probably hasn't reached the
+// producer yet.
 func (c *Consumer) grow() {
 	if !c.growing || c.contiguous < c.before {
 		return

@@ -16,12 +16,14 @@ import (
 // the deadlines. A limit would also refuse asks that don't need the queue, so the detector reports
 // an overload only if most answers have waited in the queue.
 type detector struct {
-	wasFast bool // whether the class has ever had a period of low latency
+	wasFast bool // whether the monitored asks have ever had a period of low latency
 
-	steps       int // number of consecutive samples with a standing queue
+	steps       int // number of consecutive samples that show a lasting backlog of asks
 	first, last sample
-	highest     time.Duration // highest queueing delay since the standing queue formed
-	recent      [recentSteps]sample
+	// highest is the highest queueing delay in the current run of samples that show a lasting
+	// backlog of asks.
+	highest time.Duration
+	recent  [recentSteps]sample
 	// skipped is set if an ask has expired without an answer since the standing queue formed.
 	skipped bool
 	// missing is the number of consecutive samples in which about a sixth or more of the slow asks
@@ -75,7 +77,7 @@ func (b balance) shrinks() bool { return balance{b.answered, b.begun}.grows() }
 // overloaded queue.
 type bottleneck struct {
 	rate  float64       // throughput in answers per second
-	usual time.Duration // mean latency when the standing queue was first seen
+	usual time.Duration // usual is the mean latency of asks when the backlog was first detected.
 }
 
 // level estimates the queueing delay during the sample, normally as the minimum latency of the slow
@@ -140,8 +142,9 @@ func (d *detector) add(timeout time.Duration, s sample) {
 	}
 }
 
-// isOverloaded reports whether a standing queue is overloaded. sum is the total of the recent
-// samples, and rate is their throughput in answers per second.
+// isOverloaded reports whether a lasting backlog of asks is an overload, in which the asks miss
+// their timeout or are about to. sum is the total of the recent samples, and rate is their
+// throughput in answers per second.
 func (d *detector) isOverloaded(timeout time.Duration, sum sample, rate float64) bool {
 	rise := d.last.level() - d.first.level()
 	grows := sum.begun*10 > sum.answers.n*11

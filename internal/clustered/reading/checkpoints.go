@@ -114,7 +114,8 @@ func (c *checkpoints) erase(ctx context.Context, persistenceID string) error {
 type withCheckpoint struct {
 	persistence.SnapshotStore // the entity's own snapshots; nil if it has no such store
 	checkpoint                checkpoint
-	cursor                    states.Cursor // the cursor that reads this store
+	// cursor rebuilds the entity's state from this snapshot store and the journal.
+	cursor states.Cursor
 }
 
 // LoadSnapshot implements [persistence.SnapshotStore].

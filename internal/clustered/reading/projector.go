@@ -48,9 +48,11 @@ type Projector struct {
 // projected is the state of one entity in a [Projector]'s cache.
 type projected struct {
 	cursor states.Cursor
-	state  states.State // the entity's state; shares memory with the cursor
-	batch  uint64       // number of the last batch that used this state
-	bytes  int
+	// state is the entity's state. It shares memory with the cursor that applies further events to
+	// it.
+	state states.State
+	batch uint64 // number of the last batch that used this state
+	bytes int
 	// gap is the range of events that was jumped over by loading a snapshot, after an unusable
 	// event. It is normally zero.
 	gap gap
@@ -171,8 +173,9 @@ var errSuperseded = errors.New("a snapshot or a deletion has replaced the events
 // take removes an entity's state from the cache and returns it, for processing the event e. The
 // caller puts it back with keep, so a state that a failure leaves half updated is not reused.
 //
-// If no state is cached, or the cached state is already past e and e isn't in a [gap], take returns
-// a new, empty state. isRepeated is true in the second case, in which e is being processed again.
+// If no state is cached, take returns a new, empty state. It does the same, and sets isRepeated, if
+// the cached state is already past e because e is being processed again. An event that is skipped
+// because an earlier one is unusable (see [gap]) doesn't count as repeated.
 func (p *Projector) take(ctx context.Context, id string, e persistence.Event) (entity *projected, isRepeated bool, err error) {
 	entity, inMemory := p.recent.Peek(id)
 	p.recent.Remove(id)

@@ -27,7 +27,8 @@ type Attempt struct {
 // announcement of the attempt, or the wait for them has timed out.
 func (a *Attempt) Announced() *actor.Latch { return a.announced }
 
-// WasBlamed reports whether the item was in progress at an earlier crash.
+// WasBlamed reports whether the work that a attempts was in progress on a node that crashed
+// earlier.
 func (a *Attempt) WasBlamed() bool { return a.begun.Strikes > 0 }
 
 // End reports that the node has survived the attempt, whatever its result. a may be nil, and
@@ -56,8 +57,10 @@ func (a *Attempt) Unanswered() {
 	}
 }
 
-// EndWith ends an attempt that may have asked other members. If err is the error of an ask that was
-// sent and never answered, it calls [Attempt.Unanswered] instead. a may be nil.
+// EndWith finishes an attempt at work that may have sent asks to other members; err is the work's
+// result. It normally calls [Attempt.End]. If err shows that an ask was sent and never answered,
+// the request may have crashed its receiver, so EndWith calls [Attempt.Unanswered] instead. a may
+// be nil.
 func (a *Attempt) EndWith(err error) {
 	if a != nil && errors.Is(err, actor.ErrTimeout) && errclass.Of(err) != errclass.NotDone {
 		a.Unanswered()

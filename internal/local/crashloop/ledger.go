@@ -29,8 +29,8 @@ const (
 	itemsMax = 1 << 14
 )
 
-// ledger records recent crashes, the attempts that other members have in progress, and the items
-// that are blamed for a crash.
+// ledger records recent crashes of members, the work that other members have in progress, and the
+// work items that are suspected of causing a crash.
 type ledger struct {
 	firstDelay time.Duration
 
@@ -41,7 +41,9 @@ type ledger struct {
 	crashes     []crash   // the latest maxCrashes crashes, newest first
 
 	members map[membership.Node]*announcements
-	blamed  map[string]*blame // items that were in progress at a crash, by Item.Source
+	// blamed holds the work items that were in progress on a node when it crashed. The key is
+	// Item.Source, which names their origin, such as a projection.
+	blamed map[string]*blame
 }
 
 // crash records when a member was found to have crashed.
@@ -52,8 +54,10 @@ type crash struct {
 
 // announcements holds the attempts that another member has in progress.
 type announcements struct {
-	seq  uint64            // the sequence number of the member's latest report
-	open map[string]change // the member's attempts in progress, by Item.Source
+	seq uint64 // the sequence number of the member's latest report
+	// open holds the work that the member has announced as in progress. The key is Item.Source,
+	// which names its origin, such as a projection.
+	open map[string]change
 }
 
 // blame records that an item was in progress at a crash.
@@ -124,8 +128,9 @@ func (l *ledger) hasLostMemberSince(at time.Time) bool {
 	return l.lastDeath.After(at) || slices.ContainsFunc(l.silent, func(n membership.Node) bool { return l.silentSince[n].After(at) })
 }
 
-// crashed records the crash of n, which makes this node announce its attempts for the next
-// alertFor. It blames the items that n had in progress, and returns them.
+// crashed records the crash of n. It marks the work items that n had in progress as possible
+// causes, and returns them. For the next alertFor, this node tells other members about work before
+// attempting it, in case the work crashes this node too.
 func (l *ledger) crashed(now time.Time, n membership.Node) []change {
 	l.addCrash(crash{n.UID, now})
 	l.lastFault = now
@@ -142,8 +147,9 @@ func (l *ledger) crashed(now time.Time, n membership.Node) []change {
 	return news
 }
 
-// takeOver blames the attempts that silent members have in progress for a source. This node is
-// about to repeat that work, so it can't wait until those members are downed.
+// takeOver assumes that any work from source, such as a projection, that a suspected member has in
+// progress has crashed that member. It delays the retry of that work, and returns the changes to
+// report. This node is about to repeat the work, so it can't wait until the member is downed.
 func (l *ledger) takeOver(now time.Time, source string) (news []change) {
 	for _, n := range l.silent {
 		if m := l.members[n]; m != nil {
@@ -156,9 +162,9 @@ func (l *ledger) takeOver(now time.Time, source string) (news []change) {
 	return news
 }
 
-// strike blames the item of attempt for one more crash, and returns the change to report. The
-// previous count comes from the attempt's announcement, so a crash counts only once even if other
-// members report it too.
+// strike records that the work item of attempt was in progress at one more crash, and returns the
+// change to report to other members. It adds one to the count that the crashed node announced when
+// it began the attempt, so a crash counts only once even if other members report it too.
 func (l *ledger) strike(now time.Time, attempt change) change {
 	c := change{Kind: itemBlamed, Item: attempt.Item, Strikes: max(attempt.Strikes, 0) + 1}
 	c.Wait = l.delay(c.Item.Source, c.Strikes)
@@ -175,8 +181,8 @@ func (l *ledger) delay(source string, strikes int) time.Duration {
 	return d + time.Duration(binary.BigEndian.Uint64(hash[:])%uint64(d/2+1))
 }
 
-// record stores the blamed item in c, unless the ledger already knows of that crash or of a later
-// one.
+// record notes that the work item in c is suspected of causing a crash, and when it may be retried.
+// It does nothing if the ledger already knows of that crash or of a later one.
 func (l *ledger) record(now time.Time, c change) {
 	next := &blame{Delay: Delay{Blamed: c.Item, Until: now.Add(c.Wait)}, strikes: c.Strikes}
 	switch old := l.blamed[c.Item.Source]; {
@@ -235,7 +241,8 @@ func (l *ledger) received(now time.Time, from membership.Node, r report) {
 	}
 }
 
-// allBlamed returns the blamed items in the form in which they are reported.
+// allBlamed returns the work items that are suspected of causing a crash, as entries of a report to
+// other members.
 func (l *ledger) allBlamed(now time.Time) (all []change) {
 	for _, source := range slices.Sorted(maps.Keys(l.blamed)) {
 		b := l.blamed[source]
@@ -244,8 +251,8 @@ func (l *ledger) allBlamed(now time.Time) (all []change) {
 	return all
 }
 
-// expire forgets the items that were blamed for a crash, once their delay has been over for
-// blameFor.
+// expire forgets each work item that is suspected of causing a crash, once the duration blameFor
+// has passed since the item's retry delay ended.
 func (l *ledger) expire(now time.Time) {
 	maps.DeleteFunc(l.blamed, func(_ string, b *blame) bool { return now.Sub(b.Until) >= blameFor })
 }

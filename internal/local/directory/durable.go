@@ -42,10 +42,14 @@ type durableRefs struct {
 // proxies records which nodes can forward messages to the registered entities and singletons. It
 // does so per family, which is one singleton or one entity type; see [Durable.Family].
 type proxies struct {
-	families   map[string]*set[string] // registered paths in this zone, by singleton or entity type
-	uses       map[string]int          // number of entries in which each path is registered
-	singletons map[string]actor.PID    // singleton refs that the program has registered, by path
-	nodes      map[string][]Node       // sorted nodes with a proxy, by singleton or entity type
+	// families holds the paths of this zone's entities and singletons that are registered under a
+	// service or topic, grouped by entity type or singleton.
+	families map[string]*set[string]
+	// uses maps the path of an entity or singleton to the number of services and topics under which
+	// it is registered.
+	uses       map[string]int
+	singletons map[string]actor.PID // singleton refs that the program has registered, by path
+	nodes      map[string][]Node    // sorted nodes with a proxy, by singleton or entity type
 }
 
 // Family identifies the proxy that is needed to reach r. For a singleton it returns the path, and

@@ -26,14 +26,18 @@ type Queue[T Message] struct {
 	moved            atomic.Uint64
 	waitsForCapacity atomic.Bool
 
-	mu        sync.Mutex
-	target    *Target[T] // receiver of forwarded messages; nil while not forwarding
-	closed    bool
-	reason    actor.DropReason // reason with which a closed queue drops messages
-	entries   []entry[T]
-	inherited int    // number of entries added by Inherit, exempt from Config.Max
-	asks      int    // number of queued asks, excluding inherited entries
-	arrivals  uint64 // sequence number of the most recently appended entry
+	mu      sync.Mutex
+	target  *Target[T] // receiver of forwarded messages; nil while not forwarding
+	closed  bool
+	reason  actor.DropReason // reason with which a closed queue drops messages
+	entries []entry[T]
+	// inherited is the number of queued messages that [Queue.Inherit] has taken over from an older
+	// backlog. They don't count towards the length limit, Config.Max.
+	inherited int
+	// asks is the number of queued asks, excluding those that [Queue.Inherit] has taken over from
+	// an older backlog.
+	asks     int
+	arrivals uint64 // sequence number of the most recently appended entry
 	// tellBytes and askBytes track the memory of the queued tells and asks. They are separate so
 	// that tells can't crowd out asks.
 	tellBytes, askBytes overload.Queue
@@ -47,8 +51,10 @@ type Queue[T Message] struct {
 }
 
 type entry[T Message] struct {
-	m         T
-	number    uint64 // arrival sequence number; 0 if added by Prepend or Inherit
+	m T
+	// number is the message's position in the order of arrival. It is 0 if Prepend or Inherit
+	// inserted the message ahead of the others.
+	number    uint64
 	bytes     int64
 	ask       bool
 	inherited bool
@@ -67,7 +73,8 @@ func New[T Message](cfg Config[T]) *Queue[T] {
 // Len returns the number of queued messages, including one that is being passed to the target.
 func (q *Queue[T]) Len() int { return int(q.length.Load()) }
 
-// OwnLen returns the number of queued messages, excluding those added with [Queue.Inherit].
+// OwnLen returns the number of queued messages, excluding those that [Queue.Inherit] has taken over
+// from an older backlog.
 func (q *Queue[T]) OwnLen() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -93,8 +100,9 @@ func (q *Queue[T]) Send(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	return q.Pass(m, mayBlock)
 }
 
-// Pass appends m like [Queue.Push] and then flushes, unless the queue is holding or is waiting for
-// a full connection.
+// Pass appends m like [Queue.Push], and then forwards the queued messages to the target. It
+// forwards nothing while the queue has no target, as after [Queue.Hold], or is waiting for free
+// capacity on a connection.
 func (q *Queue[T]) Pass(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	retry, err = q.Push(m, mayBlock)
 	if err == nil {

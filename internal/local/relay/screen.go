@@ -8,12 +8,13 @@ import (
 	"github.com/troupe-go/troupe/internal/local/crashloop"
 )
 
-// Screen applies crash-loop protection to b, and returns the leading part of b that the inlet may
-// accept now. tookOver specifies whether the entity may have moved here from a crashed host.
+// Screen keeps a record in b from crashing one host after another. It returns the leading records
+// of b that may be passed to the entity now. tookOver specifies whether the entity may have moved
+// here from a crashed host.
 //
 // If ok is false, the caller must not process the batch. Either Screen has refused it with a
-// temporary error, or Screen will resend it to the entity once the other members know of the
-// attempt.
+// temporary error, or Screen will resend it to the entity once other members know that this node is
+// about to process it.
 func (in *Inlet) Screen(guard *crashloop.Guard, b Batch, from actor.PID, tookOver bool) (_ Batch, ok bool) {
 	if b.endAttempt != nil || len(b.Items) == 0 {
 		return b, true

@@ -24,13 +24,14 @@ type Report struct {
 	Guessed []reflect.Type
 }
 
-// KeepUnknown returns the payload next with the unknown fields of the payload stored added. name is the
-// wire name of both payloads.
+// KeepUnknown copies the unknown fields of the payload stored into the payload next, and returns
+// the result. name is the wire name of both payloads.
 //
 // An unknown field stays with the struct that contained it, and is dropped if that struct is
 // removed or replaced. If KeepUnknown can't tell what happened to the struct, it fails with
-// [ErrAmbiguous]. Fields that originate in a payload without the mark of [Index.Mark] never cause a
-// failure. They are dropped instead, as they are if the result would exceed sizeMax bytes.
+// [ErrAmbiguous]. Fields that were first stored before Troupe 0.5, as shown by a payload that
+// [Index.Mark] hasn't flagged, never cause a failure. They are dropped instead, and also if the
+// result would exceed sizeMax bytes.
 func (x *Index) KeepUnknown(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, report Report, err error) {
 	r := x.root(s.Registry, name)
 	if r == nil || r.kind == opaque {
@@ -104,18 +105,23 @@ type keeper struct {
 	allOld bool
 }
 
-// ruling is the effective [verdict] of a stored node, after the verdicts of its ancestors are taken
-// into account.
+// ruling records whether a value in the stored state counts as kept, replaced or unclear, taking
+// into account what happened to the values that enclose it. It decides whether the value's unknown
+// fields are written back.
 type ruling struct {
-	fate  verdict
-	cause *node // node that the verdict originates from: this one or an ancestor
+	fate verdict
+	// cause is the stored value whose fate, such as having been replaced, decides whether the
+	// unknown fields are kept. It is the value in question or one that encloses it.
+	cause *node
 	// guessed is the changed struct without a key whose heuristic match the verdict depends on, or
 	// nil.
 	guessed *node
 }
 
-// within returns the ruling for n, given the ruling r for n's parent. A node normally inherits a
-// worse verdict from its parent, unless the node has moved or its own key settles the matter.
+// within determines whether n, a value in the stored state, counts as kept, replaced or unclear,
+// given the result r for its parent. If the parent comes later in that list than n, n normally
+// inherits the parent's result. It doesn't if n has moved, or if n's own key shows what happened to
+// it.
 func (r ruling) within(n *node) ruling {
 	inherits := n.parent != nil && !n.moved && (n.partner == nil) == (n.parent.partner == nil) && !n.isSettled()
 	if !inherits || n.fate > r.fate {

@@ -8,21 +8,26 @@ import (
 // matcher finds, for each struct of the stored state, its counterpart in the next state and its
 // [verdict].
 type matcher struct {
-	olds, nexts []*node // all structs of the stored state, and of the next state
-	edited      []*node // stored structs without a key that were matched despite changes
-	undecided   []place
+	// olds lists all structs in the entity's stored state, and nexts all structs in the state that
+	// is about to replace it.
+	olds, nexts []*node
+	// edited lists the structs of the stored state that declare no key field, and were matched with
+	// a struct of the new state although their content differs.
+	edited    []*node
+	undecided []place
 }
 
-// place pairs a stored struct with the struct at the same location in the next state, when the two
-// aren't clearly the same object. Its verdict applies unless either is matched elsewhere.
+// place pairs a stored struct with the struct at the same location in the new state, when the two
+// aren't clearly the same object. verdict is the provisional conclusion, such as that the stored
+// struct was replaced. It applies unless either struct is later matched at another location.
 type place struct {
 	old, next *node
 	verdict   verdict
 }
 
-// match pairs the nodes of the stored tree old with those of the tree next, and sets their
-// verdicts. The steps run from the strongest evidence to the weakest, because a node is paired only
-// once.
+// match pairs the structs, lists and maps of the stored state old with those of the new state next.
+// It records for each stored struct whether it was kept, was replaced, or has an unclear fate. The
+// steps run from the strongest evidence to the weakest, because a node is paired only once.
 func match(old, next *node) {
 	m := &matcher{olds: appendStructs(nil, old), nexts: appendStructs(nil, next)}
 	m.surveyKeys()
@@ -134,8 +139,9 @@ func (m *matcher) followMoves() {
 	}
 }
 
-// reachable returns the elements of structs that could match one of others as far as map keys are
-// concerned: the two have the same map keys, or one has none.
+// reachable returns the elements of structs whose position in maps doesn't rule out a match in
+// others. Two structs can match only if they are nested under the same map keys, or if one of them
+// is under no map key.
 func reachable(structs, others []*node) []*node {
 	keys := group(others, func(n *node) string { return n.mapKeys })
 	return filter(structs, func(n *node) bool { return !n.hasMapKeys() || len(keys[""])+len(keys[n.mapKeys]) > 0 })
@@ -178,17 +184,19 @@ func interchangeable(olds []*node) bool {
 	return !slices.ContainsFunc(olds, func(n *node) bool { return !bytes.Equal(n.stored, olds[0].stored) })
 }
 
-// inReplacement reports whether next must not inherit old's unknown fields, even if the two are
-// equal, because their container was replaced. That is so if old is inside a removed struct and
-// next inside a new struct of the same type. It is also so if old has no id, its map entry was
-// removed, and next is in a different entry.
+// inReplacement reports whether the container of the stored struct old was replaced by the
+// container of the new struct next. If so, next must not inherit old's unknown fields, even if the
+// two are equal. There are two cases:
+//
+//   - old is inside a removed struct, and next is inside an added struct of that same type.
+//   - old has no id, the map entry that contained it was removed, and next is in a different entry.
 func inReplacement(old, next *node) bool {
 	replaces := func(gone, added *node) bool { return gone.kind == structure && gone.shape == added.shape }
 	return hasUnpairedAncestors(old, next, replaces) || old.identity.role < ownID && inRemovedEntry(old, next)
 }
 
-// inRemovedEntry reports whether old is in a collection whose map key is removed, and next in a
-// collection under another key.
+// inRemovedEntry reports whether the stored node old is in a list or map that was the value of a
+// removed map entry, while the new node next is in a collection of that type under another map key.
 func inRemovedEntry(old, next *node) bool {
 	for gone := old.parent; gone != nil && gone.partner == nil; gone = gone.parent {
 		if gone.kind != structure && gone.isInMap() && next.isInOtherEntry(gone) {
@@ -198,8 +206,9 @@ func inRemovedEntry(old, next *node) bool {
 	return false
 }
 
-// isInOtherEntry reports whether n is nested in a map value of the same kind as entry, but not
-// under entry's map key.
+// isInOtherEntry reports whether n belongs to a different map entry than the map value entry. That
+// is so if n is nested in a map value of entry's type, and none of the map values around n has
+// entry's key.
 func (n *node) isInOtherEntry(entry *node) (found bool) {
 	for around := n.parent; around != nil; around = around.parent {
 		if !around.isInMap() {
@@ -213,8 +222,9 @@ func (n *node) isInOtherEntry(entry *node) (found bool) {
 	return found
 }
 
-// hasUnpairedAncestors reports whether related returns true for some removed ancestor of old and
-// some new ancestor of next. On each side, it searches up to the first paired ancestor.
+// hasUnpairedAncestors reports whether related returns true for some removed ancestor of the stored
+// node old and some added ancestor of the new node next. On each side, the search stops at the
+// first ancestor that exists in both states.
 func hasUnpairedAncestors(old, next *node, related func(gone, added *node) bool) bool {
 	for gone := old.parent; gone != nil && gone.partner == nil; gone = gone.parent {
 		for added := next.parent; added != nil && added.partner == nil; added = added.parent {
@@ -226,8 +236,9 @@ func hasUnpairedAncestors(old, next *node, related func(gone, added *node) bool)
 	return false
 }
 
-// settleUndecided applies the deferred verdicts in m.undecided to the structs that haven't been
-// matched at another location.
+// settleUndecided decides the fate of each stored struct whose location holds a possibly different
+// object in the new state. If neither struct has been matched at another location, the provisional
+// conclusion in m.undecided applies.
 func (m *matcher) settleUndecided() {
 	for i := 0; i < len(m.undecided); i++ { // pair may append to m.undecided
 		p := m.undecided[i]
@@ -241,9 +252,9 @@ func (m *matcher) settleUndecided() {
 	}
 }
 
-// doubtEdits marks an apparently edited struct as unclear if a move could explain the change
-// equally well: another changed struct had its new content before, or has its old content
-// afterwards.
+// doubtEdits finds stored structs that seem to have been edited in place, but may instead have
+// moved, and marks their fate as unclear. A move is plausible if another changed struct had this
+// struct's new content before the change, or has its old content afterwards.
 func (m *matcher) doubtEdits() {
 	olds, nexts := groupInScopes(changedStructs(m.olds), byContent), groupInScopes(changedStructs(m.nexts), byContent)
 	for _, old := range m.edited {
@@ -305,7 +316,9 @@ func (m *matcher) doubtRemovals() {
 	}
 }
 
-// byName groups structs by their declared key, or else by their identity and first field.
+// byName returns a map key under which structs that are probably the same object are grouped. It
+// uses n's declared key if there is one, and otherwise the first field and the fields most likely
+// to identify n, such as an id.
 func byName(n *node) trait {
 	if n.hasKey() {
 		return byIdentity(n)
@@ -328,13 +341,16 @@ func (m *matcher) noteReplacements() {
 	}
 }
 
-// distinct deduplicates the new structs in added. It keeps one of each group that has the same
-// identity, field path, map keys and number of new ancestors.
+// distinct deduplicates added, the structs of the new state that have no counterpart in the stored
+// state. Structs count as duplicates if they have the same identifying fields, field path and
+// enclosing map keys, and equally many newly added ancestors.
 func distinct(added []*node) (some []*node) {
 	type likeness struct {
 		trait
 		path, mapKeys string
-		depth         int // number of enclosing nodes that are new too
+		// depth is the number of enclosing structs, lists and maps that, like this struct, have no
+		// counterpart in the stored state.
+		depth int
 	}
 	seen := map[likeness]bool{}
 	for _, n := range added {
@@ -353,13 +369,16 @@ func distinct(added []*node) (some []*node) {
 // field.
 type fieldValue struct {
 	shape
-	within *node // next-state parent to which the group is limited; nil for the whole state
+	// within is the list, map or struct of the new state whose children are compared by this field
+	// value. If it is nil, the structs of the whole state are compared.
+	within *node
 	index  int
 	value  string
 }
 
-// fieldValues returns grouping keys for the non-zero fields of the struct n. Each field has one key
-// for the whole state and, if parent isn't nil, one for the children of parent.
+// fieldValues returns map keys for finding the structs that share a non-zero field value with the
+// struct n. For each such field it returns one key for searching the whole state and, if parent
+// isn't nil, another for searching only the children of parent.
 func (n *node) fieldValues(parent *node) (all []fieldValue) {
 	for i, value := range n.values {
 		if value == nil {

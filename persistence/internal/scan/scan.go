@@ -153,7 +153,8 @@ func (s *Scan) Distorted(received int, last Offset) bool {
 type supersededKey struct{}
 
 // Superseded returns the context for a call of DeleteTo that deletes earlier versions of a durable
-// state. The newest version replaces them, so they don't appear in Result.Deleted.
+// state. The newest version replaces them, so they aren't reported to readers as missed events
+// (Result.Deleted).
 func Superseded(ctx context.Context) context.Context {
 	return context.WithValue(ctx, supersededKey{}, true)
 }

@@ -5,7 +5,9 @@ import "sync/atomic"
 // Account tracks how many of the messages sent on one connection the peer has read. Its counts
 // start at the first message ever added to the send queue, so they include earlier connections.
 type Account struct {
-	sent     atomic.Uint64 // count of messages sent; updated when the queue is detached
+	// sent is the number of messages sent. It is updated when the connection is detached from its
+	// send queue, not for each message.
+	sent     atomic.Uint64
 	received atomic.Uint64 // count of messages that the peer has confirmed as read
 	final    atomic.Bool   // set if the peer has announced that it will read no more
 	opened   atomic.Bool

@@ -175,7 +175,8 @@ func (c *Coordinator) header() Header {
 // Active reports whether every host has answered, so that shards can be granted.
 func (c *Coordinator) Active() bool { return c.active }
 
-// LastCount returns the Count part of the epoch of the latest grant.
+// LastCount returns the serial number of the latest shard grant, which is the field Count of that
+// grant's epoch.
 func (c *Coordinator) LastCount() uint64 { return c.Count }
 
 // ended reports whether this coordinator must stop acting, because it has been replaced or its node

@@ -83,7 +83,9 @@ type Region struct {
 	revoked      map[uint32]actor.Epoch
 	lingerGroups map[Grant]Urgency
 	warmUp       warmUp
-	entities     uint32 // number of running entities, or 0 if below manyEntities
+	// entities is the number of running entities if there are so many (manyEntities) that only a
+	// few shards should move at a time. Otherwise it is 0.
+	entities uint32
 	// leavesAtFullSpeed is set if the node's shutdown has too little time to hand off the shards in
 	// small batches.
 	leavesAtFullSpeed bool
@@ -96,8 +98,10 @@ type Region struct {
 	mismatch             bool // the region was refused because its number of shards differs
 	draining             bool // the region hands off its shards, but its node stays a member
 	leaving, left, ended bool
-	saidProxy            bool // value of Proxy in the last registration
-	released             bool // the coordinator has confirmed that this region owns no shards
+	// saidProxy is set if the region's last registration told the coordinator that it is a proxy,
+	// which hosts no shards.
+	saidProxy bool
+	released  bool // the coordinator has confirmed that this region owns no shards
 	// withdrawn is set if the leaving region stops its shards without a hand-off, because no other
 	// host can accept them.
 	withdrawn bool

@@ -10,11 +10,13 @@ import (
 
 // shard is the coordinator's record of one shard.
 type shard struct {
-	owner    *peer // region to which the shard is granted, or nil
-	index    int   // position of this shard in its owner's list of shards
-	epoch    actor.Epoch
-	started  bool     // the owner has confirmed the grant
-	stopping bool     // the shard is stopping for a hand-off of the previous coordinator
+	owner   *peer // region to which the shard is granted, or nil
+	index   int   // position of this shard in its owner's list of shards
+	epoch   actor.Epoch
+	started bool // the owner has confirmed the grant
+	// stopping is set if the shard's host is stopping it for a hand-off that the previous
+	// coordinator began.
+	stopping bool
 	handOff  *handOff // hand-off that is moving the shard, or nil
 	asking   []*peer  // regions that wait for the shard's home
 	// warm and former identify a previous home that has entity states for the next host to fetch.

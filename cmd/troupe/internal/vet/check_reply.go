@@ -59,9 +59,10 @@ func (s keptSearch) value(use ast.Node, e ast.Expr, steps []string, blamed ast.E
 	}
 }
 
-// aliasInActor follows e back through local variables to the method's receiver, and returns the
-// location in the receiver that corresponds to the access path steps within e. The location's root
-// is nil if e wasn't copied from the receiver.
+// aliasInActor finds the field of the actor from which a value was copied. The value is the part of
+// the expression e that steps selects, such as a nested field. aliasInActor follows e back through
+// local variables to the method's receiver. The result's root is nil if e wasn't copied from the
+// receiver.
 func (s keptSearch) aliasInActor(e ast.Expr, steps []string) place {
 	l := s.placeOf(e).then(steps...)
 	for range maxAliases {

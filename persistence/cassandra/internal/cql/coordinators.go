@@ -29,7 +29,8 @@ type coordinators struct {
 	avoided sync.Map // set of the host ids of failed servers, which are tried last
 	count   atomic.Int32
 
-	mu      sync.Mutex // ensures that no probe starts after close
+	// mu ensures that no health check of a failed server starts after close has been called.
+	mu      sync.Mutex
 	ctx     context.Context
 	stop    context.CancelFunc
 	probing sync.WaitGroup

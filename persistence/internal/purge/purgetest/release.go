@@ -21,8 +21,9 @@ type Store interface {
 
 var older, owner, newer = actor.Epoch{Cluster: 7, Count: 1}, actor.Epoch{Cluster: 7, Count: 2}, actor.Epoch{Cluster: 7, Count: 3}
 
-// Releases checks that s, which must be empty, removes the heads of released claims and no others.
-// reopen must close the store, which completes the removals, and open the same data again.
+// Releases checks that s removes the head of an entity that has claimed its id and then released
+// the claim without storing anything, and that s keeps all heads that are still needed. s must be
+// empty. reopen must close the store, which completes the removals, and open the same data again.
 func Releases(t *testing.T, s Store, reopen func() Store) {
 	ctx := t.Context()
 	claim := func(id string, epoch actor.Epoch) *provisional.Claim {
