@@ -151,7 +151,7 @@ func TestNodesCompareWhatTheyDeclare(t *testing.T) {
 		{
 			"a downing role that nobody has",
 			[]part{{"x", "", []Declaration{{Kind: kindDowning, Name: "keep-majority", Role: "ghost"}}}},
-			[]string{`downing strategy "keep-majority" is for members with the role "ghost", which no member has: nobody has a say`},
+			[]string{`downing strategy "keep-majority" is for members with the role "ghost", which no member has: no member counts in a downing decision`},
 			[]bool{false},
 		},
 		{

@@ -131,7 +131,7 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	if err := t.reminders.Start(t.cluster, t.entities.Ref); err != nil {
 		return err
 	}
-	_, err = actor.SpawnTyped(t.sys.Internal(), kind, func() actor.Receiver[any] { return &indexWatcher{Type: t} })
+	_, err = actor.SpawnTyped(t.sys.Internal(), kind, func() actor.Receiver[any] { return &monitor{Type: t} })
 	return err
 }
 

@@ -102,8 +102,8 @@ type Config[M any] struct {
 	// LingerTimeout is how long a busy entity may keep running on its former host after a rebalance
 	// or [Sharding.Move] has moved its shard. After that time its work is cancelled, but not before
 	// its most recently started work has run for HandOffTimeout. Default 0: no limit, so the entity
-	// stays until it is idle. A lower value relieves a busy host sooner, but interrupts more work;
-	// a value below HandOffTimeout counts as HandOffTimeout.
+	// stays until it is idle, or has received no message for WorkMax. A lower value relieves a busy
+	// host sooner, but interrupts more work; a value below HandOffTimeout counts as HandOffTimeout.
 	LingerTimeout time.Duration
 	// WholeShards makes a shard move only when all its entities have stopped, so that they are
 	// never split between two nodes. Use it if the entities of a shard share state, or if a store

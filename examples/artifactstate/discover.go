@@ -29,7 +29,7 @@ func (d *discovery) define(flags *flag.FlagSet) {
 	flags.Func("discover",
 		"instead of -seeds, where to find the other nodes: pods:NAMESPACE/LABELS asks the Kubernetes API, dns:NAME the name servers;\n"+
 			"given several times, the next one is asked when the one before finds nothing", d.add)
-	flags.StringVar(&d.pod, "pod", "", "name of this pod: Kubernetes then removes pods with few entities first")
+	flags.StringVar(&d.pod, "pod", "", "name of this pod: Kubernetes then prefers to remove the pods with the fewest shards")
 	flags.IntVar(&d.required, "required", 2,
 		"with -discover: how many nodes must have found each other before they form a cluster; more than half of all")
 }

@@ -16,7 +16,7 @@ import (
 // receivers are the library's virtual refs that pass no message of a user on, and so have no row in refKinds.
 var receivers = []string{
 	"actor.Selection", "ref.handler", // the exported forms of refs that have a row
-	"relay.Step", "pubsub.streamInput", "crossing.departures", "crossing.endings", "reading.server", "reading.Skips",
+	"relay.Step", "pubsub.streamInput", "crossing.departures", "crossing.drainResponder", "reading.server", "reading.Skips",
 	"management.askCycleLog", "management.deadLetterLog", "management.slowTurnLog",
 	"doctor.blocked", "doctor.journalFailures", "doctor.stuckShards", "simtest.decisions", "simtest.proofs",
 }

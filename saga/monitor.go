@@ -11,9 +11,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
-// indexWatcher is an actor that runs on each node for each saga type. It periodically counts the
+// monitor is an actor that runs on each node for each saga type. It periodically counts the
 // parked sagas in the index, and answers other nodes' queries for the sagas in this node's memory.
-type indexWatcher struct {
+//
+// It is unrelated to the monitors of failure detection. Metrics show the names of actor types, so
+// the name must not change.
+type monitor struct {
 	*Type
 	checked string // last saga id whose index entry was checked for staleness
 }
@@ -40,12 +43,12 @@ const (
 )
 
 // PreStart schedules the first count of the parked sagas to run immediately.
-func (m *indexWatcher) PreStart(ctx *actor.Context) error {
+func (m *monitor) PreStart(ctx *actor.Context) error {
 	ctx.AfterKey(tick{}, 0, tick{})
 	return nil
 }
 
-func (m *indexWatcher) Receive(ctx *actor.Context, msg any) {
+func (m *monitor) Receive(ctx *actor.Context, msg any) {
 	switch q := msg.(type) {
 	case findLocal:
 		ctx.Reply(foundLocal{m.local.find(q)})
@@ -66,7 +69,7 @@ func (m *indexWatcher) Receive(ctx *actor.Context, msg any) {
 
 // countParked counts the parked sagas in the index. It also compares up to maxChecks entries with
 // the journal, and removes the outdated ones.
-func (m *indexWatcher) countParked(ctx context.Context) (n int, err error) {
+func (m *monitor) countParked(ctx context.Context) (n int, err error) {
 	ctx, end := m.limited(ctx, storeTimeout)
 	defer end()
 	entries, err := m.index.after(ctx, Parked, "", maxCount)
