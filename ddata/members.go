@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 )
 
-// maxZoneGateways is how many nodes of each zone exchange data with other zones.
-const maxZoneGateways = 5
+// maxZoneBridges is how many nodes of each zone exchange data with other zones.
+const maxZoneBridges = 5
 
 // topology determines from a membership view which nodes replicate the data.
 type topology struct {
@@ -67,24 +67,24 @@ func (t topology) members() (all core.Members) {
 			}
 		}
 		if !z.Unreachable {
-			zone.Gateways = t.zoneGateways(there)
+			zone.Bridges = t.zoneBridges(there)
 		}
 		all.Zones = append(all.Zones, zone)
 	}
 	all.ZonesUnknown = !t.cfg.OwnZone && t.view.Zones() == nil && t.expectsZones
 	if len(all.Zones) > 0 {
-		all.Gateways = t.zoneGateways(t.view)
+		all.Bridges = t.zoneBridges(t.view)
 	}
 	return all
 }
 
-// zoneGateways returns the nodes of zone that exchange data with other zones: the oldest reachable
-// nodes that replicate the data, up to maxZoneGateways.
-func (t topology) zoneGateways(zone membership.View) (nodes []membership.Node) {
+// zoneBridges returns the nodes of zone that exchange data with other zones: the oldest reachable
+// nodes that replicate the data, up to maxZoneBridges.
+func (t topology) zoneBridges(zone membership.View) (nodes []membership.Node) {
 	unreachable := zone.Unreachable()
 	for _, m := range zone.ByAge(t.cfg.Role) {
 		same := func(o membership.Member) bool { return o.Node == m.Node }
-		if len(nodes) < maxZoneGateways && m.Status < membership.Exiting && !t.isAbsent(m.Node) && !slices.ContainsFunc(unreachable, same) {
+		if len(nodes) < maxZoneBridges && m.Status < membership.Exiting && !t.isAbsent(m.Node) && !slices.ContainsFunc(unreachable, same) {
 			nodes = append(nodes, m.Node)
 		}
 	}
@@ -95,7 +95,7 @@ func (t topology) zoneGateways(zone membership.View) (nodes []membership.Node) {
 // for a running replicator. all is the result of t.members.
 //
 // All members of the local zone are probed. Members of other zones are probed in two cases. A zone
-// gateway (a node that exchanges data with other zones) probes the gateways of those zones. The
+// bridge (a node that exchanges data with other zones) probes the bridges of those zones. The
 // node with the lowest address in its zone probes one node with a lower address in each other zone,
 // because only the lowest of all replicas may start a pruning round.
 func (t topology) candidates(all core.Members) (found []core.Candidate) {
@@ -105,14 +105,14 @@ func (t topology) candidates(all core.Members) (found []core.Candidate) {
 		}
 	}
 	before := func(n membership.Node) bool { return n.Compare(t.self) < 0 && !t.isAbsent(n) }
-	isZoneGateway := slices.Contains(all.Gateways, t.self)
+	isZoneBridge := slices.Contains(all.Bridges, t.self)
 	for i, z := range t.zones() {
 		first := !z.Unreachable && !slices.ContainsFunc(all.Peers, before)
 		for _, m := range z.View().Members() {
 			if !m.HasRole(t.cfg.Role) {
 				continue
 			}
-			probe := isZoneGateway && slices.Contains(all.Zones[i].Gateways, m.Node)
+			probe := isZoneBridge && slices.Contains(all.Zones[i].Bridges, m.Node)
 			if first && before(m.Node) {
 				probe, first = true, false
 			}

@@ -28,9 +28,9 @@
 // # Zones
 //
 // Reads and writes count only the nodes of their own zone. A few nodes of each zone, its zone
-// gateways, exchange data with other zones; they are unrelated to the gateways for clients. The
-// oldest gateway collects its zone's changes for a tenth of a second, and sends them to the oldest
-// gateway of every other zone, which distributes them there. To repair lost changes, all gateways
+// bridges, exchange data with other zones; they are unrelated to the bridges for clients. The
+// oldest bridge collects its zone's changes for a tenth of a second, and sends them to the oldest
+// bridge of every other zone, which distributes them there. To repair lost changes, all bridges
 // compare checksums with other zones.
 //
 // A node is removed by its own zone, but a pruning round includes the members of all zones. Pruning
@@ -49,7 +49,7 @@
 // # Members without a replicator
 //
 // [Replicas] determines which members run a replicator for the data. The other members are called
-// absent. They don't count towards a [Level], aren't zone gateways, and take no part in pruning.
+// absent. They don't count towards a [Level], aren't zone bridges, and take no part in pruning.
 //
 // # Large values
 //

@@ -25,8 +25,8 @@ type Members struct {
 	Joining []membership.Node
 	// Zones are the other zones.
 	Zones []Zone
-	// Gateways are the nodes of this zone that exchange data with other zones, oldest first.
-	Gateways []membership.Node
+	// Bridges are the nodes of this zone that exchange data with other zones, oldest first.
+	Bridges []membership.Node
 	// ZonesUnknown is true if other zones are configured, but this node has no membership
 	// information about any of them yet.
 	ZonesUnknown bool

@@ -149,11 +149,11 @@ func (c *Core) pullFromZone(now time.Time, out *Output) {
 		*z = zoneCopy{}
 	case len(zones) > 0 && now.Sub(z.asked) >= c.cfg.ResendEvery:
 		if z.asked.IsZero() {
-			z.until = now.Add(zoneWait + startGrace) // the first gateways asked may run no replicator
+			z.until = now.Add(zoneWait + startGrace) // the first bridges asked may run no replicator
 		}
-		gateways := zones[c.cfg.Random.IntN(len(zones))].Gateways
+		bridges := zones[c.cfg.Random.IntN(len(zones))].Bridges
 		z.asked = now
-		out.send(gateways[c.cfg.Random.IntN(len(gateways))], Pull{z.after})
+		out.send(bridges[c.cfg.Random.IntN(len(bridges))], Pull{z.after})
 	}
 }
 

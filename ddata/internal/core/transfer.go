@@ -67,7 +67,7 @@ func (c *Core) successors() (nodes []membership.Node, others bool) {
 		return nodes, others
 	}
 	for _, z := range c.crossZone.zones {
-		nodes = append(nodes, without(z.Gateways, c.isLeaving)...)
+		nodes = append(nodes, without(z.Bridges, c.isLeaving)...)
 	}
 	return nodes, others
 }

@@ -12,23 +12,23 @@ import (
 type Zone struct {
 	// Nodes are the zone's members that have the data's role.
 	Nodes []membership.Node
-	// Gateways are the zone's nodes that exchange data with other zones, oldest first. The list is
+	// Bridges are the zone's nodes that exchange data with other zones, oldest first. The list is
 	// empty while the zone is unreachable.
-	Gateways []membership.Node
+	Bridges []membership.Node
 }
 
 // crossZone holds the state of the replication between this zone and other zones.
 type crossZone struct {
-	unknown  bool              // whether other zones are configured but none is known yet
-	gateways []membership.Node // local nodes that talk to other zones, oldest first
-	zones    []Zone
-	nodes    []membership.Node // members of all other zones, sorted
-	exports  treap.Map[Item]   // local zone's changes waiting to be sent to other zones
-	imports  []Item            // other zones' changes waiting to be sent to local peers
+	unknown bool              // whether other zones are configured but none is known yet
+	bridges []membership.Node // local nodes that talk to other zones, oldest first
+	zones   []Zone
+	nodes   []membership.Node // members of all other zones, sorted
+	exports treap.Map[Item]   // local zone's changes waiting to be sent to other zones
+	imports []Item            // other zones' changes waiting to be sent to local peers
 }
 
 func crossZoneOf(m Members) crossZone {
-	a := crossZone{unknown: m.ZonesUnknown, gateways: slices.Clone(m.Gateways), zones: slices.Clone(m.Zones)}
+	a := crossZone{unknown: m.ZonesUnknown, bridges: slices.Clone(m.Bridges), zones: slices.Clone(m.Zones)}
 	for _, z := range a.zones {
 		a.nodes = append(a.nodes, z.Nodes...)
 	}
@@ -40,7 +40,7 @@ func (a *crossZone) has(n membership.Node) bool { return contains(a.nodes, n) }
 
 func (a *crossZone) reachable() (zones []Zone) {
 	for _, z := range a.zones {
-		if len(z.Gateways) > 0 {
+		if len(z.Bridges) > 0 {
 			zones = append(zones, z)
 		}
 	}
@@ -56,7 +56,7 @@ func (c *Core) forward(from membership.Node, i Item) {
 	switch {
 	case a.has(from):
 		a.imports = append(a.imports, i)
-	case len(a.gateways) > 0 && a.gateways[0] == c.cfg.Self && len(a.reachable()) > 0:
+	case len(a.bridges) > 0 && a.bridges[0] == c.cfg.Self && len(a.reachable()) > 0:
 		a.exports = c.coalesce(a.exports, i)
 	}
 }
@@ -75,7 +75,7 @@ func (c *Core) forwardImports(out *Output) {
 }
 
 // export sends this zone's queued changes to one node of each reachable zone: the oldest of its
-// [Zone.Gateways].
+// [Zone.Bridges].
 func (c *Core) export(out *Output) {
 	if c.crossZone.exports.Len() == 0 {
 		return
@@ -84,7 +84,7 @@ func (c *Core) export(out *Output) {
 	c.crossZone.exports = treap.Map[Item]{}
 	for batch := range c.batches(items, out) {
 		for _, z := range c.crossZone.reachable() {
-			out.send(z.Gateways[0], Changes{Items: batch})
+			out.send(z.Bridges[0], Changes{Items: batch})
 		}
 	}
 }
@@ -99,11 +99,11 @@ const maxParts = 4
 // about once per [Config.GossipEvery].
 func (c *Core) compareZones(out *Output) {
 	zones := c.crossZone.reachable()
-	if len(zones) == 0 || !slices.Contains(c.crossZone.gateways, c.cfg.Self) || c.cfg.Random.IntN(len(c.crossZone.gateways)) > 0 {
+	if len(zones) == 0 || !slices.Contains(c.crossZone.bridges, c.cfg.Self) || c.cfg.Random.IntN(len(c.crossZone.bridges)) > 0 {
 		return
 	}
-	gateways := zones[c.cfg.Random.IntN(len(zones))].Gateways
-	to := gateways[c.cfg.Random.IntN(len(gateways))]
+	bridges := zones[c.cfg.Random.IntN(len(zones))].Bridges
+	to := bridges[c.cfg.Random.IntN(len(bridges))]
 	out.send(to, Sums{c.sums(to, c.parts())})
 }
 

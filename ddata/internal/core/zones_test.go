@@ -39,7 +39,7 @@ func (z *zones) cut(f flight) bool {
 func (z *zones) update(m *mesh) {
 	for _, n := range m.nodes {
 		own := z.of[n]
-		all := core.Members{Up: true, Gateways: z.in(m, own)}
+		all := core.Members{Up: true, Bridges: z.in(m, own)}
 		all.Peers = slices.DeleteFunc(z.in(m, own), func(o membership.Node) bool { return o == n })
 		for _, name := range z.names {
 			if name == own {
@@ -48,7 +48,7 @@ func (z *zones) update(m *mesh) {
 			zone, connected := core.Zone{}, !z.away[own] && !z.away[name]
 			if nodes := z.in(m, name); connected && len(nodes) > 0 {
 				z.known[[2]string{own, name}] = nodes
-				zone.Gateways = nodes
+				zone.Bridges = nodes
 			}
 			zone.Nodes = z.known[[2]string{own, name}]
 			if len(zone.Nodes) > 0 {
