@@ -29,10 +29,12 @@ type commandLine struct {
 	replaced map[string]bool // names of the built-in flags that the application redefines
 }
 
-// values returns the value of each built-in flag in args by name, without applying the flags. If
-// the application defines its own -config, that flag still counts as built-in when isSettings
-// reports that its file contains only valid settings. Ignoring such a file could start the node on
-// the wrong store.
+// values returns the values that args gives to Troupe's built-in flags, by flag name, without
+// applying them. It omits flags that the application has redefined.
+//
+// A redefined -config is an exception if isSettings reports that its file contains only valid
+// Troupe settings. The flag is then treated as built-in, because ignoring those settings could
+// start the node on the wrong store.
 func (c commandLine) values(args []string, isSettings func(file string) bool) (map[string]string, error) {
 	given, err := checkFlags(c.FlagSet, args)
 	if c.replaced["config"] && given["config"] != "" && isSettings(given["config"]) {

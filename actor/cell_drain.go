@@ -164,8 +164,9 @@ func (c *cell) acceptWork(k *continuation) {
 	}
 }
 
-// countWork adds the work whose callback is k to c.accepted, so that a Drain waits for it. If the
-// counter is saturated, the work is treated as background work.
+// countWork counts an asynchronous operation in c.accepted, so that a graceful stop (Drain) waits
+// for it. k is the operation's callback. If the counter is at its maximum, the operation is instead
+// marked as background work, for which a Drain doesn't wait.
 func (c *cell) countWork(k *continuation) {
 	k.background = c.accepted == math.MaxUint16 // a wider counter would enlarge every actor
 	if k.background {

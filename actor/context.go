@@ -156,9 +156,11 @@ func (c *Context) sendAny(pid PID, msg any, from *process) {
 }
 
 // sendToPicked asks the virtual ref v, such as a router, to pick a receiver, and sends msg directly
-// to that receiver. It returns false if the caller must send msg through v instead. That happens if
-// v picks nobody, or if v is one of Troupe's own refs and the connection or buffer for the receiver
-// is full, since v may then choose another receiver.
+// to that receiver. In these cases it returns false, and the caller must send msg through v:
+//
+//   - v picks no receiver.
+//   - The connection or buffer for the picked receiver is full, so v may want to choose another.
+//     This case applies only to Troupe's own virtual refs.
 func (c *Context) sendToPicked(v *virtualTarget, msg any, from *process) bool {
 	bare, carried := wire.Split(msg)
 	to, what, ok := v.picker.Pick(bare)

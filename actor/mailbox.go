@@ -92,8 +92,10 @@ func (m *mailbox) beginWith(env envelope) bool {
 	return true
 }
 
-// makeDue sets the due flag, unless that flag or a flag in the mask not is already set. If it
-// returns true, the caller must schedule a turn.
+// makeDue sets the mailbox's due flag, which records that the actor needs a turn. If it returns
+// true, the caller must schedule that turn. It does nothing and returns false if the flag is
+// already set. The parameter named not is a mask of further flags, any of which also prevents the
+// change.
 func (m *mailbox) makeDue(not uint64) bool {
 	for {
 		s := m.state.Load()

@@ -432,9 +432,11 @@ func (d *priorityQueue) close() []envelope {
 	return rest
 }
 
-// await returns a latch that opens when a message has left the mailbox. The latch is already open
-// if the mailbox is closed or has free capacity. ask is true if the sender's message is an
-// [Identify], for which runtime messages also count against the bound.
+// await returns a latch for a blocked sender, which opens when a message has left the mailbox. The
+// latch is already open if the mailbox is closed or has free capacity.
+//
+// Normally only user messages count against the capacity. If ask is true, which means that the
+// sender wants to add an [Identify], the runtime's own queued messages count too.
 func (d *priorityQueue) await(ask bool) *Latch {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -117,9 +117,10 @@ func (m *workerMonitor) pending() bool {
 	return false
 }
 
-// allIdle reports whether all workers are asleep, and none has begun a turn between the last two
-// checks. The monitor then sleeps at once. Otherwise each timer in an idle system would cause
-// monitorIdle further wake-ups of the process.
+// allIdle reports whether all workers are asleep, and none has begun a turn between the monitor's
+// last two checks. If so, the monitor goes to sleep at once. Without this shortcut, it would run
+// monitorIdle more checks after every timer that fires in an idle system, and each check wakes the
+// process.
 func (m *workerMonitor) allIdle() bool {
 	return !slices.ContainsFunc(m.p.queues, func(q *queue) bool { return !q.still || q.busy.Load() })
 }

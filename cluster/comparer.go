@@ -47,9 +47,10 @@ func (d comparer) declare(ctx *actor.Context, decl Declaration) {
 	}
 }
 
-// compare sends this node's declarations to the members that it monitors and to one further member,
-// unless they are up to date. It then logs new and resolved differences, and updates the node's
-// readiness.
+// compare runs one round of the check that nodes are configured alike. It sends this node's
+// declared settings to the members that it monitors and to one further member, skipping those that
+// already have them. It then logs new and resolved differences between the nodes, and updates this
+// node's readiness.
 func (d comparer) compare(ctx *actor.Context, v membership.View) {
 	if v.SelfMember().Status == membership.Removed {
 		return

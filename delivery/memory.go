@@ -34,10 +34,12 @@ func (c *controller) sendItem(item core.Item, size int64) (id uint64, ok bool) {
 	return id, ok
 }
 
-// limitDemand updates the memory accounting; open is the number of messages that are still
-// unconfirmed. It releases the average size for each confirmed message. If the producer is using at
-// least half of its memory allowance, it limits the unconfirmed messages to the number that fit.
-// The caller must hold mu.
+// limitDemand keeps the producer's unconfirmed messages within its memory allowance. open is the
+// current number of those messages. The caller must hold mu.
+//
+// It first subtracts the newly confirmed messages from the producer's byte count, assuming that
+// each had the average size. If the rest use at least half of the allowance, it limits the
+// unconfirmed messages to as many as fit in the allowance. Otherwise it lifts that limit.
 func (c *controller) limitDemand(open int) {
 	u := &c.bytes
 	if u.messages == 0 {

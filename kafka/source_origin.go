@@ -192,8 +192,9 @@ func earliest(entries []topicOrigin, now topicState) topicOrigin {
 }
 
 // partitionsAtMost returns an upper bound for the number of partitions that a topic had when the
-// consumer group first read it. That is the current count, partitions, unless Troupe 0.4 has
-// recorded a lower count in the metadata of commits.
+// consumer group first read it. A topic never loses partitions, so its current count, partitions,
+// is one bound. If Troupe 0.4 wrote any of the group's commits, their metadata may contain an
+// earlier count. The result is the lowest of these counts.
 func partitionsAtMost(commits map[int32]kadm.OffsetResponse, partitions int32) int32 {
 	for _, c := range commits {
 		text, marked := strings.CutPrefix(c.Metadata, startMark)

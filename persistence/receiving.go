@@ -118,9 +118,14 @@ func isBadData(err error) bool {
 	return unencodable || errors.Is(err, errclass.ErrBadData) || errors.Is(err, codec.ErrTooLarge) || errors.Is(err, codec.ErrTooDeep)
 }
 
-// failMessage handles a durable message whose effect can't be stored. If no retry can succeed and
-// the sender used [Message.IfRefused], the message is refused. Otherwise it is left for redelivery,
-// because refusing it would produce a dead letter without the message's content.
+// failMessage handles a durable message whose effect can't be stored. Normally the delivery attempt
+// fails, and the message is delivered again later. The message is instead refused for good if all
+// of these conditions hold:
+//
+//   - The effect's data caused the error, so no retry can succeed.
+//   - The sender used [Message.IfRefused]. Without that, a refusal would leave only a dead letter
+//     that lacks the message's content.
+//   - The effect that failed was not itself just a refusal.
 func (e *entity) failMessage(ctx *actor.Context, c *command, err *Error) {
 	// A refusal can be too large as well, because a durable state is stored again with it.
 	isOnlyRefusal := c.refuses && !c.stores() && len(c.plan.reminders) == 0

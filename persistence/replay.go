@@ -144,10 +144,13 @@ func (r *recovery) loadSnapshot() error {
 	return nil
 }
 
-// beginBefore starts the recovery from an older snapshot than the one at seq, or from the first
-// event. It is needed if the release that wrote that snapshot ignored fields that the running
-// release knows, in data from before Troupe 0.5. Replaying the events restores the effect of those
-// fields. Events may have been deleted, so beginBefore goes back only as far as the journal allows.
+// beginBefore starts the recovery from a snapshot older than the one at seq, or from the first
+// event.
+//
+// It is needed for data from before Troupe 0.5, in this situation: the program that wrote the
+// snapshot ignored some event fields that it didn't know, and the running program does know them.
+// The snapshot lacks the effect of those fields, and replaying the events restores it. If early
+// events have been deleted, beginBefore goes back only as far as the remaining events allow.
 func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 	cfg := &r.store.cfg
 	earliest, err := r.earliestStart(seq)

@@ -86,9 +86,12 @@ func (n *node) publishOverload(a *memoryGate, needed int64) {
 // memory. passesShortage then decides about each decoded message.
 func mayPassShortage(t *codec.Type) bool { return t.HighPriority() || shedding.IsPrivate(t.GoType()) }
 
-// passesShortage reports whether the decoded msg is accepted while this node is low on memory. That
-// applies to high-priority types, to work that frees memory, and to the messages of Troupe's own
-// protocols unless they are requests that start new work.
+// passesShortage reports whether the decoded msg is accepted even while this node is low on memory.
+// These messages are accepted:
+//
+//   - messages of high-priority types;
+//   - messages whose handling frees memory;
+//   - messages of Troupe's own protocols, except requests that start new work.
 func passesShortage(t *codec.Type, msg any, isAsk bool) bool {
 	return t.HighPriority() || shedding.IsPaced(msg) || !isAsk && shedding.IsOwn(msg, false)
 }

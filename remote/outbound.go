@@ -271,9 +271,10 @@ func (o *outbound) pingLast(uid, pong uint64) {
 	o.conn.Flush()
 }
 
-// settle counts the unconfirmed messages of a closed connection, and publishes ConnectionLost. If
-// the peer has sent its final message count, they are all lost. Otherwise, those that were passed
-// to the transport are in doubt.
+// settle counts the messages whose receipt the peer hadn't confirmed when the connection closed,
+// and publishes ConnectionLost. If the peer has reported the final number of messages that it
+// received, all unconfirmed messages count as lost. Without that report, a message that was passed
+// to the transport may have arrived, so it counts as in doubt.
 func (o *outbound) settle() {
 	missing, certain := o.stream.Missing()
 	if o.settled || missing == 0 && !o.broken {

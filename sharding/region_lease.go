@@ -120,10 +120,12 @@ func (r *region) readLeasesNow(ctx *actor.Context) {
 	r.maintainLeases(ctx)
 }
 
-// checkLease detects an expired lease before the region handles a message, if LeaseFailover is set.
-// After a process pause, the announcement of a shard's new home may arrive before the lease's timer
-// fires. The region would then stop the shard gracefully and forward its messages, instead of
-// stopping it at once.
+// checkLease runs before the region handles a message, and stops the shards at once if this node's
+// lease has expired. It does nothing unless LeaseFailover is set.
+//
+// The lease's timer isn't enough. After a process pause, the announcement of a shard's new home may
+// arrive before the timer fires. Without this check, the region would then stop the shard
+// gracefully and forward its messages, although it no longer holds the lease.
 func (r *region) checkLease(ctx *actor.Context) {
 	if !r.config.LeaseFailover {
 		return

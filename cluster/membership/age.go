@@ -22,9 +22,12 @@ func (c *Core) age() time.Duration {
 }
 
 // isYounger reports whether this cluster was formed after another cluster, given the other's
-// creation stamp and age. If the ages are close or unknown, the stamps decide. The cluster with the
-// later stamp uses a wider tolerance for "close", so that when both clusters run this comparison,
-// at least one concludes that it is the younger.
+// creation timestamp and age. It compares the ages, which don't depend on synchronised clocks. If
+// the ages are nearly equal, or one is unknown, it compares the timestamps.
+//
+// Both clusters run this comparison with slightly different measurements, and they must not both
+// conclude that they are the older. The cluster with the later timestamp therefore uses twice the
+// tolerance for "nearly equal".
 func (c *Core) isYounger(created int64, age time.Duration) bool {
 	laterStamp := c.state.Created > created
 	switch own := c.age(); {

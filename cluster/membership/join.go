@@ -59,9 +59,12 @@ func (c *Core) deferred(m Join) {
 	}
 }
 
-// mayAdmit reports whether this node may admit others, which it may unless it is Down or Exiting.
-// An Exiting member no longer reserves up-numbers. If no active member remained, each node that it
-// admitted could believe itself to be the only one, and assign itself the same up-number.
+// mayAdmit reports whether this node may let other nodes join, which it may unless it is Down or
+// Exiting.
+//
+// An Exiting member no longer reserves up-numbers for joining nodes. Suppose that it admitted two
+// nodes when no active member was left. Each could believe that it is the only member, and both
+// would assign themselves the same up-number.
 func (c *Core) mayAdmit() bool {
 	self := c.View().SelfMember().Status
 	return self != Down && self != Exiting
@@ -98,9 +101,12 @@ func (c *Core) markTerminated(old Member) {
 	}
 }
 
-// mayReplace reports whether this node may mark an old incarnation as terminated when a new one
-// asks to join. Only active members may, unless there are none. Convergence doesn't wait for other
-// members, so they may not know yet that the old incarnation has left gracefully.
+// mayReplace reports whether this node may mark a member as terminated when a new process at that
+// member's address asks to join. It may if it is an active member, or if the cluster has no active
+// members.
+//
+// A node that isn't active may have an outdated view, because convergence doesn't wait for it. It
+// may therefore not know that the old member has already left gracefully.
 func (c *Core) mayReplace() bool {
 	return c.View().SelfMember().isActive() || !slices.ContainsFunc(c.state.members, Member.isActive)
 }

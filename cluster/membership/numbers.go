@@ -40,12 +40,15 @@ const (
 )
 
 // firstInLine returns the smallest up-number that is reserved for a joining member but can't be
-// assigned yet, or math.MaxUint64 if there is none. Members with larger numbers must wait.
-// Otherwise the delayed member would become Up after them and yet count as older, and would take
-// over their singletons with epochs that the stores refuse.
+// assigned yet, or math.MaxUint64 if there is none.
 //
-// The wait is short. A silent member soon becomes unreachable, and then nobody becomes Up anyway
-// until it answers or is downed. Core.endSilent handles a member that answers only heartbeats.
+// Members with larger numbers must wait to become Up. Suppose that member 6 became Up before member
+// 5, and started singletons. Member 5 would later count as older and take them over, but the stores
+// would refuse its lower epochs.
+//
+// A silent joining member adds little delay. It soon becomes unreachable, which keeps all members
+// from becoming Up anyway until it answers or is downed. Core.endSilent handles a member that
+// answers only heartbeats.
 func (v View) firstInLine() uint64 {
 	first := uint64(math.MaxUint64)
 	for _, m := range v.members {
@@ -139,9 +142,10 @@ func (v View) competingNodes(m Member) (out []Member, taken bool) {
 	return out, taken
 }
 
-// promisedByLiveMember examines others, a list of nodes for which the same up-number was reserved.
-// It reports whether the reservation for any of them except o was made by a member that is still
-// active. If so, no leader can have assigned that number to o.
+// promisedByLiveMember helps to resolve a conflict in which the same up-number was reserved for o
+// and for the nodes in others. It reports whether any of the competing reservations was made by a
+// member that is still active. If so, no leader can have assigned the number to o, and o can safely
+// give it up. An entry for o itself in others is ignored.
 func (v View) promisedByLiveMember(others []Member, o Member) bool {
 	for _, r := range others {
 		if r.Node == o.Node {

@@ -125,10 +125,12 @@ func (c *Core) seedHasOtherProtocol(addr string) {
 	}
 }
 
-// seedIsSelf handles a seed address that turns out to lead to this node, which advertises a
-// different address. That address is dropped from the list of other seeds. If it is the first seed,
-// however, no node can ever form the cluster, so this node shuts down after SeedTimeout with a
-// configuration error.
+// seedIsSelf handles the discovery that the seed address addr leads to this node, although the node
+// advertises a different address. Normally it just drops addr from the seeds to contact.
+//
+// If addr is the first seed, the configuration is wrong: only the node that advertises that address
+// may form a new cluster, and no node does. This node then shuts down with an error if it hasn't
+// found an existing cluster within SeedTimeout.
 func (c *Core) seedIsSelf(addr string) {
 	i := slices.Index(c.seeding.others, addr)
 	if c.seeding.phase != joinAsking || i < 0 {

@@ -153,9 +153,15 @@ func checkNewKeyspace(ctx context.Context, s server, name string, factor int) er
 	return nil
 }
 
-// blameReplication improves the statement error cause if replication is at fault. If the keyspace
-// can't reach a quorum even with all servers up, which Cassandra reports like an outage, it returns
-// an explanation that wraps kind. If replicas of system_auth are down, it adds that to cause.
+// blameReplication takes cause, the error of a failed statement, and explains it if replication
+// settings are at fault:
+//
+//   - If the keyspace can't reach a quorum even with all servers up, Cassandra's error looks like a
+//     temporary outage. The result describes the misconfiguration instead, and wraps the error
+//     kind.
+//   - If replicas of the keyspace system_auth are down, the result is cause with that explanation
+//     added.
+//
 // Otherwise it returns cause unchanged.
 func (s *Store) blameReplication(ctx context.Context, cause, kind error) error {
 	if isUnauthorized(cause) && strings.Contains(cause.Error(), "Cannot achieve consistency") {

@@ -34,8 +34,9 @@ func openHistory(ctx context.Context, conn *pgx.Conn, cfg Config) (metadata, err
 // restarted, replaced or restored. The new positions exceed all earlier ones, including those of
 // events lost in a restore or failover; see migration 6. On a read-only server it does nothing.
 //
-// The transaction is a single round trip, so a process that freezes holds no lock. No standby needs
-// to confirm it, because a promoted standby begins its own era.
+// The whole transaction is sent at once, so the server can finish it and release its locks even if
+// this process freezes. No standby needs to confirm the transaction, because a promoted standby
+// begins its own era.
 func beginEra(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	b := &pgx.Batch{}
 	queueBegin(b, cfg)

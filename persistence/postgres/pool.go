@@ -142,8 +142,9 @@ func (p *connPool) noteRefusal() (starved time.Duration) {
 }
 
 // checkConnect returns nil if the pool may open another connection, and errCapped if that would
-// exceed its temporary size limit. The application's pool first waits for Troupe's pools to
-// connect.
+// exceed its temporary size limit. If p is the pool for the application's own queries, checkConnect
+// first lets Troupe's internal pools connect, so that they have priority for the server's
+// connections.
 func (p *connPool) checkConnect(ctx context.Context) error {
 	if ctx.Value(blocking{}) != nil {
 		return p.holdSlot(ctx)
@@ -210,10 +211,10 @@ func (p *connPool) capAt(ctx context.Context, ceiling int) {
 	}
 }
 
-// suspend keeps a user-supplied pool without connections while its size is limited to zero. The
-// program may use that pool directly, bypassing the limit. So suspend acquires and closes each
-// connection, and doesn't release it until the limit expires; the program's callers then wait
-// instead of reconnecting.
+// suspend enforces a temporary limit of zero connections on a pool that the program has supplied.
+// The program can use that pool directly, without checking the limit. So suspend acquires each
+// connection and closes it, but keeps its slot in the pool occupied until the limit expires. The
+// program's queries then wait for a slot instead of opening new connections.
 func (p *connPool) suspend(ctx context.Context) {
 	if p.suspending.Swap(true) {
 		return

@@ -43,8 +43,10 @@ type prefetched struct {
 	tail     paging.Page           // the id's most recent events, possibly with gaps
 }
 
-// queuePrefetch adds queries to b that prefetch snapshots and events for the claims among writes.
-// Call it after queueing all changes of the transaction, so that the queries see them.
+// queuePrefetch adds queries to b that read, in advance, the snapshots and events that recovering
+// entities are about to need. It does so for the elements of writes that are claims, the first step
+// of a recovery. Call it after queueing all changes of the transaction, so that the queries see
+// them.
 func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 	noSnapshot := &persistence.Snapshot{} // shared by all ids, and never modified
 	var snapshotIDs, eventIDs []string

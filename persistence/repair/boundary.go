@@ -8,10 +8,13 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// boundary returns the last sequence number to keep when id is truncated. That is normally after,
-// but an append that sends or handles a durable message is never split, and is deleted entirely.
-// Otherwise a message would outlive its events, or the leftover bookkeeping events would hide a
-// durable state from its recovery.
+// boundary returns the last sequence number to keep when the events of id are truncated. Normally
+// that is the requested number, the parameter after.
+//
+// If the cut would split an append that sends or handles a durable message, boundary moves it back
+// so that the whole append is deleted. Keeping part of the append could leave a message without the
+// events that caused it. It could also leave bookkeeping records as the newest entries, where a
+// recovery expects to find the durable state.
 func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, error) {
 	last, ok, err := readable(ctx, s, id, after)
 	if !ok {

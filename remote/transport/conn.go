@@ -144,8 +144,10 @@ func (c *tcpConn) MakeLifeline() (local, remote string) {
 
 var errCloseNotify = errors.New("the other end has announced the end of TLS")
 
-// endLifeline sets SO_LINGER to 0, so that closing the lifeline sends a reset. The option can't be
-// set earlier, because the exit of the process would then cause a reset too.
+// endLifeline prepares to close a lifeline while this process keeps running. The peer would treat
+// an orderly close as proof of death, so endLifeline sets SO_LINGER to 0, which makes the close
+// send a TCP reset. If the option were set from the start, a real exit would send a reset too, and
+// the peer couldn't recognise it.
 func (c *tcpConn) endLifeline() {
 	if s, ok := c.socket.(*net.TCPConn); ok {
 		_ = s.SetLinger(0) // fails only if the connection is already closed

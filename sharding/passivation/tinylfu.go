@@ -77,9 +77,12 @@ func (t *tinyLFU) Touch(id string) (stop string) {
 	return stop
 }
 
-// promote handles an id that has dropped out of the window. If the policy is full, it returns the
-// less frequently used of id and the main part's next victim, which must stop. Otherwise it returns
-// "".
+// promote tries to move the entity id from the window, which holds new entities, to the main list
+// of established entities. It returns the id of an entity to passivate, or "" if the limit on
+// entities isn't reached.
+//
+// At the limit, id competes with the entity that the main list would evict next. The less
+// frequently used of the two is passivated, and id loses a tie.
 func (t *tinyLFU) promote(id string) (stop string) {
 	if t.len() < t.limit {
 		t.main.once.use(id)

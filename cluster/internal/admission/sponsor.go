@@ -115,9 +115,12 @@ func (s *Sponsor) inquired(now time.Time, m Inquiry) []Effect {
 	return []Effect{Probe{m.Subject}}
 }
 
-// answered handles the answer to a probe from a node of release 0.4. If the node is joining, the
-// members that inquired about it are sent a [Witness]. If it is a member, it is exempted from the
-// running admission checks.
+// answered handles a reply to this node's probe. The sender, from, runs release 0.4.
+//
+//   - If the sender is a joining node, other members may have asked whether this node can reach it.
+//     Each of them is sent a [Witness] as confirmation.
+//   - If the sender is a member, the admission checks in progress stop waiting for it to confirm
+//     that it can reach the joining nodes.
 func (s *Sponsor) answered(now time.Time, v membership.View, from membership.Node) (out []Effect) {
 	s.inquiries = slices.DeleteFunc(s.inquiries, func(i inquiry) bool {
 		if i.Subject == from {

@@ -85,9 +85,14 @@ func (c *Core) forgetDeletions(now time.Time) {
 // node's value; see [Core.isFading].
 var errUsedAgain = errors.New("the key is in use again after its deletion; delete it once more")
 
-// overruled checks an item i that was just merged from another node. It returns an error if i had
-// no effect, because i is a value and the key is deleted here, or i is an old tombstone and the key
-// is in use here. In both cases it sends the local item back to that node.
+// overruled is called after merging the item i from another node, and checks whether the two nodes
+// disagree about the deletion of its key. There are two cases:
+//
+//   - i is a value, but the key is deleted on this node.
+//   - i is an old tombstone, but the key is in use again on this node.
+//
+// In both cases the merge had no effect, so overruled sends the local item to the other node and
+// returns an error.
 func (c *Core) overruled(from membership.Node, i Item, out *Output) error {
 	if i.Value != nil && c.deletions.Len() == 0 {
 		return nil

@@ -77,9 +77,10 @@ func (c Context) Join(o Context, p *RetiredSets) (Context, error) {
 	return c.union(o).prune(retired, p), nil
 }
 
-// prune returns c without the individual change ids (dots) of a set of removed replicas. The result
-// instead stores retired, the id of that set in p. The set must include the replicas that were
-// pruned from c earlier.
+// prune returns a smaller copy of c that no longer lists the changes made by certain removed
+// replicas. retired is the id under which p stores the set of those replicas, and the copy records
+// only that id. The id replaces the one from any earlier pruning of c, so the new set must include
+// the earlier set.
 func (c Context) prune(retired uint64, p *RetiredSets) Context {
 	if retired == 0 {
 		return c
@@ -125,8 +126,10 @@ func (c Context) union(o Context) Context {
 	return joined.compact()
 }
 
-// compact normalises c, so that equal sets have equal representations. It moves each dot that no
-// longer follows a gap from c.rest into the version vector c.first.
+// compact normalises c, so that equal sets of changes have equal representations. For each replica,
+// c.first covers the changes from 1 up to some number, and c.rest lists further changes
+// individually. compact extends c.first as far as it can. For example, "up to 3, plus 4 and 7"
+// becomes "up to 4, plus 7".
 func (c Context) compact() Context {
 	if len(c.rest) == 0 {
 		return c

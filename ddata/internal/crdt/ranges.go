@@ -78,10 +78,13 @@ type Turn struct {
 	Reply Summary
 }
 
-// Reconcile compares v with theirs, the summary of another replica's value, and returns the
-// resulting deltas and the reply. The two values converge if the replicas alternate until the reply
-// is empty, and each sends the result of [Keyed.Unseen] before its reply. ok is false if the values
-// can't be reconciled, and must be exchanged whole.
+// Reconcile performs one step of the exchange by which two replicas synchronise a value without
+// sending all of it. It compares the local value v with theirs, a summary of the other replica's
+// value, and returns the resulting deltas and the reply to send. ok is false if the values can't be
+// reconciled this way, and must be exchanged whole.
+//
+// For the values to converge, the replicas must take turns calling Reconcile until a reply is
+// empty. Each must also send the result of [Keyed.Unseen] before its reply.
 func Reconcile(v Value, theirs Summary, p *RetiredSets) (t Turn, ok bool) {
 	switch v := v.(type) {
 	case Grow:

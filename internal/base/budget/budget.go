@@ -124,12 +124,13 @@ func (b *Budget) Allow(now time.Time, timeout time.Duration) time.Duration {
 }
 
 // IsExhausted reports whether a wait that began at since must stop because the shutdown is running
-// out of time. The wait stops early enough to leave half of the current stage's reserve for the
-// work that follows it.
+// out of time. The wait stops early enough to leave the time reserved for the later shutdown
+// stages, plus half of the time reserved for the current stage. Even so, every wait is allowed a
+// short minimum time.
 //
-// If no total time is configured, the wait may last for the duration unstated or until the latest
-// deadline of [Budget.AddDeadline], whichever is longer. If unstated is 0 too, the wait has no
-// limit.
+// If the shutdown has no total time limit, the parameter unstated limits the wait instead, and 0
+// means no limit. A deadline registered with [Budget.AddDeadline] extends such a wait until that
+// deadline.
 func (b *Budget) IsExhausted(now, since time.Time, unstated time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -169,10 +170,12 @@ func (b *Budget) Span(now time.Time) (began time.Time, limit time.Duration) {
 	return b.began, now.Sub(b.began) + left
 }
 
-// End returns the time at which the stop budget runs out, minus reserve, the time that the caller
-// needs for later work. If the budget is so short that the times reserved for the shutdown stages
-// are reduced, reserve is reduced by the same factor. stated is false if no total was passed to
-// [Budget.Begin].
+// End returns the time by which the caller must finish in order to leave the duration reserve of
+// the stop budget for later work. stated is false if there is no such time, because no total was
+// passed to [Budget.Begin].
+//
+// A short budget scales down the times that are reserved for the shutdown stages. End scales
+// reserve down by the same factor.
 func (b *Budget) End(reserve time.Duration) (end time.Time, stated bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -17,8 +17,10 @@ func isShared(t reflect.Type) bool {
 	return isImmutable(t)
 }
 
-// isImmutable reports whether t is a struct, such as time.Time, that gives no access to the memory
-// it refers to. A variable of such a type can still be assigned, so pointers to it aren't shared.
+// isImmutable reports whether t is a known struct type, such as time.Time, whose internal data
+// callers can't modify, so that a shallow copy is enough. This doesn't extend to pointers to t: a
+// clone must not share a *time.Time with the original, because an assignment through the pointer
+// would change both.
 func isImmutable(t reflect.Type) bool {
 	packages := []string{"time", "net/netip", "reflect", "regexp", "unique", actorPackage}
 	return t.Kind() == reflect.Struct && slices.Contains(packages, t.PkgPath()) && !hasExportedField(t)
@@ -113,8 +115,10 @@ func isAtomicPointer(t reflect.Type) bool {
 // maxWrapDepth limits how far isConstantError follows wrapped errors, which may form a cycle.
 const maxWrapDepth = 16
 
-// isConstantError reports whether v points to an error that has no exported fields, and that refers
-// to nothing but other such errors. A copy of io.EOF, for example, would no longer match io.EOF.
+// isConstantError reports whether v is a pointer to an error that a clone should share instead of
+// copying. Errors are often compared by pointer, so a copy of io.EOF would no longer match io.EOF.
+// An error qualifies if it has no exported fields, and refers to nothing but other errors that
+// qualify. depth limits the recursion.
 func isConstantError(v reflect.Value, depth int) bool {
 	t := v.Type()
 	if t.Kind() != reflect.Pointer || !t.Implements(reflect.TypeFor[error]()) {

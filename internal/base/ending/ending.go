@@ -101,9 +101,11 @@ func (e *Context) End(cause error) {
 // AfterFunc registers f to be called once when the context is cancelled. Package context uses this
 // method to cancel derived contexts.
 //
-// If the context is already cancelled, f runs on a new goroutine, because package context calls
-// AfterFunc while holding a lock that f also acquires. That can't happen where only one goroutine
-// runs at a time, as in a simulation, because package context checks for cancellation first.
+// If the context is already cancelled, f runs on a new goroutine. A direct call would deadlock,
+// because package context calls AfterFunc while holding a lock that f also acquires.
+//
+// A simulation never starts that goroutine. Package context checks for cancellation just before the
+// call, and in a simulation no other goroutine can run and cancel the context in between.
 func (e *Context) AfterFunc(f func()) (stop func() bool) {
 	stop, ended := e.onEnd(f)
 	if ended {

@@ -78,9 +78,11 @@ func magnitudeOf(n uint64) uint64 {
 	return maxExact + uint64(bits.Len64(n))
 }
 
-// bypass learns which asks of a class don't need the bottleneck, although they have the same type
-// and timeout as those that do. An ask is exempt from the limit if all recent asks that share one
-// of its features (its actor, or the value of a field) were quick.
+// bypass learns which asks needn't be shed because they don't use the overloaded resource. Load
+// shedding groups asks by type and timeout, so one group can mix slow asks with quick ones, such as
+// cache hits. bypass distinguishes them by their features: the receiving actor and the values of
+// the message's fields. An ask is exempt from shedding if it has a feature for which all recent
+// asks were quick.
 type bypass struct {
 	known [4096]feature
 	slow  int // number of recent slow asks

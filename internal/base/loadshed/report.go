@@ -44,8 +44,10 @@ func (t *tally) accept(now time.Time) {
 	t.accepted[0]++
 }
 
-// refuse counts a refused ask for actor, whose work waits in p. actor is 0 for an entity that
-// hasn't started. Such entities can't be distinguished, so 0 counts as several actors.
+// refuse counts an ask that load shedding has refused. actor is the receiver's id, and p is where
+// the receiver's work waits. refuse also records whether the refusals affect more than one actor.
+// Entities that haven't started all have the id 0, so a refusal with that id is assumed to affect
+// more than one.
 func (t *tally) refuse(now time.Time, actor uint64, p Place) {
 	t.advance(now)
 	t.several[0] = t.several[0] || actor == 0 || t.refused[0] > 0 && actor != t.actor

@@ -81,9 +81,12 @@ func (l *softLimit) noteCollection() (again bool) {
 	return true
 }
 
-// read updates l if the program has changed the runtime's memory limit. A program may save a limit
-// that this package had lowered, and restore it later; read then reinstates the original limit that
-// belonged to it. The caller holds l.mu.
+// read updates l if the program has changed the Go runtime's memory limit. Normally the new value
+// counts as the limit that the program wants. The caller holds l.mu.
+//
+// The exception is a value that the program has merely saved and restored. Suppose that this
+// package lowered the limit from 3 GB to 2 GB. If the program sets another limit and later restores
+// the 2 GB, read again treats 3 GB as the limit that the program wants.
 func (l *softLimit) read() {
 	switch current := debug.SetMemoryLimit(-1); current {
 	case l.applied:

@@ -42,10 +42,13 @@ func NewAccount(limit int64) *Account {
 	return &Account{limit: limit, explicitLimit: true, grain: max(min(limit>>10, 1<<10), min(limit>>16, 16<<10))}
 }
 
-// NewAccountIn returns an account that also monitors the live heap of memory. A positive
-// explicitLimit is the limit on queued bytes, and a negative one means no limit. If it is 0,
-// messages are refused only when the heap is low on memory, and flow-control windows share a
-// quarter of the memory limit.
+// NewAccountIn returns an account that counts the bytes of queued messages, and also monitors the
+// size of the live heap through memory. explicitLimit sets the limit on queued bytes:
+//
+//   - A positive value is the limit.
+//   - A negative value means no limit.
+//   - With 0, messages are refused only when memory is low. Senders that use flow control then size
+//     their windows to share a quarter of the process's memory limit.
 func NewAccountIn(memory Memory, now func() time.Time, explicitLimit int64) *Account {
 	a := NewAccount(max(cmp.Or(explicitLimit, memory.Limit()/4), 0))
 	a.explicitLimit = explicitLimit != 0

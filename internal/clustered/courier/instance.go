@@ -106,12 +106,13 @@ func (t *target) Apply(ctx context.Context, _ string, _ actor.Epoch, events []pr
 	return projection.Outage(t.readOffer(ctx, messages, to))
 }
 
-// readOffer decrypts newly read messages, passes them to the dispatcher, and waits until it accepts
-// them.
+// readOffer decrypts messages that were just read from the journal, passes them to the dispatcher,
+// and waits until it accepts them.
 //
-// It first verifies that no newer courier had started before the read. A newer courier lets senders
-// delete the messages that it has parked, so the read could have missed them, and this courier
-// would deliver later messages out of order.
+// Before passing them on, it verifies that no newer courier has taken over. A newer courier may
+// have parked some messages, which allows their senders to delete the originals. The read would
+// then have missed those messages, and without the check this courier would deliver later messages
+// ahead of them.
 func (t *target) readOffer(ctx context.Context, messages []*outbox.Posted, to projection.Progress) error {
 	request := readOffer{read: core.Read{Reached: outbox.Offset(to.Offset), Paused: to.Paused}}
 	var err error

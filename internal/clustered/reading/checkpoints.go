@@ -49,9 +49,12 @@ type checkpoint struct {
 	basis states.Fingerprint
 }
 
-// load returns the entity's checkpoint if it is older than the event seq, and otherwise the zero
-// value. It deletes a checkpoint that is unreadable or too new. A newer one dates from before a
-// rewind of the projection, when the history may have been different.
+// load returns the entity's checkpoint, a saved copy of its state, if that state precedes the event
+// seq. Otherwise it returns the zero value.
+//
+// A checkpoint at or after seq is left over from before the projection was rewound. The entity's
+// events may have changed since then, so load deletes that checkpoint. It also deletes an
+// unreadable one.
 func (c *checkpoints) load(ctx context.Context, persistenceID string, seq uint64) (saved checkpoint, err error) {
 	if c.cipher == nil {
 		return checkpoint{}, nil

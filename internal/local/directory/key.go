@@ -117,9 +117,11 @@ func (m *matcher) note(t Type) {
 }
 
 // matches reports whether own and other describe the same message type. It compares the most
-// precise identity that both have: the reflect.Type, the wire name, or the Go name. An interface
-// has no wire name, so it matches by its short name even if its import path has changed, unless
-// this process uses both interfaces.
+// precise identity that both have: the reflect.Type, the wire name, or the Go name.
+//
+// An interface has no wire name that would identify it after its package has moved. Two interfaces
+// with the same short name therefore match even if their import paths differ. They don't match if
+// this process uses both, which shows that they are distinct types.
 func (m *matcher) matches(own, other Type) bool {
 	switch {
 	case own.goType != nil && other.goType != nil:

@@ -29,9 +29,11 @@ type Report struct {
 //
 // An unknown field stays with the struct that contained it, and is dropped if that struct is
 // removed or replaced. If KeepUnknown can't tell what happened to the struct, it fails with
-// [ErrAmbiguous]. Fields that were first stored before Troupe 0.5, as shown by a payload that
-// [Index.Mark] hasn't flagged, never cause a failure. They are dropped instead, and also if the
-// result would exceed sizeMax bytes.
+// [ErrAmbiguous].
+//
+// Fields that were first stored before Troupe 0.5 are an exception. They come from a payload that
+// lacks the flag of [Index.Mark]. KeepUnknown drops these fields rather than fail because of them.
+// It also drops them if the result would exceed sizeMax bytes.
 func (x *Index) KeepUnknown(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, report Report, err error) {
 	r := x.root(s.Registry, name)
 	if r == nil || r.kind == opaque {
@@ -118,10 +120,15 @@ type ruling struct {
 	guessed *node
 }
 
-// within determines whether n, a value in the stored state, counts as kept, replaced or unclear,
-// given the result r for its parent. If the parent comes later in that list than n, n normally
-// inherits the parent's result. It doesn't if n has moved, or if n's own key shows what happened to
-// it.
+// within determines what an update did to n, a value in the stored state. From best to worst, the
+// outcomes are kept, replaced and unclear. r is the outcome for the value that contains n.
+//
+// The result is normally the worse of r and n's own outcome. For example, the contents of a
+// replaced struct count as replaced too. r is ignored in these cases:
+//
+//   - n has moved.
+//   - n's own key shows what happened to it.
+//   - Of n and its container, only one has a counterpart in the new state.
 func (r ruling) within(n *node) ruling {
 	inherits := n.parent != nil && !n.moved && (n.partner == nil) == (n.parent.partner == nil) && !n.isSettled()
 	if !inherits || n.fate > r.fate {

@@ -38,10 +38,12 @@ func (m *matcher) matchExtended(olds, nexts []*node) {
 	}
 }
 
-// doubtDuplicates detects when the unknown fields of a stored list element could belong to any of
-// several identical elements in the list's new version. equal holds those identical elements. If
-// some of them were newly added, the stored counterpart of each other element is marked as
-// ambiguous, unless that element has kept its index and precedes the added ones.
+// doubtDuplicates handles an update that has added copies of a list element, so that it may be
+// unclear which copy should keep the stored element's unknown fields. equal holds the identical
+// elements of the new list. The added copies are those that aren't paired with a stored element.
+//
+// An existing pair is trusted if the element has kept its index and precedes all added copies. In
+// every other pair, the stored element is marked as unclear.
 func doubtDuplicates(equal []*node) {
 	added := unpaired(equal)
 	if len(added) == 0 {
@@ -92,10 +94,14 @@ func reversed(nodes []*node) []*node {
 
 func byPosition(n *node) int { return n.at }
 
-// matchUnchanged pairs the elements of olds and nexts whose known fields are equal. It returns two
-// kinds of ambiguous group. twins are groups of stored elements that differ only in unknown fields,
-// and of which only some remain. grown are groups of equal next elements that outnumber their
-// stored equivalents.
+// matchUnchanged pairs each element of olds, a stored list, with an element of nexts, its new
+// version, that has the same known fields. Duplicates can make the pairing ambiguous, and the
+// results list those cases:
+//
+//   - Each group in twins holds stored elements that differ only in their unknown fields. The new
+//     list has fewer of them, so it isn't clear which remain.
+//   - Each group in grown holds equal elements of the new list. The stored list had fewer of them,
+//     so it isn't clear which were added.
 func (m *matcher) matchUnchanged(olds, nexts []*node) (twins, grown [][]*node) {
 	oldValues, nextValues := group(olds, byValue), group(nexts, byValue)
 	for _, old := range olds {

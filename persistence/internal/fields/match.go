@@ -139,9 +139,9 @@ func (m *matcher) followMoves() {
 	}
 }
 
-// reachable returns the elements of structs whose position in maps doesn't rule out a match in
-// others. Two structs can match only if they are nested under the same map keys, or if one of them
-// is under no map key.
+// reachable returns the elements of structs that could be another version of some struct in others,
+// judging only by the map keys under which they are nested. For example, a struct inside m["a"]
+// can't match one inside m["b"]. A struct that is under no map key can match any struct.
 func reachable(structs, others []*node) []*node {
 	keys := group(others, func(n *node) string { return n.mapKeys })
 	return filter(structs, func(n *node) bool { return !n.hasMapKeys() || len(keys[""])+len(keys[n.mapKeys]) > 0 })
@@ -206,9 +206,12 @@ func inRemovedEntry(old, next *node) bool {
 	return false
 }
 
-// isInOtherEntry reports whether n belongs to a different map entry than the map value entry. That
-// is so if n is nested in a map value of entry's type, and none of the map values around n has
-// entry's key.
+// isInOtherEntry reports whether n is nested under a different map key than entry, which is a value
+// in a map. For example, entry is orders["a"], and n is part of orders["b"]. Both of these
+// conditions must hold:
+//
+//   - One of the map values that enclose n has the type of entry.
+//   - None of the map values that enclose n has the key of entry.
 func (n *node) isInOtherEntry(entry *node) (found bool) {
 	for around := n.parent; around != nil; around = around.parent {
 		if !around.isInMap() {
@@ -283,10 +286,13 @@ func changedStructs(structs []*node) []*node {
 	return filter(structs, func(n *node) bool { return !n.isUnchanged() && !n.isZero() })
 }
 
-// doubtRemovals marks an apparently removed struct as unclear if a new struct resembles it, because
-// it may have been both edited and moved. Two structs resemble each other if they have the same
-// identity, or share a field value that no other struct of their type has, either in the whole
-// state or in their list or map.
+// doubtRemovals examines the stored structs that seem to have been removed from the state. If a
+// newly added struct resembles one of them, the stored struct may really have been edited and
+// moved, so its fate is marked as unclear. Either of these counts as a resemblance:
+//
+//   - The two structs have the same identifying fields, such as an id.
+//   - They share a field value that is unique among the structs of their type. It is enough that
+//     the value is unique within their list or map.
 func (m *matcher) doubtRemovals() {
 	gone, added := unpaired(m.olds), unpaired(m.nexts)
 	if len(gone) == 0 || len(added) == 0 {
@@ -326,9 +332,13 @@ func byName(n *node) trait {
 	return byIdentityAndFirst(n)
 }
 
-// noteReplacements marks a removed struct as replaced, so that the loss of its unknown fields is
-// logged. It does so if the next state has a new struct of the same type or under the same parent,
-// or if another struct has changed to the removed struct's value.
+// noteReplacements finds the stored structs that an update has replaced rather than just removed,
+// and marks them so that the loss of their unknown fields is logged. A struct that is missing from
+// the new state counts as replaced in any of these cases:
+//
+//   - A struct of the same type was added.
+//   - A struct was added under the same parent.
+//   - Another struct was changed to have the missing struct's value.
 func (m *matcher) noteReplacements() {
 	added := unpaired(m.nexts)
 	shapes, parents := group(added, func(n *node) shape { return n.shape }), group(added, byParent)

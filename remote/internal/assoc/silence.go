@@ -30,8 +30,10 @@ func (a *Association) Silent(now time.Time, uid uint64) {
 	}
 }
 
-// answeredOnNewConn records that the peer has answered a probe. If a check for a half-open control
-// connection is running, that connection has Limits.Answer left to deliver a pong.
+// answeredOnNewConn records that the peer has answered on a newly dialed connection. This matters
+// if the existing control connection has gone silent: the peer is evidently alive, so that
+// connection may be broken. It is given the time Limits.Answer, from now, to deliver a pong before
+// it is replaced.
 func (a *Association) answeredOnNewConn(now time.Time) {
 	if a.silence.noted && a.silence.until.IsZero() {
 		a.silence.until = now.Add(a.lim.Answer)

@@ -14,11 +14,14 @@ const (
 	scheduleSlack = 500 * time.Millisecond
 )
 
-// evacuation chooses the batch size with which a region hands off all its shards. Messages for a
-// batch wait until its entities have stopped, so a region with very many entities hands off only a
-// few shards at a time. That adds little to the total time if stopping is CPU-bound. If the
-// entities instead wait for their work, a store or the network, the batches fall behind schedule,
-// and the remaining batches use the normal size.
+// evacuation chooses how many shards a region hands off at a time when it has to give up all of
+// them. Messages for a batch of shards wait until the batch's entities have stopped. To keep that
+// wait short, a region with very many entities starts with small batches.
+//
+// If stopping the entities is CPU-bound, small batches take little longer in total than large ones.
+// If the entities wait for their work, a store or the network, the waits of successive batches add
+// up. So evacuation keeps a schedule, and switches to the normal batch size when the hand-offs fall
+// behind it.
 type evacuation struct {
 	reason   Reason
 	began    time.Time

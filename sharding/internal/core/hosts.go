@@ -34,12 +34,15 @@ type Others interface {
 	TakeTurn(now time.Time) bool
 }
 
-// candidates returns the hosts that may be granted shards, sorted by node. It includes unreachable
-// hosts only if no host is reachable. It includes hosts that have never been ready only if no other
-// host has been, or during a cold start.
+// candidates returns the hosts that may be granted shards, sorted by node. It applies two filters
+// in order, but skips a filter that would leave no host:
+//
+//   - It drops unreachable hosts.
+//   - It drops hosts that have never been ready. This filter is off during a cold start of the
+//     cluster.
 //
 // The result is cached. Recomputing it also updates c.hostPeers, c.hasOlderHosts and each peer's
-// host and passedOver, so some callers need only that side effect.
+// fields host and passedOver. Some callers call candidates only to refresh those fields.
 func (c *Coordinator) candidates() []Host {
 	if !c.hostsStale {
 		return c.hosts

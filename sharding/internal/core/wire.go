@@ -267,8 +267,9 @@ func (m *Started) DecodeWire(_ codec.Scope, b []byte) error {
 	return decodeGrant(b, &m.Header, &m.Grant)
 }
 
-// AppendWire appends Header and Grant, and then a 1 if Warm is set, a 2 if Unused is set, or a 0 if
-// only Lingers is set. If Lingers is set, another 1 follows.
+// AppendWire appends the encoding of m to b: Header, Grant, and up to two bytes for the flags. The
+// first byte is 1 if Warm is set, otherwise 2 if Unused is set, and otherwise 0. The second byte is
+// 1 if Lingers is set, and otherwise absent. If no flag is set, both bytes are omitted.
 func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = appendGrant(m.Header.append(b), m.Grant)
 	switch {

@@ -44,10 +44,14 @@ type Request struct {
 	Outside bool
 }
 
-// Select reports, for each message in waiting, whether it is delivered to the entity now. It
-// preserves each sender's order in two ways. An ask that needs only [ServeDependents] is delivered
-// together with all earlier messages that may have the same sender. A read-only request instead
-// stays buffered if such an earlier message does.
+// Select chooses which of the buffered messages of a moving entity are delivered now, instead of
+// waiting for the next host. The result has one element for each message in waiting. Two rules
+// preserve each sender's order:
+//
+//   - An ask from an entity that needs the answer in order to stop (see [ServeDependents]) can't
+//     wait. Earlier messages that may have the same sender are therefore delivered with it.
+//   - A read-only request can wait. It stays buffered if an earlier message that may have the same
+//     sender stays buffered.
 func (s Service) Select(waiting []Request) []bool {
 	admitted := make([]bool, len(waiting))
 	if s == ServeNone {

@@ -81,8 +81,10 @@ func (l *lane) hasParked() bool { return l.unknown || l.parked.Last > l.parked.D
 
 func (l *lane) isOverdue() bool { return l.delivery == sending && l.inFlight == nil }
 
-// class returns the scheduling class of the lane's next batch. A retry that an operator has
-// requested isn't classed as failing, so that it doesn't queue behind other failing receivers.
+// class returns the category in which the next batch of messages for this lane's receiver is
+// scheduled: a retry after a failure, parked messages from the journal, or messages in memory. A
+// retry that an operator has requested is put in one of the last two categories, so that it doesn't
+// queue behind other failing receivers.
 func (l *lane) class() class {
 	switch {
 	case l.failures > 0 && !l.hurried:

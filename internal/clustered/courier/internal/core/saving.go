@@ -55,8 +55,11 @@ func (c *Core) wantsSave() bool {
 }
 
 // Unsaved returns the progress that a stopping courier should save. The boolean is false if no save
-// is needed, or one is already in progress. The result omits changes to the list of receivers with
-// parked messages: at worst, the next courier checks a receiver that has none.
+// is needed, or one is already in progress.
+//
+// The courier also stores a list of the receivers that have parked messages, but the result omits
+// pending changes to that list. That is harmless: at worst, the next courier looks for a receiver's
+// parked messages and finds none.
 func (c *Core) Unsaved() (Save, bool) {
 	return Save{Done: c.done(), Paused: c.paused}, c.saver.current == nil && c.wantsSave()
 }
