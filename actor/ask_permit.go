@@ -62,9 +62,10 @@ func (s *System) bindPermit(asker *process, p *permit.Permit) {
 	})
 }
 
-// holdPermit applies to the ask whose handler registered the callback k. It keeps that ask counted
-// against the limit RequestTraits.OpenMax until k has run or is abandoned, even if the asker gives
-// up. It does nothing if the ask isn't counted against such a limit.
+// holdPermit keeps an ask counted as open until the callback k, which the ask's handler has
+// registered, has run or is abandoned. The ask thus counts towards the limit RequestTraits.OpenMax
+// even after its asker has given up. holdPermit does nothing if the ask isn't subject to such a
+// limit.
 func (k *continuation) holdPermit() {
 	if a := askScopeOf(k.from); a != nil && k.permit == nil {
 		if p := a.permit(); p != nil && p.BeginWork() {

@@ -62,9 +62,11 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 	return taken, other
 }
 
-// begin handles a message that the actor sends to itself while starting. It returns false if the
-// caller must deliver env in the normal way. The limit on mailbox bytes isn't enforced, because
-// such messages have often waited for the start in a buffer, where they already passed that limit.
+// begin enqueues a message that the actor sends to itself while starting. It returns false if the
+// caller must deliver env in the normal way.
+//
+// begin doesn't enforce the limit on mailbox bytes. Such a message has often waited in a buffer for
+// the actor to start, and was checked against that limit when it entered the buffer.
 func (c *cell) begin(env envelope) bool {
 	if c.mailbox.beginWith(env) {
 		return true

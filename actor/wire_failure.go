@@ -86,9 +86,13 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// appendOutcome adds a field to the encoded failure b if err suggests that the request was refused
-// before a handler received it. The field states whether that is true. The asker can't tell from
-// err alone, because a handler may have run and then replied with the refusal of an ask of its own.
+// appendOutcome adds a field to the encoded failure b that tells the asker whether a handler has
+// received the request. text is the message of err.
+//
+// The field is added only if err looks like a refusal, because such an error is ambiguous. The
+// request itself may have been refused. Or its handler may have run, made a nested ask that was
+// refused, and replied with that error. A dead letter that the runtime reports directly needs no
+// field; see [isBareDeadLetter].
 func appendOutcome(b []byte, err error, text string) []byte {
 	switch {
 	case !looksRefused(err):

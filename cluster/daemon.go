@@ -285,9 +285,11 @@ func (d *daemon) linksBroken(ctx *actor.Context, nodes []membership.Node) {
 }
 
 // mayReplace reports whether the joining node m.From may replace the member that has the same
-// address, if there is one. It returns false if this node has been out of contact with that member
-// for a long time. This node may then have been downed without knowing it, so the join must wait
-// for a downing decision; see [contacts].
+// address, if there is one.
+//
+// It returns false if this node has been out of contact with that member for a long time. During
+// that time the member may have downed this node, whose view of the cluster would then be outdated.
+// The join must therefore wait for a downing decision; see [contacts].
 func (d *daemon) mayReplace(ctx *actor.Context, m membership.Join) bool {
 	old, ok := d.core.View().At(m.From.Addr)
 	if !ok || old.Node == m.From || old.Status == membership.Exiting || old.Status == membership.Down || !d.c.contacts.lost(old.Node, 0) {

@@ -136,10 +136,12 @@ const maxTypos = 2
 // unknownVariable reports an environment variable that matches no setting, if it seems to be meant
 // for Troupe: its name begins with the name of a section, or resembles the name of a setting.
 //
-// The report is normally an error. It is only a warning if the name ends in _PORT or the
-// resemblance is loose, because nodes of release 0.2 ran with such variables. It is also a warning
-// unless exact is set, which means that the name begins with TROUPE_ in upper case and has no
-// surrounding white space.
+// The report is an error, except in these cases, where it is a warning:
+//
+//   - exact is false: the name had surrounding white space, or didn't begin with TROUPE_ in upper
+//     case.
+//   - The name ends in _PORT, or only loosely resembles a setting. Release 0.2 accepted such
+//     variables, so an error would keep a node from starting after an upgrade.
 func (d *decoder) unknownVariable(name string, exact bool) {
 	var names, sections []string
 	for _, s := range d.all() {

@@ -215,15 +215,18 @@ func (d *Data) deadline(ctx context.Context, now time.Time) time.Time {
 	return now.Add(d.cfg.timeout())
 }
 
-// change merges delta into its key, waits until level is reached, and returns the updated item. The
-// item is zero if the key expired immediately.
+// change merges delta into its key, waits until the consistency level is reached, and returns the
+// updated item. The item is zero if the key expired immediately.
 //
-// own is the count of local changes that lookup returned. If the key was changed locally since
-// then, change does nothing and ok is false.
+// own is the key's count of local changes, as returned by the caller's earlier lookup. If the key
+// was changed locally since then, change does nothing and ok is false.
 //
-// partial means that delta omits a part of the update that this node already had, but that other
-// nodes may lack. In that case, or if the delta didn't have its full effect on another node, change
-// also reads the key at level, which repairs the other nodes.
+// In two cases, delta alone may not bring other nodes up to date. change then also reads the key at
+// level, because a read repairs outdated replicas:
+//
+//   - partial is true, which means that delta omits a part of the update that this node already
+//     had.
+//   - delta didn't have its full effect on another node.
 func (d *Data) change(ctx context.Context, delta core.Item, own uint64, level Level, partial bool) (item core.Item, ok bool, err error) {
 	var op uint64
 	var w *waiter

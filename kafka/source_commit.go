@@ -75,14 +75,16 @@ func (s *session) commitProgress(ctx context.Context, progress positions) error 
 }
 
 // commit commits the offsets in own, which belong to this consumer's partitions. The metadata of
-// each offset begins with the prefix that markOf returns. For as many partitions as maxOriginBytes
-// allows, it continues with the encoded [origin]: the consumer group's record of the offsets at
-// which partitions start.
+// each offset begins with the prefix that markOf returns.
 //
-// If the origin is too large for the metadata, commit shrinks it by directly committing the
-// starting offsets that it lists, even for partitions of other consumers. That skips no new
-// records, because those offsets were determined before the group's first commit. If the origin is
-// still too large, it is omitted.
+// The metadata also stores the group's [origin], which lists the starting offsets of partitions
+// that have no commit yet. A copy is appended for as many partitions as maxOriginBytes allows. If
+// the origin is too large for the metadata, commit tries these fallbacks in order:
+//
+//   - It commits the listed starting offsets, even for partitions of other consumers, so that the
+//     origin no longer has to list them. That skips no new records, because those offsets were
+//     determined before the group's first commit.
+//   - It commits without the origin.
 func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Partition) string) error {
 	known, all := s.source.originCache.load().without(own), own
 	send := func(text string) error {

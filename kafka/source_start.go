@@ -210,13 +210,15 @@ func (b *startResolver) inferStarts(ctx context.Context, log topicLog, withHisto
 	return nil
 }
 
-// hasReadPastStartTime reports whether the configured start is a timestamp, and the consumer group
-// has already read a record with that timestamp or a later one. Only then is it safe to apply the
-// timestamp to an existing group. Otherwise it might be this process's start time, and would skip
-// the records that were written while the group was down.
+// hasReadPastStartTime reports whether the source is configured to start at a timestamp, and the
+// consumer group has already read a record with that timestamp or a later one.
 //
-// The result is meaningful only before the group's [origin] is recorded, because this process soon
-// reads past its own start time.
+// Only then is it safe to start partitions of an existing group at the timestamp. A timestamp that
+// the group hasn't reached might simply be the time at which this process started. Starting there
+// would skip the records that were written while the group was down.
+//
+// Call it before the group's starting offsets (its [origin]) are recorded. After that, this process
+// soon reads past its own start time, and a true result proves nothing.
 func (b *startResolver) hasReadPastStartTime(ctx context.Context) (bool, error) {
 	if !b.rule.atTime() {
 		return false, nil

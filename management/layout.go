@@ -92,8 +92,9 @@ func isEmpty(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// isZero reports whether v is zero for the purposes of omitzero, using v's IsZero method if it has
-// one. If that method panics, v counts as zero, so that it stays hidden.
+// isZero reports whether the JSON option omitzero would omit the field value v. It uses v's IsZero
+// method if there is one. If that method panics, isZero returns true, so that a value that may be
+// meant to be omitted isn't displayed.
 func isZero(v reflect.Value) (zero bool) {
 	defer contain.Panic(func(*actor.PanicError) { zero = true })
 	asked := v

@@ -78,9 +78,11 @@ func (s *storage) sinceDeletion(l *idleTimeout) (span, error) {
 	return events, nil
 }
 
-// checkSince returns the fingerprint of the entity's newest event. It fails with errReplaced if the
-// journal no longer contains the event identified by seen, or if a deletion follows that event,
-// even one whose erasure is postponed.
+// checkSince checks that an entity's history still continues from seen, an event that the caller
+// read earlier. It returns the fingerprint of the entity's newest event.
+//
+// It fails with errReplaced if the journal no longer contains seen, or if the entity was deleted
+// after seen. A deletion counts even if its events haven't been erased yet.
 func (s *storage) checkSince(l *idleTimeout, seen states.Fingerprint) (newest states.Fingerprint, _ error) {
 	newest = seen
 	for e, err := range s.after(seen, s.cfg.Journal.Replay(l, s.cfg.ID, seen.Seq, SeqMax)) {

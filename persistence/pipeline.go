@@ -437,9 +437,12 @@ func (e *entity) replyToRecord(ctx *actor.Context, c *command) {
 	}
 }
 
-// replyToDelivery stores the position of a reliable delivery (package delivery) that produced no
-// events, and then replies. The entity can't see when the delivery is confirmed, so it counts as
-// handled once Decide has returned, like a delivery that produces events.
+// replyToDelivery finishes a command that arrived through package delivery and produced no events.
+// It stores the command's position, so that a redelivery is recognised as a duplicate, and then
+// replies.
+//
+// The entity can't see when a delivery is confirmed to its producer. It therefore treats every
+// delivery as handled once Decide has returned, whether or not there are events.
 func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 	e.feeds.noteDelivery(c.id)
 	e.feeds.save(ctx, func() { e.reply(ctx, &c) })

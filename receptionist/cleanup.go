@@ -14,9 +14,11 @@ import (
 // Its data can arrive before the news that it has joined.
 const unknownNodeGrace = time.Minute
 
-// cleanUp deletes the registrations that non-members have left in the distributed data; the
-// directory already ignores them. It deletes only those of nodes in this zone or in zones that no
-// longer exist, because news of nodes that join another zone arrives late.
+// cleanUp deletes from the distributed data the registrations of nodes that aren't members. Lookups
+// already ignore those registrations.
+//
+// It considers only nodes of this zone, and of zones that no longer exist. This node learns late of
+// joins in other zones, so an unknown node there may be a new member whose registrations are valid.
 func (r *replicator) cleanUp(ctx *actor.Context) {
 	if !r.members.joined {
 		return

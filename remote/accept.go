@@ -232,8 +232,8 @@ func (a *acceptor) sortedConns() []*inbound {
 }
 
 // closeInbound closes the inbound connections from the incarnation uid at addr, which is gone. If
-// gently is set, it only writes the queued replies first. Otherwise it tells the dialer that it has
-// been declared dead.
+// gently is true, each connection writes its queued replies and then closes. If it is false, each
+// is closed with a refusal that tells the peer that this node has declared it dead.
 func (a *acceptor) closeInbound(addr string, uid uint64, gently bool) {
 	for _, i := range a.sortedConns() {
 		if !i.open.Load() || i.who.Addr != addr || i.who.UID != uid {

@@ -400,8 +400,9 @@ func (p *peer) drain(lane proto.LaneID) {
 	})
 }
 
-// drained implements outboundOwner. The peer has read everything on o, so o is closed, and replaced
-// if it is still its lane's connection. During a shutdown, the lane resumes using o instead.
+// drained implements outboundOwner. It is called when the peer has read everything that was sent on
+// the connection o. If o's lane no longer uses o, drained closes o. Otherwise it dials a
+// replacement, except during a shutdown, when the lane resumes sending on o.
 func (p *peer) drained(a *assoc.Association, now time.Time, o *outbound) {
 	switch {
 	case p.streams[o.kind] != o:

@@ -109,12 +109,17 @@ func (r *Remote) SetSecretsOf(class Class, secrets ...Secret) error {
 }
 
 // RevalidateCertificates checks the peers' certificates on all open connections again, and returns
-// how many connections it has closed. It closes a connection if the certificate is revoked, has
-// expired, was issued by an authority that is no longer trusted, or has no allowed name.
+// how many connections it has closed.
 //
-// Unless the certificate is revoked, a connection that this node has dialed is instead replaced as
-// by [Remote.RotateConnections], because the peer may have a new certificate by now. If Config.Keys
-// is set, RevalidateCertificates is called automatically whenever the files change.
+// A connection whose certificate is revoked is closed. A certificate also fails the check if it has
+// expired, was issued by an authority that is no longer trusted, or has no allowed name. What
+// happens then depends on who dialed:
+//
+//   - A connection that the peer has dialed is closed.
+//   - A connection that this node has dialed is replaced as by [Remote.RotateConnections], because
+//     the peer may have a new certificate by now.
+//
+// If Config.Keys is set, RevalidateCertificates is called automatically whenever its files change.
 func (r *Remote) RevalidateCertificates() int { return r.endpoint.RevalidateCertificates() }
 
 // RotateConnections replaces the connections that this node has dialed, so that changed

@@ -161,10 +161,15 @@ func (e *entity) interrupt(cause error) bool {
 	return true
 }
 
-// extendDeadline exempts the current attempt from the saga's deadline, if the attempt is queued by
-// MaxConcurrentSteps and repeats an irreversible last step that may already have succeeded. It
-// reports whether it did so. Without the exemption, a long queue after a crash would compensate
-// sagas whose last step is in fact done.
+// extendDeadline lets the current attempt run past the saga's deadline, and reports whether it did
+// so. Both of these conditions must hold:
+//
+//   - The attempt is waiting in the queue of the MaxConcurrentSteps limit.
+//   - It repeats the saga's last step, which can't be undone and may already have succeeded, for
+//     example just before a crash.
+//
+// If the deadline applied, a long queue could make the saga undo its earlier steps although its
+// last step is done.
 func (e *entity) extendDeadline() bool {
 	a := e.attempt
 	if a == nil || !a.queued.Load() || !e.doubt || !e.mayHaveCompleted() {
@@ -209,9 +214,12 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 	})
 }
 
-// unlessInterrupted returns the events to store for a successful step, starting with done. cause,
-// if not nil, is a cancellation or deadline that was deferred because the step might be the last.
-// If more steps turn out to follow, the events abort the saga with cause.
+// unlessInterrupted returns the events to store after a step has succeeded. The first is done,
+// which records the success.
+//
+// cause is nil, or a cancellation or expired deadline that occurred during the step. It wasn't
+// applied then, because the step might have completed the saga. If the saga turns out to have more
+// steps, the returned events abort it with cause.
 func (e *entity) unlessInterrupted(done event, cause error) []event {
 	if cause == nil || e.path == nil {
 		return []event{done}
@@ -223,9 +231,10 @@ func (e *entity) unlessInterrupted(done event, cause error) []event {
 	return append([]event{done}, e.abort(cause)...)
 }
 
-// failedByStop reports whether the attempt may have failed only because this node is stopping. A
-// step's error needn't reveal that, so during a shutdown this is assumed of every failure except a
-// [Permanent] error that has no temporary cause.
+// failedByStop reports whether a step's attempt, with the result r, may have failed only because
+// this node is stopping. The step's error doesn't always reveal that, so every failure during a
+// shutdown is blamed on the shutdown. The exception is an error that is marked [Permanent] and
+// doesn't wrap a temporary error.
 func (e *entity) failedByStop(r result) bool {
 	if r.err == nil || r.succeeded || !e.sys.Stopping() && !e.cluster.Ended().IsOpen() {
 		return false

@@ -215,9 +215,12 @@ func (k *keeper) allHostsReported() bool {
 	})
 }
 
-// poll sends the keeper's [scale] to each member that hasn't confirmed it, and asks for the
-// member's own. It first checks that the member runs the daemon, because other members would log
-// messages that they can't decode.
+// poll sends the sharded daemon's number of workers (its [scale]) to each member that hasn't
+// confirmed that number, and asks which number the member has. While the keeper is still
+// discovering the number, poll only asks.
+//
+// It first checks that the member runs the daemon. A member that doesn't would fail to decode these
+// messages, and would log them.
 func (k *keeper) poll(ctx *actor.Context) {
 	for _, m := range k.cluster.State().Members() {
 		if m.Status == membership.Down || k.polling[m.Node] || k.hasReported(m.Node) {

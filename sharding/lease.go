@@ -103,9 +103,13 @@ func (l *leases) holds(number uint64) bool {
 	return s != nil && s.number == number && s.hold.Valid()
 }
 
-// acquire acquires the first free lease, and returns a session with the given number. lost is
-// called if the lease is lost later. With LeaseFailover, acquire tries this node's previous lease
-// first, because otherwise all nodes would read all leases after an outage of the store.
+// acquire tries the numbered leases in the store in order, and acquires the first free one for this
+// node. It returns a session for that lease; number identifies the session. lost is called if the
+// lease is lost later.
+//
+// With LeaseFailover, acquire first tries the lease that this node held before. After an outage of
+// the store, all nodes need a lease at once, and without this shortcut each would read through the
+// leases of the others.
 func (l *leases) acquire(ctx context.Context, number uint64, lost func(error)) (*session, error) {
 	// Clear busy here instead of in the caller's callback, which doesn't run if the region restarts
 	// in the meantime.

@@ -18,9 +18,10 @@ func (r *region) reviewHeld(ctx *actor.Context, now time.Time) {
 	}
 }
 
-// noteMembers forgets the hosts that are Down or removed in v. If there were any, and this node is
-// leaving while it holds back messages for a suspected host, that counts as progress and extends
-// the shutdown's timeout.
+// noteMembers forgets the hosts that are Down or removed in v.
+//
+// A leaving node may still be holding back messages for a suspected host. While it does, forgetting
+// a host counts as progress of the shutdown, and so extends the shutdown's timeout.
 func (r *region) noteMembers(v membership.View) {
 	if r.host.Peers().Members(v) && r.host.IsHolding() {
 		r.leaves.Moved()

@@ -33,9 +33,9 @@ func (r *region) observe(now time.Time) {
 	}
 }
 
-// checkFitness makes this node eligible for shards once it has been ready. It also does so if the
-// node's readiness checks depend on its shards, because that node would otherwise never receive
-// shards or become ready.
+// checkFitness makes this node eligible for shards once it has passed its readiness checks for the
+// first time. If those checks depend on the node's shards, checkFitness doesn't wait for them to
+// pass. Such a node can't become ready without shards, so it would wait forever.
 func (r *region) checkFitness(now time.Time) {
 	if r.core.NeverReady && (fitness.Latch(r.cluster).IsOpen() || r.need.IsNeeded()) {
 		r.core.MarkReady(now)

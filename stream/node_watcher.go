@@ -31,8 +31,9 @@ type dormantStream struct{ self, peer actor.PID }
 // silence tells an endpoint that its peer's node has been unreachable for too long.
 type silence struct{}
 
-// join registers the dormant endpoint self, so that it receives a silence message if the node of
-// peer stays unreachable. Call leave to unregister it.
+// join starts monitoring the node of peer on behalf of self. They are the two ends of an idle
+// stream, which sends no frames of its own. If that node stays unreachable, self is notified with a
+// message. Call leave to stop the monitoring.
 func (ks *nodeWatchers) join(self, peer actor.PID) (leave func()) {
 	node := peer.Location()
 	node.Path, node.ID = "", 0

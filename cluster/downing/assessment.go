@@ -83,12 +83,13 @@ func (s assessment) equal(o assessment) bool {
 		slices.EqualFunc(s.graph.members, o.graph.members, func(a, b membership.Member) bool { return a.Node == b.Node && a.Status == b.Status })
 }
 
-// delays reports whether the changes from the assessment before to s should restart the wait for a
-// downing decision.
+// delays reports whether to restart the timer that must expire before a downing decision. before is
+// the previous assessment of the cluster, and s is the current one.
 //
-// A node that would survive restarts the wait whenever the active members or their links change. A
-// node that would be downed must not decide later than the survivors, which can't see changes
-// within the losing side. It therefore considers only changes that involve a survivor.
+// Normally, any change of the active members or of their reachability restarts the timer. But if
+// both assessments would down this node, only changes that involve a surviving member count. The
+// survivors can't see changes within the losing side of a partition. If those changes restarted
+// this node's timer, it would still be running after the survivors had downed it.
 func (s assessment) delays(before assessment, g *graph) bool {
 	if !s.loses || !before.loses {
 		return !slices.Equal(s.pairs, before.pairs) || !slices.Equal(s.counted, before.counted)
@@ -103,9 +104,12 @@ func (s assessment) delays(before assessment, g *graph) bool {
 }
 
 // leavesBehind reports whether the whole cluster has been downed: s had at least two active
-// members, and all of them are Down or removed in the view next. If this node isn't Down itself,
-// the member that made the decision didn't know of this node yet. This node must then stop too,
-// because some of the downed members may never learn of the decision and keep running.
+// members, and all of them are Down or removed in the view next. At least one must still be listed
+// as Down.
+//
+// Such a decision misses this node if the deciding member didn't know of it yet. This node must
+// stop anyway. Some downed members may never learn of the decision and keep running, and this node
+// would form a second cluster beside them.
 func (s assessment) leavesBehind(next membership.View) bool {
 	downed := false
 	for _, n := range s.counted {

@@ -96,10 +96,13 @@ func (c *Core) knows(from Node, theirs State) bool {
 	return false
 }
 
-// coversJoinOf reports whether this node's state includes all changes in theirs, except those made
-// by the sender, from. If so, this node has seen the sender join, so a sender that isn't a member
-// must have been removed since. This distinguishes a removed node whose tombstone has been cleared
-// from a new member that this node hasn't heard of yet.
+// coversJoinOf reports whether this node must have seen the node from join the cluster. theirs is
+// the state that from has sent. The result is true if this node's state includes every change in
+// theirs that wasn't made by from itself, because one of those changes is the join.
+//
+// This matters when gossip arrives from a node that is neither a member nor has a tombstone. If
+// this node has seen the join, the sender has been removed since. If not, the sender may be a new
+// member.
 func (c *Core) coversJoinOf(from Node, theirs State) bool {
 	for _, e := range theirs.clock.entries {
 		if e.node != from && (!c.state.has(e.node) || c.state.clock.Count(e.node) < e.count) {
@@ -275,8 +278,9 @@ func (c *Core) seenEarly(m Seen) {
 	}
 }
 
-// takeEarly applies the acknowledgements that arrived before the state that they refer to, if that
-// state has become the current one.
+// takeEarly applies saved gossip acknowledgements. A member's acknowledgement of a membership state
+// can arrive before this node has that state, and is then saved in c.early. If that state has
+// become the current one, takeEarly marks it as seen by those members.
 func (c *Core) takeEarly() {
 	if c.early.value == 0 || c.early.value != c.valueHash() {
 		return
@@ -290,10 +294,13 @@ func (c *Core) takeEarly() {
 // tell brings a member up to date with the current state.
 func (c *Core) tell(to Node) { c.tellOf(to, c.state, c.valueHash()) }
 
-// tellOf sends the state s, whose digest is hash, to a member in the cheapest form. It sends a
-// delta if the member is known to have had a recent state. Failing that, it sends all of s if s is
-// small or isn't the current state. Otherwise it sends a digest, in order to find a common base for
-// a delta.
+// tellOf sends the membership state s, whose digest is hash, to a member in the cheapest form. The
+// first of these cases applies:
+//
+//   - If the member is known to have had a recent state, it is sent the changes since that state.
+//   - If s is small, or isn't this node's current state, the member is sent all of s.
+//   - Otherwise the member is sent a digest. That starts a search for a state that both nodes have,
+//     so that only the changes since then need to be sent.
 func (c *Core) tellOf(to Node, s State, hash uint64) {
 	if base, ok := c.past.latestOf(to); ok {
 		c.send(to, c.deltaSince(base, to, s, hash))

@@ -115,8 +115,10 @@ func failedTransaction(t testing.TB, db *sql.DB) {
 	wantValue(t, db, "SELECT count(*) FROM written", 1)
 }
 
-// race lets owners write at the same time. Each transaction reads the last write, so two
-// transactions that overlap would break the order or the primary key.
+// race checks that fencing.SQL serialises the transactions of concurrent owners with different
+// epochs. Each transaction reads the highest row number, and inserts a row with the next one. If
+// two transactions overlapped, they would either insert the same number, or put an older owner's
+// row after a newer owner's. Both fail the test.
 func race(t testing.TB, db *sql.DB) {
 	execute(t, db, "CREATE TABLE written (seq BIGINT PRIMARY KEY, owner BIGINT)")
 	const owners, writes = 8, 5

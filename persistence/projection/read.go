@@ -30,9 +30,12 @@ type cursor struct {
 	tail    tailPosition
 }
 
-// alone returns c prepared for a direct read of the journal, bypassing the shared cache. If c came
-// from the cache, the projection may not have noticed a failed read, so the direct read checks
-// again that the journal hasn't lost handled events.
+// alone returns a copy of c for reading the journal directly, bypassing the cache of events that
+// projections share.
+//
+// After a failed read, a projection must check that the journal still has the events that it has
+// handled. A projection that read from the cache may not have noticed such a failure. So if c came
+// from the cache, the copy is marked as needing that check.
 func (c cursor) alone() cursor {
 	c.checked = c.checked && c.tail.generation == 0
 	c.tail = tailPosition{}

@@ -161,9 +161,10 @@ func (s *SQL) ofJournal(ctx context.Context, kind string, all []journalSchema) (
 	return same[0].table(), err
 }
 
-// inUse returns whichever of ownTable and joint, the table in the default schema, contains
-// reminders of kind. It fails if both do. If neither does, it prefers ownTable if that exists, as
-// earlier releases do.
+// inUse chooses between two tables for the reminders of kind: the standalone table ownTable, and
+// joint, the table in the default schema. It returns the one that already contains such reminders,
+// and fails if both do. If neither does, it returns ownTable if that table exists, and otherwise
+// joint. Nodes of earlier releases make the same choice.
 func (s *SQL) inUse(ctx context.Context, kind, joint string) (string, error) {
 	exists, own, err := s.has(ctx, ownTable, kind)
 	if err != nil || !exists {

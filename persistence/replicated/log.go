@@ -106,13 +106,16 @@ func (l Log) add(e Entry) (Log, Origin) {
 	return l, at
 }
 
-// missing returns the entries of m that the replica lacks and can store in causal order. complete
+// missing returns the entries of m that this replica lacks and can store in causal order. complete
 // reports whether the replica then has all entries of the sender's journal up to m.Position. If
 // not, an earlier message was lost.
 //
-// The entries are in the order of the sender's journal. The first one is either the next entry that
-// the replica lacks, or an event that the sender created. The version of such an event covers
-// everything before it in the sender's journal, so a gap is detected.
+// The entries of m are in the order of the sender's journal. The first one is of one of two kinds,
+// so a lost message can't go unnoticed:
+//
+//   - It is the next entry that this replica lacks, so there is no gap.
+//   - It is an event that the sender created. Its version vector then includes all earlier entries
+//     of the sender's journal, and reveals any that this replica lacks.
 func (l Log) missing(m Message) (lacks []Entry, complete bool) {
 	seen := maps.Clone(l.Seen)
 	if seen == nil {

@@ -197,8 +197,11 @@ func (w *firstWrite) writeLabel(journal journalFile, inUse bool) error {
 }
 
 // isBehind reports whether the journal's record of the companion file (a separate database next to
-// the journal) is out of date. That is so if the file has data, and the journal has yet to record
-// either that fact, or that the journal's id has since been written to the file.
+// the journal) is out of date. While the file has no data, the result is false. After that, it is
+// true in two cases:
+//
+//   - The journal hasn't recorded that the file has data.
+//   - The journal's id has been written to the file, but the journal hasn't recorded that.
 func (w *firstWrite) isBehind() bool {
 	return w.hasData.Load() && !w.noted.Load() && (w.labelled.Load() || !w.expected.Load())
 }

@@ -6,11 +6,11 @@ import (
 	"sync"
 )
 
-// readers is the pool of connections that read. Each connection prepares a query once, because parsing
-// and planning a query takes as long as reading a few hundred events.
+// readers is the pool of connections that read. Each connection prepares a query once, because
+// parsing and planning a query takes as long as reading a few hundred events.
 //
-// SQLite plans a query again whenever a bare parameter of LIMIT is bound, so queries cast that
-// parameter.
+// If a query has a plain "LIMIT ?", SQLite plans it again each time that the parameter is bound.
+// Queries avoid that by wrapping the parameter in a CAST.
 type readers struct {
 	db *sql.DB
 

@@ -100,8 +100,9 @@ func isMissing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// readSecondaries returns the journals that are registered for backups. The result is empty if the
-// table is missing, because only releases before 0.6 have opened the file.
+// readSecondaries returns the other journals that are registered to be backed up together with this
+// one. They are listed in the table "secondary". A file that no release since 0.6 has opened lacks
+// that table, and the result is then empty.
 func readSecondaries(ctx context.Context, q querier) (all []secondary, err error) {
 	tables, err := texts(q, "SELECT name FROM sqlite_schema WHERE name = 'secondary'")
 	if err != nil {

@@ -52,9 +52,9 @@ func (c *Contacts) rank(addr string) uint64 {
 // Succeeded records a successful connection, which resets the failure count.
 func (c *Contacts) Succeeded() { c.failed = 0 }
 
-// Failed records a failed connection attempt or a lost connection. It returns the number of
-// consecutive rounds of failures, where a round is one failure more than there are addresses. The
-// client should back off only if that number isn't zero.
+// Failed records a failed connection attempt or a lost connection, and returns how many complete
+// rounds of attempts have failed in a row. With n contact addresses, a round is n+1 failures. While
+// the result is 0, the client should try the next address without a backoff.
 func (c *Contacts) Failed() (rounds int) {
 	c.failed++
 	return c.failed / (len(c.All()) + 1)

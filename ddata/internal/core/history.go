@@ -38,9 +38,11 @@ func (h *history) advance(k crdt.Keyed) {
 	}
 }
 
-// record appends the change that produced the new version k, if recording is active. A change that
-// is too large to record clears the history, because it may have replaced entries of the earlier
-// changes.
+// record appends to the history the change that produced k, the new version of a set or map. It
+// does nothing unless recording is active.
+//
+// If the change is too large to record, record clears the history. The unrecorded change may have
+// overwritten entries of the earlier changes, which would then be outdated.
 func (h *history) record(k crdt.Keyed) {
 	if h.rounds == 0 {
 		return

@@ -77,10 +77,13 @@ func (c *census) isUnderControl(now time.Time, h Head) bool {
 	return c.peak >= minLong && !grows && !c.hasExpired
 }
 
-// represents reports whether asks with the given timeout are typical of the mailbox, meaning that
-// at least half of the recent asks have a similar or shorter timeout. d holds the request class and
-// read-only flag of the asks in question. The result is false if the recent ask in c.longTimeout
-// has a much longer timeout and a different class or flag.
+// represents reports whether an ask with the given timeout is typical of the mailbox's recent asks.
+// d holds that ask's request class and read-only flag. The ask is typical if at least half of the
+// recent asks have a similar or shorter timeout.
+//
+// There is one exception. c.longTimeout holds a recent ask with one of the longest timeouts. If
+// that ask differs from d in class or flag, and its timeout is much longer than the given one, the
+// result is false.
 func (c *census) represents(timeout time.Duration, d Declaration) bool {
 	if c.longTimeout.Declaration != d && isMuchLonger(c.longTimeout.Timeout, timeout) {
 		return false

@@ -7,9 +7,11 @@ import (
 )
 
 // fanouts detects that the same payload is being sent to many queues, as by a topic or a broadcast.
-// Such a payload is in memory only once, until the slowest receiver has handled it. So the
-// account's total includes it only for the longest queues. The zero value is ready for use, and is
-// safe for concurrent use.
+// The queues share one copy, so counting it for each queue would overstate the memory in use. The
+// copy lives until the slowest receiver has handled it, so the [Account] total counts it only for
+// the longest queues.
+//
+// The zero value is ready for use, and is safe for concurrent use.
 type fanouts struct {
 	// inUse is set while recent message payloads are remembered in order to detect that one is sent
 	// to many queues.

@@ -170,9 +170,10 @@ func (p *Pacer) stragglerEnded(step Step) {
 	}
 }
 
-// Assist starts up to the given number of units on the caller's goroutine, if the first job is
-// overdue and has Assisted set. Code that generates the work calls Assist, so that the work can't
-// accumulate without limit. The caller must not hold any lock that a job acquires.
+// Assist starts up to the given number of work units of the first queued job, on the caller's
+// goroutine. It does so only if that job is overdue and has Assisted set. Code that generates
+// background work calls Assist to do a share of it, so that the work can't accumulate without
+// limit. The caller must not hold any lock that a job acquires.
 func (p *Pacer) Assist(units int) {
 	if p.units.Load() == 0 {
 		return
@@ -292,10 +293,14 @@ func (p *Pacer) wait(s *progress, interval, timeout time.Duration) {
 	p.deadline = p.after(interval, func() { p.checkStep(s, interval, timeout-interval) })
 }
 
-// checkStep decides whether to keep waiting for the unfinished step s. If only stragglers
-// (exceptionally slow units) remain, it schedules the next step. If no timeout is left, it
-// schedules a minimal step, but keeps tracking s, because only the completion of s shows whether
-// its units were slow or stuck.
+// checkStep runs on a timer while the step s, a batch of work units, is unfinished. timeout is how
+// much longer the pacer may wait for s. The first of these cases applies:
+//
+//   - If only exceptionally slow units remain, checkStep schedules the next step without waiting
+//     for them.
+//   - If timeout is positive, it doubles interval and checks again later.
+//   - Otherwise it schedules a next step of minimal size. It keeps tracking s, because only the
+//     completion of s can show that its units were slow rather than stuck.
 func (p *Pacer) checkStep(s *progress, interval, timeout time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -33,9 +33,11 @@ type sample struct {
 	silence time.Duration
 }
 
-// isSimultaneous reports whether the step's units ran concurrently, and so finished at about the
-// same time after a long silence. Units that queue for a shared resource finish one after another,
-// so their longest gap is at most half of the step.
+// isSimultaneous reports whether the work units of the measured batch appear to have run
+// concurrently. Concurrent units all finish at about the same time, so it checks for an interval of
+// at least three quarters of the batch's duration in which none finished. If units queue for a
+// shared resource, they finish one after another, and the longest such interval is at most half of
+// the duration.
 func (m sample) isSimultaneous() bool { return m.silence >= m.took*3/4 }
 
 // sizer chooses the sizes of steps and pauses from the durations of earlier steps. The zero value

@@ -11,9 +11,10 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// runPhase runs the tasks of a phase and waits for them until the phase's timeout, or as much of
-// the timeout as the budget allows. It waits for self-limited tasks until they return. It returns
-// an error only if the phase is strict.
+// runPhase runs the tasks of the shutdown phase p, and waits for them until the phase's timeout.
+// The stop budget may shorten that timeout. Tasks that enforce their own time limit are awaited
+// until they return. A failure or timeout is returned as an error only if the phase is configured
+// as Strict.
 func (c *Coordinator) runPhase(p string) error {
 	cfg := c.cfg.Describe(p)
 	c.mu.Lock()

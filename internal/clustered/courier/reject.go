@@ -89,10 +89,10 @@ func (a attempt) returnToSender(ctx context.Context, m *outbox.Posted) error {
 // historyPage is how many events of a receiver lastDecided reads at a time.
 const historyPage = 256
 
-// lastDecided returns the offset of the last message that the receiver has accepted or refused. It
-// searches the receiver's history backwards, and may return zero if that offset is before since. It
-// also returns zero if the receiver's history is in another journal, which the program no longer
-// opens.
+// lastDecided returns the offset of the last durable message that the receiver has accepted or
+// refused. It searches the receiver's events backwards as far as the offset since, and then its
+// snapshot. For a message older than since, it may therefore return zero. It also returns zero if
+// the receiver's history is in another journal, which the program no longer opens.
 func (a attempt) lastDecided(ctx context.Context, since outbox.Offset) (decided outbox.Offset, _ error) {
 	cfg, id := a.store.cfg, a.To.String()
 	to, err := cfg.Journal.HighestSeq(ctx, id)

@@ -12,8 +12,9 @@ import (
 // entrance next. It holds back the messages to next until former has been flushed; sending and
 // flush are passed to [Flushed].
 //
-// If the messages to former are themselves being held back, Follow returns false, and the caller
-// must keep using former. Otherwise two entrances could wait for each other.
+// An earlier switch may still be holding back the messages to former. Follow then returns false,
+// and the caller must keep using former. Without this rule, a switch from A to B and back could
+// leave the messages for each entrance waiting for those of the other.
 func Follow(sys *actor.System, former, next Target, sending *atomic.Int64, flush any) (changed bool) {
 	l, err := linksOf(sys)
 	if err != nil || next.Zone == l.State().Zone() || !l.mayDeliver(former) {

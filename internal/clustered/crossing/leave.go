@@ -23,9 +23,12 @@ func (l *Links) NoteContact() { l.contacted.Store(true) }
 // isIsolated reports whether this node has had no contact with another zone.
 func (l *Links) isIsolated() bool { return !l.contacted.Load() && len(l.State().Zones()) == 0 }
 
-// AwaitNotice waits for limit, so that other zones have time to learn that this node is exiting. It
-// returns earlier if all members confirm that they have had no contact with another zone; a zone
-// that makes contact later sees from the start that this node is leaving.
+// AwaitNotice waits for the duration limit, so that other zones have time to learn that this node
+// is exiting.
+//
+// It returns earlier if all members of this zone confirm that they have had no contact with another
+// zone. In that case there is nobody to inform: a zone that makes contact later sees from the start
+// that this node is leaving.
 func (l *Links) AwaitNotice(ctx context.Context, limit time.Duration) {
 	var over actor.Latch
 	defer l.System.Clock().AfterFunc(limit, func() { over.Open() }).Stop()
@@ -134,10 +137,16 @@ func (l *Links) relays() (relays []membership.Node) {
 	return slices.Compact(relays)
 }
 
-// announce repeatedly notifies n, a sender in another zone or a relay, that this node is leaving.
-// It opens done once n confirms that it has sent its last message, and stops repeating when over
-// opens. Each answer counts as progress. A sender that can't answer may still be sending through a
-// relay, so it counts as finished only after it has been silent for the duration quiet.
+// announce repeatedly notifies the node n that this node is leaving. n is either a sender in
+// another zone, or a member of this zone that relays messages. Each answer counts as progress of
+// the shutdown.
+//
+// announce stops and opens done in any of these cases:
+//
+//   - n confirms that it has sent its last message.
+//   - n doesn't answer, and has been silent for the duration quiet. A missing answer alone isn't
+//     enough, because n may still be sending through a relay.
+//   - The latch over is open.
 func (l *Links) announce(n membership.Node, quiet time.Duration, over, done *actor.Latch) {
 	path := originPath
 	if _, isRelay := l.State().Member(n); isRelay {

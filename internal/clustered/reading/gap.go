@@ -63,10 +63,12 @@ func (s *Skips) Deliver(msg any, _ actor.PID) error {
 	return nil
 }
 
-// mayLeaveOut reports whether the projection may omit events up to the next snapshot, given that
-// reading the state before e has failed with failure. Damaged data always permits that. An unknown
-// type or a panic in Evolve could be fixed by a new release, so these permit it only if an earlier
-// event of the entity was skipped.
+// mayLeaveOut reports whether the projection may skip an entity's events up to its next snapshot.
+// failure is the error from rebuilding the entity's state before the event e.
+//
+// If stored data is damaged, the projection may skip. After an unknown event type or a panic in
+// Evolve it normally may not, because a new release could fix those. It may, however, if it has
+// already skipped an earlier event of this entity.
 func (p *Projector) mayLeaveOut(e persistence.Event, failure error) bool {
 	if !errors.Is(failure, errclass.ErrPermanent) || errors.Is(failure, states.ErrGone) {
 		return false
@@ -129,10 +131,12 @@ func (p *Projector) snapshotsWith(ctx context.Context, e persistence.Event) (seq
 	return seqs, nil
 }
 
-// lastEventUpTo returns the sequence number of the last event between e and seq that isn't one of
-// Troupe's internal records. A [gap] must end at such an event: projections don't receive internal
-// records, so the snapshot's state would otherwise never be delivered. The search runs backwards in
-// doubling steps.
+// lastEventUpTo returns the sequence number of the last event between e and seq that isn't a
+// bookkeeping record. It searches backwards in doubling steps.
+//
+// A projection that skips events up to a snapshot (a [gap]) receives the snapshot's state together
+// with the gap's last event. Projections never receive bookkeeping records, so if the gap ended at
+// one, that state would not be delivered.
 func (p *Projector) lastEventUpTo(ctx context.Context, e persistence.Event, seq uint64) (last uint64, _ error) {
 	for step := uint64(1); last == 0 && seq > e.Seq; step *= 2 {
 		from := seq - min(step, seq-e.Seq) + 1

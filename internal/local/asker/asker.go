@@ -25,9 +25,12 @@ func Refuse(sys *actor.System, to actor.PID, msg any, sender actor.PID, reason a
 	sys.Drop(to, msg, sender, reason)
 }
 
-// StandIn prepares promise to replace ask as the sender of a forwarded request. After a handler's
-// failure, the promise keeps waiting for a reply if the original ask would have, and the failure is
-// included in that ask's timeout error. The promise's callback must forward the reply to ask.
+// StandIn links promise to ask, for a caller that forwards the ask's request with promise as its
+// sender. The promise's callback must forward the reply to ask.
+//
+// The link matters if the request's handler fails. Some asks keep waiting after such a failure,
+// because a reply is still possible. If ask is one of them, the promise keeps waiting too. The
+// failure is also reported to ask, so that its timeout error can name the cause.
 func StandIn(sys *actor.System, promise actor.Promise, ask actor.PID) {
 	asks := access.System(sys).Asks
 	if asks.IsHandled(ask) {

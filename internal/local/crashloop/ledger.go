@@ -147,9 +147,13 @@ func (l *ledger) crashed(now time.Time, n membership.Node) []change {
 	return news
 }
 
-// takeOver assumes that any work from source, such as a projection, that a suspected member has in
-// progress has crashed that member. It delays the retry of that work, and returns the changes to
-// report. This node is about to repeat the work, so it can't wait until the member is downed.
+// takeOver is called when this node is about to take over the work of source, such as a projection.
+// If a suspected member has an item of that work in progress, takeOver assumes that the item
+// crashed the member, and delays the item's retry. It returns the changes to report to other
+// members.
+//
+// It acts on mere suspicion, because this node could repeat the item, and crash too, before the
+// member is downed.
 func (l *ledger) takeOver(now time.Time, source string) (news []change) {
 	for _, n := range l.silent {
 		if m := l.members[n]; m != nil {

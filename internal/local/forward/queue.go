@@ -111,11 +111,17 @@ func (q *Queue[T]) Pass(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	return retry, err
 }
 
-// Push appends m without forwarding it. If mayBlock is set and the queue is full, has reached
-// Config.BlockThreshold or is waiting for a full connection, Push returns a latch; the caller keeps
-// m and tries again when the latch opens. If mayBlock is false or the queue has stalled, a message
-// that doesn't fit is dropped. With Config.Evict, a queue that has reached Config.Max drops its
-// oldest message instead.
+// Push appends m to the queue without forwarding it.
+//
+// If mayBlock is set, Push may instead return a latch and actor.ErrBackpressure. The caller then
+// keeps m, and tries again when the latch opens. This happens if the queue is full, has reached
+// Config.BlockThreshold, or is waiting for a full connection.
+//
+// If mayBlock is false, or the queue has stopped making progress, Push drops a message that doesn't
+// fit.
+//
+// With Config.Evict, a queue that has reached Config.Max drops its oldest message to make space for
+// m.
 func (q *Queue[T]) Push(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	retry, reason, fits := q.TryPush(m, mayBlock)
 	switch {

@@ -105,11 +105,13 @@ func (p *Port) forgetAsker(t *ticket) {
 	t.asks = nil
 }
 
-// hasCapacityFor reports whether the HTTP request t may ask the actor receiver, given how many
-// requests of its kind already wait for that actor. If the server is near its request or connection
-// limit, those requests may use no more of the limit than remains free. These thresholds are lower
-// than those for a whole HTTP route, so requests to one slow actor are refused first. The caller
-// holds p.mu.
+// hasCapacityFor reports whether the HTTP request t may ask the actor receiver. It keeps one slow
+// actor from using up the server's limits on requests and connections. The caller holds p.mu.
+//
+// It counts the requests of t's kind (roughly, its route) that already wait for receiver. When the
+// server is near a limit, t is refused if those requests occupy more of the limit than is still
+// free. Whole routes are limited too, but at higher thresholds, so requests to the slow actor are
+// refused before the rest of their route.
 func (p *Port) hasCapacityFor(t *ticket, receiver any) bool {
 	same, most := p.byReceiver[askerKey{receiver, t.kind}], p.cfg.Limits.Requests
 	switch {

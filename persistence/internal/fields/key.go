@@ -24,10 +24,16 @@ func (n *node) isPinned() bool { return n.layout.pinned && !n.hasKey() && !n.isI
 
 func (n *node) isIdentified() bool { return n.hasKey() || n.isPinned() || n.isInMap() }
 
-// mayMove reports whether the struct n may be recognised as the same object at different locations
-// in the stored and the next state. A struct that is identified by its location may not. All zeroed
-// structs look alike, so a zero struct qualifies only if it is a list element, or if it has a key
-// field with the valid value 0 and is in a map or a nilable field.
+// mayMove reports whether the struct n may be matched with a struct at a different location, when
+// an entity's stored state is compared with its next state.
+//
+// The result is false if n is identified by its location; see [node.isPinned]. Otherwise it is true
+// if n has a non-zero field. Structs with only zero fields all look alike, so for them it is true
+// in just two cases:
+//
+//   - n is an element of a list.
+//   - n has a key field for which 0 is a valid id. In addition, n is in a map or in a field that
+//     can be nil.
 func (n *node) mayMove() bool {
 	return !n.isPinned() && (!n.isZero() || n.isInList() || n.hasKey() && (n.isInMap() || n.nilable))
 }
@@ -121,10 +127,13 @@ func (m *matcher) pairSiblings(olds, nexts []*node) {
 	}
 }
 
-// followKeys pairs each struct of the stored state with the struct of the next state that has the
-// same values in its `troupe:"key"` fields, wherever it has moved. The key must be unique in each
-// state. If an enclosing struct was replaced by one with a different key or map key, the structs
-// inside aren't paired, and so inherit no unknown fields.
+// followKeys finds the structs that have moved between an entity's stored state and its next state,
+// so that they keep their unknown fields. It pairs two structs if their `troupe:"key"` fields are
+// equal, and that key is unique in each state.
+//
+// It doesn't pair structs whose enclosing struct was replaced by one with a different key or map
+// key. For example, if order B replaces order A, item 1 of B inherits no unknown fields from item 1
+// of A.
 func (m *matcher) followKeys() {
 	isCandidate := func(n *node) bool { return n.partner == nil && n.keyDecides && n.mayMove() }
 	replacesByKey := func(gone, added *node) bool {

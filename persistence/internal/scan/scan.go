@@ -122,9 +122,12 @@ type key struct{}
 // With returns a context that carries s to a call of ReadJournal.Events.
 func With(ctx context.Context, s *Scan) context.Context { return context.WithValue(ctx, key{}, s) }
 
-// Take returns the Scan in ctx, whose limits the store must obey, and records journal and schema in
-// it. It returns nil if there is no Scan, if the Scan was already taken, or if it requests an
-// offset other than after.
+// Take returns the [Scan] that a reader has attached to ctx, for a store that is about to read the
+// events after the given offset. The store must obey the Scan's limits. Take records journal and
+// schema in the Scan, to identify that store.
+//
+// It returns nil if ctx has no Scan, if an earlier call has taken it, or if the reader requested a
+// different offset.
 func Take(ctx context.Context, after Offset, journal, schema string) *Scan {
 	s, _ := ctx.Value(key{}).(*Scan)
 	switch {

@@ -144,10 +144,13 @@ func (p *peer) update(m Register) (changed bool) {
 	return changed
 }
 
-// acceptsShardCount handles a registration m whose number of shards differs from the coordinator's.
-// It either adopts that number and returns true, or returns false to refuse the region. The regions
-// that host shards determine the right number, so that a coordinator on a misconfigured node can
-// still serve them. If no hosts are left, the next region that can host shards determines it.
+// acceptsShardCount handles the registration m of a region whose Shards setting differs from the
+// coordinator's. It either adopts the region's number and returns true, or returns false to refuse
+// the region.
+//
+// The coordinator's own node may be the misconfigured one, so the regions that already host shards
+// determine the right number. If no hosts are left, the coordinator adopts the number of the next
+// region that registers and can host shards.
 func (c *Coordinator) acceptsShardCount(m Register) bool {
 	empty, vacant := len(m.Hosted) == 0, c.vacant()
 	switch {

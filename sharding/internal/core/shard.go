@@ -193,9 +193,11 @@ func (c *Coordinator) resend(now time.Time) {
 	}
 }
 
-// confirm records that the owner hosts a shard. Other regions only learn the home now: if
-// they sent messages earlier and the owner never hosted the shard, the messages would
-// have to be forwarded, and could be overtaken.
+// confirm records that the region to which the shard id was granted has started to host it, and
+// announces that home to the other regions.
+//
+// The home isn't announced earlier, because the region might never start the shard. Messages
+// already sent there would then have to be forwarded, and later messages could overtake them.
 func (c *Coordinator) confirm(id uint32) {
 	s := &c.shards[id]
 	if s.started {

@@ -102,10 +102,12 @@ func (c *Core) nextEpoch() actor.Epoch {
 // this node can run the instance, or doesn't have to.
 func (c *Core) Fit() { c.answers, c.volunteer = nil, Rank{} }
 
-// Unfit notifies the core that this node still can't run the instance. If this node should run it,
-// the core asks the other hosts whether they could, at most once per Settings.Retry. It gives up
-// the instance only after two consecutive checks have found such a host, so that the instance stays
-// here when the lease store recovers for all hosts at once.
+// Unfit notifies the core that this node still can't run the singleton. If it is this node's turn
+// to run it, the core asks the other hosts whether they could, at most once per Settings.Retry.
+//
+// The core gives up the singleton only after two consecutive checks have found such a host. One
+// check isn't enough: when the lease store recovers from an outage, another host may merely notice
+// first, and the singleton would move needlessly.
 func (c *Core) Unfit(now time.Time) {
 	if c.phase != phaseOldest || now.Before(c.inquireAt) {
 		return

@@ -24,10 +24,13 @@ func checkValueReceiver(p *program, report reporter) {
 	}
 }
 
-// servesThisTurn reports whether w, a write to a value receiver's copy of the actor, may be
-// intended to last only for this call, as when a default is filled in. Updating a running total, or
-// creating a map that the method then fills, is assumed to be intended to persist. all lists the
-// method's writes.
+// servesThisTurn reports whether w may be meant to last only until the method returns. w is a write
+// to a field of an actor with a value receiver, so it is lost at that point. all lists the method's
+// writes.
+//
+// For example, the result is true if w fills in a default that the method then reads. It is false
+// if w updates a running total, or creates a map that the method then fills, because the author
+// probably expects those changes to last.
 func (p *program) servesThisTurn(w write, all []write) bool {
 	reads := p.readsAfter(w)
 	if w.accumulates && !isNamed(p.TypeOf(w.what), "time.Duration") {
@@ -74,9 +77,12 @@ func (p *program) isLost(f *ast.FuncDecl, w write) bool {
 	return len(w.steps) > 0 && !indirect(w.steps) && !p.escapesAfter(f, w.root, w.at.End()) && !p.clones(w) && len(p.readsAfter(w)) == 0
 }
 
-// mayBeTransient reports whether the field of a persistent behaviour that w changes may be
-// intentionally kept only in memory. That is assumed if w is in a callback, if the method decide
-// takes a lock, or if each entity has its own behaviour value.
+// mayBeTransient reports whether the write w, which changes a field of a persistent behaviour, may
+// be deliberate even though the field is never stored. It assumes so in any of these cases:
+//
+//   - w is in a callback.
+//   - The method decide takes a lock.
+//   - Each entity has its own behaviour value.
 func (p *program) mayBeTransient(decide *ast.FuncDecl, w write) bool {
 	if w.later || p.locks(decide) {
 		return true
