@@ -10,10 +10,13 @@ import (
 var errNoLeases = errors.New("LeaseFailover: this node has no journal that stores leases, which every node of the role needs, also with ProxyOnly: " +
 	"give the node a store with leases, such as that of PostgreSQL or SQLite, without a wrapper, or set Sharding.Leases, or leave LeaseFailover out")
 
-// fillLeases sets *leases to the lease store of the journal's database, if *failover (the
-// LeaseFailover setting) is true and *leases is nil. If the journal can't store leases, that is an
-// error on a node with the role. Other nodes neither hold nor read leases, so for them it just
-// clears *failover.
+// fillLeases supplies the default lease store for a component that runs on nodes with the given
+// role. If *failover (the component's LeaseFailover setting) is true and *leases is nil, it sets
+// *leases to the lease store in the journal's database.
+//
+// Some journals can't store leases. In that case, fillLeases returns an error if this node has the
+// role. A node without the role neither holds nor reads the leases, so there fillLeases just sets
+// *failover to false.
 func (n *Node) fillLeases(role string, journal persistence.Journal, failover *bool, leases *lease.Store) error {
 	if !*failover || *leases != nil {
 		return nil

@@ -69,10 +69,11 @@ type WorkersConfig struct {
 //     workers receive jobs only after their node has started no job for a second.
 //   - Under sustained overload, the sender's node sheds asks, unless the workers have
 //     actor.ShedAsks(false).
-//   - The router stops holding jobs back if more than 4,096 jobs or 4 MiB are waiting. It also does
-//     so if an ask has waited for 90 % of its timeout, while either the sender's node sheds nothing
-//     or other senders keep all nodes busy. Jobs then go to the nodes round-robin, and the nodes
-//     shed load themselves, until there has been free capacity for every job for 2 s.
+//   - If more than 4,096 jobs or 4 MiB are waiting, the router stops holding jobs back. Jobs then
+//     go to the nodes round-robin, and the nodes shed load themselves. This lasts until there has
+//     been free capacity for every job for 2 s.
+//   - An ask that has waited for 90 % of its timeout has the same effect in two situations: when
+//     the sender's node isn't shedding asks, and when other senders keep all nodes busy.
 //   - Jobs also go to the nodes round-robin if all workers keep restarting while an ask waits
 //     behind asks with later deadlines.
 //

@@ -162,10 +162,13 @@ func (s *workersStop) finish(pool actor.PID) error {
 	})
 }
 
-// emptyMailboxes waits for the workers to handle the jobs in their mailboxes, which can't be sent
-// to other nodes. It may wait until the deadline of the pool's first shutdown task, workOff, which
-// can return early so that jobs with a key are routed elsewhere sooner. It gives up if the backlog
-// stops shrinking, as when workers send themselves jobs.
+// emptyMailboxes waits, during the node's stop, for the workers to handle the jobs in their
+// mailboxes, which can't be sent to other nodes. It gives up if the backlog stops shrinking, as
+// when workers send themselves jobs.
+//
+// It also gives up at the deadline of workOff, the earlier shutdown task that waits for the
+// workers. workOff may return before that deadline, so that jobs with a key are routed to other
+// nodes sooner; emptyMailboxes uses the time that is left.
 //
 // shrankAt is the time at which the backlog last shrank, measured from the beginning of the stop,
 // or 0 if it never did.

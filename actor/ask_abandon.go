@@ -43,13 +43,18 @@ type orphan struct {
 	timer   Timer
 }
 
-// abandonAsk fails the current ask early, because its handler has failed with failure. inCallback
-// is true if the handler was a continuation, such as the callback of [Go].
+// abandonAsk is called when the handler of the current request has failed with failure. It fails
+// the ask, so that the asker needn't wait for its timeout. inCallback is true if the handler was a
+// callback, such as that of [Go], rather than Receive.
 //
-// The ask stays open if other code may still answer: the request was passed on, or the failure
-// happened in Receive after Receive had obtained a Responder or the sender. Failing the ask is
-// delayed until the supervisor has decided if the actor has a hook that may answer, or work that
-// would continue after a Resume.
+// The ask stays open in two cases, because other code may still answer it:
+//
+//   - The request was passed on.
+//   - Receive obtained a Responder or the sender's ref, and then failed.
+//
+// The failed actor itself may also still answer, from a lifecycle hook or from work that continues
+// if its supervisor resumes it. If it has such a hook or such work, failing the ask is postponed
+// until the supervisor's decision, for at most maxHookWait.
 func (c *cell) abandonAsk(failure error, inCallback bool) {
 	a := askScopeOf(c.from)
 	if a == nil {

@@ -6,9 +6,12 @@ import (
 	"time"
 )
 
-// childFailed calls Supervise.Decide for a failed child and carries out its decision. It
-// does so even if the child has stopped itself in the meantime, so that the user learns
-// why it ended. round is the last restart of its group that the child had seen.
+// childFailed calls Supervise.Decide for the child p, which failed with err, and carries out the
+// decision. Decide is called even if the child has stopped itself in the meantime, so that user
+// code learns of the error.
+//
+// round matters if the child belongs to a group of actors that restart together. It is the number
+// of the last group restart that the child had seen when it failed.
 func (c *cell) childFailed(p *process, err error, round uint32) {
 	child, ok := p.t.(*cell)
 	if !ok || child.parent != c || c.phase == stopping || c.phase == stopped {

@@ -152,8 +152,9 @@ func (b *buffer) exchange(segment []envelope) []envelope {
 }
 
 // advance replaces b.out, the slice of messages that the actor has finished reading, with the next
-// one. It returns true if the actor's batch was used up, so that advance took all newly arrived
-// messages as the next batch.
+// slice. The actor takes messages from its mailbox in batches, and a large batch consists of
+// several slices. If the current batch has another slice, advance moves to it and returns false.
+// Otherwise it takes all newly arrived messages as the next batch, and returns true.
 func (b *buffer) advance() (took bool) {
 	l := b.long
 	switch {

@@ -84,9 +84,9 @@ type StashMax int
 
 func (m StashMax) applySpawn(o *options) { o.stashMax = int(m) }
 
-// UniqueName promises that no other running child of the parent has the name. The runtime
-// doesn't check that, so a parent with very many children needs no index of their names,
-// unless somebody looks one up.
+// UniqueName is a spawn option by which the caller promises that no other running child of the
+// parent has the new actor's name. The runtime then skips its check for duplicates. This spares a
+// parent with very many children the index of their names, until a child is looked up by name.
 type UniqueName struct{}
 
 func (UniqueName) applySpawn(o *options) { o.unique = true }

@@ -105,9 +105,13 @@ func sendNotice(at *remoteTarget, notice askCancelled) {
 	}
 }
 
-// takeNotice examines msg, which another node has sent to the local ask with the given number. It
-// returns true if it has consumed msg, which is either a notice or an early failure that must not
-// complete the ask. Otherwise the caller delivers msg as the answer.
+// takeNotice examines msg, which another node has sent to the local ask with the given number. If
+// it returns false, the caller must deliver msg as the answer. It handles msg itself, and returns
+// true, in two cases:
+//
+//   - msg is a notice: a control message about an ask, for example that its request has moved.
+//   - msg reports that the other node has given up on the request, but another copy of the request
+//     may still be answered.
 func (s *System) takeNotice(number uint64, msg any) bool {
 	switch m := msg.(type) {
 	case askMoved:

@@ -45,12 +45,13 @@ func (d *downer) update(ctx *actor.Context) bool {
 	return d.decide(ctx, d.resolver.Step(ctx.Now(), d.core.View()))
 }
 
-// markEnded marks one member in dead (the members with proof of death) as Terminated, if that
-// member is Down but still counts as reachable. Without the mark it would not be removed yet. Only
-// the leader does this, and the result reports whether a member was marked.
+// markEnded speeds up the removal of a member whose process is proven to have exited; dead lists
+// those members. A member that is Down isn't removed at once while it still counts as reachable.
+// markEnded finds one such member in dead, sets its reachability to Terminated, and returns true.
+// It returns false if there is none, or if this node isn't the leader.
 //
-// Members that aren't Down yet are skipped, because the mark would start the downing timer of a
-// losing side early.
+// Members that aren't Down yet are skipped. Marking one would make it unreachable, and on the
+// losing side of a partition that would start the wait for the downing decision too early.
 func (d *downer) markEnded(ctx *actor.Context, dead []membership.Node) bool {
 	v := d.core.View()
 	for _, n := range dead {

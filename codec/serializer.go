@@ -106,8 +106,8 @@ func sameSerializer(a, b Serializer) bool {
 }
 
 // detect returns the first serializer passed to [Registry.Use] that can encode typ, or nil. It
-// calls Check on variant(s) rather than on s, so that the caller can substitute the rules of the
-// legacy dialect.
+// tests each serializer s by calling variant(s).Check. Through variant, the caller can substitute a
+// version of s that follows the encoding rules of older Troupe releases.
 func (r *Registry) detect(typ reflect.Type, variant func(Serializer) Serializer) Serializer {
 	r.registerMu.Lock()
 	used := r.used

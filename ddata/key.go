@@ -116,12 +116,17 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 // even if there is an error. modify receives the current value and returns the new one. It must be
 // pure, because it may run more than once. With [Local], Update blocks only if the key is durable.
 //
-// After [ErrNotEnough], [ErrTooFewNodes] or [ErrNotStored] the change was nevertheless made on this
-// node, and will be replicated. Unless level is [Local], the change may also have been made on this
-// node if the error reports a conflict with another node, which has deleted the key ([ErrDeleted])
-// or uses it for another type. After any other error the change wasn't made. Once the node has
-// transferred its data in order to leave the cluster, or has stopped, the error wraps
-// [actor.ErrStopped] and gives the reason.
+// An error doesn't always mean that the value is unchanged:
+//
+//   - After [ErrNotEnough], [ErrTooFewNodes] or [ErrNotStored], the change was made on this node,
+//     and will be replicated.
+//   - The error may report that another node has deleted the key ([ErrDeleted]) or uses it for
+//     another type. With [Local], the change then wasn't made. With other levels, it may have been
+//     made on this node.
+//   - After any other error, the change wasn't made.
+//
+// Once the node has transferred its data in order to leave the cluster, or has stopped, the error
+// wraps [actor.ErrStopped] and gives the reason.
 //
 // modify should derive its result from its argument. A result that is built from something else,
 // such as a zero value or an earlier read, is accepted only where the intent is clear: it replaces

@@ -167,10 +167,13 @@ func (e *entity) layOutEvents(ctx *actor.Context, w *write) error {
 	return e.encode(ctx, w, w.plan.events)
 }
 
-// layOutTail fills the batch of an entity whose recovery reads only the last few events. It
-// therefore repeats the remembered commands and feed positions just before the last event. For the
-// same reason, it stores an unchanged durable state again if the command only sends or handles a
-// durable message.
+// layOutTail fills w.batch for an entity whose recovery reads only the last few events. Such a
+// recovery misses older records, so each write has to repeat the data that it needs:
+//
+//   - The command ids and feed positions that are used to detect duplicates are stored again, just
+//     before the last event.
+//   - A durable state is stored again even if it is unchanged, as when the command only sends or
+//     handles a durable message.
 func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
 	events := w.plan.events
 	if len(events) == 0 && e.states.last.exists {

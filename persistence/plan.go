@@ -90,10 +90,13 @@ func (p *plan) add(kind sideEffectKind, value, request any) {
 // maxCopied is the number of side effects below which adding one simply copies the others.
 const maxCopied = 16
 
-// reserve makes it safe to append one element to the slice p.then. Plans that were copied from the
-// same plan share that slice's backing array. The first of them to advance the shared counter
-// p.thenUsed may append in place, and the others must copy the slice. So a loop that extends one
-// effect takes linear time.
+// reserve makes it safe to append one element to the slice p.then. Copies of a plan share that
+// slice's backing array, so two copies that both appended in place would overwrite each other's
+// element. Only the first copy to advance the shared counter p.thenUsed may append in place. For
+// the others, reserve clips the slice's capacity, which makes append allocate a new array.
+//
+// Always allocating would be simpler, but a loop that extends one effect would then take quadratic
+// time.
 func (p *plan) reserve() {
 	used := int64(len(p.then))
 	if p.thenUsed == nil || !p.thenUsed.CompareAndSwap(used, used+1) {

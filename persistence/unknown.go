@@ -205,11 +205,14 @@ func (s *storage) logLost(ctx *actor.Context, lost ignoredFields, cause error) {
 	}
 }
 
-// checkIgnored returns those of the unknown fields in listed that occur in data written by Troupe
-// 0.5 or later. It searches the events and snapshots up to the sequence number seq. Only such
-// fields may belong to a newer release of the program, and so should suspend the deletion of
-// events. Snapshots of Troupe 0.4 also list the fields of older data. In that case Troupe 0.4 kept
-// the events and the complete snapshots, so they are available for this check.
+// checkIgnored filters listed, the unknown fields that a snapshot records. It returns those that
+// occur in data written by Troupe 0.5 or later, searching the events and snapshots up to the
+// sequence number seq.
+//
+// An unknown field suspends the deletion of events, because a newer release of the program may need
+// it. That rule is meant only for data written by Troupe 0.5 or later, but a snapshot written by
+// Troupe 0.4 lists the unknown fields of older data too. When Troupe 0.4 listed such fields, it
+// kept the events and the complete snapshots, so they can still be searched.
 func (a archive) checkIgnored(l *idleTimeout, listed ignoredFields, seq uint64) (ignoredFields, error) {
 	absent := slices.Clone(listed)
 	found := func(paths []fields.Path) {

@@ -351,8 +351,9 @@ func (i *inbound) stalled() {
 // maxSkipped limits the frames of unknown kinds on a connection.
 const maxSkipped = 1000
 
-// skip ignores a frame of an unknown kind, which a newer version may send. Nodes use the
-// highest version that both speak, so a peer that sends many of them isn't a real node.
+// skip ignores a frame of an unknown kind, which a newer version may send. It returns an error
+// after more than maxSkipped such frames on the connection. Two nodes agree on a protocol version
+// that both understand, so a correct peer doesn't send that many.
 func (i *inbound) skip(kind proto.Kind) error {
 	i.node.stats.skipped.Add(1)
 	i.skipped++
@@ -419,9 +420,13 @@ func (i *inbound) greet(kind proto.Kind, body []byte) error {
 	return i.requestWelcome(h)
 }
 
-// acceptLifeline accepts or declines the lifeline that h requests. An accepted lifeline stays open
-// and idle. An orderly close would signal that this process has exited, so the transport turns
-// every close into a reset, and other code can close the connection like any other.
+// acceptLifeline accepts or declines the request in h to use this connection as a lifeline: an idle
+// connection whose orderly close by the operating system proves to the peer that this process has
+// exited.
+//
+// A running process must not give that signal by accident. The transport therefore resets an
+// accepted lifeline whenever the program closes it, so code that closes connections needs no
+// special case.
 func (i *inbound) acceptLifeline(h *proto.Hello) error {
 	n := i.node
 	i.who, i.lane, i.class = h.From, h.Lane, i.greeting.classOf()

@@ -35,9 +35,12 @@ func (r *endpoint) RevalidateCertificates() int {
 	return ended
 }
 
-// revalidate checks the peer's certificate on o again, and reports whether it has closed o. If the
-// certificate is invalid but not revoked, a connection for messages is rotated instead, and the
-// result is false.
+// revalidate checks the peer's certificate on the connection o again. If the certificate is no
+// longer valid, it closes o at once and returns true.
+//
+// There is one exception: if o carries user messages and the certificate hasn't been revoked (it
+// may have expired, for example), o is drained and then replaced by a new connection. The result is
+// false in that case.
 func (p *peer) revalidate(o *outbound) bool {
 	err := revalidate(o.conn)
 	if err == nil {

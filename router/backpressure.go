@@ -78,10 +78,13 @@ func (r *routingRef) toOne(t *table, picked actor.PID, e ref.Envelope, c sendPol
 	return nil, c.ensureSent(picked, e)
 }
 
-// preferReady returns picked, unless picked is on a node that isn't accepting messages and one of
-// routees is ready; then it returns that routee. Each retry of a blocked sender picks a routee
-// anew, so a message that waits for a slow routee would otherwise sooner or later be sent to a dead
-// one, and be lost.
+// preferReady replaces picked, the routee that the routing logic chose, if it is on another node
+// that isn't accepting messages. It then returns the first of routees that is keeping up with its
+// messages. If there is none, or picked needs no replacement, it returns picked.
+//
+// This matters when a sender is blocked by a slow routee, because each retry picks a routee anew.
+// Without the replacement, some retry would pick a routee on a dead node, and the message would be
+// lost.
 func (r *routingRef) preferReady(picked actor.PID, routees []actor.PID) actor.PID {
 	if picked.IsLocal() || r.isReady(picked) {
 		return picked

@@ -297,9 +297,10 @@ func withoutKey(msg any) any {
 	return msg
 }
 
-// toAll sends e to every routee, and returns the first error. It never returns a retry latch,
-// because a retry would duplicate the message for the routees that already have it. Instead, a
-// sender that may block waits inside toAll, unless e.AtOnce is set.
+// toAll sends e to every routee, and returns the first error. If a routee applies backpressure,
+// toAll can't ask its caller to retry later, because the routees that already have the message
+// would receive it twice. So toAll itself waits for that routee, provided that the sender may block
+// and e.AtOnce isn't set.
 func (r *routingRef) toAll(t *table, e ref.Envelope, c sendPolicy) error {
 	_, last := e.Plain().(actor.PoisonPill)
 	if last && r.poolSource { // other nodes may refuse the pill, and the source would replace the routees

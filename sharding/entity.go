@@ -13,10 +13,12 @@ func (e *Entity) ID() string { return (*host.Entity)(e).ID() }
 
 // Shard returns the number of the entity's shard.
 //
-// Calling it has a side effect. An entity that reads both its shard and its epoch might fence its
-// writes per shard, so its shard then moves as with [Config].WholeShards, unless
-// [Config].SplitShards is set. Persistent entities always read their epoch. [Sharding.ShardOf]
-// returns the same number without this effect.
+// Calling it can change how the shard moves between nodes. If an entity reads both its shard and
+// its epoch, Troupe assumes that it fences its writes per shard, which requires all entities of the
+// shard to run on one node. The shard then moves as if [Config].WholeShards were set. Persistent
+// entities always read their epoch, so for them a call of Shard is enough.
+//
+// To avoid this effect, set [Config].SplitShards, or get the number from [Sharding.ShardOf].
 func (e *Entity) Shard() int {
 	(*host.Entity)(e).NoteShardRead()
 	return (*host.Entity)(e).Shard()

@@ -150,10 +150,12 @@ func (z *zoneRouter) usesSlotQueue(slot zoneSlot) bool {
 	return z.slotQueues[slot] != nil || z.awaitsEntrance(slot)
 }
 
-// awaitsEntrance reports whether the entrance of slot is unreachable and may still forward earlier
-// tells, which messages through another entrance could overtake. A slot that has carried only asks
-// doesn't wait: each asker has received its answer, or knows that its request is in doubt. The
-// caller must hold z.mu.
+// awaitsEntrance reports whether messages for slot, a group of entities in another zone, must wait
+// for their unreachable entrance node instead of switching to another one. They must wait if that
+// node may still forward earlier tells, because new messages could overtake those tells.
+//
+// There is no need to wait if only asks were sent: each asker has received its answer, or knows
+// that its request is in doubt. The caller must hold z.mu.
 func (z *zoneRouter) awaitsEntrance(slot zoneSlot) bool {
 	view, _ := z.cluster.State().InZone(slot.zone)
 	return z.awaitsEntranceIn(view, slot)

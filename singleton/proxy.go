@@ -261,10 +261,13 @@ func (p *proxy) reviewHost(ctx *actor.Context, update func()) {
 	}
 }
 
-// settle is called before this node acknowledges a Pause from the host pausing. Messages that were
-// held back because that host is suspected normally wait for the next instance. If this node is
-// shutting down, or knows no other host that is staying, they would never reach it, so settle sends
-// them to the suspected host.
+// settle decides what to do with buffered messages when the singleton's host, pausing, begins a
+// hand-over. It is called before this node acknowledges that host's Pause.
+//
+// While this node suspects that the host has failed, the proxy buffers messages, and normally
+// delivers them to the next instance. It can't expect a next instance in time if this node is
+// shutting down, or knows no other host that is staying in the cluster. In those two cases, settle
+// sends the messages to pausing despite the suspicion.
 func (p *proxy) settle(ctx *actor.Context, pausing membership.Node) {
 	host := p.peer()
 	if !host.IsHeld() || host.Node != pausing {

@@ -122,13 +122,16 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 // node.
 const firstReports = 5
 
-// prolong restarts the wait for a downing decision if the view has changed in a relevant way since
-// the assessment before.
+// prolong restarts the wait for a downing decision if the view v differs in a relevant way from
+// before, the previous assessment of the cluster.
 //
-// A losing node restarts the wait only once a survivor has seen the change, because the survivors
-// don't wait for reports that never reach them. This matters in a large cluster, where an isolated
-// node keeps picking new members to monitor and reporting them as unreachable. If each report
-// restarted its wait, the node would still be running after the removal margin.
+// A node on the losing side of a partition must stop before the surviving side takes over its work.
+// The survivors restart their own wait only for changes that reach them. So, except at the very
+// beginning of the wait, a losing node restarts it only once a survivor has seen the change.
+//
+// For example, an isolated node in a large cluster keeps picking new members to monitor, and finds
+// each of them unreachable. If each finding restarted its wait, the node would still be running
+// after the removal margin.
 func (r *Resolver) prolong(now time.Time, v membership.View, before assessment) {
 	wait := r.strategy.Timing().stableAfter(len(r.seen.counted))
 	if r.stable.IsZero() || r.seen.delays(before, r.seen.graph) {

@@ -135,10 +135,13 @@ func (r *Roster) SelfEnded() bool {
 	return !r.joined.IsZero() && (r.selfMember.Status == membership.Removed || r.selfMember.Status == membership.Down)
 }
 
-// Knows reports whether the roster is certain to include every host that was removed within margin
-// before now. A new member may have missed a removal just before it joined. Knows therefore returns
-// true only once this node has been a member for margin, or if it has seen a member for every
-// up-number below its own, as in a newly formed cluster.
+// Knows reports whether the roster is certain to include every host that was removed from the
+// cluster during the last margin. A node that has just joined may never have seen such a host. The
+// result is true in either of two cases:
+//
+//   - This node has been a member for at least margin.
+//   - This node has seen a member for every up-number below its own, so it can't have missed an
+//     older member. That is usual in a newly formed cluster.
 func (r *Roster) Knows(now time.Time, margin time.Duration) bool {
 	return r.whole || !r.joined.IsZero() && now.Sub(r.joined) >= margin
 }

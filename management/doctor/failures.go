@@ -61,8 +61,8 @@ func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
 	return all
 }
 
-// journalFailures detects a journal outage from the failures of event-sourced actors. This works
-// even if management.Config.Journal isn't set, so that the journal has no health check.
+// journalFailures detects a journal outage from the failures of event-sourced actors. It doesn't
+// depend on the journal's health check, which exists only if management.Config.Journal is set.
 type journalFailures struct {
 	sys *actor.System
 

@@ -108,8 +108,9 @@ func (s *Store) release(r release) {
 	}
 }
 
-// removeReleased removes the unused heads queued in s.releases, until the store is closed. The
-// removal is conditional, so a head that has been used since its claim is kept.
+// removeReleased deletes the head rows of persistence ids that were claimed and then released
+// without a write. It reads those ids from s.releases until the store is closed. Each deletion is
+// conditional, so a head that has been used since the claim is kept.
 func (s *Store) removeReleased() {
 	ctx := context.Background() // Close interrupts the statements by closing the session
 	for r := range s.releases {

@@ -30,9 +30,12 @@ type reader struct {
 	surveyed []tickets.Page
 }
 
-// horizon returns how far readers may read now. That includes this process's finished appends,
-// unless another writer holds them back. If the store hasn't been read recently, horizon first
-// waits until each other writer has sent a heartbeat or timed out.
+// horizon returns the position up to which readers may read the journal without skipping an append
+// that is still in progress. The position covers this process's finished appends, unless another
+// process may still be writing earlier events.
+//
+// Writing processes report their progress in heartbeats. If this Store hasn't been read recently,
+// horizon first waits until each other writer has sent a heartbeat or timed out.
 func (s *Store) horizon(ctx context.Context) (tickets.Horizon, error) {
 	if err := s.announcer.flush(ctx); err != nil {
 		return tickets.Horizon{}, err

@@ -223,9 +223,13 @@ func (l locator) wasStored(ctx context.Context, event persistence.Position) (err
 	return err
 }
 
-// lastSelected returns the offset of the last event that the filter selects up to at, which is the
-// offset of an event of id. It is needed for journals without scan support: there the progress
-// advances only to selected events, so it might never reach at.
+// lastSelected returns the offset of the last event, at or before the offset at, that matches the
+// projection's filter. The parameters id and at give the persistence id and the offset of the event
+// that a caller is waiting for.
+//
+// Some journals don't report how far a read has scanned, so a projection's offset advances only to
+// events that match its filter. If the given event doesn't match, a wait for its offset might never
+// end. The caller waits for the returned offset instead.
 func (l locator) lastSelected(ctx context.Context, id string, at persistence.Offset) (persistence.Offset, error) {
 	last, readable := l.handled, false
 	for e, err := range l.journal.Events(ctx, persistence.Filter{ID: id}, l.handled) {

@@ -81,8 +81,10 @@ func newWriter(sys *actor.System) (uint64, error) {
 	return xxhash.Sum64String(fmt.Sprint(sys.UID(), sys.Clock().Now().UnixNano(), count.Add(1))) | 1, nil
 }
 
-// StoresNoFeedPositions implements relay.Positionless. Stored feed positions would use up sequence
-// numbers, but Troupe 0.3 assumes that [Log.Length] equals the last sequence number.
+// StoresNoFeedPositions implements relay.Positionless: a replica doesn't record in its journal
+// which feed records it has handled. This keeps the journal readable by Troupe 0.3, which assumes
+// that the number of replicated events, [Log.Length], equals the last sequence number. Each stored
+// position would use up a sequence number and break that assumption.
 func (*replica[S, C, E]) StoresNoFeedPositions() {}
 
 // RewritePayload implements [fields.Rewriter]: the event of another replica is stored in its

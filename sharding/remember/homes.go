@@ -121,9 +121,12 @@ func (h *Homes) Rebalance(owners []int, hosts []sharding.Host) []int {
 	return moves
 }
 
-// expected returns hosts with each unassigned shard counted at its recorded home. If that host has
-// crashed and restarted, its shards will soon return, so no other shards should be moved there to
-// fill the gap.
+// expected returns hosts with the shard counts that they will have once each unassigned shard has
+// returned to its previous host. For each shard, at and owners hold the index of its recorded and
+// its current host, or a negative number if there is none.
+//
+// A host that has just restarted after a crash has no shards yet. Without this correction it would
+// look underloaded, and other hosts' shards would be moved to it.
 func expected(shards int, at, owners []int, hosts []sharding.Host) []sharding.Host {
 	placed := 0
 	for _, h := range hosts {

@@ -15,10 +15,12 @@ import (
 //	      member before the removal margin has passed, after which the others
 //	      start its singletons and shards elsewhere
 //
-// The check exempts a downed process that never saw itself as Up, because it runs no singletons or
-// shards, and cases in which either process was paused. It also requires that the declaring process
-// is still a running member, and waits until that process has removed the downed one; otherwise it
-// would start no replacements.
+// The check waits until the process that declared the other one dead has also removed it, because
+// no replacements are started before then. It is skipped in these cases:
+//
+//   - The downed process never saw itself as Up, and so runs no singletons or shards.
+//   - Either process was paused.
+//   - The declaring process is no longer a running member, and so starts no replacements.
 //
 // The check is active in every world that has a [Clustered] node; see [World.Members].
 type Downed struct {
@@ -123,9 +125,10 @@ func overdue(queue *[]downDeadline, now time.Duration) iter.Seq[downDeadline] {
 	}
 }
 
-// judge sets d.err if the downed process of s still considers itself a member after its deadline.
-// It returns false if s must be checked again later, because the declaring process hasn't removed
-// that member yet.
+// judge checks that a downed node has noticed its downing in time. It is called after the deadline
+// s, and sets d.err if the downed node, s.dead, still considers itself a member. It returns false
+// if the check must be repeated later, because s.by, the process that downed the node, hasn't
+// removed it from its view yet.
 func (d *Downed) judge(s downDeadline) bool {
 	w, victim := d.w, d.w.processOf(s.dead)
 	if d.err != nil || victim == nil || w.Members().out(victim) || s.by.dead || w.Members().out(s.by) || w.missedByPause(victim, s.from) || w.missedByPause(s.by, s.from) {

@@ -226,9 +226,10 @@ func (g *Guard) confirm(now time.Time, n membership.Node) {
 	}
 }
 
-// retain emits a [Retain] effect if the set of members that must not be removed has changed. The
-// set includes all members that aren't Down yet, because the leader's membership core could
-// otherwise learn of a downing and remove the member in a single step.
+// retain emits a [Retain] effect if the set of members that the leader must not remove from the
+// cluster has changed. The set includes even members that aren't Down yet. Adding a member only
+// when it is downed would be too late: the leader can learn of the downing and remove the member in
+// a single step, before the guard sees the change.
 func (g *Guard) retain() {
 	var nodes []membership.Node
 	for _, m := range g.view.Members() {

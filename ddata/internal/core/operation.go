@@ -215,9 +215,12 @@ func (c *Core) check(now time.Time, o *operation, out *Output) {
 	}
 }
 
-// awaitsAcknowledgement reports whether the majority operation o must wait until an established
-// replica has answered this new node. Until then, the established replicas may believe that the new
-// nodes run no replicator, and form a separate majority without them.
+// awaitsAcknowledgement reports whether o, a read or write that needs a majority, must wait because
+// this node is new and no existing replica has answered it yet.
+//
+// Until they hear from new nodes, the existing replicas may assume that those nodes hold no data,
+// and leave them out when counting a majority. If o didn't wait, the new and the existing nodes
+// could each form a majority, and miss each other's writes.
 func (c *Core) awaitsAcknowledgement(o *operation) bool {
 	return o.level.Majority && !c.pulled && !c.knownToPeer
 }

@@ -26,9 +26,12 @@ type Index struct {
 	aliases treap.Map[[]string]
 }
 
-// Of returns the index of stored, a [Keyed] or [Grow] that is another version of x.Stored.
-// canonical converts a key to this release's encoding, and is called only for keys that x.Stored
-// lacks.
+// Of returns the index for stored, a map ([Keyed]) or set ([Grow]) that is another version of
+// x.Stored. It derives the result from x, and examines only the keys in which the two versions
+// differ.
+//
+// Releases of a program may encode the same key differently. canonical converts a key to this
+// release's encoding; it is called only for keys that x.Stored lacks.
 func (x Index) Of(stored Value, canonical func(key string) string) Index {
 	var touched []string
 	note := func(key string, was, is bool) {
@@ -124,10 +127,12 @@ func (x Index) normalized(names []string) Value {
 	return k
 }
 
-// Translate converts delta, a change that replica has made to x.Value, into a delta for x.Stored,
-// where a key may have several encodings. A removal applies to all encodings. A put uses the
-// shortest encoding, so that earlier releases still find the key; a longer alias has fields that
-// this release doesn't know.
+// Translate converts delta, a change that replica has made to x.Value, into a delta for x.Stored. A
+// key that appears once in x.Value may appear several times in x.Stored, because releases of a
+// program may encode it differently.
+//
+// A removal applies to all encodings of the key. A put uses the shortest encoding, so that earlier
+// releases still find the key. A longer encoding may contain fields that this release doesn't know.
 func (x Index) Translate(delta Value, replica Replica) Value {
 	change, ok := delta.(Keyed)
 	if !ok || x.aliases.Len() == 0 {

@@ -100,10 +100,14 @@ func (c *class) accept(now time.Time, a *Ask) bool {
 // spares counts an ask of tenant, and reports whether the tenant is within its fair share of the
 // traffic and so exempt from load shedding.
 //
-// Shares are computed for c, and also for c's group: all classes of asks with the same declared
-// name. A tenant with little traffic may be alone in c, yet wait in the same queue as a busy tenant
-// of another class. So the group's shares apply if those of c exempt no tenant, and c's latency is
-// below two thirds of its timeout.
+// The tenant is exempt if it is within its share of the asks in c. That test isn't enough for a
+// quiet tenant that is alone in c, but waits in the same queue as a busy tenant of another class.
+// So the tenant is also exempt if all of these hold:
+//
+//   - It is within its share of c's group, which is all classes of asks with the same declared
+//     name.
+//   - The first test exempts no tenant of c.
+//   - The latency of c is below two thirds of its timeout.
 func (c *class) spares(now time.Time, tenant string) bool {
 	inClass := c.tenants.offer(now, tenant)
 	inGroup := c.group.tenants.offer(now, tenant)
@@ -157,13 +161,14 @@ func (c *class) succeedQuickly(now time.Time, t *ticket) {
 	}
 }
 
-// running returns the class that has the same request type and timeout as c, but whose asks go to
-// actors that are already running. It returns nil if there is none, or if c isn't a class of asks
-// that have to start their actors.
+// running returns the counterpart of c for actors that are already running. Asks with the same
+// request type and timeout form two classes: those that first have to start their actor, and those
+// that don't. If c is of the first kind, running returns the second, if it exists. Otherwise it
+// returns nil.
 //
-// Quick answers in c also count as evidence against shedding asks of the returned class. An
-// overloaded actor is always running, whereas most of the unaffected actors may have to be started
-// first.
+// Quick answers in c also count as evidence against shedding the asks of that counterpart. The
+// counterpart alone can be misleading: it contains the asks to an overloaded actor, while most asks
+// to healthy actors may be in c.
 func (c *class) running() *class {
 	if !c.starts {
 		return nil

@@ -11,9 +11,12 @@ package overload
 // that tightPercent leaves more free.
 const processBytes = 64 << 20
 
-// exceedsProcess reports whether backlog b is so large that less than processBytes would remain for
-// the rest of the process. Both the estimated message sizes and the growth of the heap, whose size
-// is live, must show that. A backlog may always use two fifths of the memory limit.
+// exceedsProcess reports whether the queued messages in b leave too little memory for the rest of
+// the process. live is the current size of the heap.
+//
+// The backlog's size is the smaller of two estimates: the sum of its message sizes, and the heap's
+// growth since the backlog began. It is too large if it leaves less than processBytes of the memory
+// limit, and also takes more than two fifths of that limit.
 func (h *Heap) exceedsProcess(b backlog, live int64) bool {
 	if h.process == nil || !b.mayFlood {
 		return false
@@ -26,10 +29,13 @@ func (h *Heap) exceedsProcess(b backlog, live int64) bool {
 // with every message.
 const floodBeginDivisor, floodEndDivisor = 16, 32
 
-// footprintOf estimates the memory that q's backlog really occupies. held is the sum of its message
-// sizes, but messages may refer to more memory, so the result is at least the heap's growth since
-// heapBefore. Growth during an earlier flood doesn't count, because the receiver may have kept that
-// data.
+// footprintOf estimates the memory that the messages waiting in q occupy. held is the sum of their
+// sizes, and heapBefore is the size of the heap before they piled up. Messages may point to memory
+// that held omits, so the result is the larger of held and the heap's growth.
+//
+// If an earlier flood of messages to q left the heap larger than heapBefore, growth is measured
+// from that larger size. The receiver may have kept the earlier messages' data, which isn't part of
+// this backlog.
 func (h *Heap) footprintOf(q *Queue, held, heapBefore int64) int64 {
 	live, afterFlood := h.live.Load(), q.heapAfterFlood.Load()
 	if live < afterFlood {

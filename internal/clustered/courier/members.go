@@ -102,10 +102,13 @@ type release struct {
 	expires time.Time
 }
 
-// canDecrypt reports whether all possible couriers can decrypt the IfRefused commands that are
-// returned to the senders of refused messages. It is false only if a member is known to declare the
-// outbox with release 0.6, which can't. In case of doubt it is true: encryption can at worst delay
-// a message, whereas an unencrypted copy would stay in the journal.
+// canDecrypt reports whether it is safe to encrypt IfRefused commands, which are returned to the
+// sender of a durable message if the receiver refuses it. Any member that declares the outbox may
+// have to decrypt them, and Troupe 0.6 can't. The result is therefore false if such a member is
+// known to run 0.6.
+//
+// A member whose release is unknown is assumed to be able to decrypt. If that is wrong, a message
+// is merely delayed. The opposite mistake would leave unencrypted data in the journal.
 func (r *releases) canDecrypt(ctx context.Context, s store) bool {
 	members, now := s.cfg.Cluster.State().Members(), s.sys.Clock().Now()
 	var unknown []membership.Node

@@ -402,13 +402,17 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 	return false
 }
 
-// closeAbandoned returns a final probe for c.abandoned, a route that the channel stopped using
-// without confirmation that its last message arrived. It returns nil unless there is such a route
-// and the probe t has just found a working one.
+// closeAbandoned returns a last probe to send along c.abandoned, a route to another zone that the
+// channel stopped using without knowing whether its last message arrived. It returns nil if there
+// is no such route, or if the probe t hasn't just found a working route.
 //
-// A paused entrance looks like a broken link, but it still reads the messages on the abandoned
-// route when it resumes. Such an entrance was also slow to answer t, so the final probe is given as
-// much time as t took. If t was answered quickly, a route that is really broken causes no delay.
+// The abandoned route may only have seemed broken because the entrance node was paused. When that
+// node resumes, it still reads the messages on the route, so the channel should wait for them. The
+// duration of t distinguishes the two cases:
+//
+//   - If t was slow, the entrance may have been paused. The last probe is given as long as t took,
+//     up to maxGrace.
+//   - If t was quick, the route is probably broken, and the channel doesn't wait.
 func (c *channel) closeAbandoned(t *trial) *trial {
 	result := t.result.Load()
 	if t.closing || result == nil || *result != nil || c.abandoned == (epochRoute{}) {

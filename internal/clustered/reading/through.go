@@ -10,10 +10,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Through returns a reader that computes states only from the source events, for a client that is
-// allowed to read only that source. If events is the type's own journal, the result is t. Otherwise
-// the reader replays events instead of the journal, and ignores snapshots that are kept in a
-// different store.
+// Through returns a reader that computes entity states only from the store that is passed as
+// events. It is for a client that is allowed to read only that store. If the store is the entity
+// type's own journal, the result is t itself. Otherwise the reader replays from the given store,
+// and uses the type's snapshots only if they are kept in that store too.
 func (t *Type) Through(events persistence.EventReader) states.Reader {
 	cfg := t.cfg
 	stores := &cfg.Persistence

@@ -11,9 +11,10 @@ import (
 // when the blocked senders should give up.
 type After func(func()) actor.Timer
 
-// Idle returns an After that fires once progress has returned the same value for the timeout. It
-// checks once per timeout, so it may take twice as long. progress may be nil. Idle returns nil if
-// the timeout isn't positive.
+// Idle returns a function that starts an inactivity timer. The timer fires once the counter that
+// progress returns has stayed unchanged for timeout. The counter is read only once per timeout, so
+// the timer may fire up to two timeouts after the last change. If progress is nil, the timer simply
+// fires after timeout. Idle returns nil if timeout isn't positive.
 func Idle(clock actor.Clock, timeout time.Duration, progress func() uint64) After {
 	switch {
 	case timeout <= 0:

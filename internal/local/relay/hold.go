@@ -21,8 +21,9 @@ func (s *Step) Hold() {
 	}
 }
 
-// EndHold ends the period that [Step.Hold] began, and reports whether the record was confirmed in
-// it. If so, the caller must call [Step.Release] for the confirmation to take effect.
+// EndHold stops postponing the confirmation of the feed record, which [Step.Hold] began to do. It
+// reports whether a confirmation arrived between the two calls. If so, that confirmation takes
+// effect only when the caller calls [Step.Release].
 func (s *Step) EndHold() bool {
 	in := s.run.inlet
 	in.mu.Lock()

@@ -70,8 +70,10 @@ func (t Transfer) unstatedLimit(stall time.Duration) time.Duration {
 	return Max + 2*stall
 }
 
-// Await waits until t is complete, stalls or runs out of time. A task added with [AddStopTask]
-// passes a context that is never cancelled, so that the wait may outlast the phase's timeout.
+// Await waits during a shutdown until the transfer t is complete, stops making progress, or runs
+// out of time. Time runs out when ctx is done or the stop budget is used up. A task that was added
+// with [AddStopTask] has a ctx that is never cancelled, so it can wait longer than the timeout of
+// its shutdown phase.
 func Await(ctx context.Context, sys *actor.System, t Transfer) Outcome {
 	if t.isDone() {
 		return Done

@@ -65,13 +65,16 @@ type WorkerBacklog struct {
 // WorkOff decides how long a stopping node waits for its workers, by comparing successive snapshots
 // of the pool's backlog. The zero value is ready to use.
 //
-// Waiting until all workers are idle at the same moment could take for ever, because jobs with keys
-// keep arriving until the node leaves. So a worker counts as finished once it was idle in any
-// snapshot.
+// Jobs that are routed by key keep arriving until the node leaves, so the workers may never all be
+// idle at the same moment. A worker therefore counts as finished once any snapshot has shown it
+// idle.
 //
-// The node also waits for one burst of jobs that a worker receives after it was idle, and for one
-// on top of its backlog. Further bursts are treated as an endless stream, for which waiting is
-// pointless.
+// A burst of new jobs extends the wait for a worker in two cases, each at most once:
+//
+//   - The worker had already become idle.
+//   - The worker was still handling its earlier jobs.
+//
+// If further bursts arrive, WorkOff assumes that they will never end, and doesn't wait for them.
 type WorkOff struct {
 	// unfinished holds the backlog trend of each worker that hasn't finished. It is nil until a
 	// snapshot finds the shared queue empty.

@@ -114,9 +114,12 @@ type ticket struct {
 	returned       bool
 }
 
-// Serve passes the request to next, or refuses it at once if a limit is reached. The requests for
-// one URL path may occupy only as many request slots as remain free, so a flood for one entity
-// leaves capacity for the others. Health probes are never refused.
+// Serve passes the request to next, or refuses it at once if a limit is reached. Health probes are
+// never refused.
+//
+// Each running request occupies one of a limited number of slots. One URL path may occupy only as
+// many slots as remain free: about half of them if there is no other traffic. A flood of requests
+// for one entity therefore leaves capacity for the others.
 func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	var evicted, full bool
 	if conn, ok := r.Context().Value(gatedConnKey{}).(*gatedConn); ok {

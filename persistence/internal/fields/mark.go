@@ -15,10 +15,13 @@ import (
 // MarkSize is the maximum number of bytes that [Index.Mark] adds to a payload.
 const MarkSize = 4
 
-// Mark flags payload as written by Troupe 0.5 or later, so that releases that lack some of its
-// fields preserve them. The mark doesn't change the decoded value. Mark may modify payload in
-// place. It returns payload unmarked if the type can't have unknown fields, or if the result might
-// exceed sizeMax or the type's size limit.
+// Mark adds a marker to payload, an encoded value with the wire name name, which shows that Troupe
+// 0.5 or later wrote it. The marker matters when a release of the program reads the payload and
+// doesn't know some of its fields: it tells that release to preserve them.
+//
+// The marker doesn't change the decoded value. Mark may modify payload in place. It adds no marker
+// if the type can't have unknown fields, or if the result might exceed sizeMax or the type's size
+// limit.
 func (x *Index) Mark(reg *codec.Registry, name string, payload []byte, sizeMax int) []byte {
 	r := x.root(reg, name)
 	if r == nil || r.kind == opaque || len(payload)+MarkSize > min(sizeMax, r.sizeMax) {

@@ -33,9 +33,10 @@ func (a *Association) disusedAt() time.Time {
 	return a.usedAt.Add(a.lim.Forget)
 }
 
-// checkDisuse handles an address that has been idle for a long time. If an incarnation is known,
-// checkDisuse probes it, unless s.KnownAlive is set. Otherwise it forgets the address, including
-// its list of dead incarnations.
+// checkDisuse is called when the peer's address has been unused for a long time. If no current
+// incarnation of the peer is known, it discards all state for the address, including the list of
+// dead incarnations. If one is known, it probes whether that incarnation is still running;
+// s.KnownAlive makes the probe unnecessary.
 func (a *Association) checkDisuse(now time.Time, s ShellState) {
 	a.Used(now)
 	switch {

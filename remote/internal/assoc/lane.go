@@ -76,9 +76,10 @@ func (a *Association) dial(now time.Time, lane proto.LaneID) {
 	a.emit(Dial{Lane: lane})
 }
 
-// withoutLarge is called instead of dialing the lane for large messages if the peer isn't known to
-// accept any. Before the first handshake, it postpones the dial and opens the control lane to find
-// out. Otherwise it drops the queued messages.
+// withoutLarge handles large messages that are queued for a peer that isn't known to accept them.
+// If a handshake has already shown that the peer doesn't accept them, it drops the messages. If
+// there has been no handshake yet, it opens the control connection to perform one, and postpones
+// dialing the separate connection for large messages.
 func (a *Association) withoutLarge(now time.Time) {
 	if a.peer.UID != 0 {
 		a.coolDown(now, proto.LaneLarge, actor.DropTooLarge)

@@ -26,8 +26,10 @@ func (a *Association) heldUntil(h *heldSystem) time.Time {
 	return last.Add(a.lim.HoldMax)
 }
 
-// Arriving records that data from the incarnation uid was read on lane. This extends the timeout of
-// the system messages that wait for user messages on that lane.
+// Arriving records that data from the peer's incarnation uid was read on lane, one of the
+// connections to the peer. A received system message may have to wait, up to a timeout, for user
+// messages that the peer sent earlier on that lane. New data shows that those messages may still
+// arrive, so it extends the timeout.
 func (a *Association) Arriving(now time.Time, uid uint64, lane proto.LaneID) {
 	if uid == a.peer.UID {
 		a.arrivedAt[lane] = now
@@ -233,9 +235,12 @@ func (a *Association) giveUpAt() time.Time {
 
 func (a *Association) giveUp(now time.Time, _ ShellState) { a.endIncarnation(now, a.peer.UID, GaveUp) }
 
-// giveUpUnsentAt returns when to declare an incarnation gone that has system messages waiting, but
-// has never completed a handshake. If the cluster detects failures and the oldest message names a
-// uid, the wait is much longer, so that the cluster decides first.
+// giveUpUnsentAt returns when to declare the peer gone if system messages are waiting for it and it
+// still hasn't completed a handshake. It returns zero if no messages are waiting.
+//
+// The wait is normally the limit GiveUpUnknown. The much longer limit GiveUp applies if failure
+// detection is left to the cluster and the oldest message is addressed to a specific incarnation.
+// That gives the cluster time to decide whether the incarnation is dead.
 func (a *Association) giveUpUnsentAt() time.Time {
 	if len(a.unsent) == 0 {
 		return time.Time{}

@@ -148,11 +148,13 @@ func (c *Coordinator) held(now time.Time, p *peer, m Held) {
 	}
 }
 
-// arriving extends the deadlines of the hand-offs of owner, a leaving region, while it is still
-// receiving data from another region, from. The hand-offs wait for that region's [LastSent] marker,
-// which may be queued behind the data. arriving also resends BeginHandOff to all regions. They
-// treat it as progress, so that the owner's shutdown and blocked senders on other nodes keep
-// waiting.
+// arriving is called when owner, a leaving region, is still receiving data from the region named by
+// from. It extends the deadlines of owner's hand-offs that are waiting for that region. A hand-off
+// needs each region's [LastSent] message, which marks the end of its messages to owner and may be
+// queued behind the data.
+//
+// arriving also resends BeginHandOff to all regions, to show that the hand-off is making progress.
+// That keeps owner's shutdown, and senders that are blocked on other nodes, from timing out.
 func (c *Coordinator) arriving(now time.Time, owner, from *peer) {
 	for _, h := range c.handOffs {
 		if h.owner != owner || !h.must || h.stopping || !h.holding[from] || now.Sub(h.movedAt) < arrivingEvery/2 {

@@ -355,9 +355,10 @@ func (r *Region) register(now time.Time) {
 	}
 }
 
-// seekSuccessor sends the registration to the nodes that may run a new coordinator. A region that
-// has handed off its shards still needs homes for its buffered messages, but a new coordinator
-// doesn't contact it.
+// seekSuccessor sends this region's registration to the nodes on which a new coordinator may have
+// started. A new coordinator doesn't contact a region that has already handed off its shards. Such
+// a region may still have buffered messages, so it must find the coordinator itself to learn where
+// to send them.
 func (r *Region) seekSuccessor() {
 	for _, n := range r.roster.Candidates() {
 		if n != r.coordinator {

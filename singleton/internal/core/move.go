@@ -46,9 +46,12 @@ func (c *Core) Destinations() (hosts []membership.Node) {
 // Standby reports whether this node is a host that doesn't run the instance but could take it over.
 func (c *Core) Standby() bool { return c.phase == phaseYounger }
 
-// MoveTo starts moving the instance to the given host. It returns false if that host isn't one of
-// the [Core.Destinations]. The caller must have received an [Offer] from that host and from all
-// destinations before it, because a host that hasn't answered may not support moves.
+// MoveTo starts moving the singleton's instance to the host to. It returns false if that host isn't
+// one of the [Core.Destinations].
+//
+// The hosts that precede it in that list would normally take over first, so they have to cooperate
+// in the move. The caller must have received an [Offer] from each of them and from the target,
+// because a host that hasn't sent one may not support moves.
 func (c *Core) MoveTo(now time.Time, to membership.Node) (begun bool) {
 	if !slices.Contains(c.Destinations(), to) {
 		return false

@@ -37,8 +37,10 @@ func (o *outcomes) expire(now time.Time) {
 	}
 }
 
-// missedBy reports whether i was moved to another key before the result of its latest delivery
-// could be stored. If so, it returns the Change that applies that result to i.
+// missedBy reports whether the stored reminder i lacks the result of its latest delivery. If so, it
+// returns the Change that stores that result. This happens if the reminder was replaced during the
+// delivery: the old record is then moved to another key, and the update under its original key
+// misses it.
 func (o outcomes) missedBy(i Item) (Change, bool) {
 	if !i.replaced() {
 		return Change{}, false

@@ -151,9 +151,11 @@ func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 	return out
 }
 
-// NeededBy returns how long the Tick requested for wake can be postponed, assuming that every new
-// reminder is reported with [Changed], so that polling is unnecessary. The result is the latest
-// acceptable time, or zero if no Tick is needed.
+// NeededBy returns the latest time at which the scheduler needs its next Tick, or zero if it needs
+// none. wake is the time for which the scheduler has requested that Tick.
+//
+// The result can be later than wake, because it ignores ticks that only poll the store for new
+// reminders. A caller may rely on it only if it reports every new reminder with [Changed].
 func (s *Scheduler) NeededBy(wake time.Time) time.Time {
 	if s.busy() || s.needsRead || len(s.held) > 0 || len(s.changes) > 0 {
 		return wake
@@ -224,8 +226,10 @@ func (s *Scheduler) withoutMarks(changes []pending) []pending {
 	})
 }
 
-// take processes the reminders that a read has returned. It delivers those that are due and marked
-// as begun, and queues that mark for those that are due within Config.Lead.
+// take processes items, the reminders that a read of the store has returned. Before a reminder is
+// delivered, the store must record that its delivery has begun. take delivers the due reminders for
+// which that is already recorded. For other reminders that are due within Config.Lead, it schedules
+// the write that records it.
 func (s *Scheduler) take(now time.Time, items []Item, out *Actions) {
 	marks := s.marks
 	s.marks = map[Key]Change{}
