@@ -140,9 +140,10 @@ func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
 	return trial.Load(file, reflect.New(t.Elem()).Interface()) == nil
 }
 
-// emptyStoreSource returns the name of the flag or environment variable for the store's URL, if one
-// was given with an empty value. Otherwise it returns "store.url" if keyIsSet reports that the
-// configuration has that key, and "" if not.
+// emptyStoreSource finds out where the user has set the store's URL to an empty value, so that a
+// message can name that place. It returns the name of the first that applies: the flag -data, the
+// environment variable, or the configuration key "store.url". keyIsSet specifies whether the
+// configuration has that key. The result is "" if none applies.
 func emptyStoreSource(flags map[string]string, keyIsSet bool) string {
 	if value, given := flags["data"]; given && setting.Trim(value) == "" {
 		return "-data"
@@ -166,10 +167,13 @@ func isNewFile(url string) bool {
 	return err != nil
 }
 
-// checkNewFile decides whether the node may create file as its store, when the flag, variable or
-// key named source is empty. An empty value usually results from an unset variable. If drivers
-// supports another kind of database, the data is probably there, and a new file would give wrong
-// answers, so the result is an error. Otherwise it is a warning.
+// checkNewFile decides whether the node may create file as its store after the user has given an
+// empty store URL. source names the flag, variable or key with the empty value.
+//
+// An empty URL is usually a mistake, such as an unset shell variable. If drivers includes one for
+// another kind of database, the service's data is probably in such a database, and a node with a
+// new, empty file would give wrong answers. checkNewFile returns an error in that case, and a
+// warning otherwise.
 func checkNewFile(source, file string, drivers []persistence.Driver) (warning string, err error) {
 	if slices.ContainsFunc(drivers, func(d persistence.Driver) bool { return d == nil || !d.Accepts(file) }) {
 		return "", fmt.Errorf("%s is empty: name a database or a file, or leave it out to create %s; %w", source, file, errUsage)

@@ -24,8 +24,11 @@ func (c *cell) noteServed(asker *process) {
 }
 
 // noteRestart is called at each restart, and records that the new incarnation hasn't served an ask
-// yet. After repeated restarts it also resets the mailbox's load shedder, because the backlog is
-// then caused by the backoff. A shedder that has already detected an overload is kept.
+// yet.
+//
+// When an actor restarts repeatedly, its mailbox grows during the backoff delays, which the load
+// shedder could mistake for an overload. noteRestart therefore resets the shedder after repeated
+// restarts. It keeps a shedder that has already detected an overload.
 func (c *cell) noteRestart() {
 	if l := c.extras().load; l != nil {
 		if c.status.hasServed() {

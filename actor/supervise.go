@@ -118,8 +118,10 @@ func (b Backoff) Delay(n int, random *rand.Rand) time.Duration {
 	return d + time.Duration(random.Int64N(int64(d)/5+1))
 }
 
-// withDefaultBackoff fills in s.Backoff from a component's defaults if s only adjusts them. That is
-// the case if s has a Max but no Min, or MinBackoffForAsks but no Backoff.
+// withDefaultBackoff returns s with an incomplete Backoff filled in from defaults, the default
+// backoff of a component such as sharding. If s.Backoff has a Max but no Min, the Min is derived
+// from defaults. If s.Backoff is zero and MinBackoffForAsks is set, defaults is used as a whole.
+// Otherwise s is unchanged.
 func (s Supervise) withDefaultBackoff(defaults Backoff) Supervise {
 	switch {
 	case s.Backoff.Min == 0 && s.Backoff.Max > 0:

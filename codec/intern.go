@@ -37,9 +37,13 @@ type interning struct {
 	incomplete bool // whether a skipped field may have contained interned strings
 }
 
-// resolve returns the interned string with the given dictionary index, or errInternTag if the
-// string can't be inferred. It infers the dictionary from the strings read so far: a reference to
-// index n, after exactly n+1 strings that may have been interned, proves that all of them were.
+// resolve returns the string at index in the encoder's dictionary of interned strings, or
+// errInternTag if that string can't be inferred.
+//
+// The decoder knows only candidates: the strings read so far that the encoder may have added to the
+// dictionary. A reference to index n shows that the dictionary has at least n+1 entries. If there
+// are exactly n+1 candidates, all of them must be in the dictionary, so their indexes are known
+// from then on.
 func (in *interning) resolve(index int) (string, error) {
 	if index+1 == len(in.candidates) && !in.incomplete {
 		in.certain = index + 1

@@ -363,10 +363,12 @@ func isCrash(err error) bool {
 	return (panicked || errors.Is(err, relay.ErrPanicked) || errors.Is(err, persistence.ErrInvalid)) && !clusterclass.Of(err).Blameless()
 }
 
-// blamesRecord reports whether an entity's crash counts towards Config.PanicsMax. If PanicsMax
-// isn't set and the entity failed with an ordinary error rather than a panic, the cause may be an
-// outage. Such a crash counts only if another entity has confirmed a record since the previous
-// failure.
+// blamesRecord reports whether an entity's crash is attributed to the record that it was handling,
+// and so counts towards Config.PanicsMax. Panics and permanent errors always count, and so does any
+// crash if the user has set PanicsMax.
+//
+// Any other crash may be caused by an outage. It counts only if the entity has failed before, and
+// another entity has confirmed a record since then, which suggests that there is no general outage.
 func (p *partition) blamesRecord(l *lane, crash error) bool {
 	if p.panicsMaxSet || !errors.Is(crash, relay.ErrNoPanic) || errors.Is(crash, ErrPermanent) {
 		return true

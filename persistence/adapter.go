@@ -40,10 +40,13 @@ type Adapter struct {
 // events that f returns: none, one or many. Old is the type that is registered under this name. The
 // results aren't adapted again.
 //
-// The adapter also applies to events stored under the type's other wire names (codec.Alias), unless
-// those names have their own adapter. There is one restriction if name is itself an alias, because
-// Old may then still be in use: an event stored under another name is adapted only if f replaces it
-// by events of types other than Old.
+// Old may have several wire names (see codec.Alias). An event stored under one of the other names
+// uses that name's own adapter, if there is one. Otherwise:
+//
+//   - If name is the main wire name of Old, this adapter applies to the event.
+//   - If name is an alias, this adapter applies only if f replaces the event by events of types
+//     other than Old. An f that returns an Old shows that the type is still in use, and current
+//     events must not be converted.
 //
 // Recoveries call f years later, so its result must depend only on its argument.
 func FromJournal[Old, New any](name string, f func(Old) []New) Adapter {
@@ -287,9 +290,13 @@ func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, er
 	return events, nil
 }
 
-// retires reports whether the adapter replaces its input type by other types, judging by events and
-// err, the results of one call of run. If not, the input type may still be in use, and an adapter
-// for an alias must affect only the events stored under that alias.
+// retires reports whether the adapter converts its input type entirely to other types, which
+// suggests that the input type is obsolete. events and err are the results of running the adapter
+// on one event.
+//
+// This matters for an adapter that is declared for an alias of a wire name. If the type is
+// obsolete, the adapter also applies to events stored under the type's other names. Otherwise those
+// events may be current ones, and must stay unchanged.
 func (a *Adapter) retires(events []any, err error) bool {
 	if err != nil {
 		return !a.from.AssignableTo(a.to)

@@ -197,9 +197,10 @@ func (f *feedPositions) confirm(ctx *actor.Context, record *relay.Step, p positi
 	})
 }
 
-// noteDelivery queues the position of a reliable delivery that produced no events for saving. The
-// position suppresses redeliveries only after the entity has deleted its data; until then they
-// reach Decide.
+// noteDelivery records that the command id, sent by reliable delivery, was handled without
+// producing events. The command's position in its producer's sequence is saved later. That position
+// is used to drop duplicates only after the entity has deleted its data. Until then, a duplicate of
+// the command is passed to Decide again.
 func (f *feedPositions) noteDelivery(id CommandID) {
 	f.unsaved = f.store.cfg.trimDeliveries(f.unsaved.latest(positions{deliveryPosition(id)}))
 }

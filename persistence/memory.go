@@ -64,8 +64,10 @@ func (m *Memory) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint6
 	return head.Highest, nil
 }
 
-// release undoes the claim that created the head of id, unless something was stored or another
-// claim has followed. claims is the value that entry.claims had after that claim.
+// release undoes the claim that created the head of id, so that an id without data uses no memory.
+// It does nothing if data has been stored under id, or if id has been claimed again. To detect a
+// later claim, it compares the counter entry.claims with claims, the counter's value just after the
+// original claim.
 func (m *Memory) release(id string, entry *memoryID, claims uint64, epoch actor.Epoch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -156,10 +156,12 @@ func (r *replicator) withdraw(ctx *actor.Context, element string) {
 	}
 }
 
-// pin handles another node's request to be treated as a subscriber of a topic regardless of the
-// replicated data, or the cancellation of that request. It refuses the request if this node
-// wouldn't publish to that node yet, because that node is unreachable or none of its data has
-// arrived.
+// pin handles another node's request to receive a topic's publications for a while, even if the
+// replicated registrations don't list that node as a subscriber. If m.Hold is false, it cancels an
+// earlier request instead.
+//
+// pin refuses the request if the requesting node is unreachable, or if none of its replicated data
+// has arrived, because publications aren't sent to such a node.
 func (r *replicator) pin(ctx *actor.Context, m pin) {
 	key, valid := directory.Decode(m.Key)
 	p, element := r.peers[m.UID], subscribersElement(key)

@@ -33,10 +33,11 @@ type keptLifeline struct {
 	dropped bool
 }
 
-// Enable implements lifeline.Keeper.
+// Enable lets this node accept lifelines from its peers. It implements lifeline.Keeper.
 func (k *lifelines) Enable() { k.node.acceptsLifelines.Store(true) }
 
-// Keep implements lifeline.Keeper.
+// Keep maintains a lifeline to each of peers, and closes the lifelines to all other peers. It
+// implements lifeline.Keeper.
 func (k *lifelines) Keep(peers []lifeline.Peer) {
 	added, unwanted := k.replace(peers)
 	for _, c := range unwanted {
@@ -79,7 +80,8 @@ func (k *lifelines) replace(peers []lifeline.Peer) (added []*keptLifeline, unwan
 	return added, unwanted
 }
 
-// Reports implements lifeline.Keeper.
+// Reports returns the state of the lifeline to each peer that was last passed to Keep. It
+// implements lifeline.Keeper.
 func (k *lifelines) Reports() []lifeline.Report {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -142,9 +144,10 @@ func (k *lifelines) revalidate() {
 
 func (k *lifelines) check(l *keptLifeline) { k.step(l, nil, nil) }
 
-// step passes input to the state machine of l, and performs the resulting effect. from is the
-// connection that has reported the input. If from is nil, the input is an assoc.LifelineCheck
-// instead.
+// step passes input, an event on the connection from, to the state machine of the lifeline l, and
+// performs the resulting effect. If from is nil, step ignores the argument input. The state machine
+// then receives an assoc.LifelineCheck, which states whether the peer is known to support
+// lifelines.
 func (k *lifelines) step(l *keptLifeline, from *lifelineConn, input assoc.LifelineInput) {
 	effect, conn := k.decide(l, from, input)
 	switch effect {

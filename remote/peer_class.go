@@ -91,11 +91,16 @@ func (c *peerClass) last() Class {
 	return Member
 }
 
-// probeSecret returns the secret, and its class, for a probe that finds out which incarnation is at
-// the address. pendingInbounds are the classes of the inbound connections that claim the address.
-// The first probe uses the most privileged of these classes and the last accepted one, so that a
-// member can answer even if an impostor claims its address. Every second probe uses the class of
-// the latest claimant instead.
+// probeSecret chooses the secret for a probe, a connection that this node dials to find out which
+// incarnation is at the peer's address. It also returns the secret's class (member, client or
+// observer). pendingInbounds are the classes of the inbound connections that claim to come from
+// that address.
+//
+// Successive probes alternate between two choices:
+//
+//   - The most privileged class among pendingInbounds and the last accepted connection. This lets a
+//     member answer even if an impostor claims its address.
+//   - The class of the last entry in pendingInbounds.
 func (c *peerClass) probeSecret(table *secretTable, pendingInbounds []Class) (Secret, Class) {
 	class := c.last()
 	c.probes++
@@ -109,11 +114,13 @@ func (c *peerClass) probeSecret(table *secretTable, pendingInbounds []Class) (Se
 	return table.first(class)
 }
 
-// forgetImpostor detects a client or observer that has connected under another node's address. It
-// is called after a dial: the parameter as is the class of the secret that was used, and answers is
-// the uid that responded, or 0 for a refusal. If the recorded incarnation is a different one and
-// has never responded at the address, forgetImpostor deletes the record and returns true. The next
-// dial then uses the members' secret.
+// forgetImpostor checks, after this node has dialed the peer's address, whether a client or
+// observer had falsely claimed that address. The parameter as is the class of the secret used for
+// the dial. answers is the uid of the incarnation that responded, or 0 if the dial was refused.
+//
+// The client or observer recorded in c.lastAccepted is an impostor if it has responded neither to
+// this dial nor to an earlier one. forgetImpostor then deletes the record, so that the next dial
+// uses the members' secret, and returns true.
 func (c *peerClass) forgetImpostor(lane proto.LaneID, as Class, answers uint64) bool {
 	a := c.lastAccepted.Load()
 	return lane != proto.LaneProbe && as != Member && a != nil && a.class != Member && a.uid != answers && a.uid != c.answered &&

@@ -44,8 +44,9 @@ func (f *failing) observe(e *entity, events []event) {
 	}
 }
 
-// attempting extends the entry of the saga id, if it counts as failing, so that the entry doesn't
-// expire during an attempt that may run until end.
+// attempting keeps the saga id in the set of failing sagas during a retry that may run until end.
+// Entries of that set expire, so it postpones the expiry until after end. It does nothing if the
+// saga isn't in the set.
 func (f *failing) attempting(id string, end time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

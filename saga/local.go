@@ -167,8 +167,9 @@ func (l *local) writeFailed(now time.Time, err error) {
 	l.writeErr, l.failedAt = err, now
 }
 
-// err returns the latest error from writing to the reminder store. It returns nil if that error is
-// so old that a failing retry would have replaced it by now.
+// err returns the latest error from writing to the reminder store, or nil if that error is
+// outdated. Failed writes are retried, so a lasting fault produces a new error at least every
+// maxWriteRetry+storeTimeout. An error that is older than that counts as outdated.
 func (l *local) err(now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -27,9 +27,11 @@ const (
 
 func isGuard(step string) bool { return strings.HasPrefix(step, guardPrefix) }
 
-// guardPlan returns the steps that Troupe 0.5, which can't run branching sagas, sees in place of
-// the real steps. They begin with placeholders that no application defines, so that Troupe 0.5
-// parks the saga. The Await steps follow, so that it still stores signals.
+// guardPlan returns a substitute list of steps to store for a branching saga. A node of Troupe 0.5,
+// which can't run branching sagas, reads this list if it recovers the saga during a rolling update
+// or after a rollback. The list begins with placeholder steps that no application defines, which
+// make that node park the saga. The saga's Await steps follow, so that the node still stores
+// signals for them.
 func guardPlan(steps []planned) (plan []planned) {
 	for i := range guards {
 		plan = append(plan, planned{Name: fmt.Sprint(guardPrefix, i), Compensates: true})
@@ -58,8 +60,10 @@ func branchingForm(e event) event {
 	return e
 }
 
-// mirror returns the next extra event to store so that release 0.5 computes the right status for a
-// branching saga. needed is false if no further event is required.
+// mirror returns the next compatibility event to store for a branching saga; needed is false if no
+// further one is required. During a rolling update or after a rollback, a node of release 0.5 may
+// recover the saga. That release ignores the events that move a branching saga between steps, so it
+// needs these extra events to compute the right status.
 func (p progress) mirror() (_ event, needed bool) {
 	old, status := p.path.old, p.status()
 	e := event{Mirror: true, Step: old.step().Name}
@@ -85,8 +89,9 @@ func (p progress) mirror() (_ event, needed bool) {
 }
 
 // extend expands events into the full list that a branching saga stores in one write. It converts
-// each event with branchingForm, and adds the mirror events for release 0.5. If the saga is then
-// between two steps, it also adds the events from decide, which chooses the next step.
+// each event with branchingForm. It adds the compatibility events that let a node of release 0.5
+// compute the saga's status, for example after a rollback. If the saga is then between two steps,
+// extend calls decide to choose the next step, and adds the resulting events too.
 func (p progress) extend(events []event, now time.Time, decide func(progress) []event) (stored []event) {
 	add := func(e event) {
 		e.At = now

@@ -39,9 +39,9 @@ func (o owner) values() context.Context {
 	return o.ctx
 }
 
-// registrationCheck returns a function that fails the test if an element couldn't be sent to
-// another node. It returns nil outside of tests, and unless the owner is an actor below /system,
-// such as an entity or a singleton.
+// registrationCheck returns a function that fails the test if a stream element couldn't be sent to
+// another node. The check applies only in tests, and only to streams that are owned by an actor
+// below /system, such as an entity or a singleton. In all other cases the result is nil.
 func (o owner) registrationCheck() func(element any) {
 	turn, inTurn := o.ctx.(*actor.Context)
 	if !inTurn {

@@ -168,10 +168,12 @@ func (d *deployment) slotChanged(ctx *actor.Context, m slotChanged) {
 // routee.
 var escalate = actor.Supervise{Decide: func(error) actor.Directive { return actor.Escalate }}
 
-// reconcile removes the slots that unwanted selects, and then adds or removes slots to reach the
-// pool's total. A slot that can't start its routee doesn't count towards the total, so other nodes
-// make up for a node that doesn't offer the routees. Such a slot keeps retrying until enough
-// routees are running.
+// reconcile adjusts the pool's slots, the child actors that each keep one routee running on one
+// node. It removes the slots for which unwanted returns true, and then adds or removes slots to
+// reach the requested number of routees.
+//
+// A slot that can't start its routee isn't counted, so slots on other nodes make up for it. The
+// failing slot keeps retrying, and is removed once enough routees are running.
 func (d *deployment) reconcile(ctx *actor.Context, unwanted func(*slotState) bool) {
 	removed := d.removeSlots(ctx, unwanted)
 	total := int(d.pool.total.Load())

@@ -197,9 +197,9 @@ func RefusedFor(holder string) LeaseAnswer { return LeaseAnswer{holder: holder} 
 // Answer handles the outcome of the lease request that followed an AskLease decision, and returns
 // the decision to carry out. v is the current view, which may have changed since the request.
 //
-// A refusal doesn't down this node if another node on its own side holds the lease. Two nodes of
-// one side can both act as the leader, if members of the other side have reported one of them as
-// unreachable.
+// Two nodes on the same side of a partition may both request the lease. This happens if the other
+// side has reported the leader as unreachable, so that a second node acts as the leader too. A
+// refusal therefore doesn't down this node if the lease's holder is on its own side.
 func (r *Resolver) Answer(now time.Time, v membership.View, answer LeaseAnswer) Decision {
 	if r.lease.phase != leaseAsked {
 		return Decision{}

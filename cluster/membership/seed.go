@@ -274,9 +274,10 @@ func (c *Core) form() {
 // warning. Clocks that are kept in sync differ by much less.
 const clockTolerance = 10 * time.Second
 
-// checkClock warns if the clock is behind the stamp of the cluster. If this node formed
-// the next cluster without CreatedAfter, its epochs would be older than those in the
-// journal.
+// checkClock warns if this node's clock is behind created, the time at which the cluster was
+// formed. That matters if this node later forms a new cluster, whose epochs are derived from its
+// clock. Unless CreatedAfter is set, those epochs could be older than the ones in the journal,
+// which would then refuse writes.
 func (c *Core) checkClock(created int64) {
 	if behind := time.Unix(0, created).Sub(c.now); behind > clockTolerance {
 		c.out = append(c.out, Warning{fmt.Sprintf("the clock of this node is %v behind the stamp of the cluster: set it right; "+

@@ -198,8 +198,10 @@ func (c *Core) concludePoll() {
 	}
 }
 
-// endFenced shuts the cluster down because this node's journal has fenced it. It only logs a
-// warning if the answers in p suggest that the other members use a different journal.
+// endFenced shuts the cluster down because a newer cluster has used this node's journal, which
+// therefore refuses this cluster's writes. p holds the other members' answers to a request for
+// their settings. If those suggest that the members use a different journal, the fault may be
+// limited to this node, so endFenced logs a warning and keeps the cluster running.
 func (c *Core) endFenced(p *poll) {
 	if why := c.conflict(c.cfg.Settings, p.own); why != "" {
 		c.warn("this node's journal has seen a newer cluster, but the other members go on, because their settings differ: %s", why)
@@ -215,8 +217,10 @@ func (c *Core) endFenced(p *poll) {
 		"after a restart, this node joins the newer cluster, or a new one", c.me.Node, stampText(c.journal.stamp), stampText(c.state.Created)))
 }
 
-// giveWay shuts this cluster down in favour of the cluster that sent p.rival, provided that this
-// cluster still loses the comparison and the other cluster would admit all its members.
+// giveWay shuts this cluster down so that its nodes can join another cluster, whose invitation is
+// p.rival. It first checks two conditions, and keeps the cluster running if either fails:
+// [Core.compare] must still prefer the other cluster, and the other cluster's settings must allow
+// all members of this one to join.
 func (c *Core) giveWay(p *poll) {
 	m, at := p.rival, c.otherClusterAt(p.rival.Created)
 	v := c.compare(m)

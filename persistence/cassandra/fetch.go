@@ -89,9 +89,10 @@ func (x *fetching) addResolved(r *tickets.Resolution) {
 	}
 }
 
-// reportDeletion tells the reader that it has missed deleted events, if r covers the newest deleted
-// event of its id. If the filter has a tag, earlier deleted events are reported too, because the
-// newest may lack that tag.
+// reportDeletion tells the journal's reader that events of the append r were deleted before it
+// could read them. Normally one report per persistence id is enough, so only the append with the
+// id's newest deleted event is reported. A reader that filters by tag may never see that append, so
+// for such a reader the earlier deleted appends are reported too.
 func (x *fetching) reportDeletion(r *tickets.Resolution) {
 	last := min(r.Head.DeletedTo, r.To)
 	if last < r.From {

@@ -11,11 +11,14 @@ import (
 // scanning the journal's global order and reads the id's partition directly.
 const maxIDPages = 128
 
-// fetchID reads the events for a filter that selects one persistence id. For a short offset range
-// it finds them through the records that announce each append (tickets), which normally needs no
-// write. For a long range it is faster to block all of the id's unfinished appends in that range
-// with one write, and then read its partition directly. That write creates a head even for an id
-// without events.
+// fetchID reads the events for a filter that selects one persistence id. It uses one of two
+// methods:
+//
+//   - For a short offset range, it finds the events through tickets, the records that announce each
+//     append. This normally needs no write.
+//   - For a long range, it reads the id's partition directly, which is faster. It first writes to
+//     the id's head, so that no unfinished append can add events to the range later. That write
+//     creates a head even for an id without events.
 func (x *fetching) fetchID(ctx context.Context) error {
 	id := x.filter.ID
 	untagged := x.filter

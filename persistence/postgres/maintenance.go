@@ -109,9 +109,10 @@ func (u *maintenance) uses() int64 {
 	return u.readers.Stat().AcquireCount() + u.writing.Stat().AcquireCount() - u.own
 }
 
-// run calls statement, which must acquire exactly one connection, and excludes that from the
-// activity that [maintenance.uses] counts. A failed statement isn't excluded, so it may be retried
-// even if the store is idle.
+// run calls statement, a maintenance query, without making the store appear to be in use.
+// [maintenance.uses] measures use by counting acquired connections, and run discounts one, so
+// statement must acquire exactly one. A statement that fails does count as use, so maintenance may
+// run again even if the store is otherwise idle.
 func (u *maintenance) run(statement func() error) {
 	u.working.Lock()
 	defer u.working.Unlock()

@@ -124,9 +124,10 @@ func (p *projection) claim(ctx *actor.Context) {
 	})
 }
 
-// foreignStore returns a pointer that identifies the progress store behind t, so that the
-// projection can reserve its name in a store that the application has implemented. It returns nil
-// for SQLOffsets, which reserves names itself, and for stores without a unique address.
+// foreignStore returns the offset store behind t, if the application has implemented that store.
+// The caller uses the pointer as the store's identity, to detect two projections with the same name
+// in one store. The result is nil for SQLOffsets, which detects that itself. It is also nil if the
+// store has no unique address, because it isn't a pointer or has size zero.
 func foreignStore(t Target) Offsets {
 	var store Offsets = t
 	switch t := t.(type) {

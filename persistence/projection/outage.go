@@ -12,9 +12,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// isOutage reports whether a handler's error is a temporary failure unrelated to the event, and so
-// doesn't count as a try. Exceeding Config.HandleTimeout, ErrFenced and ErrConflict can all be
-// caused by the event, so they aren't outages unless the network has failed.
+// isOutage reports whether a handler's error is a temporary failure unrelated to the event, such as
+// a network failure. An outage doesn't count towards the number of tries that an event is allowed.
+// ErrFenced, ErrConflict and exceeding Config.HandleTimeout aren't outages by themselves, because
+// the event may have caused them.
 func isOutage(err error) bool {
 	switch {
 	case errors.Is(err, errclass.ErrTemporary):
@@ -44,9 +45,12 @@ func isKnownOutage(err error) bool {
 	return errors.Is(err, errclass.ErrTemporary) || ofJournal || ofActor || outage.Database(err)
 }
 
-// outageAdvice returns a suffix for the text of err that tells the operator how to skip the event,
-// in case only this event's destination is unreachable. It returns "" for other errors and for
-// known outages, where skipping would lose a valid event.
+// outageAdvice returns a suffix for the text of err that tells the operator how to skip the event.
+// The advice is for network errors: they count as outages, but may concern just this event's
+// destination, such as one customer's webhook.
+//
+// It returns "" for other errors. It also returns "" if the handler, a database or Troupe has
+// declared err an outage, because skipping would then lose a valid event.
 func (c Config) outageAdvice(event persistence.Position, err error) string {
 	if !isUnreachable(err) || isKnownOutage(err) {
 		return ""

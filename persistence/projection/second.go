@@ -36,10 +36,12 @@ func (nodeProgress) Error() string { return "the progress belongs to the node's 
 var errSameJournal = errors.New("the journal of the entities is the node's store")
 
 // claimBeside takes ownership of a projection's stored progress, for entities that have a journal
-// of their own. The parameter node is the node's default journal, to which the stored offset may
-// still refer. In that case, claimBeside resets the progress if the default journal has no events
-// of these entities, because nothing can have been handled yet. If it has such events, claimBeside
-// fails.
+// of their own. The parameter node is the node's default journal.
+//
+// The projection may have read the default journal in the past, which leaves an offset that is
+// meaningless in the entities' journal. If claimBeside finds such an offset, it looks for events of
+// these entities in the default journal. If there are none, the projection can't have handled any,
+// so claimBeside resets the progress. If there are some, it fails.
 func (c *call) claimBeside(ctx context.Context, cfg Config, node persistence.ReadJournal) (Progress, error) {
 	c.node.id, c.node.schema = identify(ctx, node)
 	if c.node.has(c.source) {

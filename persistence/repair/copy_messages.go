@@ -112,9 +112,10 @@ func progressOf(ctx context.Context, s Store, senders string) (outbox.Progress, 
 	return last, nil
 }
 
-// checkNoNewMessage returns an error if the copy would add a durable message from the entity type
-// senders. It is called when that type's courier has already started in the destination, and would
-// deliver the message again.
+// checkNoNewMessage returns an error if the source journal has a durable message that the copy
+// would add to the destination. senders is the name of the sending entity type. The check is needed
+// if that type's courier has already started in the destination: it would take the copied message
+// for a new one, and deliver it a second time.
 func (c *copier) checkNoNewMessage(ctx context.Context, senders string) error {
 	for e, err := range c.from.Events(ctx, messagesOf(senders), persistence.Offset{}) {
 		if err != nil {

@@ -245,11 +245,14 @@ func labelSQL(id, suffix string) string {
 	return fmt.Sprintf("DROP TABLE IF EXISTS %[1]s; CREATE TABLE %[1]s AS SELECT '%s' AS id, '%s' AS file", labelTable, strings.ReplaceAll(id, "'", "''"), suffix)
 }
 
-// label stores the journal's id in the table troupe_journal of the companion file c, and reports
-// whether the file has this label afterwards. If foreign is true, the file belonged to another
-// journal and must have no data; label then also deletes that journal's bookkeeping rows.
+// label marks db, one of the extra database files kept next to a journal, as belonging to the
+// journal with the given id. It stores id in the table troupe_journal, and reports whether the file
+// has this label afterwards. c specifies which of the files db is.
 //
-// If inUse is true and the application's file has no tables yet, it is left without a label,
+// If foreign is true, the file belonged to another journal and must have no data. label then also
+// deletes that journal's bookkeeping rows.
+//
+// If inUse is true, the file for the application's tables stays unlabelled while it has no tables,
 // because some programs and migration tools create their tables only in an empty database.
 func label(db *sql.DB, c companion, id string, foreign, inUse bool) (labelled bool, err error) {
 	staysEmpty := inUse && c == applicationFile()
@@ -291,9 +294,10 @@ func label(db *sql.DB, c companion, id string, foreign, inUse bool) (labelled bo
 	return labelled, nil
 }
 
-// labelFits checks, without writing, whether the file's troupe_journal table is already as [label]
-// would leave it. If fits is true, labelled reports whether that table exists. staysEmpty specifies
-// that a file without other tables must not have it.
+// labelFits checks, without writing, the table troupe_journal, which records the journal that a
+// database file belongs to. fits is true if [label] has nothing to change; labelled then reports
+// whether the table exists. If staysEmpty is set, a file that has no other tables is expected to
+// have no troupe_journal either.
 func labelFits(db *sql.DB, c companion, id string, staysEmpty bool) (labelled, fits bool) {
 	used, err := hasSchema(db)
 	if err != nil {

@@ -85,7 +85,9 @@ func allProcesses() (pids []int) {
 	return pids
 }
 
-// status reads the stat file of a process or thread. The state is "" if it has ended.
+// status reads the state letter and the process group from the stat file of a process or thread in
+// /proc. A process that has exited but hasn't been reaped has the state Z or X. The state is "" if
+// the file can't be read, as happens once the process has been reaped.
 func status(file string) (state string, group int) {
 	stat, _ := os.ReadFile(file)
 	// "pid (name) state parent group ...", where the name may contain anything

@@ -9,9 +9,10 @@ import (
 	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
-// proxies is a network on the loopback interface. The address that a role advertises belongs to the
-// kit. For each connection to that address, the kit finds the process that owns the dialing socket,
-// and passes the connection to the proxy of that pair.
+// proxies is a test network that injects faults with proxies on the loopback interface. The test
+// process, rather than the node, listens on each node's advertised address. When a connection
+// arrives, it finds out which node's process has dialed, and passes the connection to the proxy for
+// the link between those two nodes.
 type proxies struct {
 	hosts       map[string]*proxyHost
 	shapes      shapes

@@ -143,9 +143,10 @@ func (c *conductor) startNode(role string, restarted bool) {
 	}()
 }
 
-// post passes a message to the test's goroutine. It doesn't block, because that goroutine may be
-// waiting for the end of the sender's output. A node has only one request at a time, so requests
-// keep their order.
+// post passes m, a message from a node's process, to the test's goroutine. It sends from a new
+// goroutine, because blocking could deadlock: the test's goroutine may be waiting until all of that
+// process's output has been read. A node's requests still arrive in order, because it has only one
+// outstanding at a time.
 func (c *conductor) post(m message) {
 	go func() {
 		select {

@@ -176,9 +176,12 @@ func (s *diskRecorder) read(p *process, e persistence.Envelope) {
 		text: fmt.Sprintf("a projection reads %s #%d", e.PersistenceID, e.Seq)})
 }
 
-// saving adds a timeline entry for a projection that saves its offset, and lists the events between
-// from and to. It returns nil if there are none. handled is true if the events were processed
-// outside this write's transaction, in which case saving flags those that were processed before.
+// saving records in the simulation's timeline that the projection name saves its offset. The
+// returned entry lists the events between the old progress, from, and the new one, to. If there are
+// no such events, saving returns nil.
+//
+// handled is true if the projection has handled the events outside the transaction that saves the
+// offset. An event can then be handled twice, and saving adds a warning to the entry if one was.
 func (s *diskRecorder) saving(p *process, name string, from, to projection.Progress, handled bool) *entry {
 	covered := s.readBetween(p, from, to)
 	if len(covered) == 0 {

@@ -56,10 +56,12 @@ func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.
 	return d
 }
 
-// indirectContact returns the latest time at which another downed member may have answered a
-// heartbeat from the downed member n, or the zero time if none may have. Downed members can't be
-// asked. Each is therefore assumed to have answered n until its own last heartbeat to this node, or
-// until its link to n broke, whichever was earlier.
+// indirectContact estimates the last time at which the downed member n may have been in contact
+// with another downed member. It returns the zero time if there can't have been such contact.
+//
+// Downed members can't be asked when they last answered a heartbeat from n. So each is assumed to
+// have answered until the earlier of two times: its last heartbeat to this node, and the moment its
+// link to n broke.
 func (g *Guard) indirectContact(n membership.Node) (last time.Time) {
 	for _, other := range g.view.Members() {
 		if other.Status != membership.Down || other.Node == n {

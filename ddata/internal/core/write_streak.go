@@ -52,8 +52,9 @@ func (t *writeStreak) endWrite(now time.Time, lost bool) {
 // store. It is 0 or negative if there is no pause.
 func (c *Core) SavePause(now time.Time) time.Duration { return c.store.resume.Sub(now) }
 
-// noteContained handles a write w that failed because the store holds a different record, which is
-// passed as there. If that record already contains all changes of w, w's version counts as stored.
+// noteContained handles a write w that failed because another writer has changed the stored record.
+// The parameter there is the record that the store holds. If it already contains all changes of w,
+// noteContained marks the version that w tried to write as stored.
 func (c *Core) noteContained(w writing, there Record) {
 	was := c.store.records[w.key]
 	if _, set := setOf(w.key); set || w.value == nil || there.Revision == 0 || was.revision != there.Revision || was.version >= w.version {

@@ -248,10 +248,12 @@ func (c *Consumer) advance(ack bool, out *Result) {
 	}
 }
 
-// grow is called when the consumer has run out of messages, and doubles the flow-control window if
-// the window is the bottleneck. That is assumed if the producer has sent all messages that the
-// previous send limit allowed. The latest limit isn't used, because it probably hasn't reached the
-// producer yet.
+// grow is called when the consumer has run out of messages, and doubles the flow-control window, up
+// to a maximum, if the window is the bottleneck.
+//
+// The consumer regularly tells the producer up to which sequence number it may send. The window
+// counts as the bottleneck if the producer has reached the second newest of these limits. The
+// newest limit isn't used, because it probably hasn't arrived at the producer yet.
 func (c *Consumer) grow() {
 	if !c.growing || c.contiguous < c.before {
 		return

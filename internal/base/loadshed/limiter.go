@@ -139,9 +139,12 @@ func (l *limiter) step(now time.Time, s sample) {
 }
 
 // vote checks whether the limit on unanswered asks did more harm than good in the period that r
-// summarises. That is the case if the asks that bypass the overloaded queue, including an estimate
-// of those that the limit refused, outnumber the answers from that queue. l.outvoted counts such
-// periods in a row, and the limit is removed when it reaches maxOutvoted.
+// summarises.
+//
+// The limit helps the asks that wait in the overloaded queue, but it also refuses asks that don't
+// need that queue (bystanders). A period counts as harmful if it had more bystanders than answers
+// from the queue. The number of bystanders includes an estimate of the refused ones. After
+// maxOutvoted harmful periods in a row, counted in l.outvoted, the limit is removed.
 func (l *limiter) vote(r sample) {
 	stands := r.answers.least >= l.timeout/6 // otherwise quick answers may come from the bottleneck itself
 	refusedBystanders := r.refused * r.exposed / max(r.exposed+r.answers.n, 1)

@@ -152,12 +152,12 @@ func (s *Shedder) enter(now time.Time, h Head) {
 	s.refused = now
 }
 
-// affects reports whether a recent overload applies to ask h. An overload is recent if its last
-// refusal was less than the duration within ago.
+// affects reports whether the ask h may be refused because of a recent overload. The parameter
+// within is how long an overload counts as recent after its last refusal.
 //
-// An ask with a much longer timeout than those that revealed the overload may be part of a burst
-// that will finish in time. It is exempt until the overload has lasted for that timeout. A longer
-// exemption would let such asks displace all others.
+// If the timeout of h is much longer than that of the asks that revealed the overload, h may still
+// finish in time. It is therefore exempt at first. The exemption ends once the overload has lasted
+// as long as h.Timeout, so that asks with long timeouts can't displace all others.
 func (s *Shedder) affects(now time.Time, h Head, within time.Duration) bool {
 	concerns := !isMuchLonger(h.Timeout, s.timeout) || s.refused.Sub(s.began) >= h.Timeout
 	return !s.refused.IsZero() && now.Sub(s.refused) < within && concerns

@@ -106,9 +106,11 @@ func (t *tenants) divide() {
 }
 
 // fairShare returns the most that one tenant may use when capacity is divided by max-min fairness,
-// or +Inf if all demands fit. demands must be in ascending order. Because the counts fluctuate, the
-// result is increased by shareMargin, provided that the demands within the increased share use at
-// most 90 % of capacity.
+// or +Inf if all demands fit. demands holds each tenant's demand, in ascending order.
+//
+// Demands fluctuate, so the share is normally multiplied by shareMargin to spare the tenants that
+// are just above it. That margin is left out if the tenants that fit within the raised share would
+// together use more than 90 % of capacity.
 func fairShare(demands []float64, capacity float64) float64 {
 	share, left := math.Inf(1), capacity
 	for i, demand := range demands {

@@ -33,13 +33,15 @@ func originOf(t reflect.Type) origin {
 	return public
 }
 
-// IsOwn reports whether msg belongs to one of Troupe's protocols. Such messages must not be
-// refused, because the protocols limit their own traffic and don't expect losses. A message
-// qualifies if Troupe declares its type, unless it wraps an application message in a field of type
-// any. So a new protocol needs no registration.
+// IsOwn reports whether msg belongs to one of Troupe's protocols. Such messages must not be refused
+// during an overload, because the protocols limit their own traffic and don't expect losses.
 //
-// Programs can send any number of values of Troupe's exported types. Those qualify only if
-// withPublic is set, which callers do for receivers that Troupe itself has started.
+// Protocols need no registration: a message qualifies if its type is declared in a package of
+// Troupe. There are two exceptions:
+//
+//   - A message that wraps an application message in a field of type any doesn't qualify.
+//   - Troupe's exported types qualify only if withPublic is set, because programs can send any
+//     number of such values. Callers set withPublic if Troupe itself has started the receiver.
 func IsOwn(msg any, withPublic bool) bool {
 	return msg != nil && isOwn(reflect.ValueOf(msg), withPublic, maxCarriers)
 }

@@ -84,9 +84,10 @@ func (b Backoff) WithDefaults(defaults Backoff) Backoff {
 	return b
 }
 
-// IsChosen reports whether the configured backoff b also applies when an actor panics while
-// handling an ask, instead of the shorter default delays for that case. That is so if Min or Max is
-// set. If minForAsks is true, those restarts always use the minimum delay, so only Min counts.
+// IsChosen reports whether the configured backoff b overrides the short default delays for
+// restarting an actor that has panicked while handling an ask. Setting b.Min overrides them.
+// Setting only b.Max overrides them if minForAsks is false. minForAsks means that these restarts
+// use the minimum delay, which makes Max irrelevant to them.
 func (b Backoff) IsChosen(minForAsks bool) bool { return b.Min != 0 || b.Max != 0 && !minForAsks }
 
 // Policy holds the settings that determine the delay of a restart.

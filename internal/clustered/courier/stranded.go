@@ -117,9 +117,11 @@ func (s *search) runIfDue() {
 	s.members, s.dueAt = members, now.Add(min(searchPauseFactor*now.Sub(began), maxSearchPause))
 }
 
-// searchJournal checks each sending type in j, and sets examples[type] to the description of a
-// stranded message, or to "" if there is none. It adds no entry during an outage, so that the
-// type's previous result is kept.
+// searchJournal searches j for stranded durable messages: those that can't be delivered because no
+// member has declared the outbox of the sending entity type. For each type that it checks, it sets
+// examples[type] to a description of one such message, or to "" if there is none. If it can't list
+// the types, as during an outage of the store, it adds no entries, so that the results of the
+// previous search are kept.
 func (s *search) searchJournal(j Journal, examples map[string]string) {
 	sys := s.cl.System()
 	st := store{sys: sys, cfg: Config{Journal: j.Journal, Reader: j.Reader}}

@@ -161,11 +161,13 @@ func (k *Keeper[T]) IsWaiting() bool {
 	return false
 }
 
-// TakeDue removes and returns the requests that the caller must resend, in their original order.
-// These are the requests whose attempt has failed and, if replaced is true because the receiver has
-// a new host, the requests that the previous host may have lost. Late answers to the old attempts
-// become dead letters. A request that has now been lost by two hosts isn't returned, and its ask
-// fails.
+// TakeDue removes and returns the requests that the caller must resend, in their original order. A
+// request is due if its attempt has failed. The caller sets replaced when the receiver has moved to
+// a new host; the requests that the previous host may have lost are then due as well. Late answers
+// to the old attempts become dead letters.
+//
+// A request that two hosts have lost may itself be crashing them, so TakeDue fails its ask instead
+// of returning it.
 func (k *Keeper[T]) TakeDue(replaced bool) []*Kept[T] {
 	// Failed attempts need no check here, because repeatsAfter has already decided that they may be
 	// resent.

@@ -43,8 +43,10 @@ type Peers struct {
 	suspects suspicion.Set
 	// stopped is set by StopHolding. From then on, messages for suspected hosts aren't held back.
 	stopped bool
-	calmAt  time.Time           // time until which requests may still need to be resent
-	lostAt  map[actor.PID]*Peer // for each pending ask, the first host that lost it
+	// calmAt is the earliest time at which IsStable may return true after a failed request or the
+	// end of a suspicion. IsStable stays false beyond that time while any peer is suspected.
+	calmAt time.Time
+	lostAt map[actor.PID]*Peer // for each pending ask, the first host that lost it
 }
 
 // Peer is one incarnation of a host.
@@ -178,8 +180,9 @@ func (ps *Peers) noteFailure() {
 	ps.calmAt = ps.sys.Clock().Now().Add(doubtFor)
 }
 
-// noteLoss records that a peer has lost the request of an ask. If an earlier attempt was lost in
-// another failure, it returns the peer of that attempt and true.
+// noteLoss records that the peer p has lost the request of ask. again is true if the request was
+// already lost once before, in a separate failure; first is then the peer that lost it that time.
+// Two losses at the same suspected or dead peer count as one failure.
 func (ps *Peers) noteLoss(ask actor.PID, p *Peer) (first *Peer, again bool) {
 	ps.mu.Lock()
 	first, again = ps.lostAt[ask]

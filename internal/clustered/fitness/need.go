@@ -27,8 +27,9 @@ type Need struct {
 // NewNeed returns a new [Need] for one component of sys.
 func NewNeed(sys *actor.System) *Need { return &Need{record: recordOf(sys)} }
 
-// NoteQuery records that someone has queried which work the component has on this node. The call
-// counts only if the readiness checks are running at that moment.
+// NoteQuery records that a component was asked which work it runs on this node. If that happens
+// during several consecutive runs of the node's readiness checks, the checks are assumed to depend
+// on that work. NoteQuery does nothing while the checks aren't running.
 func (n *Need) NoteQuery() {
 	run := n.record.checks.Load()
 	if run%2 == 0 {

@@ -12,9 +12,9 @@ import (
 // needsHistory reports whether the state after an event depends on earlier events.
 func needsHistory(e persistence.Event) bool { return e.Seq > 1 && e.Name != persistence.DeletedName }
 
-// advance brings the cached state of entity up to just before the event e. If an earlier, unusable
-// event prevents that, it may instead jump to the next snapshot; see [gap]. needsHistory(e) must be
-// true.
+// advance updates the cached state of entity to the state just before the event e. If an earlier
+// event is unusable, that state can't be computed. advance may then use the entity's next snapshot,
+// and record the events up to that snapshot as a [gap]. needsHistory(e) must be true.
 func (p *Projector) advance(ctx context.Context, entity *projected, e persistence.Event) error {
 	if entity.gap.covers(e) {
 		if entity.gap.first == e.Seq && entity.gap.firstChecksum == e.Checksum() {
@@ -37,10 +37,12 @@ func (p *Projector) advance(ctx context.Context, entity *projected, e persistenc
 	return err
 }
 
-// readBefore sets entity.state to the state just before the event e. It consults the journal even
-// if the cached state has the right sequence number, because the journal may have lost and replaced
-// that state's last event. The projection wouldn't notice if the replacement is one of Troupe's
-// internal records, or an event that was filtered out or skipped.
+// readBefore sets entity.state to the state just before the event e.
+//
+// It consults the journal even if the cached state has the right sequence number. The journal may
+// have lost that state's last event and stored a different one under the same number, which makes
+// the cached state wrong. The projection can't be relied on to notice this, because it doesn't see
+// bookkeeping records, or events that are filtered out or skipped.
 func (entity *projected) readBefore(ctx context.Context, e persistence.Event) (err error) {
 	entity.gap = gap{}
 	entity.state, err = entity.cursor.ReadBefore(ctx, storedEventOf(e))

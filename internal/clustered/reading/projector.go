@@ -121,9 +121,11 @@ func (p *Projector) entityOf(event projection.Event) (id string, ok bool) {
 	return strings.CutPrefix(event.PersistenceID, p.of.persistenceID(""))
 }
 
-// asOutage marks a temporary store error as an outage if batch has a single event, so that the
-// projection doesn't blame that event. For a larger batch it returns err unchanged, so that the
-// projection retries the events one by one instead of repeating all their reads.
+// asOutage prepares err, the error of a read for batch, for returning to the projection. If batch
+// has a single event, it marks err as an outage, so that the projection doesn't blame that event.
+// For a larger batch it leaves err unmarked: the projection then retries the events one by one,
+// instead of repeating the reads for the whole batch. An error that is marked as permanent is
+// returned unchanged.
 func asOutage(batch []projection.Event, err error) error {
 	if len(batch) > 1 || errors.Is(err, errclass.ErrPermanent) {
 		return err
@@ -171,11 +173,14 @@ func (p *Projector) copyAndMeasure(entity *projected) states.State {
 var errSuperseded = errors.New("a snapshot or a deletion has replaced the events of the state")
 
 // take removes an entity's state from the cache and returns it, for processing the event e. The
-// caller puts it back with keep, so a state that a failure leaves half updated is not reused.
+// caller puts the state back with keep when it is done, so a state that a failure leaves half
+// updated is not reused. If no state is cached, take returns a new, empty state.
 //
-// If no state is cached, take returns a new, empty state. It does the same, and sets isRepeated, if
-// the cached state is already past e because e is being processed again. An event that is skipped
-// because an earlier one is unusable (see [gap]) doesn't count as repeated.
+// The cached state can already be past e for two reasons:
+//
+//   - e is being processed again. take returns a new, empty state and sets isRepeated.
+//   - The state has jumped ahead to a snapshot, because an event before e is unusable (see [gap]).
+//     take returns the cached state.
 func (p *Projector) take(ctx context.Context, id string, e persistence.Event) (entity *projected, isRepeated bool, err error) {
 	entity, inMemory := p.recent.Peek(id)
 	p.recent.Remove(id)

@@ -69,8 +69,9 @@ func Of(sys *actor.System) *Guard {
 // time on building an [Item].
 func (g *Guard) Active() bool { return g.active.Load() }
 
-// OnAlert reports whether a member is suspected or has crashed recently. Work that may have been
-// taken over from that member must then be announced before it is attempted.
+// OnAlert reports whether a member is suspected or has crashed recently. Work that this node takes
+// over from that member may have caused the crash. So while OnAlert is true, the caller must
+// announce such work to the other members before attempting it; see [Guard.Begin].
 func (g *Guard) OnAlert() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -214,9 +215,14 @@ func (g *Guard) judgeAllUnanswered(now time.Time) {
 	}
 }
 
-// judgeEarlierAttempts runs before work from source is attempted. It blames earlier attempts of
-// that source for a crash if their host is suspected but not yet downed, or if their ask went
-// unanswered and a member has failed. The caller must hold g.mu.
+// judgeEarlierAttempts checks whether earlier work from the component named source may have crashed
+// a member, before this node attempts more of that work. It marks an earlier attempt as a possible
+// cause of a crash in two cases:
+//
+//   - The member that ran the attempt is suspected, but not yet downed.
+//   - The attempt sent an ask that was never answered, and a member has failed.
+//
+// The caller must hold g.mu.
 func (g *Guard) judgeEarlierAttempts(now time.Time, source string) {
 	g.shareBlame(g.ledger.takeOver(now, source))
 	g.judgeUnanswered(now, g.open[source])

@@ -5,10 +5,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Relayed delivers msg, a publication from another node, to the local subscribers. key is a result
-// of [Key.Encode], or of [Key.Text] if the publisher runs a release that doesn't know subscriptions
-// of entities and singletons. In that case, Relayed also delivers msg to the entities and
-// singletons for which this node forwards messages.
+// Relayed delivers msg, a publication from another node, to the local subscribers. key is normally
+// a result of [Key.Encode].
+//
+// During a rolling update, the publisher may run an older release that doesn't send to subscribed
+// entities and singletons. Such a publisher is recognised by its key, which is a result of
+// [Key.Text]. Relayed then also delivers msg to the entities and singletons for which this node
+// forwards messages.
 func (d *Directory) Relayed(key string, msg any) {
 	k, encoded := Decode(key)
 	if !encoded {

@@ -93,9 +93,10 @@ type session struct {
 	supervised bool
 }
 
-// step handles the part of in that is common to both sides, and reports whether the Sender or
-// Receiver must handle in too. mayBeDormant is true if that side has nothing to retransmit or probe
-// for, so that it could become dormant.
+// step processes the input with the logic that a stream's Sender and Receiver share, such as
+// closing and timeouts. It returns true if the calling Sender or Receiver must also process the
+// input itself. mayBeDormant is true if the caller has nothing to retransmit or probe for, so that
+// it could do without periodic ticks.
 func (s *session) step(in *Input, mayBeDormant bool, out *Effects) bool {
 	switch {
 	case s.phase == stopped:

@@ -65,8 +65,9 @@ func (q *Queue[T]) hold(after *effects[T]) {
 }
 
 // Flush forwards queued messages on the caller's goroutine for as long as the target accepts them.
-// It returns at once if another goroutine is already flushing. resumes reports that the flush was
-// interrupted, and that Config.Resume will be called unless the owner intervenes first.
+// It returns at once if another goroutine is already flushing. resumes is true if the flush was
+// interrupted, and a call of Config.Resume is scheduled to continue it. Other operations on the
+// queue may cancel that call.
 func (q *Queue[T]) Flush() (resumes bool) { return q.run(true) }
 
 // IsPaced reports whether the queued messages are waiting for free capacity on a connection.

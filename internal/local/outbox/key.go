@@ -13,10 +13,11 @@ import (
 // Key encrypts one IfRefused command, which is returned to the sender of a durable message when the
 // receiver refuses that message.
 //
-// A refusal and its IfRefused command must be stored atomically, so both go into the receiver's
-// history. But the command contains the sender's data, and a journal can't delete an event from the
-// middle of a history. So the receiver stores a key under [KeysID] first, and encrypts the message
-// with it. The courier deletes the key after the delivery, which makes that copy unreadable.
+// The command is stored among the receiver's events, because it must be written atomically with the
+// refusal. It contains the sender's data, which shouldn't stay there, but a journal can't delete an
+// event from the middle of a history. The receiver therefore stores the command encrypted, after
+// storing the key separately under [KeysID]. Once the command is delivered, the courier deletes the
+// key, which makes the stored command unreadable.
 type Key struct {
 	// Seq is the sequence number of the event in which the key is stored.
 	Seq uint64

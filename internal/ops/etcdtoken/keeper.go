@@ -86,10 +86,12 @@ func (k *Keeper) Token(ctx context.Context, signIn SignIn) (*Token, error) {
 	return token, nil
 }
 
-// renew reads the password and signs in. latest is the last refused sign-in, if any, and meanwhile
-// reports that it happened while the caller waited for the lock. If the password hasn't changed
-// since latest, renew returns the same error when meanwhile is set, and otherwise first waits until
-// refusalPause has passed.
+// renew reads the password file and signs in to etcd. latest is the last sign-in that etcd refused,
+// or nil. meanwhile is true if that refusal happened while the caller waited for the lock.
+//
+// If the file still holds the refused password, renew doesn't try it again at once. If meanwhile is
+// true, it returns the error of latest. Otherwise it waits until refusalPause has passed since the
+// refusal, and then signs in.
 func (k *Keeper) renew(ctx context.Context, signIn SignIn, latest *refusal, meanwhile bool) (*Token, error) {
 	content, err := os.ReadFile(k.passwordFile)
 	if err != nil {

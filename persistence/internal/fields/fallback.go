@@ -93,10 +93,13 @@ func isQuantity(word string) bool {
 	return isPlural || isParticiple || slices.Contains(quantityWords, word)
 }
 
-// settleRoles refines the guess of which fields identify a struct, by considering all its fields
-// (members) together. In a struct with several fields, an integer of unclear purpose counts as
-// identifying if it is the first field, or if there is no better candidate. If there is still no
-// candidate, free-text fields such as notes and descriptions count as identifying.
+// settleRoles refines the guess of which fields act as a struct's id, by looking at all of its
+// fields together; members lists them. It applies two rules in order:
+//
+//   - In a struct with several fields, an integer of unclear purpose counts as an id if it is the
+//     first field, or if no other field looks like an id.
+//   - If still no field looks like an id, free-text fields such as notes and descriptions are used
+//     to identify the struct.
 func settleRoles(members []*field) {
 	members = slices.DeleteFunc(slices.Clone(members), func(f *field) bool { return f.embedded && f.kind == structure })
 	identified := slices.ContainsFunc(members, (*field).mayIdentify)

@@ -154,10 +154,14 @@ func judgeByRoles(old, next *node) verdict {
 	return unclear
 }
 
-// judgeZeroed decides whether a command has edited or replaced old, a struct without a key field
-// whose known fields have all become zero. That normally means a replacement. The verdict is
-// unclear if only one field changed, and it is a number, a flag or a field of the top-level state,
-// because an ordinary edit looks the same.
+// judgeZeroed decides whether a command has replaced the struct old or only edited it, when all of
+// the struct's known fields have become zero. The struct has no key field that could show its
+// identity.
+//
+// The verdict is normally replaced. It is unclear in two cases that look like an ordinary edit:
+//
+//   - The only changed field is a number or a flag, such as a counter that has dropped to 0.
+//   - Only one field has changed, and old is the top-level state.
 func judgeZeroed(old *node, d difference) verdict {
 	switch {
 	case len(d.changed) > 1:

@@ -203,8 +203,9 @@ func (r *Region) AwaitsMarkers(now time.Time) bool {
 	return due
 }
 
-// Arriving reports to the coordinator that data has recently arrived from the given node. That
-// node's [LastSent] may be queued behind the data, so the hand-off should wait longer.
+// Arriving tells the coordinator that data from the given node is still arriving, so that a
+// hand-off waits longer for that node. The hand-off needs the node's [LastSent] marker, which
+// follows its last message for the shard and may be queued behind that data.
 func (r *Region) Arriving(from Node) {
 	r.answer(Held{Header: r.header(), HandOff: stillArriving, Region: from})
 }

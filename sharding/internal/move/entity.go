@@ -185,9 +185,12 @@ func (e *Entity) isOutOfTime(now time.Time) bool {
 	return e.IsForced() && (!now.Before(e.deadline) || onlyStash && now.Sub(e.forcedAt) >= stashWait)
 }
 
-// isLastCall reports whether the entity should stop now, because more work might not finish before
-// the deadline of its move. That is so if its latest work began after the deadline was set, and the
-// remaining time exceeds neither the constant lastCall nor twice that work's duration.
+// isLastCall reports whether an entity that must move by a deadline should stop now, because more
+// work might not finish in time. All of these conditions must hold:
+//
+//   - The entity's latest work began after the deadline was set.
+//   - The time left is at most twice the duration of that work.
+//   - The time left is at most the constant lastCall.
 func (e *Entity) isLastCall(now time.Time) bool {
 	return e.IsForced() && e.workBegan.After(e.forcedAt) && e.deadline.Sub(now) <= min(lastCall, 2*now.Sub(e.workBegan))
 }

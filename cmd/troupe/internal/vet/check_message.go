@@ -132,8 +132,9 @@ func (p *program) sharedByResult(call *ast.CallExpr, depth int) (all []shared) {
 	return slices.DeleteFunc(all, func(s shared) bool { return s.root == nil })
 }
 
-// replacesPartOf reports whether the function that contains result reassigns a location that
-// overlaps part. If so, result may no longer share memory with the caller.
+// replacesPartOf reports whether the function that returns the expression result also reassigns a
+// location that overlaps part, the memory that result refers to. For example, a method may return
+// the slice in s.items and set s.items to nil. The returned slice is then no longer shared with s.
 func (p *program) replacesPartOf(result ast.Expr, part shared) bool {
 	return slices.ContainsFunc(p.writes(enclosing[*ast.FuncDecl](p, result).Body), func(w write) bool { return w.replaces && w.overlaps(part.place) })
 }
@@ -213,9 +214,14 @@ func (p *program) writeInLaterTurn(call *ast.CallExpr, part shared) (write, *ast
 	return write{}, nil
 }
 
-// isReplacedAround reports whether the turn that runs n may also reassign the pointer, slice or map
-// that leads to the location l, or whether a caller may stop the actor. In either case, later turns
-// can't modify the memory that was sent.
+// isReplacedAround reports whether an actor may give up its access to the memory at l in the turn
+// that runs the code n. Later turns then can't modify that memory, so it is safe to send in a
+// message. There are two cases:
+//
+//   - The turn reassigns the pointer, slice or map that leads to l, as in a.items = nil.
+//   - A caller of the function that contains n stops the actor.
+//
+// The search follows callers up to depth levels.
 func (p *program) isReplacedAround(n ast.Node, l place, depth int) bool {
 	f := enclosing[*ast.FuncDecl](p, n)
 	if f == nil || l.root == nil {

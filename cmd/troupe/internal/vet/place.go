@@ -109,9 +109,10 @@ func addressed(e ast.Expr) ast.Expr {
 	return nil
 }
 
-// through returns the location that the access path steps reaches from a copy of the value e. It
-// returns the zero place if the path stays within the copy, because the original doesn't share that
-// memory.
+// through returns the memory location that is reached by starting at a copy of the value e and
+// following steps, a sequence of accesses such as selecting a field or dereferencing a pointer. It
+// returns the zero place if that location is part of the copy itself, as an int field of a copied
+// struct is. A write there can't affect the original.
 func (p *program) through(e ast.Expr, steps []string) place {
 	if operand := addressed(e); operand != nil && len(steps) > 0 && steps[0] == pointee {
 		return p.placeOf(operand).then(steps[1:]...)

@@ -54,8 +54,9 @@ func (c *Core) parkIfLarge(now time.Time, l *lane) {
 	}
 }
 
-// park begins to move the messages of l to the journal. It does nothing if a move is already under
-// way, if one has just failed, or if too many other receivers have parked messages.
+// park begins to move the durable messages in l, the queue of one stuck receiver, from memory to
+// the journal. It does nothing if a move is already under way, if one has just failed, or if too
+// many other receivers have parked messages.
 func (c *Core) park(now time.Time, l *lane) {
 	if l.parking != notParking || now.Before(l.noParkingBefore) || l.listing == unlisted && c.listed >= c.limits.Listed {
 		return
