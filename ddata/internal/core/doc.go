@@ -28,7 +28,7 @@
 // # Zones
 //
 // Reads and writes count only the nodes of their own zone. A few nodes of each zone, its zone
-// bridges, exchange data with other zones; they are unrelated to the bridges for clients. The
+// bridges, exchange data with other zones. The
 // oldest bridge collects its zone's changes for a tenth of a second, and sends them to the oldest
 // bridge of every other zone, which distributes them there. To repair lost changes, all bridges
 // compare checksums with other zones.
