@@ -13,11 +13,11 @@ import (
 
 // maxRebuiltLines limits the lines of other packages that Go compiles a second time for the tests
 // of one package. It is just above the largest case in the tree, which is package persistence.
-const maxRebuiltLines = 8500
+const maxRebuiltLines = 7400
 
 // importNode holds the imports and the size of the package in one folder. Imports are folders too.
 type importNode struct {
-	lines       int      // lines of the files that are not tests
+	lines       int      // lines of the files that are not tests, without comments
 	imports     []string // imported by the files that are not tests
 	testImports []string // imported by the tests, both in-package and external
 	inPackage   *source  // the first in-package test file, or nil if all tests are external
@@ -41,7 +41,7 @@ func importGraphOf(all []*source) importGraph {
 			}
 		}
 		if !s.isTest() {
-			node.lines += bytes.Count(s.text, []byte("\n"))
+			node.lines += s.linesWithoutComments(1, bytes.Count(s.text, []byte("\n")))
 			node.imports = append(node.imports, imports...)
 			continue
 		}
