@@ -78,7 +78,9 @@ func (t *Table) Update(ctx context.Context, key any, epoch actor.Epoch, set stri
 // Refusals returns how many calls were refused because their epoch was too old.
 func (t *Table) Refusals() uint64 { return t.refused.Load() }
 
-// write runs a statement that changes one row, or none if the epoch is too old.
+// write runs query, which must change the row with this key unless the row has a newer epoch. If no
+// row changes, write returns a [Refused] for an outdated epoch, or an error that wraps
+// sql.ErrNoRows for a missing row.
 func (t *Table) write(ctx context.Context, key any, epoch actor.Epoch, query string, args []any) error {
 	name := fmt.Sprintf("%s %v", t.Name, key)
 	rows, err := t.writer.Exec(ctx, t.DB, query, args...)

@@ -74,8 +74,9 @@ func (p protoSystem) pingPong(n int) time.Duration {
 	return time.Since(begun)
 }
 
-// ask times n requests. It ignores the style, because Proto.Actor's requests take a timeout instead
-// of a context.
+// ask returns the time that n requests to one actor take, divided among askers goroutines. It
+// ignores the style parameter, which selects a kind of context, because Proto.Actor's requests take
+// a timeout instead.
 func (p protoSystem) ask(_ style, askers, n int) time.Duration {
 	server := p.root.Spawn(proto.PropsFromFunc(func(ctx proto.Context) {
 		if q, ok := ctx.Message().(question); ok {

@@ -20,8 +20,10 @@ import (
 // or Pekko.
 type deployment struct {
 	contender
-	database  *database.Database // nil if the workloads need no database
-	processes []*process         // the hosts, followed by the caller, which generates the load
+	database *database.Database // nil if the workloads need no database
+	// processes lists the child processes: first those that host actors, and last the one that
+	// generates the load.
+	processes []*process
 }
 
 // start starts the processes for the workloads of g: a host, unless the workloads are local, and
@@ -70,7 +72,8 @@ func (d *deployment) measure(w workload) (figures compare.Figures, compiling flo
 	return figures, after.Since(before).Compiling(), err
 }
 
-// usage returns the processor time of all processes.
+// usage returns the total CPU time that the deployment's Troupe or Pekko processes have used,
+// excluding the database server.
 func (d *deployment) usage() (compare.Usage, error) {
 	var pids []int
 	for _, p := range d.processes {

@@ -67,8 +67,9 @@ func (o *options) compareGaps() error {
 	return nil
 }
 
-// gaps measures the failover of c o.kills times, and returns each duration in seconds. It
-// alternates between killing the youngest and the oldest host.
+// gaps measures the failover time of the runtime and configuration c, and returns each measurement
+// in seconds. o.kills is the number of measurements. Each uses a new cluster, in which the youngest
+// or the oldest host is killed, alternately.
 func (o *options) gaps(c gapCase) (gaps []float64, err error) {
 	dir, err := os.MkdirTemp("", "pekko")
 	if err != nil {

@@ -122,7 +122,8 @@ func (o *options) do() error {
 	return table(os.Stdout, rows)
 }
 
-// rows measures the workloads of one group.
+// rows measures the given workloads on Troupe and Pekko, and returns the rows of the results table.
+// The workloads must belong to one [group], because they share processes.
 func (o *options) rows(all []workload) (rows []compare.Row, err error) {
 	got := map[string]results{}
 	for _, w := range all {

@@ -22,7 +22,9 @@ type options struct {
 	compare.Flags
 	dir, postgres string
 
-	batch float64 // events per transaction of the baseline; set in child processes
+	// batch is the number of events that the baseline, a bare database driver, inserts per
+	// transaction. Only child processes use it.
+	batch float64
 }
 
 func main() {

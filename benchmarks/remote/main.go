@@ -55,7 +55,8 @@ func (o *options) do() error {
 	return compare.Table(os.Stdout, rows)
 }
 
-// rows measures a workload. Each run has two fresh processes.
+// rows measures w on Troupe and on the implementation that it is compared with, and returns the row
+// for the results table. Each run uses a new server process and a new client process.
 func (o *options) rows(w workload) ([]compare.Row, error) {
 	contenders := []string{w.base, product}
 	samples, err := compare.InTurn(o.Runs, contenders, func(name string) (compare.Figures, error) {

@@ -64,8 +64,8 @@ func workloads(s sizes) []workload {
 	}
 }
 
-// refs returns refs to n running actors or entities: on the host, or on this node if there
-// is no host.
+// refs starts a node and returns refs to n actors or entities, after warming them up with asks.
+// They run on the remote host in s.hosts, or on the new node if there is no such host.
 func (s setting) refs(n int) ([]actor.Ref[any], error) {
 	here, err := startNode(cluster.Config{Seeds: s.hosts}, sharding.Config[any]{ProxyOnly: len(s.hosts) > 0})
 	if err != nil {
@@ -118,8 +118,8 @@ func (s sizes) asks(full, askers int, unit time.Duration) func(setting) (figures
 // atOnce is how many actors or entities start at the same time.
 const atOnce = 10_000
 
-// start measures how fast actors and entities start on the same node, and their memory
-// once they are idle.
+// start returns a benchmark that measures how fast local actors or entities start, and how much
+// memory each uses once it is idle. full is their number before scaling.
 func (s sizes) start(full int) func(setting) (figures, error) {
 	n := s.of(full)
 	return func(set setting) (figures, error) {

@@ -13,7 +13,8 @@ import (
 )
 
 type (
-	// Add adds an entry to an account. With Once, the command is idempotent.
+	// Add adds an entry to an account. If the field Once is true, an entry that the account already
+	// has isn't added again.
 	Add struct {
 		actor.Returns[Done]
 		Entry string

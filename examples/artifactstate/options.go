@@ -41,8 +41,8 @@ type options struct {
 	level               string // name of the log level, a key of the map levels
 	trust               trust
 	discovery           discovery
-	// settings holds the contents of the -config file, except for the values that load has moved to
-	// other fields.
+	// settings holds the contents of the -config file. The addresses and remoting settings are
+	// missing from it, because options.load merges them with the corresponding flags.
 	settings settings
 	// supervised is set if a parent process controls this node. The node then ignores interrupts,
 	// and leaves the cluster when its standard input closes.

@@ -40,7 +40,7 @@ func register(sys *actor.System) error {
 		codec.Named[Word]("stats.Word.v1"))
 }
 
-// worker remembers the lengths of the words that it has seen.
+// worker is an actor that replies to each [Word] with its length, and caches the result.
 type worker struct{ lengths map[string]int }
 
 // Receive implements actor.Actor.

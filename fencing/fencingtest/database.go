@@ -37,8 +37,8 @@ func Database(t *testing.T, db *sql.DB) {
 	}
 }
 
-// epoch returns the n-th epoch. The counts have one or two digits, to check that they aren't
-// sorted as text.
+// epoch returns the n-th of a series of increasing test epochs. Their Count is 7+n, so the series
+// crosses from 9 to 10 and exposes a guard that compares counts as decimal text.
 func epoch(n uint64) actor.Epoch { return actor.Epoch{Cluster: 1 << 60, Node: 3, Count: 7 + n} }
 
 func execute(t testing.TB, db *sql.DB, statements ...string) {

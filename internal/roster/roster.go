@@ -105,8 +105,8 @@ func olderThan(members []membership.Member, m membership.Member) (n uint64) {
 	return n
 }
 
-// recordGone remembers the hosts that have disappeared, and forgets those that disappeared long
-// ago.
+// recordGone records as removed each host in before, the previous list of hosts, that is no longer
+// a member. It also discards the records that are older than rememberFor.
 func (r *Roster) recordGone(now time.Time, before []membership.Member) {
 	for _, m := range before {
 		if _, here := r.present[m.Node]; here {

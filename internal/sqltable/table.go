@@ -94,7 +94,8 @@ func (t *Table) Find(ctx context.Context, db *sql.DB, schema, name string, state
 	return found, nil
 }
 
-// insufficientPrivilege is an error code of PostgreSQL.
+// insufficientPrivilege is PostgreSQL's error code for a statement that the user isn't permitted to
+// run.
 const insufficientPrivilege = "42501"
 
 // placeSQL is true if the table $1 belongs in the schema $2 and not on the search path: the table

@@ -20,7 +20,9 @@ func BoundedErrorText(text string) string {
 // The kinds of facts. A fact is a tagged attribute of an encoded error, which follows the error's
 // first sentinel code and its text. The values are part of the wire format.
 const (
-	FactSentinel = 1 // holds the code of another sentinel that the error wraps
+	// FactSentinel tags an attribute of an encoded error that holds the code of a further sentinel
+	// error that it wraps.
+	FactSentinel = 1
 	// FactDropped means that the error wraps a DeadLetterError. Its first byte is the drop reason,
 	// and a second byte is present if the dropped message was the answer.
 	FactDropped = 2

@@ -80,7 +80,8 @@ func NewReader(b []byte) *Reader { return &Reader{buf: b} }
 // Err returns the first error, or nil if everything read so far was well formed.
 func (r *Reader) Err() error { return r.err }
 
-// Done returns Err, or an error if bytes are left over.
+// Done returns the reader's first error. If there was none, it returns an error if any input
+// remains unread.
 func (r *Reader) Done() error {
 	if r.err == nil && r.off != len(r.buf) {
 		r.Fail("%d bytes left over", len(r.buf)-r.off)

@@ -112,7 +112,8 @@ func (f *Faulty) FailNext(n int, op Op, fault Fault) {
 	f.queued[op] = append(f.queued[op], slices.Repeat([]Fault{fault}, n)...)
 }
 
-// Count returns how many calls of op were made since the last Decide.
+// Count returns the number of calls of op, including failed ones, since f was created or
+// [Faulty.Decide] was last called.
 func (f *Faulty) Count(op Op) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()

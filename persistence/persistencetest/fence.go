@@ -20,7 +20,8 @@ var fenceChecks = []check[persistence.Journal]{
 	{"a refused call doesn't move the fence", refusedKeepsFence},
 }
 
-// kind returns the sentinel error that err wraps; nil for nil.
+// kind returns the store error that err wraps, such as persistence.ErrConflict, so that the errors
+// of two journals can be compared. It returns nil and unrecognised errors unchanged.
 func kind(err error) error {
 	for _, sentinel := range []error{
 		persistence.ErrConflict, persistence.ErrFenced, persistence.ErrInDoubt, persistence.ErrUnavailable,

@@ -42,7 +42,8 @@ type Range struct {
 	// earlier append finishes. It is zero if there is none.
 	Held time.Time
 	// Newest is the offset of the last stored event, if that event can't be read until an earlier
-	// append finishes. Survey needs to set it only if window is 0.
+	// append finishes. [Source].Survey needs to set it only when asked for the whole rest of the
+	// journal (a window of 0).
 	Newest persistence.Offset
 }
 

@@ -142,8 +142,9 @@ var loads = []struct {
 	}},
 }
 
-// TestHitRates prints the table of benchmarks/README.md: the share of the messages that find
-// their entity running, if 500 of 10,000 may run.
+// TestHitRates prints the table of benchmarks/README.md: for each policy and access pattern, the
+// percentage of messages whose entity is already running, when at most 500 entities may run. It also
+// checks that the policies differ as expected under scans, loops and changing popularity.
 func TestHitRates(t *testing.T) {
 	rates := map[string][]float64{}
 	for _, l := range loads {

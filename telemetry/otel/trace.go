@@ -76,8 +76,9 @@ func sampled(t actor.Trace) bool {
 	return len(t) > flags && strings.IndexByte("13579bdf", t[flags]) >= 0
 }
 
-// unsampled is the context of a message whose trace isn't sampled, together with its span, so
-// that both take one allocation. The trace is parsed only if a handler asks for a value.
+// unsampled is the context of a message whose trace isn't sampled. It also holds the message's
+// span, so that both take one allocation. The trace is parsed only when the context's Value method
+// is called.
 type unsampled struct {
 	context.Context
 	span  actor.Span

@@ -39,9 +39,9 @@ func Chosen[W any](all []W, only string, id func(W) string) ([]W, error) {
 	return out, nil
 }
 
-// InTurn calls run once for each contender, repeats this runs times, and collects the results.
-// Alternating the contenders means that changes in the machine's speed affect them equally. InTurn
-// stops at the first error.
+// InTurn calls run once for each contender (a compared implementation) in each round, and collects
+// the results. runs is the number of rounds. Alternating the contenders means that changes in the
+// machine's speed affect them equally. InTurn stops at the first error.
 func InTurn(runs int, contenders []string, run func(contender string) (Figures, error)) (Samples, error) {
 	all := Samples{}
 	for range runs {

@@ -15,7 +15,7 @@ const tick = 10 * time.Millisecond
 // by the JVM's JIT compiler threads.
 type Usage struct{ All, Compilers time.Duration }
 
-// Since returns the time that was used after an earlier reading.
+// Since returns the CPU time that was used between the readings earlier and u.
 func (u Usage) Since(earlier Usage) Usage {
 	return Usage{u.All - earlier.All, u.Compilers - earlier.Compilers}
 }

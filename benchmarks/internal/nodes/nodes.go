@@ -25,8 +25,9 @@ func Postgres(b *testing.B) string {
 	return server.URL("postgres")
 }
 
-// Start starts a server with [Postgres], and a cluster whose nodes run in this process, each with
-// its own store.
+// Start starts a PostgreSQL server and a cluster of count nodes in this process, and waits until
+// all are Up. The nodes share one database, but each opens it separately. Everything is stopped
+// when the benchmark ends.
 func Start(b *testing.B, count int, setup func(*troupe.Node) error) (all []*troupe.Node) {
 	url := Postgres(b)
 	for range count {

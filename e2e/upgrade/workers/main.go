@@ -28,7 +28,8 @@ const jobTime = 100 * time.Millisecond
 // Job is a job with a number that is unique in the cluster.
 type Job struct{ ID int }
 
-// service is the state of one node, and also the worker.
+// service holds the state of one node. It is also the Receiver that all of the node's worker actors
+// share.
 type service struct {
 	resultsPath string
 	results     *os.File // file to which every node appends one line per job

@@ -67,9 +67,10 @@ func (c *client) close() {
 	}
 }
 
-// pick returns the next endpoint in round-robin order. It skips endpoints in backoff, and the
-// parameter not, which is the endpoint that has just failed this request, or nil. If that leaves
-// none, pick prefers an endpoint in backoff, which may have recovered.
+// pick returns the next endpoint in round-robin order, skipping those that recently couldn't be
+// connected to. It also skips its argument, which is nil or the endpoint at which this request has
+// just failed. If all are skipped, pick still returns one, and avoids its argument if there is
+// another.
 func (c *client) pick(not *endpoint) *endpoint {
 	turn := int(c.next.Add(1) % uint64(len(c.endpoints)))
 	now := time.Now().UnixNano()

@@ -18,8 +18,8 @@ type operation struct {
 	method string
 	path   string
 	weight int
-	// set is true if the operation is a write, which assigns the field value to the boolean
-	// selected by the field fact. It is false for a query.
+	// set is true if the operation writes one of an entity's two booleans ("read" or "in feed"),
+	// and false if it is a query.
 	set   bool
 	fact  int
 	value bool
@@ -45,7 +45,8 @@ var operations = [...]operation{
 
 const opVerify = len(operations) - 1
 
-// draw picks a random operation by weight.
+// draw returns a random index into operations. The probability of each operation is proportional to
+// its weight.
 func draw(random *rand.Rand) int {
 	left := random.IntN(100)
 	for i, o := range operations {

@@ -68,7 +68,8 @@ type Point struct {
 	Errors int64
 }
 
-// Failed returns the number of requests that failed even after a retry.
+// Failed returns the number of requests that finally failed, including those that were never sent.
+// It doesn't count a request whose retry succeeded.
 func (r *Result) Failed() int64 {
 	var n int64
 	for _, route := range r.Routes {
@@ -77,8 +78,8 @@ func (r *Result) Failed() int64 {
 	return n
 }
 
-// WrongAnswers returns the number of wrong answers, including those found while reading
-// back.
+// WrongAnswers returns the number of answers that contradicted the expected state, during the run
+// or in the final check by [Generator.Verify].
 func (r *Result) WrongAnswers() int64 {
 	if r.Verified == nil {
 		return r.WrongTotal

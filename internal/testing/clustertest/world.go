@@ -140,7 +140,7 @@ func (w *World) Cut(nodes ...*cluster.Cluster) { w.links(nodes, w.Net.Cut) }
 // Stall holds back all bytes between these nodes and all others.
 func (w *World) Stall(nodes ...*cluster.Cluster) { w.links(nodes, w.Net.Stall) }
 
-// Heal undoes Cut and Stall.
+// Heal restores the network between these nodes and all others, after [World.Cut] or [World.Stall].
 func (w *World) Heal(nodes ...*cluster.Cluster) { w.links(nodes, w.Net.Heal) }
 
 // links calls change for each pair of addresses in which a belongs to one of the given nodes and b

@@ -25,9 +25,9 @@ type Options struct {
 	Durable bool
 	// Settings are further settings for postgresql.conf, as name=value.
 	Settings []string
-	// Dir is where the server keeps its data and writes its log; default a temporary
-	// folder, which Stop removes. It must not exist yet, or must belong to the user of
-	// the server.
+	// Dir is the folder for the server's data and log. The default is a temporary folder. It must
+	// not exist yet, or must belong to the OS user that runs the server. [Server.Stop] removes the
+	// folder, even if the caller chose it.
 	Dir string
 }
 

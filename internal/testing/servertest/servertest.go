@@ -73,7 +73,8 @@ type server struct {
 	ended <-chan struct{}
 }
 
-// serve runs a server until the test ends.
+// serve starts program in the background, with its output in a log file, and kills it when the test
+// ends. It doesn't wait for the server to be ready.
 func serve(t testing.TB, program string, args ...string) *server {
 	t.Helper()
 	s := &server{cmd: exec.Command(program, args...), log: filepath.Join(t.TempDir(), "log")}

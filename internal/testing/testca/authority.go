@@ -111,7 +111,8 @@ func (a *Authority) sign(c *x509.Certificate) *tls.Certificate {
 
 func serial() *big.Int { return must(rand.Int(rand.Reader, big.NewInt(1<<62))) }
 
-// must panics on errors that only a mistake in the test can cause.
+// must returns v, or panics if err isn't nil. It is for errors that only a mistake in the test can
+// cause.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(fmt.Sprintf("testca: an option can't be in a certificate: %v", err))

@@ -52,7 +52,8 @@ func (d Dir) Trust(authorities ...*Authority) error {
 
 func (d Dir) file(name string) string { return filepath.Join(string(d), name) }
 
-// put replaces a file atomically, as an operator should.
+// put writes blocks as PEM to the named file in d. It replaces the file atomically, so that a node
+// never reads a partial file.
 func (d Dir) put(name string, blocks ...pem.Block) error {
 	var text []byte
 	for _, b := range blocks {

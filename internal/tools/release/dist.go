@@ -134,8 +134,9 @@ func (p proxy) write(a archive, at time.Time, latest bool) error {
 	return nil
 }
 
-// build compiles the command from the proxy, so that the binaries report their version as an
-// installed command does, and writes bin/SHA256SUMS.
+// build compiles the troupe command for each of platforms into the proxy's bin folder, and writes
+// bin/SHA256SUMS. It fetches the source from the proxy, so that the binaries report their version
+// as an installed command does.
 func (p proxy) build(root module.Version, platforms []string) error {
 	if len(platforms) == 0 {
 		return nil

@@ -161,7 +161,9 @@ func (r *repository) printTags(modules []*member, version string, out io.Writer)
 	return err
 }
 
-// allOrNothing runs pin in a clean working tree, and restores the tree and HEAD if pin fails.
+// allOrNothing calls pin with the published modules, grouped in dependency order. If pin fails,
+// allOrNothing restores HEAD and the go.mod, go.sum and go.work files. It refuses to start if there
+// are uncommitted changes.
 func (r *repository) allOrNothing(pin func(levels [][]*member) error) error {
 	if err := r.requireClean("--untracked-files=normal"); err != nil {
 		return err
@@ -360,7 +362,8 @@ func (r *repository) commit(subject string, out io.Writer) error {
 	return err
 }
 
-// dirs names modules briefly enough for the subject of a commit.
+// dirs describes modules for the subject of a commit. It returns the folder of a single module, or
+// a count such as "3 modules".
 func dirs(modules []*member) string {
 	if len(modules) == 1 {
 		return modules[0].dir

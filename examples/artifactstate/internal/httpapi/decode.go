@@ -32,7 +32,8 @@ type draft struct {
 	hasArtifact, hasUser bool
 }
 
-// pairOfBody reads the pair from a JSON body.
+// pairOfBody reads the user id and the artifact id from the JSON body of r. It returns a Problem
+// for the client if the content type, size or contents are invalid.
 func pairOfBody(w http.ResponseWriter, r *http.Request) (artifact.Pair, *Problem) {
 	if p := checkContentType(r.Header); p != nil {
 		return artifact.Pair{}, p
@@ -139,7 +140,9 @@ func (d *draft) readField(dec *json.Decoder) *Problem {
 	return badField(shorten(name), "the field is unknown; there are %s and %s", fieldArtifact, fieldUser)
 }
 
-// pairOfQuery reads the pair from ?artifactId=1&userId=Michael.
+// pairOfQuery reads the user id and the artifact id from a URL query such as
+// artifactId=1&userId=Michael. It returns a Problem for the client if a parameter is missing,
+// repeated, unknown or invalid.
 func pairOfQuery(raw string) (artifact.Pair, *Problem) {
 	values, err := url.ParseQuery(raw)
 	if err != nil {

@@ -175,6 +175,8 @@ func (l *Launcher) start(i int, n Node) *process {
 }
 
 // stop asks the nodes to leave in the order of Config.LeaveOrder, and waits until they have exited.
+// It kills those that are still running after Config.LeaveWithin. The error names each node that
+// didn't leave cleanly.
 func (l *Launcher) stop() error {
 	l.mu.Lock()
 	// Cancel under the lock, so that no process can start after the map has been copied.

@@ -51,7 +51,8 @@ func (s *stream) text(text string) {
 	_, _ = io.WriteString(s.out, text)
 }
 
-// prefixer splits the output of a node into lines and adds its name.
+// prefixer is a writer that splits a node's output into lines, and passes each to the launcher's
+// merged output with the node's name in front. It keeps the last non-blank line for error messages.
 type prefixer struct {
 	stream *stream
 	index  int
