@@ -56,7 +56,8 @@ func (b *batch) add(e Event) *Event {
 // addRecord adds a [HandledName] event that contains the bookkeeping record o.
 func (b *batch) addRecord(o outcome) { b.add(Event{Name: HandledName, Payload: o.append(nil)}) }
 
-// last returns the number of the last event.
+// last returns the sequence number of the batch's last event. For an empty batch, it returns that
+// of the last event stored before the batch.
 func (b *batch) last() uint64 { return b.after + uint64(len(b.events)) }
 
 // reserveOutcome adds an empty event for the command's id and replies, if the command is
@@ -247,7 +248,8 @@ func (e *entity) encode(ctx *actor.Context, w *write, events []any) error {
 // incarnation's first event, and the upper limit for later events.
 const firstSizeHint, maxSizeHint = 128, 4096
 
-// payloadOf returns the stored form of an event.
+// payloadOf encodes event for the journal, after applying any adapter, and returns its wire name
+// and payload. For a durable state, the payload also keeps the unknown fields of the stored state.
 func (e *entity) payloadOf(ctx *actor.Context, event any) (name string, payload []byte, err error) {
 	store := &e.store
 	buf := make([]byte, 0, cmp.Or(e.sizeHint, firstSizeHint)+fields.MarkSize)
@@ -286,8 +288,9 @@ func (e *entity) evolve(ctx *actor.Context, w *write) error {
 	return e.remember(ctx, w, at)
 }
 
-// remember computes the command's replies, and writes them with the command's id into the event
-// that reserveOutcome added. at is the position that [ReplyAt] reports.
+// remember computes the command's replies, and encodes them with the command's id into the pending
+// append, so that a duplicate of the command can be given the same replies. It fills the event that
+// reserveOutcome added. at is the position that [ReplyAt] reports.
 func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	var replies []any
 	err := guard("reply", func() {

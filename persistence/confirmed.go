@@ -215,8 +215,9 @@ func (f *feedPositions) precedesDeletion(id CommandID) bool {
 	return f.known.includes(p.log, p.at)
 }
 
-// save stores the positions in f.unsaved and calls then, even if the write fails. The actor handles
-// no messages meanwhile.
+// save stores the pending positions of refused feed records, and of reliable deliveries that
+// produced no events. Afterwards it calls the callback then, even if the write has failed. The
+// actor handles no messages meanwhile.
 func (f *feedPositions) save(ctx *actor.Context, then func()) {
 	if len(f.unsaved) == 0 {
 		then()

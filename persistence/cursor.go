@@ -104,8 +104,9 @@ func eventOf(e states.StoredEvent) Event {
 	return Event{Seq: e.Seq, Epoch: e.Epoch, Time: e.Time, Name: e.Name, Payload: e.Payload}
 }
 
-// move calls read with the cursor's current recovery, and makes the result the cursor's new state.
-// After a temporary error it keeps any partial result, so that the next read can resume from there.
+// move updates the cursor by calling read, under the recovery timeout, and returns the entity state
+// that read has rebuilt. read receives the result of the cursor's previous read, or nil. After a
+// temporary error, move keeps any partial result, so that the next read can resume from there.
 func (c *cursor) move(ctx context.Context, read func(l *idleTimeout, earlier *recovery) (*recovery, error)) (states.State, error) {
 	earlier := c.current
 	c.current = nil
@@ -187,8 +188,9 @@ func (s *storage) readTo(l *idleTimeout, earlier *recovery, seq uint64) (*recove
 	return s.readBasedOn(l, earlier, seq, target)
 }
 
-// readBasedOn is like readTo, for a caller that already has target, the fingerprint of the event
-// seq or of a later event. The result is valid for as long as the journal contains that event.
+// readBasedOn rebuilds the entity's state after the event seq. If possible, it resumes from
+// earlier, the result of a previous read. target is the fingerprint of the event seq or of a later
+// event; the result is valid for as long as the journal contains that event.
 func (s *storage) readBasedOn(l *idleTimeout, earlier *recovery, seq uint64, target states.Fingerprint) (*recovery, error) {
 	if earlier != nil && earlier.seq <= seq && earlier.basis.Seq > 0 {
 		if err := s.resume(l, earlier, seq, target); !s.needsRebuild(earlier, err) {

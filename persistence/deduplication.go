@@ -136,7 +136,9 @@ func (w *dedupWindow) erasedRecord() outcome {
 	return record
 }
 
-// setErased replaces the remembered commands by those in the result of erasedRecord.
+// setErased replaces the remembered commands by the hashed command ids in record, a result of
+// [dedupWindow.erasedRecord]. Duplicates of those commands are still recognised, but their replies
+// are gone.
 func (w *dedupWindow) setErased(record outcome) {
 	if w != nil {
 		w.commands.Purge()

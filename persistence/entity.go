@@ -185,7 +185,9 @@ func (e *entity) signal(ctx *actor.Context, sig any) bool {
 	return e.store.behaviour.signal(ctx, e.state, sig)
 }
 
-// runtimeSignal handles a signal that doesn't come from this package.
+// runtimeSignal passes a signal of the actor runtime, such as actor.Terminated, to the behaviour,
+// or reports it as unhandled if the behaviour isn't a [Signaler]. It also deals with durable
+// messages whose value isn't of the entity's command type.
 //
 //go:noinline
 func (e *entity) runtimeSignal(ctx *actor.Context, sig any) {

@@ -36,7 +36,7 @@ type memoryID struct {
 	snapshots []Snapshot // stored snapshots, oldest first
 	deleted   deletion
 	claims    uint64 // how often the id was claimed
-	logged    bool   // whether Memory.log refers to this entry, which must then be kept
+	logged    bool   // whether the id ever had an event; if so, its entry must be kept
 }
 
 // NewMemory returns an empty store.

@@ -94,7 +94,9 @@ type deletion struct {
 	superseded bool // whether the deleted events were only outdated versions of a state
 }
 
-// recordDeletion updates e.deleted. It must be called before the first n events are removed.
+// recordDeletion records that the oldest n stored events of this id are being deleted, so that
+// readers can be told that they missed them. superseded is true if they are only outdated versions
+// of a state. Call it before the events are removed.
 func (e *memoryID) recordDeletion(n uint64, superseded bool) {
 	if n > 0 {
 		tagged := e.deleted.tagged || slices.ContainsFunc(e.events[:n], func(e Event) bool { return len(e.Tags) > 0 })

@@ -93,7 +93,8 @@ func hasIDField(t reflect.Type) bool {
 	return found && field.Type == reflect.TypeFor[CommandID]()
 }
 
-// reportKeyless warns of a command whose CommandID has only a Number.
+// reportKeyless warns that command isn't deduplicated, because its CommandID has a Number but no
+// Key.
 func (s *storage) reportKeyless(command any) {
 	typ := reflect.TypeOf(command)
 	s.counts.mistakes.Report(mistake.CommandID, typ, "CommandID of %v has no effect, so a repeated command is applied again: "+

@@ -15,7 +15,8 @@ type outcome struct {
 	answers []answer // encoded replies; empty if there were none or they can't be stored
 }
 
-// answer is a reply in its stored form.
+// answer is the wire name and payload of a reply, stored so that it can be sent again to a
+// duplicate of the command. Other bookkeeping records use it as a general pair of name and value.
 type answer struct {
 	name    string
 	payload []byte

@@ -87,7 +87,9 @@ type sharedPermits struct {
 	users       int // number of running or waiting recoveries; at 0 the entry is removed
 }
 
-// take returns the permits for one recovery from a journal. Pass them to giveBack after the recovery.
+// take returns the default concurrency limiters that all recoveries from the journal j share, and
+// counts the caller as one of their users. It doesn't acquire a permit. Pass the result to giveBack
+// after the recovery.
 func (d *defaultPermits) take(j Journal) *sharedPermits {
 	if !reflect.ValueOf(j).Comparable() {
 		j = nil // journals that can't be map keys share one entry

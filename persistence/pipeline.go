@@ -56,14 +56,18 @@ type command struct {
 	durable  bool        // whether the command arrived as a durable message
 
 	// The following fields are set after the behaviour's Decide has returned.
-	refuses     bool // whether the effect refuses the incoming durable message
-	outboxReady bool // whether the journal is ready for the command's durable messages
+	refuses bool // whether the effect refuses the incoming durable message
+	// outboxReady is set once prepareMessages has made the preparations for storing this command's
+	// durable messages, such as storing the marker from which the courier reads.
+	outboxReady bool
 	marksSender bool // whether this is the entity's first command to send durable messages
 	// refusalKey encrypts the IfRefused command that is sent back to the sender of a refused
 	// durable message. It is nil if there is no such command, or if it is stored unencrypted.
 	refusalKey *outbox.Key
 	plan       plan
-	tokens     tokens // new token of each reminder that is set; empty if cancelled
+	// tokens maps the name of each reminder that the command sets to the id of its new row in the
+	// reminder store. An empty id cancels the reminder.
+	tokens tokens
 }
 
 // stores reports whether the command's effect has to be written to the journal.
@@ -87,7 +91,8 @@ func (e *entity) currentCommand() reflect.Value {
 	return reflect.ValueOf(e.store.behaviour.commandVariable()).Elem()
 }
 
-// receive runs the pipeline for the current command.
+// receive starts to handle the current command. It filters out duplicates, calls Decide, and
+// carries out the resulting effect.
 func (e *entity) receive(ctx *actor.Context) {
 	if e.store.mixedCommands {
 		e.store.checkIdentified(reflect.TypeOf(ctx.Message()))

@@ -22,7 +22,7 @@ type plan struct {
 	thenUsed  *atomic.Int64
 	reminders []reminderChange // reminders to set or cancel; at most one entry per name
 	verdict   verdict
-	deletes   bool // whether the effect erases the entity's data; excludes events
+	deletes   bool // whether the effect erases the entity's data instead of storing events
 	stop      bool
 	unstash   bool
 	sends     bool // whether the effect sends a durable message
@@ -191,7 +191,8 @@ func (p *plan) fixReplies(compute func(value any) any) []any {
 	return p.replies(compute)
 }
 
-// changeReminder puts c in place of an earlier change of the same reminder.
+// changeReminder adds c, which sets or cancels a reminder, to the plan. It replaces any earlier
+// change in the plan to the reminder of that name.
 //
 //go:noinline
 func (p *plan) changeReminder(c reminderChange) {

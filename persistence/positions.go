@@ -104,7 +104,7 @@ func (p positions) latest(q positions) positions {
 	return slices.Clone(p).merge(later)
 }
 
-// record returns the stored form of p.
+// record encodes the feed positions p as a bookkeeping record, for an event or a snapshot.
 func (p positions) record() outcome {
 	o := outcome{id: CommandID{Key: positionsKey}}
 	for _, one := range p {
@@ -176,7 +176,8 @@ func (f *feedPositions) apply(p positions) {
 // redeliveries are still recognised.
 func (f *feedPositions) applyDeletion(all positions) { f.known = all }
 
-// appendRecord adds the positions to the records of a snapshot.
+// appendRecord appends a record with the entity's feed positions, if it has any, to the bookkeeping
+// records of a snapshot.
 func (f *feedPositions) appendRecord(records []outcome) []outcome {
 	if len(f.known) == 0 {
 		return records

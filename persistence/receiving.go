@@ -48,8 +48,9 @@ func (e *entity) filterMessage(ctx *actor.Context, c *command, m *outbox.Posted)
 	return true
 }
 
-// handleWithoutCommand stores the rejection of a message by an operator, or fails a message that
-// can't be decoded.
+// handleWithoutCommand handles a durable message that arrives without a command for Decide. If an
+// operator has rejected the message, it stores a refusal. If the command can't be decoded, it fails
+// the delivery attempt.
 func (e *entity) handleWithoutCommand(ctx *actor.Context, c *command, absent relay.NoCommand) {
 	if absent.Err != nil {
 		c.record.Fail(absent.Err)
@@ -145,7 +146,8 @@ func (c *command) returnsMessage() bool { return c.refuses && c.record.Durable()
 // maxReason limits the text of a refusal, in bytes.
 const maxReason = 1 << 10
 
-// refusalOf returns the message that reports the refusal of m.
+// refusalOf returns the durable message that reports the refusal of m. It carries the IfRefused
+// command of m back to the sender, or is a dead letter if m has no such command.
 func refusalOf(m *outbox.Posted, cause error, carried wire.Carried) outbox.Message {
 	reason := cause.Error()
 	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")

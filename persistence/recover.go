@@ -53,7 +53,8 @@ func (s *storage) beginRecovery(ctx context.Context, done func(*recovered, error
 	})
 }
 
-// start begins a recovery that has its permit.
+// start runs the recovery on a new goroutine. The task must already hold one of the permits that
+// limit concurrent recoveries.
 func (t *recoveryTask) start() {
 	t.store.counts.running.Add(1)
 	t.store.sys.Executor().Go(func() {

@@ -105,7 +105,8 @@ func (r *recovery) restoreOnce() error {
 	return r.replay(tail)
 }
 
-// loadSnapshot reads the newest usable snapshot, if there is one.
+// loadSnapshot initialises the recovery from the newest usable snapshot, if there is one. It skips
+// snapshots that can't be read, and fails if a snapshot is ahead of the journal.
 func (r *recovery) loadSnapshot() error {
 	cfg := &r.store.cfg
 	if cfg.Snapshots == nil {
@@ -305,7 +306,8 @@ func (r *recovery) note(o outcome) {
 	}
 }
 
-// missing returns the error for a gap that ends before the event next.
+// missing returns an error that wraps [ErrCorrupt], and reports that the events after r.seq and
+// before the sequence number next are missing from the journal.
 func (r *recovery) missing(next uint64) error {
 	why := ""
 	if r.seq == 0 || r.skipped > 0 {

@@ -76,8 +76,8 @@ type snapshotParts struct {
 	remembers bool // whether Config.RememberCommands is set
 }
 
-// around returns snap with the bookkeeping records of p added, and with omitted, the unknown fields
-// that were ignored when the state was built.
+// around returns a copy of snap whose payload also contains the bookkeeping records of p, and the
+// list omitted. That list names the unknown fields that were ignored when the state was built.
 func (p snapshotParts) around(snap Snapshot, omitted omissions) Snapshot {
 	outcomes := p.outcomes
 	if records := omitted.records(); len(records) > 0 {

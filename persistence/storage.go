@@ -32,7 +32,8 @@ type storage struct {
 	counts    *counts
 }
 
-// check returns an error for a mistake that would make every start fail.
+// check validates the entity's behaviour and configuration, and verifies that its event and state
+// types are registered where necessary.
 func (s *storage) check() error {
 	if s.hooks == nil {
 		return fmt.Errorf("%w: no behaviour for %q", ErrInvalid, s.cfg.ID)

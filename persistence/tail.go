@@ -49,7 +49,7 @@ func (r *recovery) skip() error {
 	return nil
 }
 
-// tail yields the last count events.
+// tail returns an iterator over the entity's last count stored events, oldest first.
 func (r *recovery) tail(count uint64) iter.Seq2[Event, error] {
 	return r.store.cfg.Journal.Replay(r.limit, r.store.cfg.ID, r.highest-min(r.highest, count)+1, r.highest)
 }

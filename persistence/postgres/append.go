@@ -92,7 +92,8 @@ func (w *writer) append(batch []*request, deadline time.Time) (left []*request) 
 	return batch
 }
 
-// call holds the parameters for appendSQL. Each writer reuses one call to avoid allocations.
+// call holds the parameters of appendSQL, the statement that appends events in one round trip. Each
+// writer reuses one value of this type to avoid allocations.
 type call struct {
 	events eventColumns
 	params [11][]byte

@@ -19,7 +19,8 @@ var inBinary = []int16{pgtype.BinaryFormatCode}
 // Without it, pgx would allocate a buffer for each call, and grow it with each parameter.
 type scratchBuffer struct{ memory []byte }
 
-// attach grows the buffer to at least size bytes, and makes f encode its next messages into it.
+// attach grows the scratch buffer to at least size bytes, and lends it to the pgx frontend f, which
+// encodes its next outgoing messages into it.
 func (l *scratchBuffer) attach(f *pgproto3.Frontend, size int) {
 	l.memory = slices.Grow(l.memory[:0], size)
 	f.Send(buffer(func(b []byte) []byte { return append(l.memory, b...) }))

@@ -42,9 +42,9 @@ func checkBudget(budget int) error {
 	return nil
 }
 
-// within distributes budget connections round-robin among the purposes, without exceeding the
-// limits in s. The first round skips the listener, which is optional. budget must be at least
-// minBudget.
+// within returns connection limits whose sum is at most budget. It assigns connections round-robin
+// to the application, readers, writers, runtime and listener, without exceeding their limits in s.
+// The first round skips the listener, which is optional. budget must be at least minBudget.
 func (s shares) within(budget int) shares {
 	var got shares
 	type use struct {

@@ -28,7 +28,8 @@ func noteUnconfirmed(conn *pgconn.PgConn, notice *pgconn.Notice) {
 	}
 }
 
-// confirmed runs commit, and returns errUnconfirmed if the server didn't wait for its standbys.
+// confirmed runs commit and returns its error. If the commit succeeded, but the server warned that
+// its wait for a synchronous standby was cancelled, confirmed returns errUnconfirmed.
 func confirmed(conn *pgconn.PgConn, commit func() error) error {
 	delete(conn.CustomData(), unconfirmedKey)
 	err := commit()
@@ -85,7 +86,8 @@ func commitFunc(ctx context.Context, conn *pgx.Conn, cfg Config, work func(tx pg
 	})
 }
 
-// beginWithLimits returns the statements of [queueBegin] as one SQL string without parameters.
+// beginWithLimits returns SQL that begins a transaction with the timeouts of cfg and a durable
+// commit. It equals the statements of [queueBegin], as one string without parameters.
 func beginWithLimits(cfg Config) string {
 	return beginSQL + "; " + strings.ReplaceAll(limitsSQL, "$1", "'"+strconv.FormatInt(cfg.timeout().Milliseconds(), 10)+"'")
 }

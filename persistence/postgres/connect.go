@@ -189,7 +189,8 @@ func closeLike(ctx context.Context, pool *pgxpool.Config, conn *pgx.Conn) {
 	_ = conn.Close(ctx)
 }
 
-// session holds the properties of a connection that inspect determined when it was opened.
+// session holds properties of a database connection. The function inspect determines them once,
+// when the connection is opened.
 type session struct {
 	// pooled is true if the connection leads to a pooler, which may run each transaction on a
 	// different server connection.
@@ -218,7 +219,8 @@ const holdsSessionLockSQL = `a.pid IN (SELECT pid FROM pg_locks WHERE locktype =
 	AND classid = hashtext('troupe')::oid AND objid = hashtext($2)::oid)`
 
 // inspect determines whether a new connection is writable and whether it leads to a pooler, and
-// stores the result for [sessionOf].
+// stores the result for [sessionOf]. On a direct connection, it also takes the advisory lock that
+// shows other processes that the journal is in use.
 func inspect(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	ctx, cancel := context.WithTimeout(ctx, cfg.timeout())
 	defer cancel()

@@ -10,7 +10,9 @@ const maxCachedHeads = 1 << 15
 // ids without reading the heads again, as long as its row in the writer table exists. When the
 // recent generation is full, it replaces the older one; this needs half the memory of an LRU list.
 type headCache struct {
-	recent, older generation // cached heads; an entry in recent overrides one in older
+	// recent and older are the two halves of the cache of heads. New entries go into recent, which
+	// replaces older when it is full. Lookups try recent first.
+	recent, older generation
 	// most is the number of heads that each of the cache's two halves can hold. Values below
 	// maxCachedHeads, such as 0, mean maxCachedHeads.
 	most  int
@@ -20,7 +22,7 @@ type headCache struct {
 // generation is one half of a [headCache]. Its map holds indexes into a slice, so that an entry can
 // be read and updated with a single map lookup.
 type generation struct {
-	places map[string]int32 // maps a persistence id to its index in the slice all
+	places map[string]int32 // maps a persistence id to the index of its cached head
 	all    []cachedHead
 }
 
@@ -99,7 +101,8 @@ func (c *headCache) forget(ids []string) {
 // forgetAll empties the cache.
 func (c *headCache) forgetAll() { c.recent, c.older = generation{}, generation{} }
 
-// learn caches the heads of the committed transaction tx that name its writer as their last writer.
+// learn updates the cache after tx has committed. It caches each head of tx that records the
+// transaction's own writer as the last to have changed it.
 func (c *headCache) learn(tx *transaction) {
 	for id, h := range tx.heads {
 		if h.writer == tx.writer && !h.locked {

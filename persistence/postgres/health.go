@@ -18,8 +18,9 @@ type health struct {
 	onChange func(err error) // Config.OnChange callback; may be nil
 	probe    func(ctx context.Context) error
 
-	// unconfirmed is true if the store has reported itself healthy since the last idle check.
-	// checkIdle queries the database only in that case.
+	// unconfirmed is true if Store.Err has returned nil since the last periodic check of the
+	// database. That check (see checkIdle) queries the database only in this case, so it is skipped
+	// while nobody monitors the store.
 	unconfirmed atomic.Bool
 
 	mu        sync.Mutex
@@ -42,8 +43,9 @@ func (h *health) err() error {
 	return h.lastError
 }
 
-// failed records an error of a write, unless the write itself was at fault, and starts
-// probing until writes work again.
+// failed marks the store as unhealthy because a write failed with err, and starts test writes that
+// continue until one succeeds. It ignores nil, and errors that the write itself caused, such as a
+// conflict.
 func (h *health) failed(err error) {
 	if err == nil || refused(err) && !persistence.IsOwned(err) {
 		return
@@ -60,7 +62,8 @@ func (h *health) failed(err error) {
 	}
 }
 
-// recover retries a small write until it works.
+// recover attempts a small test write every probeEvery. When one succeeds, it marks the store as
+// healthy, calls Config.OnChange and returns.
 func (h *health) recover() {
 	ticks := time.NewTicker(probeEvery)
 	defer ticks.Stop()

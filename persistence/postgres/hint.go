@@ -18,17 +18,19 @@ import (
 // LISTEN, so that readers don't have to wait for their next poll. Delivery is best effort: poolers
 // in transaction mode don't forward notifications, and a failed one isn't resent.
 type hints struct {
-	cfg       Config
-	pool      *connPool
-	preempted *notify.List // fires when the LISTEN connection must close so a pool can connect
-	sender    string       // random id by which the store ignores its own notifications
-	received  notify.List  // callbacks to run when another store announces a commit
+	cfg  Config
+	pool *connPool
+	// preempted signals that the LISTEN connection must be closed, because the server is at its
+	// connection limit and one of the node's pools can't connect.
+	preempted *notify.List
+	sender    string      // random id by which the store ignores its own notifications
+	received  notify.List // callbacks to run when another store announces a commit
 
 	listening atomic.Bool
 
 	due    chan struct{} // holds a token while a commit is waiting to be announced
 	once   sync.Once
-	wanted chan struct{} // closed at the first subscription, to start listening
+	wanted chan struct{} // closed by the first Store.Notify call, to start the LISTEN loop
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -153,7 +155,8 @@ func (h *hints) receive() (connected, pooled bool) {
 	}
 }
 
-// check returns an error if the server doesn't answer.
+// check pings the server over the LISTEN connection conn, and returns an error if it doesn't
+// answer. It does nothing if Config.CheckEvery is negative.
 func (h *hints) check(conn *pgx.Conn) error {
 	if h.cfg.letsSleep() { // TCP keepalives find a server that is gone
 		return nil

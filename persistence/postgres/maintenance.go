@@ -43,8 +43,9 @@ type maintenance struct {
 	readers, writing *connPool
 	heartbeat        pgtype.UUID // id of the store's heartbeat row; null if it writes no heartbeats
 
-	// working is held during each maintenance statement, so that the count of maintenance's own
-	// connection uses stays consistent with the pools' counters.
+	// working is held during each background maintenance query, and while the store's use of the
+	// database is measured. It prevents a running maintenance query from being counted as ordinary
+	// use.
 	working sync.Mutex
 	own     int64 // number of times that maintenance tasks acquired a connection
 

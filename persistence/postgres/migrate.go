@@ -85,7 +85,8 @@ type permanentError struct{ error }
 
 func (e permanentError) Unwrap() error { return e.error }
 
-// explainMigration is [explain], except that a mismatch of the schema isn't reported as an outage.
+// explainMigration wraps a database error in persistence.ErrUnavailable, as [explain] does. It
+// doesn't do so for a mismatch between the schema and the program, which no retry resolves.
 func explainMigration(err error) error {
 	if permanent, ok := errors.AsType[permanentError](err); ok {
 		return permanent.error
@@ -122,7 +123,8 @@ type schemaState struct {
 	repairs []string
 }
 
-// state inspects the schema. It returns an error if this program must not use the schema.
+// state reads which migrations the schema has and which repairs it needs. It fails if the schema is
+// newer than this program, or its recorded migrations differ from the program's scripts.
 func (m migrator) state(ctx context.Context, conn *pgx.Conn) (st schemaState, err error) {
 	schema := m.cfg.schema()
 	var tables []string
@@ -284,7 +286,8 @@ func (m migrator) run(ctx context.Context, conn *pgx.Conn, what string, steps ..
 	}
 }
 
-// timeLeft returns how long the server may work, so that its answer arrives before ctx ends.
+// timeLeft returns the statement timeout for a migration: the time until the deadline of ctx, less
+// a margin for the server's answer to arrive. Without a deadline, it returns Config.Timeout.
 func (m migrator) timeLeft(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline) - min(m.cfg.timeout()/5, time.Until(deadline)/2)

@@ -16,7 +16,7 @@ import (
 type priority int
 
 const (
-	unusedPriority priority = iota // priority of a runtime pool that hasn't been used yet
+	unusedPriority priority = iota // lowest priority: the reminder and offset pool before its first use
 	applicationPriority
 	runtimePriority
 	journalPriority
@@ -273,8 +273,9 @@ func (p *connPool) blockSlot() {
 	}
 }
 
-// holdSlot runs instead of a connection attempt when blockSlot acquires a slot. It sleeps to keep
-// the slot occupied, and then returns errBlocked.
+// holdSlot keeps a slot of the pool occupied without connecting, so that callers don't keep trying
+// a server that is at its connection limit. It sleeps and then returns errBlocked. It runs in place
+// of the connection attempt that blockSlot triggers.
 func (p *connPool) holdSlot(ctx context.Context) error {
 	sleep(ctx, blockStarvedFor)
 	if p.size() > 0 {

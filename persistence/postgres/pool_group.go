@@ -108,8 +108,9 @@ func (g *poolGroup) members() []*connPool {
 	return slices.Clone(g.pools)
 }
 
-// reserve waits until each of Troupe's pools has a connection, or has failed to connect. Concurrent
-// calls share one attempt.
+// reserve lets Troupe's internal pools connect before the application's pool does. It blocks until
+// each has a connection or has failed to connect, for at most maxReserveWait. Concurrent calls
+// share one attempt.
 func (g *poolGroup) reserve(ctx context.Context) {
 	select {
 	case <-g.startReservation():

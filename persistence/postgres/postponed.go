@@ -22,8 +22,9 @@ const lockRetry = 20 * time.Millisecond
 
 var errLocked = fmt.Errorf("%w: %s", persistence.ErrUnavailable, advice[lockNotAvailable])
 
-// postpone sets the requests in live aside, to be retried until deadline. The writer must have taken
-// them, and stored nothing for them. Their callers can cancel them again while they wait.
+// postpone sets the write requests in live aside, to be retried until deadline. The writer must
+// have called Take on each, which prevents cancellation, and must have stored nothing for them.
+// While they wait, their callers can cancel them again.
 func (w *writer) postpone(live []*request, deadline time.Time) {
 	for _, r := range live {
 		r.Release()

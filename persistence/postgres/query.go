@@ -218,7 +218,8 @@ func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end pers
 	})
 }
 
-// eventAt decodes the columns tx, nr, id and seq.
+// eventAt returns the offset, persistence id and sequence number of an event, from a row that
+// begins with the columns tx, nr, id and seq.
 func eventAt(row [][]byte) scan.Event {
 	return scan.Event{
 		ID: string(row[2]), Seq: uint64(number(row[3])),

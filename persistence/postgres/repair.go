@@ -16,7 +16,8 @@ import (
 // have exited.
 const disconnectWait = time.Second
 
-// checkExclusive returns an error if another process uses the journal.
+// checkExclusive returns an error if another process still uses the journal after a wait of up to
+// disconnectWait. Open calls it before it permits repairs.
 func checkExclusive(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	for until := time.Now().Add(disconnectWait); ; time.Sleep(lockRetry) {
 		err := checkConnections(ctx, conn, cfg)
@@ -37,7 +38,9 @@ const connectedSQL = `SELECT count(*), coalesce(string_agg(DISTINCT host(client_
 	WHERE datname = current_database() AND pid <> pg_backend_pid() AND leader_pid IS NULL
 	AND (NOT $1 AND application_name = current_setting('application_name') OR ` + holdsSessionLockSQL + `)`
 
-// checkConnections returns an error that describes the processes that are connected, if there are any.
+// checkConnections returns an error if any connection besides conn appears to use this journal (see
+// connectedSQL). Unrelated connections to the database don't count. The error gives the number of
+// connections and their client hosts.
 func checkConnections(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var others int
 	var whose string
@@ -51,7 +54,8 @@ func checkConnections(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 		persistence.ErrUnavailable, others, whose)
 }
 
-// checkHeartbeats returns an error if processes have written a recent heartbeat.
+// checkHeartbeats returns an error if another process has recently written a heartbeat row, which
+// shows that it has the journal open.
 func checkHeartbeats(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var others int
 	err := conn.QueryRow(ctx, qualify(heartbeatsSQL, cfg.schema()), heartbeatMaxAge).Scan(&others)

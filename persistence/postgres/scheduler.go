@@ -21,11 +21,13 @@ type scheduler struct {
 	wake      chan int      // wakes the shared writer; carries the index of the queue to serve first
 	stopped   chan struct{} // closed when the shared writer's goroutine has exited
 
-	mu      sync.Mutex
-	split   bool
-	fixed   bool       // always use one writer per queue, whatever the load
-	active  int        // number of dedicated writers that are writing or have requests to retry
-	pending []*request // requests that the shared writer is writing or will retry
+	mu     sync.Mutex
+	split  bool
+	fixed  bool // always use one writer per queue, whatever the load
+	active int  // number of per-queue writers that are writing or have writes to retry
+	// pending holds the unfinished requests of the shared writer, which serves all queues under
+	// light load. The other writers must not write to the same persistence ids meanwhile.
+	pending []*request
 	load    load
 	// fastest is the shortest recent commit duration. The scheduler uses the minimum because a
 	// burst slows all commits on a server with few processors, where more writers would only add
@@ -47,7 +49,8 @@ func startScheduler(cfg Config, shared *writer, dedicated []*writer) *scheduler 
 	return s
 }
 
-// runShared runs the shared writer until the store closes. The dedicated writers then drain the queues.
+// runShared runs the writer that serves all write queues under light load, until the store closes.
+// Each queue's own writer then commits the requests that remain.
 func (s *scheduler) runShared() {
 	defer close(s.stopped)
 	w := s.shared
@@ -108,8 +111,9 @@ func (s *scheduler) updatePending() {
 	s.adapt()
 }
 
-// runDedicated serves the queue at index own until it is closed. In split mode it writes the
-// requests itself; in merged mode it wakes the shared writer.
+// runDedicated serves the write queue at index own until it is closed. While each queue has its own
+// writer, it commits the requests itself. While one shared writer serves all queues, it only wakes
+// that writer.
 func (s *scheduler) runDedicated(own int) {
 	w := s.dedicated[own]
 	defer w.queue.Ended()

@@ -217,7 +217,8 @@ func (s *Store) pools() *poolGroup { return s.group }
 
 func (s *Store) sql(text string) string { return qualify(text, s.cfg.schema()) }
 
-// write hands w to its writer and waits until it is committed.
+// write queues w for the writer that serves its persistence id, and waits until it is committed or
+// has failed. size is the size of its data in bytes.
 func (s *Store) write(ctx context.Context, size int, w *write) error {
 	if err := persistence.CheckID(w.id); err != nil {
 		return err

@@ -223,8 +223,8 @@ func (tx *transaction) apply(w *write) error {
 	return nil
 }
 
-// commit writes the changes and commits. If the error is [unanswered], it isn't known
-// whether the commit happened.
+// commit sends the statements that store writes, and commits the transaction. If the function
+// [unanswered] returns true for the error, it isn't known whether the commit happened.
 func (tx *transaction) commit(ctx context.Context, writes []*write) error {
 	b := &pgx.Batch{}
 	tx.queueWrites(b, writes)

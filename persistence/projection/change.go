@@ -18,8 +18,8 @@ type change struct {
 	// accept is set if the command overrides a failed check of the stored progress, such as a
 	// Resume after the filter has changed. It is copied to call.accept.
 	accept bool
-	// delayed is set once the command has bypassed the backoff after a failure. After further
-	// failures it waits for the backoff.
+	// delayed is set once this operator command has been allowed one immediate retry after a
+	// failure. After further failures, it waits for the projection's backoff delay.
 	delayed bool
 }
 

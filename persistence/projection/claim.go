@@ -20,8 +20,8 @@ type claimed struct {
 	table      progressTable // table in which SQLOffsets found the progress
 	witnesses  []scan.Witness
 	atMostOnce bool
-	// again is set once a read has forced a new claim because the journal reported an unexpected id
-	// ([errUnclaimed]).
+	// again is set once a read has reported a different journal id than expected, which made the
+	// projection claim its stored progress again (see [errUnclaimed]).
 	again bool
 }
 
@@ -48,8 +48,8 @@ type call struct {
 	// unbound is the reason why the store can't record the journal, filter and number of parts with
 	// the progress. It is nil if the store can.
 	unbound error
-	// consumed is set by AtMostOnce after it has saved the progress and before it calls the
-	// handler. From then on the batch is never repeated.
+	// consumed is set by an AtMostOnce target after it has saved the offset of the batch's end, and
+	// before it calls the handler. From then on the batch is never repeated.
 	consumed atomic.Bool
 }
 

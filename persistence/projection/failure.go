@@ -55,8 +55,8 @@ type halt struct {
 	// unclaimed is set if the store refused to let the projection take ownership of its stored
 	// progress.
 	unclaimed bool
-	// pause is set if an operator sent Pause while the claim was refused. The pause can't be stored
-	// then, so a later Rewind stores it.
+	// pause is set if an operator sent Pause while the projection was unable to take ownership of
+	// its stored progress. The pause can't be stored then, so a later Rewind stores it.
 	pause bool
 	// paused is set if the projection has paused itself in the store, so that it stays stopped
 	// after a restart. A Rewind removes such a pause.
@@ -90,7 +90,8 @@ func (p *projection) stop(ctx *actor.Context, h halt) {
 	}
 }
 
-// ahead returns the halt for a projection whose stored offset is ahead of its journal.
+// ahead returns the reason for stopping a projection whose stored offset the journal has never
+// issued, as after a restore. Its text tells the operator to rewind, and includes err.
 func ahead(err error) halt {
 	return halt{kind: haltAhead, text: fmt.Sprintf("stopped until it is rewound, because its target may show events that the journal doesn't have: %v", err)}
 }
@@ -173,7 +174,9 @@ func (p *projection) resolveFailure(ctx *actor.Context, a attempt) {
 	}
 }
 
-// eventFailed counts a try of an event, and then skips the event, stops or retries.
+// eventFailed handles a failed attempt at a single event. It counts the try, unless an outage
+// caused it. Then it skips the event (Config.SkipAfter), halts the projection (Config.StopAfter),
+// or schedules a retry.
 func (p *projection) eventFailed(ctx *actor.Context, a attempt) {
 	f := &p.failures
 	if f.event == nil || f.event.last.Offset != a.last.Offset {
@@ -242,7 +245,8 @@ func (p *projection) skipped(ctx *actor.Context, a attempt) {
 	}
 }
 
-// skip moves the progress past a stored event without handling it, and then calls done.
+// skip starts a task that calls Config.OnSkip for the failed event in a, and stores progress beyond
+// that event without handling it. done receives the result.
 func (p *projection) skip(ctx *actor.Context, a attempt, done func(error)) {
 	cfg, from := p.cfg, p.status.Progress
 	to := Progress{Offset: a.reached, Paused: from.Paused}

@@ -88,7 +88,8 @@ func (p *projection) noteConflict(ctx *actor.Context) {
 	}
 }
 
-// missed reports events that were deleted before the projection had read them.
+// missed adds the events in deleted, which were deleted before the projection had read them, to
+// Status.Missed. It also logs a rate-limited warning.
 func (p *projection) missed(ctx *actor.Context, deleted []scan.Event) {
 	// Ignore a courier's bookkeeping records, which aren't application events. A courier's own
 	// projection misses nothing, because deletions wait until the durable messages are delivered.

@@ -45,8 +45,8 @@ type projection struct {
 	// status holds the progress and the counters. [projection.report] computes the other fields of
 	// Status on demand.
 	status Status
-	// known is set while status.Progress is known to match the store. Clearing it forces a new
-	// claim.
+	// known is set while the projection's copy of its progress is known to match the offset store.
+	// Clearing it makes the projection call [Offsets.Claim] again, which rereads the progress.
 	known         bool
 	claimed       claimed
 	cursor        cursor
@@ -92,7 +92,8 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// subscribe makes journal the source of the events.
+// subscribe makes the projection read from journal, and subscribes it to that journal's commit
+// notifications and shared cache of recent events. It cancels any previous subscription.
 func (p *projection) subscribe(ctx *actor.Context, journal persistence.ReadJournal) {
 	p.unsubscribe()
 	p.cfg.Journal = journal
@@ -178,9 +179,9 @@ func (p *projection) poll(ctx *actor.Context, every time.Duration) {
 	}
 }
 
-// next starts the next task, unless a task is running or the projection is in a backoff. A claim
-// takes priority, because every write needs the current progress. Operator commands come next, so
-// that a backlog of events can't delay them.
+// next starts the projection's next background task, unless one is running or a backoff is in
+// progress. Claiming the stored progress comes first, because every write needs it. Operator
+// commands come next, so that a backlog can't delay them, and reading events comes last.
 func (p *projection) next(ctx *actor.Context) {
 	if by := p.halt.reservation; by != nil && by.ended.IsOpen() {
 		p.halt = halt{}
@@ -292,7 +293,9 @@ func (p *projection) handle(ctx *actor.Context) {
 	})
 }
 
-// handled records a batch that has succeeded.
+// handled updates the projection after the batch b has succeeded. It clears the failure state,
+// advances the counters and the read position, and answers the WaitFor and CatchUp requests that
+// are now satisfied.
 func (p *projection) handled(ctx *actor.Context, b batch) {
 	p.recovered(ctx)
 	p.failures.singles = max(0, p.failures.singles-b.stored)

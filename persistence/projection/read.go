@@ -21,8 +21,8 @@ type cursor struct {
 	offset persistence.Offset
 	window int  // number of events that the next read should inspect
 	idle   bool // set if the previous read found no new events
-	// plain is set if reads must not use a scan.Scan, because a wrapper around the journal makes
-	// the scan's results unreliable.
+	// plain is set if the projection must use ordinary journal reads, without the page limits and
+	// extra results of a scan.Scan. A wrapper around the journal has made those results unreliable.
 	plain bool
 	// checked is set once a read has verified that the journal hasn't lost recently handled events;
 	// see witness.go.

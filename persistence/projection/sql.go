@@ -243,7 +243,8 @@ func sortable(e actor.Epoch) string {
 	return fmt.Sprintf("%016x%016x%016x", e.Cluster, e.Node, e.Count)
 }
 
-// parseSortable is the inverse of sortable. A damaged text gives the zero epoch.
+// parseSortable decodes an epoch from the fixed-width hexadecimal text that the function sortable
+// produces. It returns the zero epoch if s is malformed.
 func parseSortable(s string) (e actor.Epoch) {
 	if _, err := fmt.Sscanf(s, "%16x%16x%16x", &e.Cluster, &e.Node, &e.Count); err != nil {
 		return actor.Epoch{}

@@ -57,10 +57,12 @@ type tailPosition struct {
 // page is the cached result of one journal read that several projections share.
 type page struct {
 	scan.Result
-	after   persistence.Offset
-	events  []persistence.Envelope
-	bytes   int
-	version uint64    // value of tail.version when the page's read began
+	after  persistence.Offset
+	events []persistence.Envelope
+	bytes  int
+	// version is the cache's change counter (tail.version) when this page's read began. If the
+	// counter has grown since, the journal may have newer events.
+	version uint64
 	at      time.Time // time at which the page's read began
 	// heldSince is when the tail first noticed the event that an open transaction is holding back
 	// (Result.Held).
@@ -132,8 +134,9 @@ func (t *tail) drop() {
 	t.generation++
 }
 
-// serve returns the events after the reader's cursor. It reports false if the reader must read the
-// journal itself.
+// serve returns the events after the reader's cursor from the cache that projections share. If the
+// cache is out of date, it first reads the journal, or waits for another projection's read. It
+// returns false if the reader must read the journal itself.
 func (t *tail) serve(ctx context.Context, r reader) (excerpt, bool) {
 	now := r.sys.Clock().Now()
 	switch f, own := t.prepare(r.from, now); {

@@ -26,7 +26,7 @@ type task struct {
 	cancel actor.Latch
 	done   actor.Latch
 	err    error       // result of the task; valid once done is open
-	unseen atomic.Bool // set if the actor has stopped, so no taskEnded is sent
+	unseen atomic.Bool // set once the actor has stopped and needs no completion message
 
 	// The following fields are used only by the actor, never by the task's goroutine.
 	timer actor.TimerHandle
@@ -120,7 +120,9 @@ func (p *projection) finish(ctx *actor.Context, t *task) {
 	t.then(t, err)
 }
 
-// timedOut cancels a task that has taken too long.
+// timedOut cancels a task that has exceeded Config.HandleTimeout. If the task hasn't called the
+// target yet, it fails at once. Otherwise the projection logs a warning and waits for the task to
+// return.
 func (p *projection) timedOut(ctx *actor.Context, t *task) {
 	if p.task != t {
 		return

@@ -72,7 +72,8 @@ type copier struct {
 	unordered bool
 }
 
-// selects reports whether an id is copied.
+// selects reports whether the persistence id is to be copied: it has the requested prefix, and
+// isn't one of a courier's internal ids.
 func (c *copier) selects(id string) bool {
 	return strings.HasPrefix(id, c.prefix) && !outbox.IsOwnID(id)
 }
@@ -135,7 +136,8 @@ func (c *copier) heads(ctx context.Context, id string) (source, there persistenc
 	return source, there, err
 }
 
-// count increments a field of c.all.
+// count increments field, one of the totals in c.all that Copy returns. It is safe for concurrent
+// use.
 func (c *copier) count(field *int) {
 	c.counting.Lock()
 	defer c.counting.Unlock()

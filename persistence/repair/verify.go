@@ -217,7 +217,8 @@ func (v *verification) decoded(id string, seq uint64, name string, err error) {
 	}
 }
 
-// snapshot checks the latest snapshot of id that isn't damaged.
+// snapshot records the problems of snap, the newest intact snapshot of id: newer snapshots are
+// damaged, snap is ahead of the journal, or snap can't be decoded.
 func (v *verification) snapshot(id string, snap persistence.Snapshot, head persistence.Head) {
 	if snap.Skipped > 0 {
 		v.report(Problem{id, SnapshotDamaged, snap.Seq + 1, fmt.Errorf("%d snapshots after event %d are damaged", snap.Skipped, snap.Seq), "rebuild"})

@@ -35,8 +35,8 @@ type Message struct {
 	// Writers may then hold the receiver's last [Entry.Writer] in the diverged history, so that a
 	// receiver that was repaired since can ignore the report.
 	Diverged bool `msgpack:",omitempty"`
-	// Verbatim means that the sender of a pull understands [Entry.Encoded], so the answer can omit
-	// Entry.Event.
+	// Verbatim is set in a request for events if the requester understands [Entry.Encoded], the
+	// original encoding of an event. The answer can then omit the field Entry.Event.
 	Verbatim bool `msgpack:",omitempty"`
 }
 
@@ -49,9 +49,9 @@ type peer struct {
 	// read is the position up to which the peer's journal has been received. Unlike Log.Read, it
 	// also advances past entries that were already known.
 	read     uint64
-	seen     Version // version vector in the peer's last pull or answer
+	seen     Version // version vector that the peer last reported: the events it has
 	notifies bool
-	asked    bool // whether a pull sent to the peer is still unanswered
+	asked    bool // whether a request for the peer's events is still unanswered
 	caughtUp bool // whether this replica has caught up with the peer at least once
 	// reported is set once this replica has logged that the peer used one number for two different
 	// events.
@@ -72,7 +72,9 @@ func (r *replica[S, C, E]) peer(name string) *peer {
 	return r.peers[name]
 }
 
-// replicate handles a message of another replica, or of the timer.
+// replicate returns the effect for m, a message from another replica or a tick of this replica's
+// timer. The effect stores the events of m that this replica lacks, and answers or sends requests
+// for missing events. If m reveals that a replica has diverged, nothing is stored.
 func (r *replica[S, C, E]) replicate(s State[S], m Message) persistence.Effect[State[S], Entry] {
 	self, forked := r.cfg.Replica, s.Log.forked(m)
 	if meant := m.Writers[self]; m.Diverged && meant != 0 && meant != s.Log.Writers[self] {
@@ -177,7 +179,9 @@ func (r *replica[S, C, E]) summary(l Log, to string) Message {
 
 type pullTimer struct{}
 
-// schedule starts the pull timer, unless all replicas are known to have the same events.
+// schedule starts the timer that makes this replica ask the others for missing events. It does
+// nothing if the timer is running, or if all replicas are known to have the same events and will
+// announce new ones.
 func (r *replica[S, C, E]) schedule(ctx *actor.Context, l Log) {
 	if !ctx.HasTimer(pullTimer{}) && slices.ContainsFunc(r.cfg.Others, func(other string) bool { return !r.peer(other).settled(l) }) {
 		ctx.AfterKey(pullTimer{}, r.cfg.pullEvery(), r.cfg.command(Message{}))

@@ -61,7 +61,9 @@ func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq 
 	return nil
 }
 
-// mark records that a deletion of id is unfinished.
+// mark inserts a marker row which records that the rows of the deleted events of id are yet to be
+// removed, so that the removal can resume after a crash. It also flushes the transaction's buffered
+// rows.
 func (tx *transaction) mark(id string) error {
 	if _, err := tx.conn.ExecContext(context.Background(), markSQL, purge.MarkerPrefix+id); err != nil {
 		return err

@@ -51,8 +51,8 @@ type firstWrite struct {
 	// expected is set once the journal has recorded that the watched file, a separate database next
 	// to the journal, has data.
 	expected atomic.Bool
-	// noted is true once the journal has recorded that the companion file contains both data and
-	// the journal's id. Nothing remains to be watched then.
+	// noted is true once the journal has recorded that the watched database file next to it
+	// contains both data and the journal's id. Commits to that file then need no further watching.
 	noted atomic.Bool
 
 	gate idleGate

@@ -58,8 +58,9 @@ func affectsStore(err error) bool {
 	return !refused(err) || persistence.IsOwned(err)
 }
 
-// probe writes random data to find out whether the cause of a failure is gone. It is random
-// because SQLite doesn't write data that hasn't changed.
+// probe makes a test write to a failing store. It marks the store as healthy if the write succeeds,
+// and otherwise records the error. The data is random because SQLite doesn't write data that hasn't
+// changed.
 func (w *writer) probe() {
 	release := w.lockQueue.take(context.Background(), w.cfg)
 	defer release()

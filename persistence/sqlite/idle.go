@@ -17,11 +17,13 @@ type idleGate struct {
 	// write is called whenever the pool becomes idle, by the goroutine that releases the last
 	// connection.
 	write func()
-	// done becomes true when the write is no longer needed. The gate then stops counting
-	// connections.
+	// done becomes true once the gate's function no longer needs to be called when the pool is
+	// idle. The gate then stops counting the connections in use.
 	done *atomic.Bool
 
-	mu    sync.Mutex // guards inUse; held during write, to keep the pool idle
+	// mu guards the count of connections in use. It is held while the gate's write function runs,
+	// so that no connection can be used meanwhile.
+	mu    sync.Mutex
 	inUse int
 }
 

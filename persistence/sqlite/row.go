@@ -172,7 +172,8 @@ func (c *snapshotColumns) into() []any {
 	return []any{&c.seq, &c.epoch, &c.name, &c.payload, &c.at, &c.crc}
 }
 
-// snapshot decodes the columns and checks the checksum.
+// snapshot decodes the scanned row as a snapshot of id. It returns an error that wraps
+// persistence.ErrCorrupt if the checksum doesn't match.
 func (c *snapshotColumns) snapshot(id string) (persistence.Snapshot, error) {
 	epoch, err := decodeEpoch(c.epoch)
 	if err != nil {

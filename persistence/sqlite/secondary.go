@@ -16,7 +16,8 @@ import (
 // same service, which backups must include; see migration 5.
 type secondary struct{ scope, path, id string }
 
-// locate returns the absolute path of the file, given the path of the main journal.
+// locate returns the absolute path of the secondary journal r. A relative path is resolved against
+// the directory of main, the main journal's file.
 func (r secondary) locate(main string) string {
 	if filepath.IsAbs(r.path) {
 		return r.path
@@ -83,8 +84,10 @@ func (s *Store) recordSecondaries(ctx context.Context, scope string, used []seco
 	})
 }
 
-// isObsolete reports whether a recorded journal was replaced, moved or removed. A journal that is
-// merely unused stays, because the nodes of another release may still write to it.
+// isObsolete reports whether r, a journal that is registered for backups, was replaced, moved or
+// removed, so that its registration can be deleted. used lists the journals that the caller uses
+// under scope. A journal that is merely unused stays registered, because the nodes of another
+// release may still write to it.
 func (s *Store) isObsolete(r secondary, scope string, used []secondary) bool {
 	if i := slices.IndexFunc(used, func(u secondary) bool { return u.path == r.path }); i >= 0 {
 		return used[i].id != r.id

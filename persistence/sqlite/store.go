@@ -276,7 +276,9 @@ func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) err
 	return nil
 }
 
-// write hands f to the writer and waits until it is committed.
+// write queues f to run in a transaction of the store's writer goroutine, and waits for the result
+// of the commit. id is the persistence id that f changes, and size is the size of its data in
+// bytes.
 func (s *Store) write(ctx context.Context, id string, size int, f func(tx *transaction) error) error {
 	if err := persistence.CheckID(id); err != nil {
 		return err

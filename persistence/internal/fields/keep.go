@@ -99,7 +99,8 @@ func verified(s codec.Scope, name string, merged, next []byte) ([]byte, error) {
 	return merged, nil
 }
 
-// keeper decides which unknown fields are written back.
+// keeper decides which unknown fields of an entity's stored state are copied into the state that
+// replaces it, and reports those that are dropped.
 type keeper struct {
 	Report
 	// allOld is set if the stored payload lacks the mark of [Index.Mark], so that its unknown
@@ -115,8 +116,9 @@ type ruling struct {
 	// cause is the stored value whose fate, such as having been replaced, decides whether the
 	// unknown fields are kept. It is the value in question or one that encloses it.
 	cause *node
-	// guessed is the changed struct without a key whose heuristic match the verdict depends on, or
-	// nil.
+	// guessed is set if a heuristic decided that this value is still the same object in the new
+	// state. It points to the struct that the heuristic matched: this value or an enclosing one,
+	// which has changed and declares no key.
 	guessed *node
 }
 
@@ -151,9 +153,9 @@ func (r ruling) ambiguity(path Path) error {
 	return fmt.Errorf("%w %v, which has the field %v", ErrAmbiguous, r.cause.layout.goType, path)
 }
 
-// sift removes the unknown fields that must not be written back from n, a node of the stored state,
-// and from its descendants. around is the ruling for n's parent. sift fails if it can't tell
-// whether to keep a field.
+// sift removes, from the stored value n and the values inside it, the unknown fields that must not
+// be copied into the next state, for example because their struct was replaced. around records what
+// happened to the value that contains n. sift fails if it can't tell whether to keep a field.
 func (k *keeper) sift(n *node, around ruling) error {
 	r := around.within(n)
 	var kept []unknownField

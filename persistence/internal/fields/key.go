@@ -15,7 +15,8 @@ func declaresKey(sf reflect.StructField) bool {
 	return slices.Contains(strings.Split(sf.Tag.Get("troupe"), ","), "key")
 }
 
-// hasKey reports whether a struct has key fields that are set.
+// hasKey reports whether the struct n has a value in a field with the tag `troupe:"key"`. A numeric
+// 0 may count as a value; see acceptZeroKeys.
 func (n *node) hasKey() bool { return n.identity.role == declaredKey }
 
 // isPinned reports whether the struct n is identified by its location: it has the tag

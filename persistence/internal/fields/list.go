@@ -27,8 +27,9 @@ func (m *matcher) matchList(olds, nexts []*node) {
 	}
 }
 
-// matchExtended pairs the elements of olds and nexts if the only change to the list is added
-// elements. Among equal neighbours, the last one counts as the added one.
+// matchExtended pairs the elements of olds, a stored list, with those of nexts, its new version, if
+// the only change is that elements were added. Among equal neighbours, the last one counts as the
+// added one.
 func (m *matcher) matchExtended(olds, nexts []*node) {
 	if len(nexts) < len(olds) {
 		return
@@ -133,8 +134,9 @@ func (m *matcher) matchUnchanged(olds, nexts []*node) (twins, grown [][]*node) {
 	return twins, grown
 }
 
-// matchEdited pairs list elements that were edited. It groups the unpaired structs with the
-// function by, and considers only groups with exactly one stored and one next struct.
+// matchEdited pairs the edited structs of olds, a stored list, with their versions in nexts, the
+// new list. It groups the unpaired structs by the key that the function by returns, and considers
+// only groups with exactly one struct from each list.
 func (m *matcher) matchEdited(olds, nexts []*node, by func(*node) trait) {
 	left := unpaired(olds)
 	if len(left) == 0 {

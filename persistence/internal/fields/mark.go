@@ -46,7 +46,8 @@ func Unmark(reg *codec.Registry, name string, payload []byte) []byte {
 	return payload
 }
 
-// IsMarked reports whether a payload has the mark of [Index.Mark].
+// IsMarked reports whether payload has the marker that [Index.Mark] adds, which shows that Troupe
+// 0.5 or later wrote it. name is the payload's wire name.
 func (x *Index) IsMarked(reg *codec.Registry, name string, payload []byte) bool {
 	r := x.root(reg, name)
 	return r != nil && r.kind != opaque && r.syntax.isMarked(payload)

@@ -40,8 +40,9 @@ func match(old, next *node) {
 	m.noteReplacements()
 }
 
-// inPlace pairs old and next, which have the same location in their states, if they are clearly the
-// same object. Otherwise it defers the decision, because old may have moved.
+// inPlace compares old, a value in the stored state, with next, the value at the same location in
+// the new state. It pairs them if they are clearly the same object. Otherwise it defers the
+// decision, because old may have moved.
 func (m *matcher) inPlace(old, next *node) {
 	if old.shape != next.shape {
 		return
@@ -113,8 +114,8 @@ func byIdentityAndFirst(n *node) trait { return trait{n.shape, n.identity, n.fir
 
 func byParent(n *node) *node { return n.parent }
 
-// followMoves pairs structs that have moved to another location, if they are unchanged or have the
-// same key or id.
+// followMoves pairs structs of the stored state with structs at other locations in the new state,
+// if they are equal or have the same key or id. A moved struct thus keeps its unknown fields.
 func (m *matcher) followMoves() {
 	olds, nexts := filter(unpaired(m.olds), func(n *node) bool { return !n.isPinned() }), unpaired(m.nexts)
 	oldValues, nextValues := groupInScopes(olds, byValue), groupInScopes(filter(nexts, (*node).mayMove), byValue)

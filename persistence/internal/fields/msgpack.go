@@ -176,8 +176,8 @@ func (msgpack) typed(value []byte) (name string, payload []byte, ok bool) {
 	return name, payload, r.Done() == nil
 }
 
-// mark marks a msgpack map or array by rewriting its header with a 32-bit length; see [Index.Mark].
-// Encoders use that form only for 65,536 items or more.
+// mark flags a msgpack map or array as written by Troupe 0.5 or later; see [Index.Mark]. The flag
+// is a header with a 32-bit length, which encoders use only for 65,536 items or more.
 func (m msgpack) mark(value []byte) []byte {
 	k, _ := m.open(value)
 	if k == opaque || m.isMarked(value) {

@@ -6,7 +6,7 @@ import "reflect"
 // as a slice that holds exactly its bytes. Callers pass payloads that the codec has already decoded
 // successfully; malformed input gives empty results, but never a panic.
 type syntax interface {
-	// tag is the key of the struct tags that name fields.
+	// tag returns the struct tag key that sets field names in this format: "json" or "msgpack".
 	tag() string
 	decodesItself(pointer reflect.Type) bool
 	// open returns the kind of value, and the bytes of its items. The kind is list, mapping (the
@@ -30,8 +30,8 @@ type syntax interface {
 	// false for any other value.
 	typed(value []byte) (name string, payload []byte, ok bool)
 
-	// mark gives a mapping or a list the mark of [Index.Mark], and returns other values unchanged.
-	// It may reuse value.
+	// mark flags an encoded map or list as written by Troupe 0.5 or later (see [Index.Mark]), and
+	// returns other values unchanged. It may modify value in place.
 	mark(value []byte) []byte
 	isMarked(value []byte) bool
 	// markOld re-encodes key in an equivalent form that flags its field as old, meaning that it was

@@ -65,7 +65,8 @@ func (n *node) identify(children []*node) {
 	n.identity = identity{attribute, n.firstValue()}
 }
 
-// firstValue returns the name and the value of the first field of a struct.
+// firstValue returns the name and the encoded value of the first encoded field of the struct n,
+// joined into one string for comparisons. It returns "" if there is no such field.
 func (n *node) firstValue() string {
 	if n.first == nil {
 		return ""

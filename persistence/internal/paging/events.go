@@ -16,8 +16,8 @@ import (
 // match the filter.
 const windowMax = 16_384
 
-// fewEvents is the number of events at which a page is assumed to fill up, and so grows to its full
-// capacity in one allocation.
+// fewEvents is a threshold for preallocation. A page that has collected this many events is likely
+// to fill up, so its slice is then grown to full capacity in one allocation.
 const fewEvents = 32
 
 // Source is a store whose events can be read in the order of their offsets.
@@ -27,8 +27,9 @@ type Source struct {
 	// Notifies is true if the store currently notifies its listeners of commits by all processes,
 	// not only its own.
 	Notifies bool
-	// ShrinksWindow halves the window, the number of events to survey, after each full page. Set it
-	// if the cost of Survey grows with the window, even when only a part of the range is fetched.
+	// ShrinksWindow makes the reader halve the window after each full page. The window is the
+	// number of events that one call of [Source.Survey] inspects. Set it if the cost of that call
+	// grows with the window, even when only a part of the range is fetched.
 	ShrinksWindow bool
 	// Survey returns the next readable range following the offset after. The range spans at most
 	// window events, whether or not they match f. If window is 0, it extends to the end of the

@@ -16,7 +16,8 @@ type key struct{}
 // With returns a context that carries c.
 func With(ctx context.Context, c *Claim) context.Context { return ending.WithValue(ctx, key{}, c) }
 
-// OnRelease registers remove with the claim in ctx, if there is one. remove must not block.
+// OnRelease registers remove to be called if the actor whose [Claim] is in ctx stops without having
+// stored anything. It does nothing if ctx has no Claim. remove must not block.
 func OnRelease(ctx context.Context, remove func()) {
 	if c, ok := ctx.Value(key{}).(*Claim); ok {
 		c.remove.Store(&remove)

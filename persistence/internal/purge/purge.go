@@ -59,7 +59,8 @@ type Store struct {
 	Unfinished func(ctx context.Context, after string, most int) (ids []string, next string, err error)
 }
 
-// Purger finishes the deletions of one store. It is safe for concurrent use.
+// Purger removes the rows of events that a store has already marked as deleted. It works in short
+// steps, so that a large deletion doesn't block other writes. It is safe for concurrent use.
 type Purger struct {
 	store    Store
 	stepSlot chan struct{} // semaphore that lets one deletion step run at a time
@@ -136,8 +137,8 @@ func (p *Purger) finish(ctx context.Context, id string) (err error) {
 	return nil
 }
 
-// step waits until no other step is running, and calls Store.Step once. It adjusts the size of the
-// next step to the time taken.
+// step removes one batch of rows of the deleted events of id by calling Store.Step, after waiting
+// until no other batch is being removed. It adjusts the size of the next batch to the time taken.
 func (p *Purger) step(ctx context.Context, id string, after uint64) (last uint64, more bool, err error) {
 	select {
 	case p.stepSlot <- struct{}{}:

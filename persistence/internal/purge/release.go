@@ -158,7 +158,8 @@ func (r *Releaser) enqueue(released *release) {
 	}
 }
 
-// drain removes heads until the queue is empty.
+// drain works through the queue of unused heads in batches, and removes them from the store. It
+// returns when the queue is empty.
 func (r *Releaser) drain() {
 	for batch := r.take(); len(batch) > 0; batch = r.take() {
 		// Save the stamp first, because these heads may be its only record.

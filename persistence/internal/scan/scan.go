@@ -16,7 +16,8 @@ type Event struct {
 	Offset Offset
 }
 
-// Request bounds a read. The journal yields one page, and inspects a bounded number of events for it.
+// Request limits one call of ReadJournal.Events. The journal returns only one page of events, and
+// inspects a bounded number of events to fill it.
 type Request struct {
 	// After is the offset that the reader passes to Events.
 	After Offset
@@ -95,7 +96,7 @@ type Scan struct {
 	// lost any of them. The field isn't in Request, which must stay comparable.
 	Witnesses []Witness
 	// Diverted is set if a wrapper between the reader and the store has changed the offset, or has
-	// called Events more than once.
+	// called the store's Events method more than once. The scan's result is then unreliable.
 	Diverted bool
 	// Filter is the persistence.Filter that the journal has received.
 	Filter any
