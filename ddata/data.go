@@ -62,8 +62,8 @@ type waiter struct {
 	done actor.Latch
 	err  error
 	item core.Item // key and value that a read has found
-	// survivors is set if another node still has an element that the write removed; see
-	// [core.Result].
+	// survivors is set if another node still has a set element or map entry that the write removed;
+	// see [core.Result].
 	survivors bool
 }
 

@@ -19,7 +19,7 @@ func (v untyped) append(b []byte) ([]byte, error) {
 	return crdt.Append(b, v.stored()), nil
 }
 
-// read reads a value of type T, written by append, into v.
+// read decodes b, a CRDT of type T as encoded by [untyped.append], into v.
 func read[T Type[T]](v *untyped, s codec.Scope, b []byte) error {
 	var zero T
 	*v = untyped{env: &env{scope: s}}

@@ -72,8 +72,9 @@ func (e Entity[T]) Evolve(value T, c Change, _ replicated.Origin) T {
 	return value.wrap(e.untyped(merged, value))
 }
 
-// untyped wraps stored so that its changes are attributed to this replica. earlier is the entity's
-// previous state, whose element index is reused.
+// untyped wraps the CRDT value in the parameter stored, so that changes to the result are
+// attributed to this replica. The parameter earlier is the entity's previous state; elements that
+// were decoded for that state aren't decoded again.
 func (e Entity[T]) untyped(stored crdt.Value, earlier T) untyped {
 	v := untyped{env: &env{me: e.me, scope: e.scope}}
 	v.load(stored, earlier.unwrap().index, earlier.canonicalizer(e.scope))

@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// copyTimeout is how long a node that is up may take to copy the data before it counts as not ready.
+// copyTimeout is how long a new node, once it is Up, may take to copy the existing data from
+// another node. After that, its readiness check fails until the copy is complete.
 const copyTimeout = 15 * time.Second
 
 // copyWatch fails this node's readiness check if the node is Up but hasn't copied the existing data
@@ -32,8 +33,9 @@ func (w *copyWatch) check() error {
 	return nil
 }
 
-// checkCopy records and logs when the initial copy of the data becomes overdue, and when an overdue
-// copy completes. The replicator calls it at each tick.
+// checkCopy makes the readiness check fail, and logs a warning, if this new node takes too long to
+// copy the existing data from a peer. It clears the failure when the copy completes. The replicator
+// calls it at each tick.
 func (w *copyWatch) checkCopy(ctx *actor.Context) {
 	switch {
 	case w.done || !w.d.cluster.Up().IsOpen():

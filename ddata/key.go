@@ -24,8 +24,8 @@ type Key[T Type[T]] struct {
 	// origin is a hash of the names of the data and the key. It marks the values that were read
 	// from this key.
 	origin uint64
-	// indexed is set if releases may encode one element differently, so that reads need a
-	// [crdt.Index].
+	// indexed is set if two releases of the program may encode the same set element or map key
+	// differently. Reads then normalise the encodings with a [crdt.Index].
 	indexed bool
 }
 
@@ -193,8 +193,9 @@ func (k Key[T]) Changes(ctx context.Context) iter.Seq[T] {
 	}
 }
 
-// yieldNext yields the current value and waits until it changes. It returns false if the iteration
-// is over. *last holds the item that the previous call yielded, and is ignored if first is true.
+// yieldNext performs one step of the iterator [Key.Changes]: it passes the key's current value to
+// yield, and waits until the value changes. It returns false if the iteration is over. *last holds
+// the item of the previous step, and is ignored if first is true.
 func (k Key[T]) yieldNext(ctx context.Context, yield func(T) bool, last *core.Item, first bool) bool {
 	// Watch before reading, so that a change right after the read isn't missed.
 	latch, stop := k.data.watch(k.name)

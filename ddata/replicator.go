@@ -126,8 +126,9 @@ func (r *replicator) setMembers(c *core.Core, now time.Time) core.Output {
 	return c.SetMembers(now, all)
 }
 
-// setReplicas updates the protocol core after a probe or a greeting has revealed something new
-// about a member, while the membership view is unchanged. The caller must hold Data.mu.
+// setReplicas updates the protocol core when this node has learnt whether a member runs a
+// replicator, or which features and settings that replicator has. It is for use while the
+// membership view is unchanged. The caller must hold Data.mu.
 func (r *replicator) setReplicas(c *core.Core, now time.Time) (nothing core.Output) {
 	var known core.Members
 	r.d.replicas.Describe(&known)

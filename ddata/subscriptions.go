@@ -21,8 +21,8 @@ type subscriptions struct {
 	// byName holds the subscriptions to each name, which is a key or a prefix followed by *. The
 	// inner map is keyed by an encoded sequence number, so it is sorted from oldest to newest.
 	byName map[string]treap.Map[subscribe]
-	// byActor maps a subscriber and a subscribed name to the subscription's sequence number in
-	// byName.
+	// byActor maps a subscriber, and then a subscribed key or prefix, to the sequence number under
+	// which the field byName holds that subscription.
 	byActor map[actor.PID]map[string]string
 	lengths []int // sorted lengths of all prefixes ever subscribed to
 	// last is the latest sequence number given to a subscription or a missed change.

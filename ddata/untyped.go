@@ -92,7 +92,8 @@ func (v *untyped) apply(next, delta crdt.Value) {
 	v.value, v.delta = next, delta
 }
 
-// change returns the delta of all changes; nil if there are none.
+// change returns one delta with all changes that were made to v since it was read, or nil if there
+// are none.
 func (v *untyped) change() crdt.Value {
 	if !v.many {
 		return v.delta

@@ -19,9 +19,11 @@ import (
 // its node incarnation, because a ref would lead to whichever process currently has the sender's
 // address.
 type envelope struct {
-	From    membership.Node
-	Msgs    []core.Message
-	encoded []byte // pre-encoded messages, which the sender sets instead of Msgs
+	From membership.Node
+	Msgs []core.Message
+	// encoded holds the protocol messages of an outgoing envelope as bytes. The field Msgs is set
+	// only in received envelopes.
+	encoded []byte
 }
 
 // maxEnvelope is the maximum size of an envelope in bytes. Remoting splits large messages into
@@ -77,7 +79,9 @@ type sender struct {
 	self        membership.Node
 	path        string        // actor path of the replicator, the same on every node
 	changeBytes atomic.Uint64 // bytes of changes sent, for Stats.SentBytes
-	inTransit   sync.Map      // set of the large envelopes in flight, keyed by transfer
+	// inTransit is the set of large envelopes that are being sent, so that duplicates can be
+	// dropped. Its keys have the type [transfer].
+	inTransit sync.Map
 }
 
 // send sends all messages, and batches those for the same node into envelopes. It returns an error
@@ -114,7 +118,7 @@ type encoder struct {
 	// last is the first message of the latest batch. Its encoding is cached, because the next node
 	// usually receives the same message.
 	last  core.Message
-	bytes []byte // cached encoding of the message in last
+	bytes []byte // cached encoding of the message in encoder.last
 }
 
 func (e *encoder) append(b []byte, m core.Message) ([]byte, error) {

@@ -291,9 +291,10 @@ func (c *consumer) refused(problem string) {
 	c.failure = fmt.Errorf("%w: %s", ErrRefused, problem)
 }
 
-// describeWaiting describes the current delivery, and those queued behind it, to the crash-loop
-// gate. repeated reports whether a crashed consumer may have received them before. The caller must
-// hold mu.
+// describeWaiting describes the current delivery to crash-loop protection, which delays messages
+// that may have crashed a node. Without work pulling, the result also covers the messages queued
+// behind that delivery. repeated reports whether a crashed consumer may have received them before.
+// The caller must hold mu.
 func (c *consumer) describeWaiting() (_ crashloop.Batch, repeated bool) {
 	current, shared := c.core.Current()
 	source, title := producerKey(current.Source, current.Stream.Producer), "producer "+c.producer.Path()

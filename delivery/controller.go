@@ -62,16 +62,18 @@ type controller struct {
 	stall    stall
 	resends  resends
 
-	mu           sync.Mutex // guards the fields below
-	core         *core.Producer[actor.PID]
-	bytes        unconfirmed
-	queue        *queue                 // durable queue; nil if messages are only kept in memory
-	wakePending  bool                   // whether a wakeUp is already in the actor's mailbox
-	senders      []*waiter              // blocked senders waiting for demand, oldest first
-	flushing     []*waiter              // callers waiting until all messages are confirmed
-	outcomes     map[uint64]outcomeFunc // confirmation callbacks, by message ID
-	subscriber   actor.PID
-	demandWanted bool  // whether to notify the subscriber when there is demand
+	mu          sync.Mutex // guards the fields below
+	core        *core.Producer[actor.PID]
+	bytes       unconfirmed
+	queue       *queue                 // durable queue; nil if messages are only kept in memory
+	wakePending bool                   // whether a wakeUp is already in the actor's mailbox
+	senders     []*waiter              // blocked senders waiting for demand, oldest first
+	flushing    []*waiter              // callers waiting until all messages are confirmed
+	outcomes    map[uint64]outcomeFunc // confirmation callbacks, by message ID
+	subscriber  actor.PID
+	// demandWanted is set if the subscribed actor must be sent a [Demand] as soon as the producer
+	// can accept messages.
+	demandWanted bool
 	closed       error // error with which new messages are refused; nil while open
 	closing      bool  // Close was called
 	closeDone    bool  // a call of Close has returned

@@ -26,8 +26,8 @@ type (
 // tickEvery is the time between the ticks of a producer that sends to entities or is durable.
 const tickEvery = time.Second
 
-// maxUnanswered is the number of unsuccessful invitations to an entity after which the producer
-// logs a warning. It corresponds to about half a minute.
+// maxUnanswered is how often the producer asks an entity in vain to start consuming its messages
+// before it logs a warning. It corresponds to about half a minute.
 const maxUnanswered = 6
 
 // controllerActor is the producer's actor. It exchanges the protocol messages with the consumers

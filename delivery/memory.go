@@ -11,7 +11,7 @@ import (
 type unconfirmed struct {
 	account  *overload.Account
 	queue    overload.Queue
-	messages int // number of messages whose bytes are currently charged
+	messages int // number of messages counted in the node's memory budget
 }
 
 // sizeOf estimates the size of msg in bytes, or returns 0 if the node has no memory limit. The

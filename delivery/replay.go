@@ -38,11 +38,15 @@ type replay struct {
 	guard *crashloop.Guard
 	clock actor.Clock
 
-	streamBegan time.Time // when the first message of the current stream was delivered
+	// streamBegan is when the consumer delivered its first message after it last connected to the
+	// producer.
+	streamBegan time.Time
 	highestID   uint64
-	fault       time.Time // latest crash or silence of a member that was noticed
+	fault       time.Time // time of the last noticed crash or silence of a member
 	sinceFault  int       // messages delivered since the last member failure
-	reassigned  bool      // whether a message arrived out of order since the last failure
+	// reassigned is set if, since a member last failed, a message has arrived after one with a
+	// higher ID. Such a message was taken over from another consumer.
+	reassigned bool
 }
 
 // announcedAfterFault is how many messages a work-pulling consumer treats as possible redeliveries

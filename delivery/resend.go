@@ -39,7 +39,9 @@ func (r resends) filter(consumer actor.PID, m core.Pull) core.Pull {
 	return m
 }
 
-// sent records that messages were sent to a consumer.
+// sent records that the batch m was sent to a remote consumer. If m retransmits messages that the
+// consumer reported as missing, repeated requests for them are ignored until m has arrived or is
+// lost.
 func (r resends) sent(consumer actor.PID, m core.Items) {
 	switch last, known := r[consumer]; {
 	case !known:

@@ -42,7 +42,7 @@ func (s *shared) bytesMax() int {
 type buffer struct {
 	*shared
 	id      Partition
-	drained actor.Latch // opens when the partition's actor has stopped
+	drained actor.Latch // opens when the partition's actor has stopped, for any reason
 
 	mu             sync.Mutex
 	inbox          []any // messages queued for the partition's actor

@@ -14,7 +14,9 @@ func (p *partition) logRecord(e *zerolog.Event, r Rejection) *zerolog.Event {
 	return e.Str("feed", p.name).Str("topic", p.id.Topic).Int32("partition", p.id.Number).Int64("offset", r.Record.Offset).Err(r.Cause)
 }
 
-// reportCondition publishes whether the partition is stopped or stalled.
+// reportCondition determines whether the partition is stopped at a rejected record, or is stalled
+// because its oldest unfinished record has been the same for stalledAfter. It saves the result for
+// [Feed.Stats] and the node's health reports.
 func (p *partition) reportCondition(ctx *actor.Context) {
 	w := p.window
 	var stopped, stalled error

@@ -195,7 +195,8 @@ func (m *member) setFault(fault *error, err error, work string) {
 	}
 }
 
-// commit commits the progress of all partitions, after earlier commits have ended.
+// commit stores at the broker the new offsets of the partitions that are assigned to this node. It
+// first waits for any commit in progress, because calls of Source.Commit must not overlap.
 func (m *member) commit(parent context.Context) error {
 	ctx, cancel := m.limit(parent, m.timeout)
 	defer cancel()
@@ -242,8 +243,9 @@ func (m *member) isolated(f func() error) error {
 	return err
 }
 
-// keepCommitting commits at intervals. A single failure is usual during a rebalance, and isn't
-// reported.
+// keepCommitting commits the partitions' offsets to the broker every Config.CommitEvery, until the
+// feed stops. It reports a fault only from the second consecutive failure on, because a single
+// failure is usual during a rebalance.
 func (m *member) keepCommitting() {
 	for failures := 0; m.sleep(m.life, m.commitEvery); {
 		err := m.commit(m.life)

@@ -83,8 +83,9 @@ type partition struct {
 	// decoding and storing hold the retry state of decoding the next record and of storing dead
 	// letters, respectively.
 	decoding, storing attempts
-	// oldest is the window's sequence number of the oldest unfinished record at the last check for
-	// a stall, or -1.
+	// oldest identifies the record that was the oldest unfinished one when the partition last
+	// checked for a stall, or is -1. It is a sequence number in the buffer of fetched records, not
+	// a broker offset.
 	oldest      int64
 	oldestSince time.Time
 	isStalled   bool

@@ -213,7 +213,8 @@ func (w *window) finish(l *lane, n int) {
 	}
 }
 
-// proceed makes l ready to send its next batch, or removes l if it has no records left.
+// proceed makes l, one entity's queue of records, ready to send its next batch, or removes l if it
+// is empty.
 func (w *window) proceed(l *lane) {
 	if len(l.seqs) == 0 {
 		delete(w.lanes, l.id)
@@ -301,7 +302,8 @@ func (w *window) trim() (t trimmed) {
 	return t
 }
 
-// abandon removes all records.
+// abandon discards all of the partition's buffered records, even unconfirmed ones, and returns
+// their number and size. It is used when the topic was deleted and recreated.
 func (w *window) abandon() trimmed {
 	for seq := w.base; seq < w.end; seq++ {
 		w.at(seq).done = true

@@ -122,8 +122,8 @@ func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Pa
 	return err
 }
 
-// exceedsMetadataLimit reports whether the metadata of one partition, or of the whole request, has
-// exceeded a limit.
+// exceedsMetadataLimit reports whether err means that an offset commit was refused because the
+// metadata of one partition, or of the whole request, is too large.
 func exceedsMetadataLimit(err error) bool {
 	return errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)
 }

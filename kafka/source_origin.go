@@ -226,7 +226,8 @@ func (p positions) set(topic string, n int32, at kgo.EpochOffset) {
 	p[topic][n] = at
 }
 
-// first returns at most count positions, in the order of topics and partitions.
+// first returns a copy of p that is limited to count partitions. It keeps those that sort first by
+// topic name and partition number.
 func (p positions) first(count int) positions {
 	some := positions{}
 	for _, topic := range slices.Sorted(maps.Keys(p)) {

@@ -37,7 +37,9 @@ type session struct {
 	// a callback that uses the field must wait.
 	opened sync.WaitGroup
 	end    context.CancelCauseFunc
-	ids    sync.Map // topic name to the id that the topic had when first assigned
+	// ids maps each topic's name to the Kafka topic id that it had when this session was first
+	// assigned one of its partitions. A different id later shows that the topic was re-created.
+	ids sync.Map
 	// unread maps each assigned feed.Partition to a bool, which is true if the group had committed
 	// no progress in that partition when it was assigned. The value is reported as
 	// feed.Fetch.Unread.
@@ -97,7 +99,9 @@ func (s *session) run(ctx context.Context) error {
 	return err
 }
 
-// abandon ends the session without further commits.
+// abandon makes the current call of [Source.Run] return cause, without the commit that normally
+// precedes giving up the partitions. It is used when a topic was re-created, because the old
+// offsets would skip records of the new topic.
 func (s *session) abandon(cause error) {
 	s.mu.Lock()
 	s.abandoned = true

@@ -211,7 +211,9 @@ func (streamInput[M]) Traits() ref.Traits { return ref.Traits{} }
 
 func (streamInput[M]) Explain(any) ref.Explanation { return ref.Explanation{} }
 
-// accept queues a publication for the reader.
+// accept queues a published message and wakes the stream's readers. If the buffer is full, it ends
+// the stream with [ErrGap]. In that case, or if the message has the wrong type, the message becomes
+// a dead letter and accept returns an error.
 func (s *Stream[M]) accept(published any, from actor.PID) error {
 	msg, ok := published.(M)
 	if !ok && published != nil {

@@ -18,9 +18,10 @@ type peer struct {
 	// chunks maps the name of each replicated set in which the peer publishes registrations to the
 	// elements that this node last read from that set.
 	chunks map[string][]string
-	// counts holds a reference count for each of the node's registrations: one for each chunk that
-	// contains it, and one if it is pinned. When a registration moves between chunks, the removal
-	// and the addition can arrive in either order.
+	// counts holds a reference count for each of the peer's registrations: one for each replicated
+	// set that contains it, and one if the peer has also announced it directly with a [pin].
+	// Counting is needed because, when a registration moves between sets, the removal and the
+	// addition can arrive in either order.
 	counts map[string]int
 	// pins holds the expiry time of each subscription that the node has asked this node to honour
 	// regardless of the distributed data; see announce.go.

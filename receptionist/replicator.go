@@ -30,7 +30,9 @@ const (
 
 // Messages to the replicator from its own node.
 type (
-	syncDue     struct{ done *actor.Latch } // requests a sync, after which done opens unless it is nil
+	// syncDue makes the replicator write local registration changes to the distributed data, and
+	// read those of other nodes. Afterwards it opens the latch done, unless that is nil.
+	syncDue     struct{ done *actor.Latch }
 	maintainDue struct{}
 	readyCheck  struct{ after time.Duration }
 	forward     struct {
@@ -58,8 +60,9 @@ type replicator struct {
 	// with registrations of entities and singletons.
 	buckets map[string]elements
 	proxies []string // entity types and singletons advertised as having a proxy here
-	// probes records, by UID, which receptionist is run by each member that has replicated no
-	// chunks.
+	// probes has an entry, by UID, for each member from which no replicated registrations have
+	// arrived. The entry records whether that member runs no receptionist, or the receptionist of
+	// release 0.2.
 	probes map[uint64]*probe
 	legacy legacy
 	// announced tracks which members have confirmed each of this node's topic subscriptions. It
@@ -121,7 +124,8 @@ func (r *replicator) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive handles changes on this node and on others.
+// Receive handles changes of registrations and of the membership, requests from other nodes'
+// replicators, and the replicator's timers.
 func (r *replicator) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case ddata.Changed[elements]:
@@ -179,7 +183,8 @@ func (r *replicator) readSoon(ctx *actor.Context, name string) {
 	}
 }
 
-// sync writes the local changes, and then reads the keys that have changed.
+// sync writes this node's new registrations and deregistrations to the distributed data. It then
+// reads the keys of that data that have changed, and applies them to the local directory.
 func (r *replicator) sync(ctx *actor.Context) {
 	r.syncPending = false
 	var durable []directory.Change
@@ -244,7 +249,8 @@ func (r *replicator) forward(ctx *actor.Context, m forward) {
 	ctx.Tell(r.sys.RefAt(at.Addr, replicatorPath), registration{key, m.ref, m.add})
 }
 
-// register carries out a registration that another node has forwarded.
+// register adds a local actor to this node's directory, or removes it if m.Register is false.
+// Another node has forwarded the request m, because an actor's own node applies its registrations.
 func (r *replicator) register(ctx *actor.Context, m registration) {
 	if !m.Ref.IsLocal() {
 		return
@@ -271,7 +277,8 @@ func read[T ddata.Type[T]](data *ddata.Data, name string) (value T, err error) {
 	return key.Get(context.Background(), ddata.Local)
 }
 
-// update changes a key without waiting for other nodes.
+// update applies change to the distributed data's key with the given name. It doesn't wait until
+// other nodes have received the change.
 func update[T ddata.Type[T]](data *ddata.Data, name string, change func(T) T) error {
 	key, err := ddata.Use[T](data, name)
 	if err == nil {

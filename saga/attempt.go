@@ -76,8 +76,9 @@ func (e *entity) guarded(t task) (task, *crashloop.Delay) {
 	return t, e.guard.Check(item)
 }
 
-// begin starts an attempt of t on another goroutine. If crash-loop protection delays the step,
-// begin only sets e.repeatAt.
+// begin runs t, the application code of the saga's current step, on another goroutine. The result
+// returns to the entity as an [attemptEnded] message. If crash-loop protection delays the step,
+// begin only records in e.repeatAt when to try again.
 func (e *entity) begin(ctx *actor.Context, t task) {
 	if e.guard.Active() {
 		var delay *crashloop.Delay

@@ -60,7 +60,9 @@ func (behaviour) Decide(_ progress, c commit) commit { return c }
 
 func (behaviour) Evolve(p progress, e event) progress { return p.evolve(e) }
 
-// Signal continues the saga after its recovery.
+// Signal handles the lifecycle notifications of package persistence, which are unrelated to a
+// saga's [Signal]. When the recovery has completed, it initialises the entity from the progress p
+// and resumes the saga. It ignores all other notifications.
 func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 	recovery, ok := signal.(persistence.RecoveryCompleted)
 	if !ok {

@@ -44,9 +44,9 @@ type event struct {
 	// Signal is the value of a signal, and Token identifies the call that has sent it.
 	Signal []byte `msgpack:"signal,omitempty"`
 	Token  string `msgpack:"token,omitempty"`
-	// Certain indicates, in an event that parks a branching saga, that the step had no effect. It
-	// overrides InDoubt, which such events always set so that release 0.5 stays at its placeholder
-	// step; see mirror.go.
+	// Certain indicates, in an event that parks a branching saga, that the step had no effect. The
+	// field InDoubt can't express this, because such events always set it for compatibility with
+	// nodes of release 0.5; see mirror.go.
 	Certain bool `msgpack:"certain,omitempty"`
 	// Mirror marks an event that exists only so that release 0.5 computes the right status. Later
 	// releases ignore it.

@@ -15,7 +15,7 @@ import (
 // inbox holds the signals that a branching saga has received. Each visit of an Await step consumes
 // one signal. An inbox is immutable: its methods return modified copies.
 type inbox struct {
-	unread   []sentSignal      // signals that no visit has consumed, oldest first
+	unread   []sentSignal      // signals that no Await step has consumed, oldest first
 	latest   map[string][]byte // most recently received value, by signal name
 	receipts *receipt          // deduplication tokens of all stored signals, newest first
 }
@@ -71,7 +71,8 @@ func (b inbox) hasReceived(token string) bool {
 	return false
 }
 
-// fits reports whether the inbox stays within its limits if l is added.
+// fits reports whether the signal l can be queued without exceeding the limits on unconsumed values
+// of that signal, maxUnread and maxUnreadCopies.
 func (b inbox) fits(l sentSignal) bool {
 	values := append(b.values(l.signal), l.value)
 	return len(values) <= maxUnreadCopies && len(slices.CompactFunc(values, bytes.Equal)) <= maxUnread

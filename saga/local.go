@@ -103,8 +103,9 @@ func (l *local) find(q findLocal) (ids []string) {
 	return ids[:min(len(ids), max(0, q.Most))]
 }
 
-// exclude waits until the earlier attempts of a saga have returned, including those of earlier
-// incarnations of its entity. The caller must call end when its own attempt has returned.
+// exclude ensures that this node runs only one step attempt of the saga id at a time. It blocks
+// until the saga's earlier attempts have returned, even those started before its actor restarted.
+// The caller must call end when its own attempt has returned.
 func (l *local) exclude(sys *actor.System, id string) (end func()) {
 	own := new(actor.Latch)
 	l.mu.Lock()

@@ -68,7 +68,8 @@ func (e *entity) logPanic(ctx *actor.Context, step string, attempt int, err erro
 	e.log(ctx, l)
 }
 
-// logStoreFailure logs a failed call of the store of reminders.
+// logStoreFailure logs a warning that the saga couldn't write or remove its wake-up reminder or
+// index entry in the reminder store.
 func (e *entity) logStoreFailure(ctx *actor.Context, err error) {
 	e.log(ctx, failureLine{level: slog.LevelWarn, step: e.step().Name, cause: fmt.Sprint(err),
 		message: "the store of reminders fails; the saga stays in memory, and tries again"})

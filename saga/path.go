@@ -19,7 +19,9 @@ type path struct {
 	closing bool      // the outcome is fixed, and only the final action remains
 	ended   bool
 	inbox   inbox
-	// old is the progress that release 0.5 would compute from the same events; see mirror.go.
+	// old is the saga's state as a node of Troupe 0.5, which can't run branching sagas, would
+	// compute it from the same events. It determines which compatibility events must be stored; see
+	// mirror.go.
 	old progress
 }
 

@@ -17,7 +17,9 @@ type progress struct {
 	// once its step has consumed it.
 	signals map[string][]byte
 
-	omittable []string // state fields that JSON could omit when the saga began
+	// omittable names the fields of the application's state that were tagged omitempty or omitzero
+	// when the saga began.
+	omittable []string
 
 	started, updated, deadline time.Time
 
@@ -131,7 +133,7 @@ func (p progress) note(e event) progress {
 	return p
 }
 
-// endsWith reports whether the saga is finished after events.
+// endsWith reports whether applying events to p would leave the saga Completed or Compensated.
 func (p progress) endsWith(events []event) bool {
 	for _, e := range events {
 		p = p.apply(e)

@@ -59,7 +59,9 @@ func (t *Type) run(ctx context.Context, id string, state, into any) error {
 	return t.wrap("run", id, err)
 }
 
-// await sends a request, waits for the result of the saga, and decodes the last state.
+// await sends r to the saga id, and keeps asking until the saga is finished or is parked after a
+// failure. It decodes the saga's last state into the pointer into. If the saga didn't complete, the
+// error wraps [ErrCompensated] or [ErrParked].
 func (t *Type) await(ctx context.Context, id string, r request, into any) error {
 	a, err := t.ask(ctx, id, r)
 	for err == nil && a.Status == "" {

@@ -57,7 +57,7 @@ func encode(pointer any, most int) ([]byte, error) {
 
 // loaded is the state of a saga, decoded for one attempt.
 type loaded struct {
-	value  any // a pointer to the state
+	value  any // pointer to the saga's decoded application state
 	stored []byte
 	// foreign holds the stored JSON fields that this release's state type lacks. They are written
 	// back with the state, so that the release that added them doesn't lose them.

@@ -158,7 +158,8 @@ func (e *Emitter[T]) Demand() int {
 	return e.promised
 }
 
-// Dropped returns how many elements [DropOldest] or [DropNewest] has discarded.
+// Dropped returns how many elements this Emitter has discarded because its buffer was full, under
+// the policy [DropOldest] or [DropNewest].
 func (e *Emitter[T]) Dropped() uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()

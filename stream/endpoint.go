@@ -96,13 +96,14 @@ type endpoint struct {
 	side        side
 	systemState *systemState
 	peer        actor.PID     // endpoint of the stream's other side; zero until it joins
-	expiry      time.Duration // how long to wait for a peer
+	expiry      time.Duration // how long to wait for the stream's other side to connect
 	done        bool
 
 	// dormant is set while the endpoint's periodic timer is stopped because the stream is idle.
 	dormant bool
-	// unwatch unregisters the endpoint from the watcher of its peer's node. It is set when a remote
-	// stream becomes dormant, and cleared when the next frame arrives.
+	// unwatch stops the shared heartbeat to the peer's node from covering this stream. It is set
+	// when an idle remote stream stops its own timer, and is called and cleared when the next frame
+	// arrives.
 	unwatch func()
 }
 
@@ -114,7 +115,8 @@ type (
 	localFrame struct{ frame flow.Frame }
 )
 
-// PreStart joins the peer, or begins to wait for one.
+// PreStart connects to the endpoint at the other side of the stream. If that endpoint isn't known
+// yet, PreStart sets a timer that ends the stream unless a peer connects in time.
 func (e *endpoint) PreStart(ctx *actor.Context) error {
 	if e.peer.IsZero() {
 		ctx.After(e.expiry, expire{})

@@ -67,7 +67,7 @@ type batcher[T any] struct {
 	full   fifo[[]T]
 	open   []T
 	weight int       // total weight of the batch being filled
-	due    time.Time // when the batch being filled is yielded even if not full
+	due    time.Time // when the current batch is emitted even if it isn't full
 }
 
 func (b *batcher[T]) accept(element T) error {

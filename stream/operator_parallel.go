@@ -129,8 +129,10 @@ type callPool[T, R any] struct {
 	cfg  ParallelConfig
 	call func(context.Context, T) (R, error)
 
-	reader   sleeper
-	held     int // elements read whose results haven't been yielded yet
+	reader sleeper
+	// held counts the elements that were read from the input, but whose results the consumer hasn't
+	// received yet.
+	held     int
 	running  int
 	queue    fifo[pendingCall[T, R]]
 	halted   bool  // set after a call has failed; no further call starts

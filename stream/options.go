@@ -39,7 +39,9 @@ const (
 )
 
 type streamOptions struct {
-	consumes, expires bool // whether Window and ExpireAfter, respectively, are allowed
+	// consumes is set if the calling function accepts the option [Window], and expires is set if it
+	// accepts [ExpireAfter].
+	consumes, expires bool
 	window            flow.Window
 	fixedBytes        bool // whether the caller set Window.Bytes explicitly
 	expiry            time.Duration

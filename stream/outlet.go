@@ -19,7 +19,7 @@ const batchBytes = 32 << 10
 type outlet[T any] struct {
 	port
 	ctx    *ending.Context // context that is passed to the Producer function
-	ended  actor.Latch     // opens when the stream has ended and result is final
+	ended  actor.Latch     // opens when the stream has ended and its outcome is final
 	stats  *flow.SideStats
 	check  func(element any) // test-only check that an element is serialisable, or nil
 	sender flow.Sender       // protocol state; used only by the endpoint actor

@@ -161,7 +161,8 @@ func (c *Cache[V]) changed(ctx *actor.Context) {
 	ctx.Unhandled()
 }
 
-// invalidate makes the next read decode the value.
+// invalidate discards this node's decoded copy of key's value, so that the next Get decodes the
+// replicated value again.
 func (c *Cache[V]) invalidate(key string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

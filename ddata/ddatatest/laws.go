@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 )
 
-// histories is how many random histories each law is checked with.
+// histories is the number of random sequences of changes and merges against which [Laws] checks
+// each merge law.
 const histories = 100
 
 // Laws checks that V obeys the merge laws that package ddata relies on, using random histories of
@@ -92,7 +93,8 @@ func (l *laws[V]) step(random *rand.Rand) (was, next, delta V) {
 	return was, next, delta
 }
 
-// begin starts a history with some changes.
+// begin creates two to seven replicas, and applies 20 random changes and some merges to them, which
+// produces the values for checking a law.
 func (l *laws[V]) begin(random *rand.Rand) {
 	l.replicas = make([]V, 2+random.IntN(6))
 	for range 20 {

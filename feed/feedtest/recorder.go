@@ -103,7 +103,8 @@ func (r *recorder) Deliver(f feed.Fetch) {
 	})
 }
 
-// Revoke implements [feed.Sink]. It commits all that was delivered, unless Run is ending.
+// Revoke implements [feed.Sink]. It commits the offset of the last delivered record of each of the
+// partitions, unless the source is being stopped, and then marks them as unassigned.
 func (r *recorder) Revoke(partitions ...feed.Partition) {
 	var progress []feed.Progress
 	r.update(func() {

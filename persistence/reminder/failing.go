@@ -37,8 +37,10 @@ type occurrenceID struct {
 func occurrenceOf(r Record) occurrenceID { return occurrenceID{r.Key, r.Revision, r.Due.UnixNano()} }
 
 type failure struct {
-	next     time.Time // upper bound on the time of the next delivery attempt
-	lastRead int       // serial number of the last read that returned the reminder
+	next time.Time // upper bound on the time of the next delivery attempt
+	// lastRead is the serial number of the worker's last read of the store that returned this
+	// reminder.
+	lastRead int
 	// number is the serial number of the reminder's latest failure on this worker. It is 0 if the
 	// reminder has failed only on other workers.
 	number int

@@ -22,7 +22,8 @@ type health struct {
 	failing map[int]failingSummary // each worker's failing reminders, keyed by its first slice
 }
 
-// setFailing records the failing reminders of a worker.
+// setFailing records s, the summary of one worker's reminders whose deliveries fail repeatedly. If
+// s has changed, it reports the combined summary of this node's workers to the doctor.
 func (h *health) setFailing(worker Slices, s failingSummary) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -42,8 +43,8 @@ func (h *health) setFailing(worker Slices, s failingSummary) {
 	}
 }
 
-// set records a worker's store error. A nil err clears it, because the store works again or the
-// worker has stopped.
+// set records a worker's store error, and updates the node's report to the doctor. A nil err clears
+// the worker's error, because the store works again or the worker has stopped.
 func (h *health) set(worker Slices, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

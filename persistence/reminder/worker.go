@@ -24,8 +24,8 @@ type worker struct {
 	slices      Slices
 	inFlightMax int
 	retry       actor.Backoff
-	// send delivers d to an entity with an ask, and calls then with the result on a turn of the
-	// worker.
+	// send delivers d to an entity with an ask. It passes the result to the callback named then,
+	// which runs in a turn of the worker.
 	send func(ctx *actor.Context, entity string, d Delivery, then func(error))
 
 	scheduler *core.Scheduler
@@ -39,7 +39,7 @@ type worker struct {
 	written   func()
 	storeDown bool
 	writeDown bool // set if a write has failed in the store's current outage
-	requested int  // how many reminders the latest read has asked for
+	requested int  // number of reminders requested in the latest store read
 	failing   failing
 
 	guard   *crashloop.Guard

@@ -62,7 +62,8 @@ type Core struct {
 	slots     []slot              // all entries in a slice, for fast scans
 	deletions treap.Map[struct{}] // tombstones in order of deletion; see deletionKey
 	forgetAt  time.Time           // earliest time at which a tombstone may expire
-	// omitted maps each key that was too large for the initial copy to the node that reported this.
+	// omitted holds the keys that were too large to transfer when this node joined and copied the
+	// existing data. It maps each key to the peer that left the key out.
 	omitted map[string]membership.Node
 	deltas  deltaBuffer  // local deltas that haven't been broadcast yet
 	ops     []*operation // pending reads and writes, by ascending number
@@ -76,12 +77,12 @@ type Core struct {
 	source membership.Node
 	// pulled is set once this node, after joining, has copied the existing data of its own zone.
 	pulled bool
-	// knownToPeer is set once a peer has sent a page of the initial copy, which proves that the
-	// peer counts this node as a replica.
+	// knownToPeer is set once a peer has sent this new node a page of the existing data, which
+	// proves that the peer counts this node as a replica.
 	knownToPeer bool
 	zoneCopy    zoneCopy
-	// newPeers lists the peers that couldn't serve the initial copy, because they hadn't finished
-	// their own.
+	// newPeers lists the peers from which this new node couldn't copy the existing data, because
+	// they hadn't finished copying it themselves.
 	newPeers []membership.Node
 	// after is the last key that this node has received while copying the existing data from a
 	// peer. The next page starts after this key.
@@ -96,8 +97,8 @@ type Core struct {
 	// pulls is how often this node has requested the page that it is waiting for, while it copies
 	// the existing data from a peer after joining.
 	pulls int
-	// pageTook is how long the previous page of the initial copy took to arrive, counted from its
-	// first request.
+	// pageTook is the time from first requesting the previous page of keys to receiving it, while
+	// this new node copies the existing data from a peer.
 	pageTook time.Duration
 
 	// retired holds sets of removed nodes. To save space, a value can refer to one of these sets
@@ -107,8 +108,8 @@ type Core struct {
 	// round is this node's running check that all members have the same metadata about some removed
 	// nodes, so that the metadata can be pruned. It is nil if no check is running.
 	round *pruneRound
-	// promised identifies the set of removed nodes in the last pruning round that this node
-	// answered. A [Prune] is obeyed only for this set.
+	// promised identifies the set of removed nodes in the last proposal to prune their metadata
+	// that this node answered. The node obeys a [Prune] message only for this set.
 	promised  uint64
 	crossZone crossZone
 	store     storeState
@@ -255,7 +256,9 @@ func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Lev
 	return op, true, out, nil
 }
 
-// Tick does everything that is due: timeouts, repeated requests and gossip.
+// Tick does the timed work that is due at now. It fails overdue operations, repeats unanswered
+// requests, sends changes to other zones and drops old tombstones. Every Config.GossipEvery, it
+// also expires keys, checks for metadata to prune, and starts a round of gossip.
 func (c *Core) Tick(now time.Time) (out Output) {
 	for _, o := range slices.Clone(c.ops) {
 		if !now.Before(o.deadline) {

@@ -17,15 +17,15 @@ const (
 // history holds the recent versions and changes of a large value. Other nodes may not have received
 // these changes yet, and sending them is much cheaper than sending the value.
 type history struct {
-	// The value at the last two rounds of gossip. Both share most of their memory with the current
-	// value.
+	// older and newer are the replicated value as it was at the start of the previous and the
+	// current round of gossip. Both share most of their memory with the current value.
 	older, newer crdt.Keyed
 
 	// rounds is the number of further gossip rounds during which the value's changes are recorded;
 	// 0 if they aren't being recorded.
 	rounds  int
 	last    crdt.Keyed   // the replicated value after its last recorded change
-	changes []crdt.Keyed // deltas, oldest first
+	changes []crdt.Keyed // deltas of the value's recent changes, oldest first
 }
 
 // advance records k as the value at the start of a new gossip round. It discards the recorded

@@ -99,10 +99,12 @@ type largeValue struct {
 	fingerprint crdt.Fingerprint
 	// digest is the cached hash of the large value. It is valid while the field hashed equals the
 	// entry's version.
-	digest     uint64
-	hashed     uint64
-	compared   uint64 // the version at the last comparison with another node
-	mismatches int    // comparisons in a row that have found a difference
+	digest   uint64
+	hashed   uint64
+	compared uint64 // entry's version when last compared with a peer's copy
+	// mismatches counts the consecutive comparisons in which a peer's digest of this value differed
+	// from the local digest.
+	mismatches int
 	// reconciled is the version that the entry had when this node last began to reconcile the value
 	// with another node's copy.
 	reconciled uint64
@@ -124,8 +126,8 @@ func (e *entry) sum() uint64 {
 	return e.digest
 }
 
-// rehash computes the digest and the size. It encodes the item into a buffer, which it returns for
-// reuse.
+// rehash recomputes e's cached hash and encoded size. It encodes the item into buffer, and returns
+// the buffer for reuse.
 func (e *entry) rehash(buffer []byte) []byte {
 	b := Item{Key: e.Key, Type: e.Type, Value: e.Value}.append(slices.Grow(buffer[:0], e.size))
 	e.digest, e.hashed, e.size = xxhash.Sum64(b), e.version, len(b)
@@ -133,7 +135,8 @@ func (e *entry) rehash(buffer []byte) []byte {
 	return b
 }
 
-// fingerprint returns the incremental digest of a large value, or 0 for any other.
+// fingerprint returns a hash of e's value if that is a large set or map, and 0 otherwise. The hash
+// is cached and updated incrementally, so unchanged elements aren't hashed again.
 func (e *entry) fingerprint() uint64 {
 	switch {
 	case e.large != nil && e.large.hashed == e.version:

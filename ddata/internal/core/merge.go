@@ -118,9 +118,9 @@ func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Out
 	return err
 }
 
-// mergeAll merges items that another node has sent. complete is false if an item refers to an
-// unknown set of retired replicas. mergeAll then requests that set, and the item must be sent
-// again.
+// mergeAll merges items that another node has sent. complete is false if an item couldn't be merged
+// because its pruned metadata refers to a set of removed nodes that this node doesn't know.
+// mergeAll then requests that set from the sender, and the item must be sent again.
 func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *Output) (complete bool) {
 	complete = true
 	for _, i := range items {

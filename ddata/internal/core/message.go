@@ -96,8 +96,9 @@ type (
 	Digests struct {
 		Part, Parts uint32
 		Keys        []Digest
-		// Sum, if not 0, is a checksum of the whole partition that is sent instead of Keys. A
-		// receiver whose checksum differs replies with its own Digests. Optional.
+		// Sum, if not 0, is one checksum over all keys and values in the hash partition being
+		// compared. It is sent instead of the per-key digests in the field Keys. A receiver whose
+		// checksum differs replies with its own Digests. Optional.
 		Sum uint64
 	}
 	// Digest is a key with a hash of its value.

@@ -44,7 +44,9 @@ type request struct {
 	waiting  []*operation
 	open     int               // number of operations that still wait for this request
 	answered []membership.Node // peers that have acknowledged the Write or answered the Read
-	sums     []uint64          // sums[i] is the digest of the value that answered[i] sent
+	// sums holds the digest of the whole value that each peer sent in reply to a Read, or 0 if the
+	// peer sent none. It is parallel to the field answered.
+	sums []uint64
 	// For a Read with a fingerprint, compared is the local item whose fingerprint was sent, and
 	// version is its version. equal lists the peers that are known to have all changes of that
 	// item.
@@ -116,7 +118,8 @@ func (c *Core) detach(o *operation) {
 	}
 }
 
-// ask sends a request to all nodes that haven't answered.
+// ask sends the [Read] or [Write] message of r to each replica in this zone that hasn't answered it
+// yet, and records the time for the next resend.
 func (c *Core) ask(now time.Time, r *request, out *Output) {
 	r.sent = now
 	for _, peer := range c.peers {
@@ -310,7 +313,8 @@ func (c *Core) answers(number uint64, from membership.Node) *request {
 	return c.requests[at]
 }
 
-// write merges changes of another node, and acknowledges them.
+// write merges the changes in m, which another node has sent, and replies with a [Written] that
+// lists any refused changes. If a key is durable, the reply waits until the key is stored.
 func (c *Core) write(now time.Time, from membership.Node, m Write, out *Output) {
 	answer, complete := Written{Request: m.Request}, true
 	for _, i := range m.Items {

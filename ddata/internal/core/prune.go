@@ -25,9 +25,11 @@ type replicaScan struct {
 // pruneRound is the state of a pruning round on the node that leads it. The round checks that all
 // members have identical metadata about a set of removed nodes, before that metadata is pruned.
 type pruneRound struct {
-	set     uint64
-	trace   uint64
-	pending []membership.Node // members that haven't answered the pruning round yet
+	set   uint64
+	trace uint64
+	// pending lists the members that haven't yet confirmed that they have the same metadata as this
+	// node about the removed nodes.
+	pending []membership.Node
 }
 
 // scanReplicas searches all values for metadata about removed nodes, if a scan is due. On the

@@ -64,7 +64,9 @@ func (c *Core) page(after string) Page {
 	return p
 }
 
-// mergePage merges a page and asks for the next one.
+// mergePage merges m, one page of the existing data that this new node is copying from a peer, and
+// requests the next page. After the last page, it marks the copy as complete. If the sender is new
+// too and has no data to offer, mergePage asks another peer.
 func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Output) {
 	// A late page from a previous source is accepted.
 	if c.pulled || from != c.source && (m.New || c.source == membership.Node{}) {
@@ -113,7 +115,8 @@ func (c *Core) omit(key string, from membership.Node, out *Output) {
 	out.Problems = append(out.Problems, c.Incomplete(key))
 }
 
-// zoneWait is how long the first node of a zone waits for the next page from another zone.
+// zoneWait is how long the first node of a zone waits for the next page of keys while it copies the
+// existing data from another zone. After that, it abandons the copy.
 const zoneWait = 2 * time.Second
 
 // zoneCopy tracks the initial copy that the first node of a zone makes from another zone. Only
@@ -124,7 +127,7 @@ type zoneCopy struct {
 	// copy is in progress.
 	until time.Time
 	asked time.Time
-	after string // the last key copied so far
+	after string // last key received from the other zone so far
 }
 
 // startEmptyZone marks the initial copy as complete, because no node of this zone has existing

@@ -23,8 +23,8 @@ import (
 
 // Thresholds for the number of fingerprint mismatches during one read of a large value.
 const (
-	// reconcileAfter is the number of fingerprint mismatches after which a read starts a
-	// reconciliation.
+	// reconcileAfter is how often one read must find that a peer's digest of a large value differs,
+	// before it starts an exchange of the differing entries with that peer; see [Reconcile].
 	reconcileAfter = 2
 	// maxComparisons is the number of fingerprint mismatches after which a read requests whole
 	// values. It is high enough to give a reconciliation time to finish.

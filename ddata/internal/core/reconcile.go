@@ -50,8 +50,9 @@ func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bo
 	return true
 }
 
-// reconcile handles one step of a reconciliation. If the difference can't be sent as a delta, it
-// falls back to exchanging whole values.
+// reconcile handles m, one message of the exchange in which two nodes find and repair the differing
+// entries of a large set or map. If the difference can't be sent as a delta, it falls back to
+// exchanging whole values.
 func (c *Core) reconcile(now time.Time, from membership.Node, m Reconcile, out *Output) {
 	e, ok := c.entries.Get(m.Key)
 	if !ok || e.Value == nil || e.Type != m.Type || !c.reconcileStep(now, from, e, m, out) {

@@ -17,9 +17,13 @@ const startupRemovalDelay = 10 * time.Minute
 
 // removals holds the state that determines when obsolete records may be deleted from the store.
 type removals struct {
-	loaded  time.Time
-	unknown bool // whether some node's settings are unknown or different
-	differ  bool // whether some node has different retention settings
+	loaded time.Time
+	// unknown is set unless all replicas are known to have this node's settings for deleting stored
+	// records. No record is deleted while it is set.
+	unknown bool
+	// differ is set if another replica's Durable, Expire or DeletedFor setting is known to differ
+	// from this node's.
+	differ bool
 	// until is the end of the waiting period after a mismatch of settings. No record is deleted
 	// before this time.
 	until time.Time
@@ -28,7 +32,9 @@ type removals struct {
 	orphans map[string]bool
 	// obsolete holds the keys whose deletion from the store was postponed.
 	obsolete treap.Map[struct{}]
-	pause    time.Duration // how long deletions wait after a mismatch of settings
+	// pause is how long no record is deleted from the store after the nodes' retention settings
+	// last differed.
+	pause time.Duration
 }
 
 func (r *removals) setAgreement(now time.Time, m Members) {

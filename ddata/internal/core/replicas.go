@@ -43,9 +43,11 @@ type Replicas struct {
 	settled bool // whether all members run a replicator and have sent a Hello
 	// late is set if a member that had no replicator has started one, and the peers have yet to be
 	// told.
-	late     bool
-	recheck  time.Time // when to ask the next peer which replicas it knows
-	nextPeer int       // round-robin counter that selects the peer to ask
+	late    bool
+	recheck time.Time // when to ask the next peer which replicas it knows
+	// nextPeer is a round-robin counter that selects the next peer to ask which members run a
+	// replicator.
+	nextPeer int
 }
 
 // Candidate is another member that has the data's role, and therefore may run a replicator.
@@ -74,8 +76,9 @@ type candidate struct {
 	Candidate
 	presence presence
 	upSince  time.Time
-	probing  bool      // a probe is in flight
-	probed   time.Time // when the member was last probed
+	// probing is set while this node awaits the member's answer as to whether it runs a replicator.
+	probing  bool
+	probed   time.Time // when the member was last asked if it runs a replicator
 	held     []Message // messages buffered until the member's replicator is found
 	greeted  time.Time // when the member was last sent a Hello
 	hello    bool      // whether the member has sent a Hello
@@ -141,7 +144,8 @@ func (r *Replicas) Describe(m *Members) {
 	}
 }
 
-// TakeChange reports whether the result of Describe has changed since the last call.
+// TakeChange reports whether anything new was learnt about the other members' replicators since the
+// last call, so that [Replicas.Describe] has a different result. It resets that flag.
 func (r *Replicas) TakeChange() (changed bool) {
 	changed, r.changed = r.changed, false
 	return changed
@@ -197,7 +201,8 @@ func (r *Replicas) Due(now time.Time, out *Output) (probes []membership.Node) {
 	return probes
 }
 
-// Settled reports whether Due has nothing to do until the members change.
+// Settled reports whether all tracked members are known to run a replicator and have sent a
+// [Hello]. [Replicas.Due] then has nothing to do until the membership changes.
 func (r *Replicas) Settled() bool { return r.settled }
 
 // ForgetProbes abandons the probes in flight, so that they are sent again. Call it when their
@@ -218,7 +223,9 @@ const (
 	NotRunning
 )
 
-// Probed records the result of probing the member n.
+// Probed records the result of asking the member n whether it runs a replicator. If that finds a
+// new replicator, Probed adds a [Hello] and the messages buffered for n to out. A negative answer
+// counts only if n had been Up for startGrace when it was asked.
 func (r *Replicas) Probed(now time.Time, n membership.Node, result Probe, out *Output) {
 	c := r.find(n)
 	if c == nil {

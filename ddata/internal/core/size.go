@@ -49,7 +49,8 @@ type sizes struct {
 	large map[string]int
 }
 
-// countSize brings the size of an entry up to date.
+// countSize measures e's encoded size, and updates the total size of the data and the set of large
+// keys, on which the size warnings are based.
 func (c *Core) countSize(e *entry) {
 	s := &c.sizes
 	if e.measure() == e.counted {

@@ -137,7 +137,7 @@ func (c *Core) Load(now time.Time, records []Record) error {
 	return nil
 }
 
-// recordFormat is the first byte of every record.
+// recordFormat is the version of the storage format. It is the first byte of every Record.Value.
 const recordFormat = 1
 
 func readRecord(r Record) *wire.Reader {
@@ -350,7 +350,9 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 	return out
 }
 
-// mergeConflict merges a record that another node has stored.
+// mergeConflict handles a write that the store skipped because the key's record had an unexpected
+// revision. It merges r, the store's current record, into the local data, and remembers r's
+// revision for the next attempt.
 func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
 	d := &c.store
 	_, set := setOf(r.Key)

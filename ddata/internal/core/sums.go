@@ -11,7 +11,7 @@ import (
 // the number of keys.
 type partSums struct {
 	sums  []uint64 // checksum of each partition of the keys
-	stale []*entry // entries to rehash at the next refresh
+	stale []*entry // entries whose share of the checksums must be recomputed
 	// large holds, by key, the entries whose set or map was large enough for incremental hashing
 	// when the checksums were last updated.
 	large map[string]*entry

@@ -28,10 +28,11 @@ type transfer struct {
 	op       uint64
 	deadline time.Time
 	target   membership.Node
-	after    string   // last key whose digest was sent to the target
-	wanted   []string // keys that the target requested and hasn't been sent
+	after    string   // last key whose digest was sent to the receiving node
+	wanted   []string // keys that the receiving node requested but wasn't sent yet
 	msg      Message  // Digests or Write that awaits a reply, or nil
-	// receipt is the dummy key by which the reply to the pending Digests is recognised.
+	// receipt is a dummy key that this leaving node includes in its [Digests] message. The receiver
+	// lacks the key and so always requests it, which acknowledges that message.
 	receipt string
 	resend  time.Time
 	backoff time.Duration

@@ -51,8 +51,9 @@ func (c cells) merge(seen Context, o cells, oSeen Context, p *RetiredSets) (cell
 	return merged, merged.align(p)
 }
 
-// align prunes the counters in c to a common set of retired replicas, so that they can later be
-// merged without a [RetiredSets]. It modifies c in place.
+// align prunes the counters in c, the concurrent values of one map key, so that all of them fold
+// the same removed nodes into one total. They can then be merged without a [RetiredSets]. It
+// modifies c in place.
 func (c cells) align(p *RetiredSets) (err error) {
 	var retired uint64
 	for _, x := range c {

@@ -30,7 +30,8 @@ func (c Context) upTo(replica Replica) (n uint64, at int, ok bool) {
 	return n, at, ok
 }
 
-// Has reports whether a change is in the set.
+// Has reports whether the change with the id dot has been seen. All changes by removed replicas
+// that were pruned from c count as seen; p is used to look up those replicas.
 func (c Context) Has(dot Dot, p *RetiredSets) bool {
 	return c.lists(dot) || p.has(c.retired, dot.Replica)
 }

@@ -20,7 +20,7 @@ func compareDots(a, b Dot) int {
 	return cmp.Or(cmp.Compare(a.Replica, b.Replica), cmp.Compare(a.N, b.N))
 }
 
-// dots is a sorted set of dots.
+// dots is a sorted set of change ids; see [Dot].
 type dots []Dot
 
 func (d dots) has(dot Dot) bool {

@@ -60,7 +60,8 @@ func Reconcilable(v Value) bool {
 	return ok && g.Len() >= largeKeys || IsLarge(v)
 }
 
-// Summarize returns the summary with which a reconciliation begins.
+// Summarize returns a [Summary] with one checksum over all entries of the set or map v. A replica
+// sends it to another replica to start the search for differing entries; see [Reconcile].
 func Summarize(v Value) Summary {
 	if g, ok := v.(Grow); ok {
 		return Summary{ranges: []keyRange{g.summed().whole()}}
@@ -195,7 +196,8 @@ func (k Keyed) summed() summed[cells] {
 
 func (s summed[V]) whole() keyRange { return keyRange{sum: s.sum(0, s.entries.Len())} }
 
-// ranks returns the rank of the first entry in a range, and of the first entry after the range.
+// ranks returns the zero-based positions, in key order, of the first entry in the key range r and
+// of the first entry after r.
 func (s summed[V]) ranks(r keyRange) (first, end int) {
 	if r.to == "" {
 		return s.entries.Rank(r.from), s.entries.Len()

@@ -115,7 +115,8 @@ func (n *node[V]) set(key string, priority uint32, value V) *node[V] {
 	}
 }
 
-// above reports whether n belongs above o. If the priorities are equal, the keys decide.
+// above reports whether n belongs closer to the root than o: it has the higher priority or, if the
+// priorities are equal, the smaller key.
 func (n *node[V]) above(o *node[V]) bool {
 	return n.priority > o.priority || n.priority == o.priority && n.key < o.key
 }

@@ -20,10 +20,12 @@ type Consumer struct {
 	contiguous uint64          // sequence number up to which all messages have arrived
 	last       uint64          // highest sequence number received
 	confirmed  uint64
-	asked      uint64 // start of the last range requested for retransmission
+	asked      uint64 // first sequence number of the last retransmission request
 	quiet      bool   // nothing has arrived since the last tick
 
-	current uint64 // current window size, which may have grown
+	// current is the flow-control window in effect: how many unconfirmed messages the producer may
+	// send. It may have grown beyond the initial window.
+	current uint64
 	size    int    // largest average message size of any batch, in bytes
 	granted uint64 // highest sequence number that the producer may send
 	// before is the highest sequence number that the producer was allowed to send before the
@@ -73,7 +75,8 @@ func NewConsumer(typ string, window int, flow uint64) *Consumer {
 	return c
 }
 
-// Growing lets the window grow while the consumer is faster than messages can arrive.
+// Growing enables automatic growth of the flow-control window, and returns c. The producer may then
+// send more unconfirmed messages if the consumer handles them faster than they arrive.
 func (c *Consumer) Growing() *Consumer {
 	c.growing = true
 	return c

@@ -75,7 +75,8 @@ const (
 type Invitation struct {
 	Entity string
 	Invite Invite
-	// Tries is how many invitations there were since the entity has last confirmed a message.
+	// Tries is how often the entity was asked to connect as a consumer, while it wasn't connected,
+	// since it last confirmed a message.
 	Tries int
 }
 

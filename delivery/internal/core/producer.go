@@ -35,11 +35,13 @@ type Producer[P comparable] struct {
 	// refusal is the reason why a consumer with the wrong message type was last refused, for
 	// diagnostics. It is cleared when a consumer joins.
 	refusal string
-	flows   []*flow[P]          // message queues, sorted by flow number
-	byName  map[string]*flow[P] // flow of each entity id; the key is "" without entities
+	flows   []*flow[P] // message queues, sorted by flow number
+	// byName maps each entity id to that entity's message queue. A producer that doesn't send to
+	// entities has one queue, under the key "".
+	byName  map[string]*flow[P]
 	peers   map[P]*flow[P]
-	last    uint64 // number given to the most recently created flow
-	open    int    // number of unconfirmed messages in all flows
+	last    uint64 // id of the most recently created per-entity message queue
+	open    int    // total number of the producer's unconfirmed messages
 	openMax int    // memory-based limit on unconfirmed messages; 0 if none
 	lastID  uint64
 	stored  uint64 // highest stored message ID; later messages are held back
@@ -95,7 +97,8 @@ func (p *Producer[P]) Restore(last uint64, items []Item) {
 	}
 }
 
-// Stored releases messages that were kept back until they were stored.
+// Stored tells a durable producer that items have been written to its store, which allows it to
+// assign them to consumers.
 func (p *Producer[P]) Stored(items []Item) {
 	for _, i := range items {
 		p.stored = max(p.stored, i.ID)

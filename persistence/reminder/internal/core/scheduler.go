@@ -41,8 +41,8 @@ type Scheduler struct {
 	held    map[Key]int
 	bytes   int       // total payload size of the deliveries in progress
 	changes []pending // updates that haven't been stored yet, oldest first
-	// writing is the number of entries at the front of changes that are being written, or 0 if no
-	// write is in progress.
+	// writing is the number of updates in the store write that is in progress, or 0 if there is
+	// none. They are the first elements of Scheduler.changes.
 	writing int
 	locked  []pending // updates whose records another transaction has locked
 	unlock  time.Time // when to retry the updates of locked records
@@ -57,8 +57,8 @@ type Scheduler struct {
 	resume   time.Time // when the store is tried again after a failure
 
 	needsRead bool // set if the store may hold a due reminder and must be read
-	// next is the earliest known time at which a reminder must be marked or delivered, or zero if
-	// none is known.
+	// next is the earliest known time at which a reminder must be delivered, or the start of its
+	// delivery must be recorded in the store. It is zero if no such time is known.
 	next time.Time
 	read time.Time // when the last read of the store began
 }
