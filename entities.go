@@ -55,9 +55,10 @@ type EntityConfig[S, C any] struct {
 // entityType is the node's record of one entity type. Projections, outboxes, readers and reminders
 // look it up by the type's name.
 type entityType struct {
-	started      bool
-	persistent   bool
-	ignoresState bool // set for a durable state type with SkipRecovery
+	started    bool
+	persistent bool
+	// Set if the entities have durable state, but don't load it when they start (SkipRecovery).
+	ignoresState bool
 	adapters     *persistence.Adapters
 	journal      persistence.Journal // the type's own journal; nil if it uses the node's store
 	reminders    *entityReminders    // the type's reminder service; nil if it has none
@@ -75,13 +76,16 @@ type entityType struct {
 // entityReminders wraps a [reminder.Service] and hides its type parameter, so that programs without
 // reminders don't have to compile that generic type.
 type entityReminders struct {
-	entities reflect.Type // type *Entities[M], where M is the reminders' message type
+	// reflect.Type of *Entities[M], where M is the type of message that the reminders deliver; used
+	// to check that the entities receive that type.
+	entities reflect.Type
 	of       func(id string) persistence.Reminders
 	start    func(entity func(id string) actor.PID) error
 }
 
-// check returns an error if entities, which is a type *Entities[M], has a different message type
-// from the reminders. It returns nil if r is nil.
+// check returns an error if the reminders r deliver a different type of message from the one that
+// their entities receive. The parameter entities is the reflect.Type of the entities' handle,
+// *Entities[M]. check returns nil if r is nil.
 func (r *entityReminders) check(entities reflect.Type) error {
 	if r == nil || r.entities == entities {
 		return nil
@@ -154,8 +158,9 @@ func (n *Node) nameSharding(name string, nameInConfig *string, hasFactory bool) 
 // settings.
 func (n *Node) hosts(role string, proxyOnly bool) bool { return !proxyOnly && n.HasRole(role) }
 
-// startEntities starts the sharding of the entity type that c describes. Unless journal is nil, a
-// host also completes the type's postponed erasures in journal and snapshots.
+// startEntities starts the sharding of the entity type that c describes, and the type's reminders,
+// if any. If this node hosts the type and journal isn't nil, it also starts to complete the type's
+// postponed erasures in the stores journal and snapshots.
 func startEntities[M any](n *Node, c *sharding.Config[M], journal persistence.Journal, snapshots persistence.SnapshotStore) (*Entities[M], error) {
 	var entities *Entities[M]
 	kind := erasures.Kind{Name: c.Name, Journal: journal, Snapshots: snapshots}

@@ -25,8 +25,9 @@ type web struct {
 	handler http.Handler // the node's HTTP API; nil until Serve is called
 	// port enforces the limits that all HTTP servers of the node share. It is nil until the first
 	// call of Serve or Adopt.
-	port      *httpserver.Port
-	portMu    sync.Mutex // guards the creation of port
+	port *httpserver.Port
+	// Guards the lazy creation of web.port, the request limiter that the node's HTTP servers share.
+	portMu    sync.Mutex
 	configure []func(*http.Server)
 	server    opaque.Pointer[httpserver.Server] // the node's own HTTP server; nil unless it has started
 }

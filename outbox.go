@@ -91,9 +91,9 @@ func (n *Node) startCouriers() error {
 	return courier.WatchJournals(n.life, n.cluster, n.journalsWithMessages())
 }
 
-// journalsWithMessages returns the node's readable journals, each with the hosted types that use
-// it. Any of them may hold durable messages from another release of the application, even if this
-// release declares no outbox.
+// journalsWithMessages returns all readable journals of the node, each with the hosted entity and
+// saga types that use it. It doesn't check whether they contain durable messages: any of them may
+// hold some from another release of the application, even if this release declares no outbox.
 func (n *Node) journalsWithMessages() (all []courier.Journal) {
 	main := courier.Journal{Journal: n.backend.Store, Reader: n.backend.Store}
 	for _, t := range n.hosted {

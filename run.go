@@ -114,14 +114,16 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 // process runs a [Node] for [Run] and [Start]. It opens the storage, starts the HTTP and management
 // servers, and joins the cluster.
 type process struct {
-	settings  *Settings
-	warnings  []string // warnings about the settings, kept until there is a logger
-	setup     func(*Node) error
-	storage   *storage
-	discovery *heldDiscovery // delayed cluster discovery; nil without a Bootstrapper
-	node      *Node          // the running node; nil unless open has succeeded
-	opened    chan<- *Node   // passes the started node to Start; nil for Run and Main
-	openErr   error          // error from the setup function or from starting the node
+	settings *Settings
+	warnings []string // warnings about the settings, kept until there is a logger
+	setup    func(*Node) error
+	storage  *storage
+	// Wrapper that delays the search for the cluster until setup has succeeded; nil if
+	// Cluster.Bootstrap isn't set.
+	discovery *heldDiscovery
+	node      *Node        // the running node; nil until its setup has succeeded and its ports are open
+	opened    chan<- *Node // passes the started node to Start; nil for Run and Main
+	openErr   error        // error from the setup function or from starting the node
 }
 
 // run opens the storage, runs the node until it has stopped, and closes the storage. If signals is

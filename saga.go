@@ -34,7 +34,10 @@ func Saga[S any](n *Node, name string, steps []saga.Step[S], cfg ...saga.Config[
 	return saga.Start(n.cluster, c)
 }
 
-// completeSaga fills in the fields of a saga.Config that don't depend on the type of the state.
+// completeSaga is the non-generic part of [Saga]. It fills in the defaults for the Journal,
+// Reminders and Sharding fields of a saga.Config, to which its arguments point, and returns an
+// error if a store is missing. If this node hosts the sagas, it also publishes their journal's id
+// to the cluster.
 func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders *reminder.Store, given *sharding.Config[any]) error {
 	own := *journal
 	if own == nil && n.backend.Store != nil {

@@ -75,8 +75,10 @@ const (
 // while two clusters exist, because the stamp decides which of them has to stop.
 type storeWatcher struct {
 	*storage
-	node              *Node
-	pausing           bool // set during a read of the stamp and the pause after it
+	node *Node
+	// Set while the journal's stamp is being read, and during the pause before the next read is
+	// allowed.
+	pausing           bool
 	pending           bool // set if the journal's stamp needs to be read again
 	otherClusterUntil time.Time
 }
@@ -140,9 +142,9 @@ func (w *storeWatcher) read(ctx *actor.Context) {
 }
 
 // refused handles a write that the store refused with err. newest is the store's newest epoch, or
-// zero if unknown. If they prove that another cluster has taken over, refused stops the node.
-// Otherwise it schedules a read of the journal's stamp, provided that the journal is exclusive to
-// this cluster.
+// zero if unknown. If err or newest proves that another cluster has taken the store over, refused
+// stops the node. Otherwise it schedules a read of the journal's stamp, provided that the journal
+// is exclusive to this cluster.
 func (w *storeWatcher) refused(err error, newest actor.Epoch) {
 	if persistence.IsOwned(err) {
 		w.node.fail(explainOwner(err))

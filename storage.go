@@ -40,7 +40,9 @@ type storage struct {
 	// exclusive is set if only this cluster may use the journal. A journal stamp that is newer than
 	// the cluster then means that another cluster has taken over.
 	exclusive bool
-	sys       atomic.Pointer[actor.System] // system that logs the store's health; nil until it exists
+	// actor system to whose log changes in the store's health are written; nil until that system
+	// has been created.
+	sys atomic.Pointer[actor.System]
 }
 
 // locateStore returns the driver and the location of a node's store. The driver is nil if the node
@@ -205,7 +207,8 @@ func (st *storage) configure(s *Settings, journalKey string) {
 	st.separate.configure(m)
 }
 
-// backend returns the stores for the node that runs on sys.
+// backend returns the stores for the node that runs on sys. It also logs which databases are open,
+// and directs later reports about the store's health to sys.
 func (st *storage) backend(sys *actor.System) Backend {
 	st.sys.Store(sys)
 	st.logOpen(sys)

@@ -42,9 +42,11 @@ type workersStop struct {
 // create jobs for another, so an idle pool keeps watching its queue until all pools have been idle
 // for allIdleFor.
 type nodePools struct {
-	count      atomic.Int64
-	announcing atomic.Int64 // number of pools that are still announcing the stop
-	lastBusy   atomic.Int64 // when any pool last had work, in ns since the stop began
+	count atomic.Int64
+	// Number of worker pools that are still notifying their routers that this node is stopping.
+	announcing atomic.Int64
+	// When any worker pool of this node last had work, in nanoseconds since the node began to stop.
+	lastBusy atomic.Int64
 }
 
 // allIdleFor is how long all worker pools of a stopping node must be idle before they count as
@@ -137,7 +139,10 @@ func (s *workersStop) workOffEnd() time.Duration {
 	return s.timeout()
 }
 
-// latestStart returns the last moment at which a worker should start a job that must be done by end.
+// latestStart returns the last moment at which a worker of a stopping node should start a job that
+// must be finished by end. It allows for the duration of a typical job, and for sending the
+// remaining jobs to other nodes. Both end and the result are measured from the beginning of the
+// stop.
 func latestStart(b workpool.Backlog, end time.Duration) time.Duration {
 	return end - forwardTime - b.Service
 }
@@ -215,7 +220,8 @@ func (s *workersStop) forwardQueue(lastChance bool) {
 	transit.Await(context.Background(), s.sys, transit.Transfer{What: s.transferName(), Done: done, Progress: sent, Finite: true})
 }
 
-// awaitRouters waits until the routers of all reachable members have sent their last jobs here.
+// awaitRouters waits, for a limited time, until the routers on all reachable members have stopped
+// sending jobs to this node's worker pool. It waits only if this node has the status Exiting.
 func (s *workersStop) awaitRouters() {
 	sys, view := s.sys, s.cluster.State()
 	var routers []actor.PID
@@ -264,7 +270,8 @@ func (s *workersStop) isOutOfCluster() bool {
 	return status == membership.Down || status == membership.Removed
 }
 
-// pause sleeps until the next check, but not beyond end.
+// pause sleeps for the polling interval workersCheckEvery, but not beyond end, which is measured
+// from the beginning of the node's stop.
 func (s *workersStop) pause(end time.Duration) {
 	// Can't fail with a background context.
 	_ = await.Sleep(context.Background(), s.sys, min(workersCheckEvery, end-s.elapsed()))

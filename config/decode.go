@@ -27,7 +27,7 @@ type decoder struct {
 	leaves   []leaf
 	field    field    // struct field whose value is being decoded
 	failed   []string // Go names of the fields left unset because of an error
-	blamed   []leaf   // fields whose values were reported as out of range
+	blamed   []leaf   // config fields whose values have already been reported as failing validation
 	secrets  redactor
 	keys     map[*transport.TLS]*transport.Keys
 }

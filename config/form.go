@@ -28,15 +28,17 @@ type form struct {
 	name    string
 	about   string       // description for reference.yaml; may be empty
 	written reflect.Type // plain type that the YAML is decoded into
-	pointer bool         // set if the result is a pointer to the decoded value
+	// Set if the config field receives a pointer to the value decoded from YAML, instead of the
+	// value itself.
+	pointer bool
 	// make converts a pointer to the decoded value into the field's value. If it is nil, the
 	// decoded value is used directly.
 	make func(*decoder, any) (any, error)
 }
 
-// begin returns a pointer to the value that the YAML is to be decoded into. If the program has
-// already set the field to a value of this form, decoding starts from that value, so its other
-// fields are kept.
+// begin returns a pointer to the value into which the YAML for the config field to is decoded. If f
+// needs no conversion, and the program has already set the field to a value of the type that f
+// decodes, decoding starts from that value. Settings that the YAML omits are then kept.
 func (f form) begin(to reflect.Value) reflect.Value {
 	written := reflect.New(f.written)
 	if f.make != nil || to.IsNil() {

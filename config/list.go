@@ -32,7 +32,9 @@ func (d *decoder) list(to reflect.Value, t reflect.Type, v *value, path string) 
 	to.Set(all)
 }
 
-// splitItems splits the items that are lists themselves, as in ["${SEEDS}"].
+// splitItems flattens a list setting of type t, by splitting each item whose text holds several
+// values, as "${SEEDS}" may after expansion. It records an error for the key path if a variable
+// supplies a single role that might be meant as several, such as "a b".
 func (d *decoder) splitItems(t reflect.Type, items []*value, path string) (all []*value) {
 	roles := d.field.name == "cluster.Config.Roles"
 	for _, item := range items {

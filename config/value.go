@@ -11,7 +11,7 @@ import (
 // value is a node in the tree of parsed settings: a string, a list or a mapping, together with the
 // file and line or the environment variable that it was read from.
 type value struct {
-	source  string // name of the file or environment variable it was read from
+	source  string // name of the file or environment variable that supplied this setting
 	line    int    // line number in the file; 0 for an environment variable
 	kind    kind
 	text    string
@@ -108,7 +108,9 @@ func (v *value) add(key string, field *value) bool {
 type step struct {
 	key   string // mapping key; empty if the step is a list index
 	index int
-	alone bool // set if the key excludes all other keys of its mapping
+	// Set if the mapping key selects one of several exclusive alternatives, such as a downing
+	// strategy.
+	alone bool
 }
 
 // put replaces the value at path below v with leaf, and creates the intermediate lists and mappings

@@ -52,9 +52,10 @@ func variableOf(path string) string {
 // It captures the index and the remainder.
 var item = regexp.MustCompile(`^_(\d\d?)(?:_(.+))?$`)
 
-// locate searches all for the key that an environment variable sets, and reports whether it found
-// one. name is the variable's name without the prefix TROUPE_. For a list element, the result's
-// field path is the key of the list.
+// locate finds the configuration key in all that an environment variable sets, and reports whether
+// there is one. name is the variable's name without the prefix TROUPE_. If the variable sets one
+// element of a list, as CLUSTER_SEEDS_0 does, keyPath.path in the result names the whole list, and
+// keyPath.steps includes the index.
 func (c catalog) locate(all []keyPath, name string) (keyPath, bool) {
 	for _, s := range all {
 		rest, ok := strings.CutPrefix(name, variableOf(s.path))
@@ -171,8 +172,9 @@ func (d *decoder) unknownVariable(name string, exact bool) {
 	}
 }
 
-// given parses content, the value of the environment variable name. Depending on the type of the
-// setting at, content is a plain string, a comma-separated list, or YAML.
+// given parses content, the value of the environment variable called name. The parameter at is the
+// setting that the variable sets; its type determines whether content is read as a plain string, a
+// comma-separated list, or YAML.
 func (d *decoder) given(name, content string, at keyPath) *value {
 	doc := document{source: name, secrets: &d.secrets}
 	defer func() { d.errs = append(d.errs, doc.errs...) }()

@@ -219,8 +219,8 @@ func explainBusy(ref actor.PID, err error) string {
 // stopTimeout is how long a stop request waits for the actor to terminate before it responds.
 const stopTimeout = 2 * time.Second
 
-// stop stops the application actor or the entity named in the path. It refuses to stop the
-// runtime's own actors.
+// stop stops the application actor or the entity named in the request's URL, if it runs on this
+// node. It refuses to stop the runtime's own actors.
 func (h actorsHandler) stop(w http.ResponseWriter, r *http.Request) {
 	path := "/" + pathRest(r)
 	ref := actorAt(h.sys, path)

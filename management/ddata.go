@@ -28,8 +28,9 @@ func (h dataHandler) list(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// get responds with a page of the keys of a distributed data instance if the path ends in NAME, or
-// with one value if it ends in NAME/KEY.
+// get serves the distributed data instance NAME. If the request's path ends in NAME, it responds
+// with a page of the instance's keys. If the path ends in NAME/KEY, it responds with that key's
+// value, which requires Config.Values.
 func (h dataHandler) get(w http.ResponseWriter, r *http.Request) {
 	name, key, one := strings.Cut(pathRest(r), "/")
 	for _, d := range ddata.Running(h.sys) {

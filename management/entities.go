@@ -17,8 +17,8 @@ type entitiesHandler struct {
 	messages messagesHandler
 }
 
-// change stops the entity named in the path if the request has operation=stop. A request without
-// that parameter sends the entity a message.
+// change stops the entity named in the request's URL if the request has operation=stop. If there is
+// no operation parameter, it sends the client's message to the entity and responds with the reply.
 func (h entitiesHandler) change(w http.ResponseWriter, r *http.Request) {
 	switch operation := r.FormValue("operation"); {
 	case !r.Form.Has("operation"):

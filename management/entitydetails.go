@@ -15,9 +15,9 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// get responds with an entity's shard and host, and with the details selected by the include
-// parameter. A node that can't host the entity type lacks the type's stores, so it fetches the
-// details from a member that can.
+// get responds with an entity's shard and host, and with the details that the include parameter
+// selects, such as the state or the history. A node that can't host the entity type has no access
+// to the type's stores, so it fetches the details from a member that can host the type.
 func (h detailsHandler) get(w http.ResponseWriter, r *http.Request) {
 	q, err := h.queryOf(r)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// host inspects the entity in q on the node that hosts its shard. It uses the route for inspecting
-// actors, because nodes that run release 0.5 also support that route.
+// host returns the address of the node that hosts the shard of the entity in q, whether the entity
+// is running there and, if so, its statistics and in-memory state. It queries that node through the
+// route for inspecting actors, because release 0.5 also supports that route.
 func (h detailsHandler) host(ctx context.Context, region sharding.Region, q entityQuery) (body adminapi.EntityHost, err error) {
 	body.Node, err = hostOfEntity(ctx, region, q.id)
 	if err != nil || body.Node == "" {

@@ -53,8 +53,8 @@ type entityQuery struct {
 	// at requests the state as it was after the event with this sequence number; 0 requests the
 	// latest state.
 	at uint64
-	// before limits the history to events with a lower sequence number; 0 requests the latest
-	// events.
+	// before limits the entity's history to the events whose sequence numbers are below this value;
+	// 0 requests the latest events.
 	before uint64
 	limit  int
 
@@ -76,7 +76,9 @@ func (q entityQuery) timeout() time.Duration {
 
 func (q entityQuery) path() string { return entitiesPath + url.PathEscape(q.name()) }
 
-// entityDuration returns how long a request about an entity may take.
+// entityDuration returns the time allowed for reading the entity details that query requests. It
+// returns 0 if the request only locates the entity or a node to ask, stops the entity, or sends it
+// a message.
 func entityDuration(query url.Values) time.Duration {
 	include, changes := query.Get("include"), query.Has("operation") || query.Has("type")
 	if include == partPlace || include == partSource || changes {

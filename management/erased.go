@@ -13,7 +13,7 @@ import (
 
 const (
 	erasureWindow      = 1024 // journal records per read in a search for deletions
-	maxErasureSearches = 64   // maximum number of cached search results
+	maxErasureSearches = 64   // maximum number of persistence ids whose search for deleted events is cached
 )
 
 // erasureFinder identifies events that an entity has deleted, but that the journal still holds
@@ -27,11 +27,11 @@ type erasureFinder struct {
 	journal persistence.EventReader
 
 	mu       sync.Mutex
-	searches []erasureSearch // cached search results, oldest first
+	searches []erasureSearch // cached journal ranges that contain no deletion event, oldest entry first
 }
 
-// erasureSearch is a cached search result: the journal records first to last of one persistence id
-// contain no persistence.Deleted event.
+// erasureSearch is a cached search result. It records that one persistence id has no
+// persistence.Deleted event in a range of sequence numbers.
 type erasureSearch struct {
 	id          string
 	first, last uint64

@@ -90,8 +90,9 @@ const examineAfter = 10 * time.Second
 // ensures that the check runs only once, even if the node has several management servers.
 type examined struct{}
 
-// examineOnce schedules the logging of the doctor's findings for examineAfter after the node
-// becomes Up. Only the first call for an actor system has an effect.
+// examineOnce starts the doctor's background sampling, and arranges for its findings to be logged
+// once, when the node has been Up for the duration examineAfter. Only the first call for an actor
+// system has an effect.
 func (h doctorHandler) examineOnce() error {
 	_, err := actor.Extension(h.cl.System(), func(sys *actor.System) (examined, error) {
 		doctor.Examine(h.cl) // the first call starts the doctor's background sampling

@@ -79,7 +79,8 @@ func (g guard) allowsHost(host string) bool {
 	return net.ParseIP(host) != nil || host == "localhost" || host != "" && host == advertised || slices.Contains(g.cfg.Hosts, host)
 }
 
-// audit logs r if it is a write request. The caller must have called readForm first.
+// audit logs r, with its client and parameters, if r requests a change (any method except GET and
+// HEAD). The caller must have called readForm first.
 func (g guard) audit(r *http.Request) {
 	if isWrite(r) {
 		g.sys.Log().Warn().Str("from", clientOf(r)).Str("method", r.Method).Str("path", r.URL.EscapedPath()).Str("form", auditedForm(r)).

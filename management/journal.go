@@ -24,9 +24,9 @@ func newJournalHandler(sys *actor.System, reader persistence.EventReader) journa
 	return journalHandler{sys, reader, &erasureFinder{journal: reader}, make(chan struct{}, maxPartReads)}
 }
 
-// verify checks the stored events against the types registered on this node, and responds with the
-// problems found. It has no timeout: it reads until it has checked all events or filled a page, or
-// the client disconnects.
+// verify checks the journal's stored events against the types registered on this node, and responds
+// with the problems found. It has no timeout: it reads until it has checked all events, the number
+// of problems exceeds the request's limit, or the client disconnects.
 func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 	journal := h.journal(w, r)
 	if journal == nil {

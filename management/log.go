@@ -47,8 +47,9 @@ type logBuffer struct {
 	warnings ring[bufferedLine] // log lines at the warning level or above
 	verbose  ring[bufferedLine]
 	from     zerolog.Level // lowest log level that is being collected
-	until    time.Time     // time at which the collection of verbose lines expires
-	stop     func()        // stops collecting verbose lines; nil if not collecting
+	until    time.Time     // time after which log lines below the warning level are no longer collected
+	// Stops collecting log lines below the warning level; nil if they aren't being collected.
+	stop func()
 }
 
 // logBufferOf returns the logBuffer of sys. The first call creates the buffer and starts collecting
@@ -112,8 +113,10 @@ func (l *logBuffer) end() {
 
 // logQuery holds the filters of a request for log lines.
 type logQuery struct {
-	from         zerolog.Level
-	logger, text string // actor path prefix and lower-case substring to match
+	from zerolog.Level
+	// Filters for log lines: logger is a prefix of the actor's path, and text is a lower-case
+	// substring of the line.
+	logger, text string
 	after        uint64
 	limit        int
 }

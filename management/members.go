@@ -73,7 +73,8 @@ func (h membersHandler) change(w http.ResponseWriter, r *http.Request) {
 	h.operate(w, r, r.FormValue("operation"))
 }
 
-// operate makes a member leave, or downs it.
+// operate asks the member named in the request's URL to leave the cluster if operation is "leave",
+// or downs it if operation is "down". It responds without waiting for the member's removal.
 func (h membersHandler) operate(w http.ResponseWriter, r *http.Request, operation string) {
 	address := pathRest(r)
 	x, ok := findMember(h.cl, address)
@@ -99,7 +100,8 @@ func (h membersHandler) operate(w http.ResponseWriter, r *http.Request, operatio
 	writeJSON(w, http.StatusOK, adminapi.Message{Message: done + nodeName(h.cl, x.Addr)})
 }
 
-// changeCluster carries out an operation that concerns more than one member.
+// changeCluster prepares the whole cluster for shutdown, or forgets another zone, depending on the
+// request's operation parameter.
 func (h membersHandler) changeCluster(w http.ResponseWriter, r *http.Request) {
 	var err error
 	done := ""

@@ -20,10 +20,11 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// askTimeout is how long an actor may take to answer a client's message.
+// askTimeout is how long an actor may take to answer a message sent through the management API.
 const askTimeout = 2 * time.Second
 
-// messagesHandler sends the messages of clients to actors, entities and topics.
+// messagesHandler decodes messages that HTTP clients submit as JSON, and sends them to actors,
+// entities and topics.
 type messagesHandler struct{ sys *actor.System }
 
 // messageOf decodes the actor message in r. The parameter "type" is the message's wire name, and

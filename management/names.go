@@ -76,8 +76,8 @@ func truncated(name string) string {
 	return name
 }
 
-// findNode returns the address in the node name, and reports whether it belongs to a member or to
-// this node, which need not be a member.
+// findNode extracts HOST:PORT from name, a node name sent by an HTTP client. ok reports whether
+// that is the address of a member of this zone, or of this node, which need not be a member.
 func findNode(cl *cluster.Cluster, name string) (addr string, ok bool) {
 	addr = addressOf(name)
 	return addr, slices.Contains(knownNodes(cl), addr)

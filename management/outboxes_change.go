@@ -128,7 +128,8 @@ func chooseQueue(all adminapi.MessageQueues, to outbox.Address) (q adminapi.Mess
 	return q, http.StatusNotFound, err
 }
 
-// carryOut applies change to q, which must be a non-empty queue of a local courier. It returns a
+// carryOut retries or rejects the durable messages in q, as change specifies. q is the queue for
+// the receiver to; it must not be empty, and its courier must run on this node. carryOut returns a
 // description of the result for the operator.
 func (h outboxesHandler) carryOut(ctx context.Context, change queueChange, q adminapi.MessageQueue, to outbox.Address) (string, error) {
 	outboxes := courier.Outboxes(h.cl.System())

@@ -34,7 +34,8 @@ type profilesHandler struct {
 	recording chan struct{} // semaphore that allows one profile recording at a time
 }
 
-// record records a profile of this process, or a trace of its execution.
+// record responds with a pprof profile or an execution trace of this process, of the kind named in
+// the request's URL. It responds with status 409 if another recording is in progress.
 func (h profilesHandler) record(w http.ResponseWriter, r *http.Request) {
 	seconds, err := intParam(r.URL.Query(), "seconds", profileSeconds, 1, profileLongest)
 	if err != nil {

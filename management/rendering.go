@@ -30,10 +30,11 @@ func render(v any, limit int) (text json.RawMessage, notes []string) {
 }
 
 type renderer struct {
-	out     []byte
-	limit   int
-	notes   []string
-	open    map[reference]bool // references being rendered, for detecting cycles
+	out   []byte
+	limit int
+	notes []string
+	// Pointers, maps and slices that enclose the value being rendered, for detecting cycles.
+	open    map[reference]bool
 	layouts map[reflect.Type]layout
 }
 
@@ -200,8 +201,9 @@ type member struct {
 	quoted bool // the field's json tag has the ",string" option
 }
 
-// members writes all as a JSON object, followed by the number of omitted members, if any. unlisted
-// is the number of members that the caller has already omitted.
+// members writes the name-value pairs in all as a JSON object, until the output reaches its size
+// limit. If any pairs are omitted, a last entry gives their number. unlisted is the number of pairs
+// that the caller has already omitted.
 func (r *renderer) members(all []member, unlisted, depth int) {
 	r.out = append(r.out, '{')
 	for i, m := range all {

@@ -21,8 +21,9 @@ type responder struct {
 	busy    int
 }
 
-// startResponder starts the responder of a system, unless it runs already: if a system has several
-// management servers, the first one serves the other nodes.
+// startResponder starts the actor that serves management requests from other nodes and records
+// cluster events. It does nothing if that actor is already running, so if an actor system has
+// several management servers, the first one serves the other nodes.
 func startResponder(cl *cluster.Cluster, peers *peers, history *eventHistory) error {
 	_, err := actor.Extension(cl.System(), func(sys *actor.System) (*responder, error) {
 		a := &responder{cl: cl, peers: peers, history: history}

@@ -84,7 +84,8 @@ func (h sagasHandler) allTypes(ctx context.Context) adminapi.SagaTypes {
 	return adminapi.SagaTypes{Types: all, Unasked: unasked}
 }
 
-// get answers with a page of sagas, or with one saga if the path has an id.
+// get responds with a page of the sagas of the type named in the request's URL or, if the URL also
+// contains a saga's id, with the details of that saga.
 func (h sagasHandler) get(w http.ResponseWriter, r *http.Request) {
 	h.serve(w, r, func(ctx context.Context, t *saga.Type, id string) (any, error) {
 		if id == "" {

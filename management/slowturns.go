@@ -14,7 +14,8 @@ const (
 	maxStack     = 8 << 10 // maximum size of a recorded stack trace, in bytes
 )
 
-// slowTurnLog keeps the latest turns that took too long.
+// slowTurnLog records the latest [actor.SlowTurn] events, which report actors that took too long to
+// handle a message.
 type slowTurnLog struct {
 	sys   *actor.System
 	total atomic.Uint64 // number of slow turns since recording started

@@ -25,9 +25,13 @@ func walkDuration(url.Values) time.Duration { return 10 * time.Second }
 type walker struct {
 	tree func() iter.Seq[actor.ActorInfo]
 
-	walking sync.Mutex // held for the duration of a walk; lock before mu
+	// walking is held during each traversal of the actor tree, so that only one runs at a time. It
+	// must be locked before walker.mu.
+	walking sync.Mutex
 	mu      sync.Mutex
-	next    *walk // upcoming walk that requests join; nil if none is waiting
+	// next traversal of the actor tree, shared by the waiting requests; nil if no request is
+	// waiting.
+	next *walk
 }
 
 type walk struct {

@@ -122,7 +122,8 @@ func (c *call) request(method, path string, form url.Values) (*http.Request, err
 	return r, nil
 }
 
-// send sends a request and returns the answer, whatever its status.
+// send sends an HTTP request for path to the node's management API, and returns the response's
+// status and body. It doesn't treat any HTTP status as an error.
 func (c *call) send(method, path string, form url.Values) (status int, body []byte, err error) {
 	r, err := c.request(method, path, form)
 	if err != nil {

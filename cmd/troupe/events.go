@@ -17,12 +17,13 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// clusterEvents prints events until the node ends the stream.
+// clusterEvents prints the cluster's membership events as they happen, until the node closes the
+// stream. If types isn't empty, it selects the event types to print.
 func clusterEvents(c *call, types []string) error {
 	return c.stream("/cluster/domain-events?"+url.Values{"type": types}.Encode(), c.printEvent)
 }
 
-// clusterHistory prints the latest events, oldest first.
+// clusterHistory prints the latest cluster events that the node has recorded, oldest first.
 func clusterHistory(c *call, _ []string) error {
 	return show(c, "/api/v1/events?"+url.Values{"limit": {strconv.Itoa(c.limit)}}.Encode(), func(all adminapi.EventHistory, t *table) {
 		t.add("TIME", "EVENT", "")

@@ -36,7 +36,9 @@ func defaults(c *call, _ []string) error {
 // [run] prints those lines separately.
 type problems struct{ error }
 
-// checkFile reports why a node could not start with a configuration file.
+// checkFile implements "troupe config check". It validates the configuration file args[0] without
+// starting a node. It prints any warnings, and returns an error that lists the problems that would
+// prevent a start.
 func checkFile(c *call, args []string) error {
 	flags := append(strings.Fields(c.serviceFlags), "-config", args[0])
 	warnings, err := troupe.Check("service", troupe.Options{Args: flags})

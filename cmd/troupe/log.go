@@ -57,7 +57,8 @@ func (c *call) printLog(data string) error {
 	return nil
 }
 
-// logLevel shows the levels of the node's log, or changes one.
+// logLevel prints the node's log levels if args is empty. Otherwise it sets the level args[0],
+// either for the whole node or for the actor at the path args[1] and its descendants.
 func logLevel(c *call, args []string) error {
 	if len(args) == 0 {
 		return show(c, "/api/v1/log-levels", func(all adminapi.LogLevels, t *table) {

@@ -102,8 +102,9 @@ func nextMember(m adminapi.Members, addr string) string {
 	return address(m.Members[(at+1)%len(m.Members)].Node)
 }
 
-// live refreshes and redraws p until the user quits. It fetches data on another goroutine, so that
-// the keyboard stays responsive even if the node is slow.
+// live runs the interactive display of "troupe top": it periodically fetches new data into p, draws
+// it on s, and handles keyboard shortcuts until the user quits. It fetches on another goroutine, so
+// that the keyboard stays responsive even if the node is slow.
 func live(c *call, s *screen, p *page) error {
 	defer s.close()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -149,7 +150,7 @@ func live(c *call, s *screen, p *page) error {
 	}
 }
 
-// readKeys sends what the user types until the input ends.
+// readKeys sends each byte of standard input to keys, until the input ends or a read fails.
 func readKeys(keys chan<- byte) {
 	var key [1]byte
 	for {

@@ -58,8 +58,9 @@ func byWaiting(a, b actor.ActorInfo) int {
 	return cmp.Or(cmp.Compare(b.Waiting, a.Waiting), cmp.Compare(a.Path, b.Path))
 }
 
-// track replaces the set of tracked actors with fullest. Actors that were already tracked keep
-// their history.
+// track replaces the set of tracked actors with fullest, the actors that currently have the longest
+// mailboxes. Actors that were already tracked keep their earlier message counts, from which their
+// processing rate is computed.
 func (b *backlogs) track(fullest []actor.ActorInfo, now time.Time) {
 	next := backlogs{}
 	for _, a := range fullest {
@@ -73,9 +74,9 @@ func (b *backlogs) track(fullest []actor.ActorInfo, now time.Time) {
 	*b = next
 }
 
-// classify returns two lists. The first is blocked, extended by the paths of the tracked actors
-// that are stuck in one message. The second describes the tracked actors that are overloaded.
-// Actors whose backlog has cleared are removed from b.
+// classify finds the tracked actors that are stuck in one message or overloaded. The first result
+// is the argument blocked, with the paths of the stuck actors appended. The second describes the
+// overloaded actors. Actors whose backlog has cleared are removed from b.
 func (b backlogs) classify(sys *actor.System, now time.Time, blocked []string) (_, overloaded []string) {
 	var all []actor.ActorInfo
 	for pid := range b {

@@ -81,11 +81,11 @@ type work struct {
 	// waiting counts the messages that are buffered until a shard or entity starts, and stuck
 	// counts the shards that can't be stopped. Both are keyed by entity type.
 	waiting, stuck map[string]int
-	mailboxDrops   uint64                // messages lost because mailboxes were full
-	undecodable    uint64                // messages from other nodes that could not be decoded
-	duplicates     uint64                // singletons and shards found running on two nodes
+	mailboxDrops   uint64                // messages recently lost because mailboxes were full
+	undecodable    uint64                // recent messages from other nodes that could not be decoded
+	duplicates     uint64                // recent cases of a singleton or shard running on two nodes
 	roles          map[string]string     // role required by each singleton or shard coordinator, by name
-	unbounded      bool                  // the total size of all mailboxes has no limit
+	unbounded      bool                  // true if the total size of all mailboxes has no limit
 	remembered     []string              // entity types that use remembered entities
 	blocked        []string              // paths of actors that are stuck in one message
 	overloaded     []string              // descriptions of actors with a lasting mailbox backlog
@@ -96,7 +96,8 @@ type work struct {
 	outboxes       []courier.Status
 	stranded       []courier.Stranded
 
-	crashesByStore bool // all crash loops are caused by store failures
+	// True if no actor is in a crash loop once failures of persistence stores are disregarded.
+	crashesByStore bool
 	// leasesInDatabase is set if lease stores are failing, and all of them with errors of package
 	// persistence. A journal outage can then explain their failures.
 	leasesInDatabase bool
@@ -111,7 +112,8 @@ type work struct {
 	// These lists describe the failing stores of each kind and the singletons that aren't running,
 	// as "name (reason)".
 	leaseStores, dataStores, reminderStores, singletons []string
-	absent                                              []string // components that don't run where they should
+	// Descriptions of cluster components that aren't running on a member that should host them.
+	absent []string
 	// Reason why event deletions are delayed, or nil.
 	deletions error
 	// These lists describe the feeds that can't use their broker, have stopped partitions or are

@@ -66,11 +66,13 @@ func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
 type journalFailures struct {
 	sys *actor.System
 
-	mu          sync.Mutex
-	err         error // latest journal error; nil once the journal has recovered
-	at          time.Time
-	successes   uint64 // total successful writes and recoveries at the latest failure
-	checkFailed bool   // the journal's latest health check failed
+	mu  sync.Mutex
+	err error // latest journal error; nil once the journal has recovered
+	at  time.Time
+	// successes is the node's count of successful journal writes and recoveries at the time of the
+	// latest journal error. A higher count later shows that the journal works again.
+	successes   uint64
+	checkFailed bool // the journal's latest health check failed
 }
 
 func (j *journalFailures) Deliver(event any, _ actor.PID) error {

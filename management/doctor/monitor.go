@@ -75,7 +75,8 @@ func (e *episode) update(total uint64, now time.Time, quiet time.Duration) uint6
 	return e.total - e.before
 }
 
-// monitorOf returns the monitor of a node, and starts it if necessary.
+// monitorOf returns the doctor's [monitor] for the node cl. The first call creates it and starts
+// the periodic sampling of the node's mailboxes and error counters.
 func monitorOf(cl *cluster.Cluster) *monitor {
 	sys := cl.System()
 	m, err := actor.Extension(sys, func(*actor.System) (*monitor, error) {

@@ -77,9 +77,9 @@ func lagOfOutbox(s courier.Status) []string {
 	return []string{s.Senders + " (" + text + ")"}
 }
 
-// withoutCouriers removes from all the projections through which couriers read the journal. The
-// projection rules must not apply to them, because advice such as skipping an event would lose
-// durable messages.
+// withoutCouriers filters the slice all in place, and drops the projections through which couriers
+// read the journal. The doctor's projection rules must not apply to those, because advice such as
+// skipping an event would lose durable messages.
 func withoutCouriers(all []projection.Instance, couriers []courier.Status) []projection.Instance {
 	return slices.DeleteFunc(all, func(p projection.Instance) bool {
 		return slices.ContainsFunc(couriers, func(s courier.Status) bool { return courier.Name(s.Senders) == p.Name })

@@ -48,11 +48,12 @@ type EventHistory struct {
 
 // Lease is a lease that a node holds or waits for.
 type Lease struct {
-	Name   string     `json:"name"`
-	Held   bool       `json:"held"` // whether this node holds the lease
-	Token  string     `json:"token,omitempty"`
-	Until  *time.Time `json:"until,omitempty"`  // when the lease expires unless it is renewed
-	HeldBy string     `json:"heldBy,omitempty"` // lease holder that this node saw at its last attempt
+	Name  string     `json:"name"`
+	Held  bool       `json:"held"` // whether this node holds the lease
+	Token string     `json:"token,omitempty"`
+	Until *time.Time `json:"until,omitempty"` // when the lease expires unless it is renewed
+	// Holder that this node found when it last tried to acquire the lease.
+	HeldBy string `json:"heldBy,omitempty"`
 }
 
 // Leases lists the leases of a node.

@@ -19,9 +19,11 @@ type EntityDetails struct {
 
 // EntitySource describes the node that collected the details of an entity.
 type EntitySource struct {
-	Node        string `json:"node"`
-	HostsType   bool   `json:"hostsType"`   // whether the node can host the type, and so has its stores
-	ShowsEvents bool   `json:"showsEvents"` // whether the node's management API can read the journal
+	Node string `json:"node"`
+	// Whether the answering node can host the entity's type, and so has access to that type's
+	// stores.
+	HostsType   bool `json:"hostsType"`
+	ShowsEvents bool `json:"showsEvents"` // whether the node's management API can read the journal
 }
 
 // EntityHost reports whether an entity is running in memory, and on which node.

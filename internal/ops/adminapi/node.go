@@ -33,7 +33,7 @@ type Figures struct {
 // them as raw JSON, which preserves the fields that other releases add.
 type Node[F any] struct {
 	Node    string `json:"node"`
-	Figures F      `json:"figures"`         // the member's statistics; null if Error is set
+	Figures F      `json:"figures"`         // the member's statistics; null if the member didn't answer
 	Error   string `json:"error,omitempty"` // why the node didn't answer
 }
 

@@ -48,12 +48,15 @@ type Outboxes struct {
 
 // DurableMessage describes a durable message without its content.
 type DurableMessage struct {
-	From    string    `json:"from"`
-	To      string    `json:"to"`
-	Command string    `json:"command"` // wire name of the command that the message carries
-	Time    time.Time `json:"time"`    // when the message was stored, or refused if it is a dead letter
-	Offset  string    `json:"offset"`
-	Reason  string    `json:"reason,omitempty"` // why a dead letter or returned message was refused
+	From    string `json:"from"`
+	To      string `json:"to"`
+	Command string `json:"command"` // wire name of the command that the message carries
+	// When the durable message was stored or, for a dead letter, when its receiver refused it.
+	Time   time.Time `json:"time"`
+	Offset string    `json:"offset"`
+	// The receiver's reason for a refusal; set if this message is a dead letter, or reports a
+	// refusal back to the sender.
+	Reason string `json:"reason,omitempty"`
 }
 
 // MessageQueue lists either the first messages that one courier holds for a receiver, or the

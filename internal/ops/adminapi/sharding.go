@@ -3,12 +3,16 @@ package adminapi
 // Remembered is the result of comparing the store of remembered entities with the entities that a
 // node runs.
 type Remembered struct {
-	Type     string   `json:"type"`
-	Node     string   `json:"node"`
-	Entities int      `json:"entities"` // number of remembered entities that the node should run
-	Missing  IDSample `json:"missing"`  // entities that are running but aren't in the store
-	Surplus  IDSample `json:"surplus"`  // entities that are in the store but aren't running
-	Rebuilt  bool     `json:"rebuilt"`  // whether the store was rewritten to match the node
+	Type     string `json:"type"`
+	Node     string `json:"node"`
+	Entities int    `json:"entities"` // number of remembered entities that the node should run
+	// Entities that are running but are missing from the store of remembered entities.
+	Missing IDSample `json:"missing"`
+	// Entities that are in the store of remembered entities but aren't running.
+	Surplus IDSample `json:"surplus"`
+	// Whether the store of remembered entities was updated to match the entities that run on the
+	// node.
+	Rebuilt bool `json:"rebuilt"`
 }
 
 // IDSample holds the first ids of a list, and the list's total length.

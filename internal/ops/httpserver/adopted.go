@@ -32,7 +32,7 @@ type foreignListeners struct {
 	shutDown     context.Context // cancelled when Shutdown is called on the http.Server
 	noteShutDown func()
 
-	mu     sync.Mutex // guards widest
+	mu     sync.Mutex // guards foreignListeners.widest, the recorded listener address
 	widest net.Addr   // a listener's address, preferring one that isn't loopback
 }
 

@@ -12,10 +12,13 @@ import (
 // for them before it calls http.Server.Shutdown, which would close a connection whose request is
 // just being read.
 type conns struct {
-	mu    sync.Mutex        // guards the fields below
-	open  map[net.Conn]bool // tracked connections; true once a request has begun
-	none  chan struct{}     // closed when no connection is left; nil if nobody waits
-	grace bool              // set by closeFresh: new connections are closed at once
+	mu sync.Mutex // guards the fields below
+	// Connections that are new (value false) or have a request in progress (value true).
+	open map[net.Conn]bool
+	none chan struct{} // closed when no connection is left; nil if nobody waits
+	// Set once a stopping server has given up waiting for first requests; new connections are then
+	// closed at once.
+	grace bool
 }
 
 // freshGrace is how long a new connection may take to send its request during a shutdown.
@@ -65,7 +68,8 @@ func (c *conns) wait(ctx context.Context) error {
 	}
 }
 
-// closeFresh closes the connections on which no request has begun.
+// closeFresh closes the connections on which no request has begun. Connections that are accepted
+// later are closed at once.
 func (c *conns) closeFresh() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

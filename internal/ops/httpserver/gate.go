@@ -26,8 +26,10 @@ const (
 // connection waits, and later ones stay in the kernel's accept queue.
 type Gate struct {
 	most    int
-	crowded atomic.Bool   // set while a new connection waits because of the limit
-	changed chan struct{} // wakes the accepting goroutine
+	crowded atomic.Bool // set while a new connection waits because of the limit
+	// Wakes an Accept that waits at the connection limit, when a connection is released or the
+	// limit is removed.
+	changed chan struct{}
 
 	mu         sync.Mutex // guards the fields below, and those of each gatedConn
 	gatedConns map[net.Conn]*gatedConn

@@ -80,7 +80,8 @@ func isClosed(conn net.Conn) bool {
 	return err != nil || raw.Control(func(uintptr) {}) != nil
 }
 
-// open returns the open connections, and the number of running handlers.
+// open returns the hijacked connections that are still open, and the number of handlers that are
+// still serving upgrade requests, such as WebSockets.
 func (h *hijacked) open() (conns []net.Conn, handlers int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -113,7 +114,7 @@ func (h *hijacked) drain(ctx context.Context, readsEnd time.Time) int {
 	}
 }
 
-// close closes the open connections, and returns their number.
+// close closes all hijacked connections that are still open, and returns their number.
 func (h *hijacked) close() int {
 	conns, _ := h.open()
 	for _, conn := range conns {

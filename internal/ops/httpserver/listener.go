@@ -17,7 +17,9 @@ type listener struct {
 	// ended is set once the kernel's accept queue has been emptied for the last time. Only the
 	// accepting goroutine uses ended and rest.
 	ended bool
-	rest  []net.Conn // last accepted connections that Accept has yet to return
+	// Connections taken from the kernel's accept queue during the shutdown, which Accept has yet to
+	// return.
+	rest []net.Conn
 }
 
 // settling is how long a closing listener waits for the TCP handshakes that are already in
@@ -34,7 +36,8 @@ func listen(addr string) (*listener, error) {
 	return &listener{TCPListener: l.(*net.TCPListener)}, nil
 }
 
-// Accept returns the next connection, or net.ErrClosed after the last.
+// Accept returns the next connection. Once the listener has begun to close, Accept returns the
+// connections that were still queued, and then net.ErrClosed.
 func (l *listener) Accept() (net.Conn, error) {
 	if !l.ended {
 		c, err := l.TCPListener.Accept()

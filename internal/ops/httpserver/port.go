@@ -78,8 +78,10 @@ type Port struct {
 	byPath map[uint64]int
 	// recent holds the *ticket of each request that counts towards the request limit, oldest first.
 	// It is empty if cfg.Now is nil.
-	recent        list.List
-	waiting       int // number of long-running requests, exempt from the limit
+	recent list.List
+	// Number of requests that have been open for at least a second, and no longer count towards the
+	// request limit.
+	waiting       int
 	waitingByKind map[uint64]int
 	byReceiver    map[askerKey]askers
 	streams       int

@@ -50,7 +50,8 @@ func (t *ticket) BeginAsk(receiver any) bool {
 	return true
 }
 
-// EndAsk implements overload.Caller.
+// EndAsk implements overload.Caller. It records that one of the HTTP request's asks to the actor
+// receiver has finished.
 func (t *ticket) EndAsk(receiver any) {
 	t.port.mu.Lock()
 	defer t.port.mu.Unlock()
@@ -74,8 +75,10 @@ type askerKey struct {
 
 // askers counts the requests of one kind (roughly, one route) that wait for one actor.
 type askers struct {
-	all      int
-	withSlot int // how many of the requests count towards the request limit
+	all int
+	// Number of HTTP requests that wait for the actor and still count towards the port's request
+	// limit, which exempts long-running requests.
+	withSlot int
 }
 
 // countAsker adds n to the count of waiting requests of each receiver that t is asking. The caller

@@ -32,8 +32,9 @@ func (e *Etcd) do(ctx context.Context, call *etcdCall) error {
 	return retry(ctx, func() error { return e.signedIn(ctx, call) })
 }
 
-// signedIn sends a request with the token. If etcd doesn't accept the token, signedIn signs in
-// and sends the request again.
+// signedIn sends call to etcd with the user's authentication token, signing in first if no token is
+// cached. If etcd rejects the token, signedIn obtains a new one and resends call, up to maxRenewals
+// times.
 func (e *Etcd) signedIn(ctx context.Context, call *etcdCall) error {
 	for renewals := 0; ; renewals++ {
 		token, err := e.tokens.Token(ctx, e.signIn)

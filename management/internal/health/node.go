@@ -114,7 +114,8 @@ func (n *Node) runAll(ctx context.Context) {
 	n.refreshed = n.cl.System().Clock().Now()
 }
 
-// freshFor is how long RefreshLater reuses the last results.
+// freshFor is how long after a run of the health checks RefreshLater refrains from running them
+// again.
 const freshFor = time.Second
 
 // RefreshLater runs all health checks in the background, for callers that must not block. It does

@@ -27,7 +27,7 @@ const (
 // or keep the request.
 type replyPaths struct {
 	*program
-	names []*types.Var // variables that hold the request
+	names []*types.Var // variables of the analysed code that hold the request whose reply is being checked
 	// scope is the block or case clause that handles the request. It is nil while a called function
 	// is being analysed.
 	scope ast.Node
@@ -42,8 +42,8 @@ type closingBrace token.Pos
 func (b closingBrace) Pos() token.Pos { return token.Pos(b) }
 func (b closingBrace) End() token.Pos { return token.Pos(b) + 1 }
 
-// silentEnds returns the nodes at which body can finish without answering the request. scope is the
-// block or case clause that contains body.
+// silentEnds returns the syntax nodes, such as return statements, at which the handler code in body
+// can finish without answering the request. scope is the block or case clause that contains body.
 func (r replyPaths) silentEnds(body []ast.Stmt, scope ast.Node) (ends []ast.Node) {
 	r.ends = &ends
 	if r.block(body, open, true) == settled {

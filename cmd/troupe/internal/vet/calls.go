@@ -188,9 +188,10 @@ func (p *program) atCaller(call *ast.CallExpr, l place) place {
 	return p.placeOf(given[0]).then(l.steps...)
 }
 
-// throughReceiver rewrites the memory location inner, which starts at a method's receiver, in terms
-// of the operand x of selected, the expression x.Method. It accounts for embedded fields and for
-// the implicit & or * of the selector.
+// throughReceiver translates a memory location from a method's point of view to its caller's. inner
+// is the location, starting at the method's receiver, and selected is the caller's expression
+// x.Method. For example, r.items in the method becomes x.items. It accounts for embedded fields and
+// for an implicit & or *, and returns the zero place if it can't translate inner.
 func (p *program) throughReceiver(selected ast.Expr, inner place) place {
 	selector, _ := selected.(*ast.SelectorExpr)
 	method := p.Selections[selector]

@@ -102,8 +102,9 @@ func (p *program) silentDecisions(h handling) (all []*ast.ReturnStmt) {
 	return all
 }
 
-// mayPassOn reports whether the request of h, or a ref that the request carries, is used in stmt or
-// on a path to it. If so, other code may send the reply.
+// mayPassOn reports whether the handler code h uses its request in a way that lets other code
+// reply, either in the return statement stmt or on a path to it. Passing on the whole request
+// counts, and so does using a ref, channel or function in the request.
 func (p *program) mayPassOn(h handling, stmt *ast.ReturnStmt) bool {
 	paths := replyPaths{program: p, names: h.names, scope: h.scope, depth: maxCallDepth}
 	for id := range nodes[*ast.Ident](h.scope) {

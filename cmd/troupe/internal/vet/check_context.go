@@ -51,8 +51,8 @@ func checkContextEscape(p *program, report reporter) {
 	}
 }
 
-// checkKeptContext reports a context that is assigned to a field of the actor or to a package
-// variable, and used after its turn.
+// checkKeptContext reports a diagnostic if stmt stores an actor.Context in a field of the actor or
+// in a package variable, and the stored context may be used after the turn has ended.
 func (p *program) checkKeptContext(stmt *ast.AssignStmt, report reporter) {
 	if stmt.Tok != token.ASSIGN || len(stmt.Lhs) != len(stmt.Rhs) {
 		return
@@ -123,7 +123,8 @@ func (s contextSearch) inResults(call *ast.CallExpr, depth int) {
 	}
 }
 
-// heldBy returns the value of a local variable, and the values that are assigned to its fields.
+// heldBy returns the expressions whose values are stored in the local variable v: the expression
+// assigned to v, if there is exactly one, and those assigned to v's fields.
 func (p *program) heldBy(v *types.Var) (all []ast.Expr) {
 	if value := p.onlyValue(v); value != nil {
 		all = append(all, value)

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// shared is a part of a message that refers to the sender's memory.
+// shared describes a pointer, slice or map in a message that may refer to memory which the sender
+// can still modify.
 type shared struct {
 	place
 	expr ast.Expr
@@ -18,8 +19,8 @@ type shared struct {
 	address bool
 }
 
-// includes reports whether a write to the location l changes memory that the message's receiver can
-// reach through s.
+// includes reports whether a write to the location l would change s, the memory that a message
+// shares with its sender, so that the message's receiver could see the write.
 func (s shared) includes(l place) bool {
 	steps, ok := l.below(s.place)
 	return ok && (s.address || indirect(steps))

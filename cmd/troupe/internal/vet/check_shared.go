@@ -80,9 +80,9 @@ func (p *program) runsAlone(f *ast.FuncDecl, l launch) bool {
 	})
 }
 
-// isUsedInTurns reports whether the actor that has the method f also uses the field at location l
-// while it handles messages. Uses on other goroutines, in the statement that starts goroutine, and
-// in lifecycle hooks don't count.
+// isUsedInTurns reports whether an actor uses its field at location l while it handles messages. f
+// is any method of that actor. Uses on other goroutines and in lifecycle hooks don't count, nor do
+// uses in the statement that starts the goroutine being checked.
 func (p *program) isUsedInTurns(f *ast.FuncDecl, goroutine launch, l place) bool {
 	for _, method := range p.siblingMethods(f) {
 		for e := range nodes[*ast.SelectorExpr](method.Body) {

@@ -72,7 +72,8 @@ func checkDecideState(p *program, report reporter) {
 	}
 }
 
-// isLost reports whether w changes a field in f's copy of the state, and nothing uses the new value.
+// isLost reports whether the write w has no effect: it changes a field of the entity's state that
+// the Decide method f received by value, and nothing uses the new value.
 func (p *program) isLost(f *ast.FuncDecl, w write) bool {
 	return len(w.steps) > 0 && !indirect(w.steps) && !p.escapesAfter(f, w.root, w.at.End()) && !p.clones(w) && len(p.readsAfter(w)) == 0
 }

@@ -115,7 +115,8 @@ func (p *program) isConcurrent(code ast.Node) bool {
 	return slices.ContainsFunc(p.launches, func(l launch) bool { return l.code == code })
 }
 
-// mayRunOffTurn reports whether a goroutine that the package starts can reach n.
+// mayRunOffTurn reports whether the code at n may run outside an actor's turn, because its function
+// is started or called by a goroutine that the analysed package starts.
 func (p *program) mayRunOffTurn(n ast.Node) bool {
 	for f := p.function(n); f != nil; f = p.function(f) {
 		if p.offTurn[f] {
@@ -125,7 +126,8 @@ func (p *program) mayRunOffTurn(n ast.Node) bool {
 	return false
 }
 
-// isJoined reports whether the actor may wait for the goroutine before it handles another message.
+// isJoined reports whether the actor that starts the goroutine l may wait for it before handling
+// another message, through actor.Await, a channel receive or a call of a method named Wait.
 func (p *program) isJoined(l launch) bool {
 	if call, ok := l.start.(*ast.CallExpr); ok && p.callsInto(call, module) {
 		return p.callee(call) == "actor.Await"

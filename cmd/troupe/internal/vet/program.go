@@ -38,7 +38,9 @@ type program struct {
 	mentions    map[*types.Var][]*ast.Ident
 	launches    []launch
 	offTurn     map[ast.Node]bool // functions reachable from goroutines that the package starts
-	summaries   sync.Map          // cache of the results of sharedWrites, from summary to []write
+	// Cache of the memory writes that each function makes, as computed by sharedWrites; keys have
+	// the type summary, and values the type []write.
+	summaries sync.Map
 }
 
 func newProgram(pass *analysis.Pass) *program {
@@ -229,7 +231,8 @@ func (p *program) variable(e ast.Expr) *types.Var {
 	return nil
 }
 
-// onlyValue returns the value of a local variable that is assigned once, or nil.
+// onlyValue returns the expression that is assigned to v, if v is a local variable with exactly one
+// assignment. Otherwise it returns nil.
 func (p *program) onlyValue(v *types.Var) ast.Expr {
 	if len(p.values[v]) != 1 || v.Kind() != types.LocalVar {
 		return nil
@@ -316,8 +319,9 @@ func (p *program) actorOf(f *ast.FuncDecl) *types.Var {
 	return receiver
 }
 
-// stateOf returns the state parameter of f if f is a persistent behaviour's method with one of the
-// names, or nil.
+// stateOf returns the first parameter of f, which holds the entity's state, if f is a method of a
+// persistent behaviour and its name is in names, such as "Decide" or "Evolve". Otherwise it returns
+// nil.
 func (p *program) stateOf(f *ast.FuncDecl, names ...string) *types.Var {
 	if f == nil || f.Recv == nil || !slices.Contains(names, f.Name.Name) || p.signature(f).Params().Len() < 2 {
 		return nil

@@ -100,7 +100,8 @@ func (p *program) sends() (all []send) {
 	return all
 }
 
-// protocol returns M if the destination is an actor.Ref[M], or nil.
+// protocol returns the message type M if the call s sends its message to an actor.Ref[M]. It
+// returns nil if the destination is unknown or has another type.
 func (p *program) protocol(s send) types.Type {
 	if s.to == nil || !isNamed(p.TypeOf(s.to), "actor.Ref") {
 		return nil

@@ -11,11 +11,13 @@ import (
 type write struct {
 	place
 	at ast.Node
-	// what is the changed expression, or the call that changes the memory.
+	// what is the expression that a diagnostic names for this write: the target of an assignment or
+	// increment, or the call that modifies the memory.
 	what ast.Expr
 
-	replaces    bool // the new value doesn't reuse the old value's memory
-	clears      bool // the new value is nil or an empty struct
+	// true if the assigned value shares no memory with the old value, unlike s = append(s, x).
+	replaces    bool
+	clears      bool // true if the assigned value is nil or an empty composite literal
 	accumulates bool // the new value builds on the old one, as with += or append
 	later       bool // the write is in a function literal that may run after its function has returned
 }
@@ -175,8 +177,9 @@ func (w write) equals(other write) bool {
 	return w.is(other.place) && w.replaces == other.replaces && w.clears == other.clears && w.accumulates == other.accumulates && w.later == other.later
 }
 
-// inOtherCase reports whether w is in a case of a type switch on a parameter, and the call's
-// argument doesn't match that case.
+// inOtherCase reports whether call can be assumed not to perform the write w, which is in the
+// called function. That is so if w is inside a type switch on a parameter, in a case that doesn't
+// match the concrete type of call's argument. sig is the called function's signature.
 func (p *program) inOtherCase(w write, sig *types.Signature, call *ast.CallExpr) bool {
 	stmt := enclosing[*ast.TypeSwitchStmt](p, w.at)
 	if stmt == nil {
@@ -221,7 +224,9 @@ func (p *program) truncated(e ast.Expr) bool {
 	})
 }
 
-// escapesAfter reports whether f uses v as a whole after pos, so that changes of v can outlive f.
+// escapesAfter reports whether changes to the variable v may outlive the function f. That is
+// assumed if, after the source position pos, f uses v as a whole (for example by returning or
+// passing it), binds v in a method value, or captures v in a closure.
 func (p *program) escapesAfter(f *ast.FuncDecl, v *types.Var, pos token.Pos) bool {
 	for id := range nodes[*ast.Ident](f.Body) {
 		if p.Uses[id] != v {
@@ -269,8 +274,8 @@ func isOperand(outer ast.Node, e ast.Expr) bool {
 	return false
 }
 
-// mayRead reports whether a method may read a field of its receiver. method is nil if it is in
-// another package.
+// mayRead reports whether method may read the named field of its receiver. If method is nil,
+// because it is declared in another package, the result is true.
 func (p *program) mayRead(method ast.Node, field string, depth int) bool {
 	f, ok := method.(*ast.FuncDecl)
 	if !ok || depth == 0 {
