@@ -156,9 +156,9 @@ func (o *orphan) end() {
 	_ = o.ask.t.deliver(envelope{msg: Failure{Err: o.err}}) // a failed delivery is already a dead letter
 }
 
-// abandonAsk fails the ask on whose behalf k would have run, if k was cancelled because a failure
-// restarted or stopped the actor. It must be called on the actor's turn, or after the actor has
-// stopped.
+// abandonAsk fails the ask whose handler registered the callback k, if k will never run because a
+// failure has restarted or stopped the actor. It must be called on the actor's turn, or after the
+// actor has stopped.
 func (k *continuation) abandonAsk() {
 	a := askScopeOf(k.from)
 	if a == nil || k.ctx == nil {

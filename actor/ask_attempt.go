@@ -78,7 +78,9 @@ type attempt struct {
 	repeats func(failure error, lost bool) bool
 }
 
-// NewAttempt implements handle.Asks.
+// NewAttempt creates a substitute sender for one try of the ask asker, so that the request can be
+// resent. If the try fails and the callback repeats returns true, the asker doesn't receive the
+// failure. NewAttempt returns nil unless asker is a local ask. It implements handle.Asks.
 func (runtimeOf) NewAttempt(asker PID, repeats func(failure error, lost bool) bool) handle.Attempt[PID] {
 	ask := localAsk(asker)
 	if ask == nil {
@@ -136,7 +138,8 @@ func isLost(err error) bool {
 // Sender implements handle.Attempt.
 func (a *attempt) Sender() PID { return PID{p: &a.process} }
 
-// Close implements handle.Attempt.
+// Close abandons this try of the request, so that a later answer to it no longer reaches the asker.
+// It returns false if the try had already completed.
 func (a *attempt) Close() (wasOpen bool) {
 	wasOpen = a.gate.won.CompareAndSwap(false, true)
 	if wasOpen {
@@ -145,7 +148,8 @@ func (a *attempt) Close() (wasOpen bool) {
 	return wasOpen
 }
 
-// FollowAsk implements handle.Attempt.
+// FollowAsk closes this try of the request after the original ask has completed. If the asker has
+// cancelled the ask, it passes the cancellation on to the receiver.
 func (a *attempt) FollowAsk() {
 	failed, unanswered := a.ask.outcome.(noReply)
 	_, late := failed.err.(*timeoutError) // a timeout needs no cancellation: every node knows the deadline

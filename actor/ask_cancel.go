@@ -32,8 +32,8 @@ func (r *reply) giveUp(err error) {
 	}
 }
 
-// cancelAsk cancels the work on this node that follows ask, and passes the cancellation on to the
-// node or virtual ref to which the request was sent.
+// cancelAsk cancels the work that was started on this node for ask with WorkOptions.FollowCaller.
+// It also passes the cancellation on to the node or virtual ref to which the request was sent.
 func cancelAsk(ask *process) {
 	a := askScopeOf(ask)
 	if a == nil {

@@ -15,7 +15,8 @@ var errSystemEnded = fmt.Errorf("the system has %w before the answer came; the r
 // system stops. It is divided into stripes to reduce lock contention.
 type askLimits []limitStripe
 
-// of returns the stripe of an ask.
+// of returns the stripe (a separately locked part of the table of open asks) that is responsible
+// for the ask r.
 func (all askLimits) of(r *reply) *limitStripe { return &all[r.stripe(len(all))] }
 
 // close fails all open asks, and causes later asks to fail too. It is called when the system's last
@@ -146,7 +147,8 @@ func (r *reply) expire() askExpiry {
 
 func (r *reply) timeout() { r.decide(nil, timedOut(r.timeLimit)) }
 
-// askExpiry is the registration of an ask with askLimits.
+// askExpiry is a handle on an ask's pending timeout. Its stop method cancels the timeout, and
+// removes the ask from the system's table of open asks.
 type askExpiry struct {
 	reply *reply
 	timer Timer // the ask's own timer; nil with the real clock

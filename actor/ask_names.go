@@ -36,7 +36,8 @@ type temps struct {
 	stripes []tempStripe
 }
 
-// newTemps returns an empty table. stripes is a power of two.
+// newTemps returns an empty table of the temporary addresses by which other nodes reach asks and
+// adapters. stripes is the number of separately locked parts, and must be a power of two.
 func newTemps(stripes int, seed uint64) temps {
 	return temps{seed: seed, stripes: make([]tempStripe, stripes)}
 }
@@ -66,12 +67,13 @@ func (all *temps) stripeOf(n uint64) *tempStripe {
 	return &all.stripes[n>>tempStripeShift&uint64(len(all.stripes)-1)]
 }
 
-// slot returns the slot for the number. The caller holds the lock, and the stripe isn't
-// empty.
+// slot returns the hash-table slot for the temporary ref with the number n. The caller must hold
+// t.mu, and t.slots must not be empty.
 func (t *tempStripe) slot(n uint64) *temp { return &t.slots[n&uint64(len(t.slots)-1)] }
 
-// name returns the number of p, which is stored in id. The first call assigns the number and
-// registers p. If p has been released, the returned number resolves to no ref.
+// name returns the number by which other nodes can address the temporary ref p. The first call
+// assigns the number, stores it in id, and registers p. If p has been released, the returned number
+// resolves to no ref.
 func (all *temps) name(p *process, id *atomic.Uint64) uint64 {
 	if n := id.Load(); n != 0 {
 		return n
@@ -115,7 +117,7 @@ func (t *tempStripe) grow() {
 	}
 }
 
-// get returns the process with the number n, or nil.
+// get returns the ask or other temporary ref that is registered under the number n, or nil.
 func (all *temps) get(n uint64) *process {
 	t := all.stripeOf(n)
 	t.mu.Lock()

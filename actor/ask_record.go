@@ -13,8 +13,8 @@ import (
 // with events.
 type askRecord struct {
 	askstate.Record
-	// at identifies the remote node to which the request was last sent, or is nil while the request
-	// is on this node. reply.follow updates it when the request moves on.
+	// at is the remote ref to which the request was last sent, or nil while the request is on this
+	// node. It is updated when another node reports that it has forwarded the request.
 	at atomic.Pointer[remoteTarget]
 	// cancelled is a context that is cancelled when the asker gives up. It is created on first use.
 	cancelled opaque.Pointer[ending.Context]

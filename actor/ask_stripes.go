@@ -27,8 +27,9 @@ func stripesFor(cfg Config) int {
 	return min(1<<bits.Len(uint(stripesPerProcessor*runtime.GOMAXPROCS(0)-1)), maxStripes)
 }
 
-// stripe returns the index of the ask's stripe among n, which must be a power of two. It hashes the
-// deadline and the timeout, so the result never changes. The timeout is included because asks that
+// stripe returns the index of the stripe (a separately locked part of a table of open asks) that
+// holds this ask. n is the number of stripes, and must be a power of two. The index is a hash of
+// the ask's deadline and timeout, so it never changes. The timeout is included because asks that
 // share a context have the same deadline.
 func (a *askScope) stripe(n int) int {
 	const golden = 0x9e3779b97f4a7c15 // multiplicative hash, which also spreads coarse timestamps

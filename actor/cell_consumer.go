@@ -47,7 +47,8 @@ func (c *cell) followAnswer(asker *process) {
 	}
 }
 
-// consumer returns the shared-queue consumer to notify if the ask fails, or nil.
+// consumer returns the contract.Consumer through which a worker pool is told if this ask is
+// answered with a [Failure], or nil if there is none.
 func (a *askScope) consumer() contract.Consumer {
 	if state := a.state.Load(); state != nil {
 		return state.consumer

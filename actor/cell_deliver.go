@@ -48,8 +48,9 @@ func (c *cell) deliverAll(envs []envelope) int {
 	return taken
 }
 
-// deliverSegment is like deliverAll, but lets the mailbox keep segment instead of copying it. If
-// the mailbox does so, other is an empty segment for the caller to use instead.
+// deliverSegment appends the messages in the slice segment to the mailbox in one step, and returns
+// how many were accepted; the caller must deliver the rest one by one. The mailbox may keep the
+// slice instead of copying it. The result other is then an empty replacement slice for the caller.
 func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) {
 	if c.sys.observer != nil || c.mailbox.special != nil {
 		return 0, nil
@@ -192,8 +193,9 @@ func answerAllDead(all *waitingSignal) {
 	}
 }
 
-// wake schedules a turn of c, unless one is already due or the mailbox has one of the flags in the
-// mask not. w is the worker that runs the sender's turn, or nil.
+// wake schedules a turn of c, unless one is already scheduled or running. The parameter named not
+// is a mask of mailbox flags, any of which also prevents the turn. w is the worker that runs the
+// sender's turn, or nil.
 func (c *cell) wake(not uint64, w *worker) {
 	if c.mailbox.makeDue(not) {
 		c.scheduleBy(w)

@@ -20,13 +20,16 @@ type draining struct {
 	awaitsTimerWork bool
 	// rounds counts how many times in a row the stop request (lifecycle.Drain) was put back at the
 	// end of the mailbox because other messages were waiting.
-	rounds    int
-	timers    []Timer
-	workBegan time.Time // when the actor last started work during a move
-	// readWork is the part of cell.accepted that read-only requests have started during a move.
+	rounds int
+	timers []Timer
+	// workBegan is when the actor last started an asynchronous call while waiting to move to
+	// another node.
+	workBegan time.Time
+	// readWork counts the unfinished asynchronous calls that handlers of read-only requests have
+	// started while the actor was waiting to move to another node.
 	readWork int
-	// repeat is the Drain that the actor sends itself in order to check again. It shares the
-	// cancellation flag of the original Drain.
+	// repeat is the stop request that the actor sends itself in order to check again whether its
+	// work is finished. It shares the cancellation flag of the original request.
 	repeat lifecycle.Drain
 }
 
@@ -127,14 +130,15 @@ func (d *draining) stop() {
 	}
 }
 
-// hasAcceptedWork reports whether a Drain must still wait for outstanding work or for stashed
-// messages.
+// hasAcceptedWork reports whether a graceful stop (lifecycle.Drain) must still wait for the actor's
+// asynchronous calls or stashed messages.
 func (c *cell) hasAcceptedWork() bool {
 	return c.accepted > 0 || c.x != nil && len(c.x.stash) > 0 && (c.x.drain == nil || !c.x.drain.ignoreStash)
 }
 
-// continueDrain resends the pending Drain once the actor has finished its outstanding work and its
-// stash. During a move, it consults the actor's lifecycle.Host instead.
+// continueDrain resumes a pending graceful stop, by resending its lifecycle.Drain message, once the
+// actor has finished its outstanding work and its stash. If the actor is waiting to move to another
+// node, continueDrain instead asks its lifecycle.Host whether it may stop now.
 func (c *cell) continueDrain() {
 	if c.isMoving() {
 		c.reportToHost()
@@ -181,8 +185,9 @@ func (c *cell) countWork(k *continuation) {
 
 func (t hostedTurn) MarkDone() { t.c.extras().done = true }
 
-// unmarkDone clears the flag set by MarkDone if env brings new work. Messages from the actor or its
-// children, stop requests and [Identify] leave the flag set.
+// unmarkDone withdraws the actor's declaration that it has nothing left to do (MarkDone), if the
+// message env brings new work. Messages from the actor or its children, stop requests and
+// [Identify] don't count as new work.
 func (c *cell) unmarkDone(env envelope) {
 	if _, identify := env.msg.(Identify); identify || endsActor(env.msg) || c.isFromFamily(env) {
 		return

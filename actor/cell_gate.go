@@ -111,9 +111,9 @@ func (s *System) startRefusal(g *loadshed.Gate, env envelope, a *askScope) error
 	return errLimited
 }
 
-// noteAnswer reports that the ask was answered with msg, possibly after its deadline. It informs
-// the ask's OpenMax permit, its shared-queue consumer and its load-shedding gate, where these
-// exist.
+// noteAnswer reports that the ask was answered with msg, possibly after its deadline. Where they
+// apply to the ask, it updates the count of open asks for RequestTraits.OpenMax, the failure count
+// of the worker pool, and the latency measurements for load shedding.
 func (a *askScope) noteAnswer(s *System, msg any) {
 	if p := a.permit(); p != nil {
 		p.Answer()

@@ -108,8 +108,9 @@ func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool)
 	return true
 }
 
-// undoUnstash returns the unhandled messages of [Context.Unstash] to the front of the stash, whose
-// other messages are newer.
+// undoUnstash reverses a [Context.Unstash] that released only part of the stash. It moves the
+// released messages that are still in the mailbox back to the front of the stash, which restores
+// their original order.
 func (c *cell) undoUnstash() {
 	l := c.x.load
 	if l == nil || !l.partly {

@@ -11,7 +11,9 @@ import (
 // Responders, its saved senders or its children, so pending answers would be lost. Such an entity
 // therefore lists the asks that it may still have to answer. Other actors keep no list.
 
-// noteOwed records that the actor, or a child of the actor, may answer an ask after the current turn.
+// noteOwed records that a recovered persistent entity, or one of its children, may answer ask after
+// the current turn. Passivating the entity would lose that answer. For other actors, noteOwed does
+// nothing.
 func (c *cell) noteOwed(ask *process) {
 	if c.x != nil && c.x.recovered {
 		c.rareExtras().addOwed(ask)

@@ -207,8 +207,9 @@ const (
 
 // origin is the timer, watch or receive timeout that has produced a message.
 type origin interface {
-	// restore makes the origin pending again, because its message enters the stash. It returns false
-	// if the origin has been cancelled.
+	// restore marks the message of the timer, watch or receive timeout as not yet delivered,
+	// because the actor is stashing it. It returns false if the timer, watch or timeout has been
+	// cancelled.
 	restore(c *cell) bool
 	// consume is called when the message leaves the stash permanently. It returns false if the
 	// origin has been cancelled.
@@ -275,7 +276,8 @@ func (c *cell) purgeStash(cancelled func(origin) bool) {
 	}
 }
 
-// discard disposes of a message that was taken from the stash. cause may be nil.
+// discard turns env, a message that was taken from the stash, into a dead letter with the given
+// cause, which may be nil. A timer tick, Terminated or ReceiveTimeout is dropped silently instead.
 func (c *cell) discard(env envelope, cause error) {
 	if own, ok := env.msg.(*stashedOwn); ok {
 		own.origin.consume(c)

@@ -13,7 +13,7 @@ type eventStream struct {
 	process             // ref with which the stream watches its subscribers
 	any     atomic.Bool // whether there has ever been a subscription
 
-	mu     sync.Mutex // guards topics, broad and wants
+	mu     sync.Mutex // guards the subscription tables (the fields topics, broad and wants)
 	topics map[reflect.Type]*topic
 	broad  []reflect.Type // subscribed types that are interfaces, oldest first
 	wants  map[*process][]*topic

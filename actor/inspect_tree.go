@@ -94,7 +94,8 @@ type Inspection struct {
 	// pending timers. Watching counts the actors that it watches, and Watchers counts those that
 	// watch it.
 	Stashed, Timers, Watching, Watchers int
-	// Behaviours is the height of the actor's stack of behaviours.
+	// Behaviours is the number of message handlers that the actor has stacked with [Context.Become]
+	// and [Context.BecomeStacked]. It is 0 while the actor uses its Receive method.
 	Behaviours int
 	// State is the result of the actor's Inspect method, if it is an [Inspector].
 	State any

@@ -122,7 +122,9 @@ func (s *System) Backlogs(least int) iter.Seq[ActorInfo] {
 	return func(yield func(ActorInfo) bool) { s.root.visitBacklogs(0, least, yield) }
 }
 
-// visitBacklogs visits the descendants of c. Its children have the given depth.
+// visitBacklogs calls yield for each descendant of c that has enough waiting messages; the
+// parameter least is the minimum. depth is the tree depth of c's children. It stops and returns
+// false as soon as yield returns false.
 func (c *cell) visitBacklogs(depth, least int, yield func(ActorInfo) bool) bool {
 	for _, child := range c.children().all() {
 		if child.mailbox.backlog()+child.sharedBacklog() >= least {

@@ -19,12 +19,14 @@ type envelope struct {
 // appended to a buffer, which exists only while the actor needs it. Sending therefore costs one
 // atomic operation or one short lock, and normally no allocation.
 type mailbox struct {
-	state atomic.Uint64 // flags in the low bits, the number of handled messages above them
+	// state holds the mailbox's status flags (turn scheduled, messages waiting, closed and so on)
+	// in its low 8 bits, and the number of handled messages in the other bits.
+	state atomic.Uint64
 	// buffer holds the waiting messages, and may be nil. Any goroutine may create it, but only the
 	// actor's turn removes it.
 	buffer atomic.Pointer[buffer]
-	// special, if not nil, holds the messages instead of buffer. It is used with the Mailbox option
-	// and with Config.MessageAges.
+	// special, if not nil, is a priority queue that holds the messages in place of the usual
+	// first-in, first-out buffer. It is used with the Mailbox option and with Config.MessageAges.
 	special *priorityQueue
 
 	// first is the message that woke the idle actor, and is valid if hasFirst is set. The sender
@@ -32,12 +34,13 @@ type mailbox struct {
 	// afterwards.
 	first    envelope
 	hasFirst bool
-	// releaseShift determines how often the turn returns the bytes of dequeued messages to the
-	// system's account: every 2^(releaseShift-1) messages, or never if it is 0. Only the turn
-	// accesses it.
+	// releaseShift determines how often the sizes of dequeued messages are subtracted from the
+	// system's total of mailbox bytes: every 2^(releaseShift-1) messages, or never if it is 0. Only
+	// the actor's turn accesses it.
 	releaseShift uint8
-	// trimmed is the value of workerMonitor.period when the mailbox last tried to free its buffer.
-	// Only the turn accesses it.
+	// trimmed is the value of a slowly advancing counter, workerMonitor.period, when the mailbox
+	// last tried to free its buffer. It limits those attempts to one per period. Only the actor's
+	// turn accesses it.
 	trimmed uint16
 	// own is the number of queued messages that the runtime itself has sent. They don't count
 	// towards the limit on the mailbox's length.
@@ -216,7 +219,8 @@ func (m *mailbox) pushOwn(env envelope) error {
 	return err
 }
 
-// ownGone records that a message added by pushOwn was taken out.
+// ownGone decrements the count of the runtime's own messages in the mailbox, such as timer ticks,
+// after one has been dequeued.
 func (m *mailbox) ownGone() {
 	if m.special == nil {
 		m.own.Add(-1)
@@ -366,8 +370,9 @@ func (m *mailbox) visit(fn func(envelope) bool) {
 	}
 }
 
-// hasCollected reports whether messages remain that the turn has already collected from the senders,
-// including m.first. It must be called on the actor's turn.
+// hasCollected reports whether messages remain in m.first or in the batch that the actor is working
+// through. It ignores messages that arrived after the actor took that batch. It must be called on
+// the actor's turn.
 func (m *mailbox) hasCollected() bool {
 	if m.hasFirst {
 		return true
@@ -418,7 +423,8 @@ func (m *mailbox) popSpecial(b *buffer) (envelope, bool) {
 	return env, ok
 }
 
-// advance moves the consumer to the next segment. It returns false if there is none.
+// advance makes the next slice of waiting messages available in b.out, after the actor has read the
+// current slice. It returns false if no message is waiting.
 func (m *mailbox) advance(b *buffer) bool {
 	if b.next > 0 {
 		b.out, b.next = emptied(b.out), 0

@@ -13,13 +13,16 @@ import (
 // The senders' fields and the consumer's fields have a cache line each: with 128 bytes, a buffer
 // is aligned to cache lines.
 type buffer struct {
-	mu sync.Mutex // guards in, arrived, uncharged and long
+	// mu guards the fields that senders write: buffer.in, buffer.arrived, buffer.uncharged and
+	// buffer.long.
+	mu sync.Mutex
 	in []envelope // slice to which senders append new messages
 	// arrived is the number of messages that senders have added since the actor last took a batch
 	// of messages from the mailbox.
 	arrived int32
-	// uncharged is the size in bytes of the appended messages that haven't been charged to the
-	// system's account yet. It is negative if bytes were charged in advance.
+	// uncharged is the size in bytes of the appended messages that haven't been added to the
+	// system's total of mailbox bytes yet. It is negative if bytes were added to that total in
+	// advance.
 	uncharged int32
 	// firstIn is the initial backing array of the slice to which senders append. It saves an
 	// allocation.
@@ -44,7 +47,8 @@ func newBuffer() *buffer {
 	return b
 }
 
-// backlog holds the additional segments of a mailbox that needs more than one.
+// backlog holds the overflow of a mailbox whose messages don't fit into one slice, and the
+// mailbox's byte accounting.
 type backlog struct {
 	// filled holds the slices of messages that senders have filled and the actor hasn't taken yet,
 	// oldest first.
@@ -126,7 +130,7 @@ func (b *buffer) widen() {
 	}
 }
 
-// appendAll copies messages to the senders' segments.
+// appendAll copies envs to the end of the waiting messages, and grows the buffer as needed.
 func (b *buffer) appendAll(envs []envelope) {
 	for len(envs) > 0 {
 		if len(b.in) == cap(b.in) {
@@ -172,7 +176,7 @@ func (b *buffer) advance() (took bool) {
 	return true
 }
 
-// prepend puts messages in front of the consumer's segment.
+// prepend puts envs in front of all waiting messages, so that the actor reads them next.
 func (b *buffer) prepend(envs []envelope) {
 	if int(b.next) < len(b.out) {
 		l := b.backlog()

@@ -138,8 +138,8 @@ func (c *cell) isInternal() bool {
 type charges struct {
 	account *overload.Account
 	queue   overload.Queue
-	// arrived is the number of bytes charged for messages that the turn hasn't collected yet.
-	// buffer.mu guards it.
+	// arrived is the number of bytes that count towards Config.MailboxBytes for the messages that
+	// have arrived since the actor last took a batch. buffer.mu guards it.
 	arrived int64
 
 	// taken is the number of bytes that still count towards Config.MailboxBytes for the batch of
@@ -173,8 +173,10 @@ func (b *buffer) chargesIn(a *overload.Account) *charges {
 	return l.charges
 }
 
-// spend adds size to the buffer's uncharged bytes, if the sum stays within slack. Otherwise it
-// returns false, and the caller must charge the shared account. The caller must hold b.mu.
+// spend adds size to the bytes that the buffer counts privately, to avoid updating the system's
+// shared total of mailbox bytes for each message. If the private count would exceed slack, spend
+// does nothing and returns false, and the caller must update the shared total. The caller must hold
+// b.mu.
 func (b *buffer) spend(size, slack int64) bool {
 	uncharged := int64(b.uncharged) + size
 	if uncharged > slack {
@@ -232,8 +234,8 @@ func (m *mailbox) isReleaseDue(left int32) bool {
 	return m.releaseShift != 0 && left&(1<<((m.releaseShift-1)&31)-1) == 0
 }
 
-// release credits the system's account with the bytes of the messages that were dequeued since
-// planRelease.
+// release subtracts the estimated size of the messages that were dequeued since the last call of
+// planRelease from the system's total of mailbox bytes.
 func (m *mailbox) release(b *buffer) {
 	ch := b.long.charges
 	keep := ch.taken / ch.messages * int64(b.taken.Load())

@@ -93,8 +93,8 @@ type priorityQueue struct {
 	// boundSuspended is set while the mailbox may exceed its size limit, so that a proxy can
 	// deliver messages that it has already accepted; see lifecycle.MailboxCapacity.Allow.
 	boundSuspended bool
-	// markerRank is the priority value of the least urgent message that was waiting when the last
-	// move marker (a lifecycle.Drain with Marker set) arrived.
+	// markerRank is the priority value of the least urgent message that was waiting when the actor
+	// was last asked to move to another node.
 	markerRank int
 }
 

@@ -80,8 +80,9 @@ func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 	return nil, handler.Deliver(msg, e.From)
 }
 
-// noteRequest marks the ask from as handled if the Handler is user code, because the request may
-// then have an effect.
+// noteRequest records that a request has reached a handler, if its sender (the parameter from) is
+// an ask and the [Handler] is user code. The request may then have an effect, so a later error must
+// not report it as not done.
 func (a handlerAdapter) noteRequest(from *process) {
 	if c := askRecordOf(from); c != nil && !sendable.IsOwn(reflect.TypeOf(a.t.handler)) {
 		c.note(askstate.HandleInRef)

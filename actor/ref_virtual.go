@@ -26,7 +26,9 @@ type Handler interface {
 // those of the ref's traits that are needed for every message.
 type virtualTarget struct {
 	process
-	path     string // path of the ref; if empty, the Named trait supplies it
+	// path is the ref's path. If it is empty, the path comes from the Path method of the ref's
+	// implementation, if there is one.
+	path     string
 	handler  Handler
 	ref      refContract          // implementation: one of Troupe's own refs, or a handlerAdapter
 	picker   contract.Picker[PID] // chooses the receiver of each message, as in a router; may be nil

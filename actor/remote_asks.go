@@ -114,7 +114,8 @@ func (h *heldAsks) remove(loc *Location) {
 	}
 }
 
-// hold adds an ask that is not held yet. It calls evict for every ask that it evicts.
+// hold adds the remote ask t, which must not be in the table yet. If the table has no free slot for
+// an ask even after growing, hold removes an ask and passes it to evict.
 func (h *heldAsks) hold(t *remoteTarget, evict func(*remoteTarget)) {
 	for !h.put(t) {
 		if len(h.places) == asksMax {

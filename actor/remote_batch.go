@@ -9,8 +9,8 @@ const batchMax = 32
 type batch struct {
 	to  *process
 	few []envelope
-	// many holds the received messages that follow the first batchMax, in a block that the mailbox
-	// can adopt without copying. It may be nil.
+	// many holds the messages of a large batch, after the first 32 (batchMax) have been delivered.
+	// The mailbox can adopt this slice without copying it. It may be nil.
 	many []envelope
 }
 
@@ -39,7 +39,7 @@ func (p *Port) Collect(to PID, msg any, from PID) {
 	b.many = append(b.many, env)
 }
 
-// Flush delivers the collected messages.
+// Flush delivers the messages that [Port.Collect] has buffered.
 func (p *Port) Flush() {
 	b := &p.batch
 	if len(b.few) > 0 {
@@ -64,7 +64,8 @@ func (b *batch) cell() *cell {
 	return nil
 }
 
-// deliverFew copies the messages into the mailbox.
+// deliverFew delivers the received messages that have been collected in b.few to their receiver,
+// and empties that slice.
 func (b *batch) deliverFew() {
 	taken := 0
 	if c := b.cell(); c != nil {

@@ -28,7 +28,7 @@ type remoteTarget struct {
 type remoteAsk struct {
 	target remoteTarget
 	// deadlineTaken is set by the one goroutine that may write the ask's deadline. That goroutine
-	// sets limited afterwards, to show that the deadline can be read.
+	// then sets the second flag, limited, to show that the deadline can be read.
 	deadlineTaken, limited atomic.Bool
 	askScope
 }
@@ -119,7 +119,8 @@ func (t *remoteTarget) signal(s signal) {
 
 func (t *remoteTarget) location() Location { return t.loc }
 
-// deliverSystem hands a system message from another node to its receiver.
+// deliverSystem delivers a watch, unwatch, termination or stop message from another node to its
+// local receiver, and updates the table of watches across nodes.
 func (s *System) deliverSystem(kind byte, to, from *process) {
 	if to == nil || from == nil {
 		return
@@ -148,7 +149,8 @@ type remoteRefs struct {
 	asks   [askStripes]askStripe
 }
 
-// stripeOf returns the stripe of the ask at loc.
+// stripeOf returns the separately locked part of the table of remote asks that is responsible for
+// the ask at loc.
 func (r *remoteRefs) stripeOf(loc *Location) *askStripe { return &r.asks[loc.ID%askStripes] }
 
 func (r *remoteRefs) intern(loc *Location, make func() *process) *process {

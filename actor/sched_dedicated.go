@@ -48,7 +48,9 @@ type bulkhead struct {
 	pinned bool
 	wake   chan struct{} // wakes the goroutine of a Pinned actor
 
-	mu      sync.Mutex // guards ready, running, usage and idle
+	// mu guards the run queue and the state of its goroutines (the fields ready, running, usage and
+	// idle).
+	mu      sync.Mutex
 	ready   fifo
 	running int
 	usage   usage

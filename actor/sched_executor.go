@@ -34,9 +34,11 @@ type Latch struct {
 	open bool
 	// won isn't used by the latch itself. Goroutines that race to store a result and then open the
 	// latch use it to pick one winner.
-	won    atomic.Bool
-	done   chan struct{}
-	waiter chan struct{}  // pooled channel for the first waiter, which avoids allocating done
+	won  atomic.Bool
+	done chan struct{}
+	// waiter is a pooled channel that wakes the first goroutine to wait for the latch. It avoids
+	// allocating the channel that Done returns.
+	waiter chan struct{}
 	notify *notifications // callbacks registered by Notify; a pointer, to keep asks small
 }
 

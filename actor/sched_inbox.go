@@ -22,11 +22,11 @@ type inbox struct {
 type inboxStripe struct {
 	mu      sync.Mutex
 	cells   fifo
-	waiting atomic.Int32 // length of cells; read without the lock
+	waiting atomic.Int32 // number of queued actors; readable without the lock
 	_       cacheLine
 }
 
-// init gives the inbox at least one stripe for each worker.
+// init divides the global run queue into separately locked stripes, at least one for each worker.
 func (in *inbox) init(workers int) { in.stripes = make([]inboxStripe, 1<<bits.Len(uint(workers-1))) }
 
 func (in *inbox) at(position uint32) *inboxStripe {
@@ -88,7 +88,8 @@ func (s *inboxStripe) pop() *cell {
 // maxInboxShare is how many cells a worker moves from the inbox to its queue at once.
 const maxInboxShare = 64
 
-// moveTo moves up to n cells to a queue, but at most maxInboxShare.
+// moveTo moves up to n runnable actors, but at most maxInboxShare, from the global run queue to q,
+// the run queue of one worker.
 func (in *inbox) moveTo(q *queue, n int) {
 	share := make([]*cell, 0, maxInboxShare)
 	for range min(n, maxInboxShare) {

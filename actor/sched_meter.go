@@ -107,7 +107,8 @@ func (m *meter) addTo(all []TypeStats) {
 // actors ran in a fixed order, the same actor could be sampled every time.
 func jittered(turn uint64) uint64 { return max(1, turn*0x9E3779B97F4A7C15>>57) }
 
-// measured runs a turn, and notes how long it took.
+// measured runs a turn of c, and adds its duration and message count to the statistics of the
+// actor's type. It also requests a sample of the time that a message waits in c's mailbox.
 func (w *worker) measured(c *cell) {
 	w.measure = neverMeasured
 	if c.actor == nil { // it is starting
@@ -132,8 +133,9 @@ func (w *worker) measured(c *cell) {
 	}
 }
 
-// add records a sampled turn that handled n messages in the time took, for the actor type with the
-// number of. It scales the figures by the sampling interval.
+// add records a sampled turn in the statistics of an actor type. Its parameters are the type's
+// number, the duration of the turn, and the number of messages handled. The figures are multiplied
+// by the sampling interval, to estimate the totals for all turns.
 func (m *meter) add(of uint32, took time.Duration, n uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

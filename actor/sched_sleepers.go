@@ -32,7 +32,7 @@ func (s sleepers) take() *worker {
 	return nil
 }
 
-// wakeAll wakes all workers that are listed.
+// wakeAll wakes all sleeping workers and removes them from the set.
 func (s sleepers) wakeAll() {
 	for i := range s {
 		if w := s[i].Swap(nil); w != nil {

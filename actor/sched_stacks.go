@@ -31,7 +31,9 @@ const (
 
 func labelOf(goroutine uint64) string { return strconv.FormatUint(goroutine%workerLabelValues, 10) }
 
-// setGoroutine records and labels the goroutine that the worker runs on.
+// setGoroutine records the id of the worker's goroutine and gives that goroutine a pprof label, so
+// that the stack of a slow turn can be found. It does nothing if the detection of slow turns is
+// off.
 func (w *worker) setGoroutine() {
 	if w.p.watchdog.limit <= 0 {
 		return

@@ -58,12 +58,14 @@ func (p *workers) dispatcher(clock Clock) DispatcherStats {
 // wakes it isn't delayed. Times are nanoseconds since measuring started, so an earlier sleep counts
 // from 0.
 type idleTimes struct {
-	on    atomic.Bool // whether measuring has started; set after clock and since
+	// on is set once the workers' idle time is being measured. It is set after the fields clock and
+	// since have been initialised.
+	on    atomic.Bool
 	clock Clock
 	since time.Time
 	over  atomic.Int64 // total duration of the completed sleeps, in nanoseconds
 
-	mu   sync.Mutex // serialises calls of busy
+	mu   sync.Mutex // serialises calls of the method idleTimes.busy
 	last time.Duration
 }
 

@@ -40,8 +40,9 @@ type watchdog struct {
 	queueless   map[*worker]*turnWatch // running turns of the workers that own no run queue
 	profiling   bool                   // whether a goroutine profile is being taken
 	nextProfile time.Time              // earliest time for the next goroutine profile
-	// budget grows with each slow turn. A profile is taken only once the budget covers the number
-	// of goroutines in the process.
+	// budget is the number of goroutines that the next goroutine profile may visit. It grows with
+	// each slow turn, and a profile is taken only once it reaches the number of goroutines in the
+	// process.
 	budget int
 
 	// queues holds the watched turn of each run queue. Only the goroutine of the [workerMonitor]

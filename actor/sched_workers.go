@@ -25,7 +25,7 @@ type workers struct {
 	sleepers  sleepers
 	searching atomic.Int32 // number of woken workers that haven't found work yet
 
-	mu     sync.Mutex // guards spare, and writes to closed
+	mu     sync.Mutex // guards the list of spare workers, and writes to the closed flag
 	spare  []*worker
 	closed atomic.Bool
 
@@ -91,9 +91,11 @@ type queue struct {
 	busy    atomic.Bool          // whether the owning worker is awake
 	checked atomic.Bool          // set at each check for blocked workers; cleared when a turn begins
 
-	mu      sync.Mutex // guards ready; also held to change the owner or put it to sleep
+	// mu guards the list of runnable actors. It is also held to hand the queue to another worker,
+	// and to mark its worker as asleep.
+	mu      sync.Mutex
 	ready   fifo
-	waiting atomic.Int32 // length of ready; read without the lock
+	waiting atomic.Int32 // number of runnable actors in queue.ready; readable without the lock
 
 	// idleSince is when this queue's worker last went to sleep, in nanoseconds since [idleTimes]
 	// began measuring.
@@ -393,7 +395,8 @@ func (q *queue) add(cells ...*cell) {
 	q.mu.Unlock()
 }
 
-// steal takes half of the waiting cells of another queue.
+// steal takes half of the runnable actors from another worker's queue. It returns one of them to
+// run now, and adds the rest to w's own queue. It returns nil if there is nothing to steal.
 func (w *worker) steal() *cell {
 	for _, q := range w.p.queues {
 		if q == w.queue || q.waiting.Load() == 0 {

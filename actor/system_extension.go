@@ -18,7 +18,9 @@ type extensions struct {
 
 type extension struct {
 	ready Latch
-	made  atomic.Bool // whether value and err are final; avoids the lock of ready
+	// made is set once the creation of the extension has succeeded or failed. It lets readers use
+	// the result without taking a lock.
+	made  atomic.Bool
 	value any
 	err   error
 }

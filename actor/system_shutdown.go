@@ -109,7 +109,8 @@ func (s *System) newShutdown(order []Phase) *shutdown.Coordinator {
 	return shutdown.New(stoppingSystem{s}, cfg)
 }
 
-// stoppingSystem implements shutdown.System.
+// stoppingSystem gives package shutdown access to the actor system's clock, log and executor, and
+// lets it stop the actors. It implements shutdown.System.
 type stoppingSystem struct{ sys *System }
 
 func (s stoppingSystem) Log() *zerolog.Logger             { return s.sys.Log() }

@@ -141,8 +141,9 @@ func (f *status) setWorking(works bool) {
 // typeNumber returns the number of the actor's type; 0 if it has never started.
 func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working | served | instrumented) }
 
-// countType notes the type of an actor that starts for the first time. inside is the actor without
-// its wrappers.
+// countType counts an actor in the statistics of its Go type, when the actor starts for the first
+// time. For the first actor of a type, it also warns about lifecycle methods that are misspelt or
+// have the wrong signature. inside is the actor without its wrappers.
 func (c *cell) countType(inside any) {
 	if c.status.typeNumber() == 0 {
 		typ := reflect.TypeOf(inside)

@@ -31,7 +31,7 @@ type Kill struct{}
 // watching is a watcher's record of one watch. It is immutable.
 type watching struct {
 	message any  // custom message given to WatchWith; nil to deliver Terminated
-	noted   bool // whether the watched actor's terminatedNote has been queued
+	noted   bool // whether the Terminated for this watch has been put in the mailbox
 }
 
 // plainWatch is the record shared by all watches that have no custom message.

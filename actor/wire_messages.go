@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// registerMessages registers the package's own messages. Messages that stop actors, reach
-// them by pattern, or announce the end of an actor are not accepted from every node; see
-// [codec.Permission].
+// registerMessages registers the package's own message types with reg, so that they can be sent
+// between nodes. Messages that stop actors, address them by a path pattern, or report their
+// termination are accepted only from nodes with the necessary [codec.Permission].
 func registerMessages(reg *codec.Registry) error {
 	return errors.Join(
 		codec.Register[Failure](reg, "troupe.actor.Failure.v1"),

@@ -95,8 +95,9 @@ func (r *routingRef) preferReady(picked actor.PID, routees []actor.PID) actor.PI
 	return picked
 }
 
-// spill tries to divert e to another of routees, after picked has applied backpressure with the
-// latch full. It returns a latch if no routee has accepted e.
+// spill tries to divert e to another of routees, because the chosen routee, picked, has applied
+// backpressure. full is the retry latch that picked returned. If no routee accepts e, spill returns
+// a latch that opens when the sender should try again.
 func (r *routingRef) spill(routees []actor.PID, picked actor.PID, full *actor.Latch, e ref.Envelope, c sendPolicy) (*actor.Latch, error) {
 	choice := ref.Choice{
 		Count: len(routees), First: r.random.IntN(len(routees)),

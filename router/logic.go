@@ -76,8 +76,9 @@ type roundRobin struct {
 
 func (p *roundRobin) Pick(any) int { return int((p.next.Add(1) - 1) % uint64(len(p.routees))) }
 
-// position returns the index at which the rotation continues in the new list routees: that of the
-// first routee that was due next and is still in the list.
+// position returns the index at which the round robin continues after the set of routees has
+// changed. routees is the new list. The rotation continues with the routee that was due next or, if
+// that one was removed, with its nearest remaining successor.
 func (p *roundRobin) position(routees []actor.PID) uint64 {
 	first := int(p.next.Load() % uint64(len(p.routees)))
 	index := make(map[actor.PID]int, len(routees))

@@ -70,8 +70,9 @@ type routingRef struct {
 	drainWaits bool // whether a PoisonPill is waiting for routing to start
 	draining   bool
 
-	// mu guards buffering and buffered. Senders also hold it while they send to the router actor's
-	// mailbox in the closed state, which keeps their messages in order.
+	// mu guards the fields buffering and buffered. While no routing table is published, senders
+	// also hold mu when they send to the router actor's mailbox, which keeps their messages in
+	// order.
 	mu        sync.Mutex
 	buffering bool
 	buffered  *forward.Queue[ref.Envelope]

@@ -21,7 +21,8 @@ type Service[M any] struct {
 	AllZones bool
 }
 
-// Follow publishes the current actors, and again after each change.
+// Follow calls publish with the actors that are registered under the service key, first with the
+// current list and then after each change. It returns a function that cancels the subscription.
 func (s Service[M]) Follow(publish func([]actor.PID)) (func(), error) {
 	if s.System == nil {
 		return nil, errors.New("Service.System is nil: give the system whose receptionist knows the key")

@@ -124,7 +124,9 @@ func (s *session) routeeAnswer(msg any) any {
 	return msg
 }
 
-// ask asks the next routee, or all of them. If one has stopped, the next is asked at once.
+// ask sends the request to the next routee for [TailChopping], or to all routees for
+// [ScatterGather]. If a send fails, for example because the routee has stopped, the next routee is
+// asked at once.
 func (s *session) ask(ctx *actor.Context) {
 	for s.next < len(s.routees) {
 		to := s.routees[s.next]

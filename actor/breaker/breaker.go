@@ -247,7 +247,7 @@ type Breaker struct {
 	cfg       Config
 	configErr error // error from validating the Config; returned by every Call
 
-	mu     sync.Mutex // guards core and random
+	mu     sync.Mutex // guards the breaker's state machine and its random generator
 	core   core
 	random *rand.Rand
 }
@@ -343,7 +343,9 @@ func (b *Breaker) begin() (round uint64, trial bool, err error) {
 	return round, trial, nil
 }
 
-// recordOutcome records the outcome of a call and publishes the events.
+// recordOutcome applies the outcome o of a call to the breaker, which may open or close as a
+// result, and reports the events to Config.OnEvent. round is the breaker's count of state changes
+// when the call began, and elapsed is the duration of the call.
 func (b *Breaker) recordOutcome(round uint64, o outcome, elapsed time.Duration) {
 	now := b.sys.Clock().Now()
 	b.mu.Lock()

@@ -14,7 +14,8 @@ import (
 // translates messages such as [RegisterService] into calls of the directory.
 type receptionist struct{ directory *directory.Directory }
 
-// PreStart connects the actor with the directory.
+// PreStart attaches the receptionist actor to the directory, the system's table of registered
+// services.
 func (r receptionist) PreStart(ctx *actor.Context) error {
 	r.directory.Start(ctx)
 	return nil

@@ -21,7 +21,8 @@ func (t *Ticket) Pass() bool {
 	return t == nil || t.phase.CompareAndSwap(waiting, passed) || t.phase.Load() == passed
 }
 
-// Return undoes Pass for a request that has stayed in the buffer.
+// Return undoes [Ticket.Pass] for a request that has stayed in the buffer after all, so that the
+// asker can withdraw the request again.
 func (t *Ticket) Return() {
 	if t != nil {
 		t.phase.CompareAndSwap(passed, waiting)

@@ -97,8 +97,9 @@ func (r *Runner) serve(calls chan func(), results chan<- result) {
 	}
 }
 
-// retire detaches the idle goroutine that reads calls from r, and reports whether the goroutine may
-// exit. It returns false if a call has arrived in the meantime.
+// retire is called when the Runner's goroutine has reached its idle timeout; the parameter calls is
+// that goroutine's input channel. If a function has arrived on it meanwhile, retire returns false.
+// Otherwise it detaches the channel from r and returns true, and the goroutine must exit.
 func (r *Runner) retire(calls chan func()) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

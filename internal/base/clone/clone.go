@@ -8,7 +8,9 @@ import (
 // Cloner makes deep copies of values, and caches its analysis of their types. The zero Cloner is
 // ready for use, and is safe for concurrent use.
 type Cloner struct {
-	opaque sync.Map // cached results of isOpaque: reflect.Type to bool
+	// opaque caches, for each reflect.Type, a bool that tells whether plain assignment is enough to
+	// copy its values.
+	opaque sync.Map
 	// locking serialises the calls of Clone that lock mutexes inside the values that they copy.
 	// Without it, a call could find a mutex held by another call, conclude that the program is
 	// using the struct, and share the struct instead of copying it.

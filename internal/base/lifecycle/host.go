@@ -53,16 +53,17 @@ type BaseHost[P any] struct{}
 // HostKind returns [TakesUnhandled].
 func (BaseHost[P]) HostKind() HostKind { return TakesUnhandled }
 
-// SheddingGate returns nil.
+// SheddingGate returns nil, so the actor shares its load-shedding state with the other actors of
+// its Go type.
 func (BaseHost[P]) SheddingGate() *loadshed.Gate { return nil }
 
 // Recovered does nothing.
 func (BaseHost[P]) Recovered() {}
 
-// MayFollow returns false.
+// MayFollow returns false, so the actor never stops in order to move to another node.
 func (BaseHost[P]) MayFollow(Hosted[P], Drain, bool) bool { return false }
 
-// Moves returns false.
+// Moves returns false, which means that the actor isn't moving to another node.
 func (BaseHost[P]) Moves() bool { return false }
 
 // TakeUnhandled does nothing, so the unhandled messages become dead letters.

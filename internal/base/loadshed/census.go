@@ -29,7 +29,7 @@ const (
 	// minCensus is the minimum number of asks that the histogram of timeouts collects before its
 	// counts are halved.
 	minCensus = 64
-	minLong   = 16 // shortest queue, in messages, whose growth is meaningful
+	minLong   = 16 // minimum mailbox length for judging whether the queue is growing
 )
 
 func bucketOf(timeout time.Duration) int {

@@ -41,8 +41,9 @@ type class struct {
 	// reducing its backlog.
 	served time.Time
 	passed time.Time // latest start time among the slow asks answered so far
-	// bypass predicts which asks will be quick. It is nil while the class has no standing queue,
-	// and always nil if the requests have a [Declaration].
+	// bypass predicts which asks will be answered quickly, so that load shedding can exempt them.
+	// It is nil while the class has no lasting backlog, and always nil if the requests declare a
+	// class name or are read-only.
 	bypass  *bypass
 	tenants tenants
 	tally   tally
@@ -114,8 +115,9 @@ func (c *class) spares(now time.Time, tenant string) bool {
 	return inClass || inGroup && !c.tenants.sparesAny && c.latency < c.timeout*2/3
 }
 
-// answer records in the current sample that the ask of ticket t has been answered, and frees the
-// ticket. failed indicates that the answer is an error.
+// answer adds an answered ask to the latency statistics of the current measurement interval, and
+// stops tracking the ask. t is the ask's tracking record, and failed indicates that the answer is
+// an error.
 func (c *class) answer(now time.Time, t *ticket, failed bool) {
 	c.markSlow(now)
 	s, latency := &c.sample, now.Sub(t.began)
@@ -223,8 +225,9 @@ func (c *class) forgetSkipped(now time.Time) {
 	}
 }
 
-// advance passes the current sample to the limiter and starts a new one, if the measurement
-// interval has elapsed. An interval with too few answers is extended, up to the class's timeout.
+// advance ends the current measurement interval if it has elapsed, and passes its statistics to the
+// limiter, which may set, adjust or remove the limit on unanswered asks. An interval with too few
+// answers is extended, up to the timeout of the class's asks.
 func (c *class) advance(now time.Time) {
 	c.markSlow(now)
 	s := &c.sample

@@ -24,15 +24,17 @@ type detector struct {
 	// backlog of asks.
 	highest time.Duration
 	recent  [recentSteps]sample
-	// skipped is set if an ask has expired without an answer since the standing queue formed.
+	// skipped is set if an ask has expired without an answer since the current lasting backlog
+	// formed.
 	skipped bool
 	// missing is the number of consecutive samples in which about a sixth or more of the slow asks
 	// missed their deadlines.
 	missing  int
 	majority majority
 
-	// standing counts the arrivals and answers since the standing queue formed, and missed counts
-	// those since asks began to miss their deadlines. Each omits the first sample of its period.
+	// standing counts the slow asks that have arrived and been answered since the current lasting
+	// backlog formed. The field missed holds the same counts since asks began to miss their
+	// deadlines. Each omits the first measurement interval of its period.
 	standing, missed balance
 }
 

@@ -41,8 +41,9 @@ type Gate struct {
 	entities bool // whether the gate's actors are the entities of one type
 	baseTime time.Time
 	inUse    atomic.Bool
-	// next is the earliest arrival time of the next ask to observe, in nanoseconds since the gate
-	// was created. While asks are slow, it is far in the past, so that every ask is observed.
+	// next throttles how often load shedding samples an ask: asks that arrive before this time are
+	// accepted unexamined. It is in nanoseconds since the gate was created. While asks are slow, it
+	// is far in the past, so that every ask is examined.
 	next atomic.Int64
 
 	// crowded is the time until which several of the gate's mailboxes count as overloaded, in

@@ -33,7 +33,9 @@ type group struct {
 	tenants tenants // tenants' fair shares across all classes of the group
 }
 
-// classOf returns the class of an ask, or nil if too many classes are in use.
+// classOf returns the load-shedding state for asks of the same kind as a and with a similar
+// timeout, and creates it if necessary. It returns nil if the group already has too many classes in
+// use.
 func (g *group) classOf(now time.Time, gate *Gate, a *Ask) *class {
 	k := kindOf(a)
 	if c := g.find(k, a.Timeout); c != nil {
@@ -71,8 +73,9 @@ func (g *group) forget(dispensable func(*class) bool) {
 	})
 }
 
-// servesQueue reports whether a class of g other than c has a queue that has recently made
-// progress.
+// servesQueue reports whether any class of asks in the group g, other than c, has a backlog from
+// which asks have recently been answered. The asks of c may then be waiting for the same resource,
+// rather than being stuck.
 func (g *group) servesQueue(now time.Time, c *class) bool {
 	return slices.ContainsFunc(g.classes, func(other *class) bool { return other != c && now.Sub(other.served) < other.timeout })
 }

@@ -43,8 +43,8 @@ type sample struct {
 	// inStore is set if the unanswered asks mostly wait for the journal or for a recovery. Unlike a
 	// handler, a store never delays an answer on purpose.
 	inStore bool
-	// shared is set if another class of the group has a queue that is making progress. This class's
-	// asks may be waiting in that same queue.
+	// shared is set if a related class of asks (one with the same declared name) has a backlog that
+	// is making progress. The measured asks may be waiting for the same resource.
 	shared bool
 }
 
@@ -81,8 +81,9 @@ type limiter struct {
 	latency time.Duration // mean latency measured at the last adjustment of the limit
 	rate    float64       // recent throughput of the bottleneck, in answers per second
 	round   sample
-	// outvoted counts the consecutive adjustment rounds in which, without the limit, most answered
-	// asks would not have waited in the queue.
+	// outvoted counts the consecutive adjustment periods in which most asks, including an estimate
+	// of the refused ones, didn't need the overloaded resource. When it reaches maxOutvoted, the
+	// limit on unanswered asks is removed.
 	outvoted int
 
 	// bound is when the limit last refused an ask, answered is when a slow ask was last answered,

@@ -44,11 +44,13 @@ type Shedder struct {
 	tenants tenants
 
 	cohort cohort
-	// longest is the longest waiting time measured at the end of a [cohort] since the waiting times
-	// last fell significantly.
+	// longest is the longest sampled time that an ask has waited in the mailbox, since waiting
+	// times last fell significantly. One sample is taken for each group of asks that arrived at
+	// about the same time.
 	longest time.Duration
-	// strikes counts the recent cohorts of asks that waited longer than earlier ones, or contained
-	// expired asks. It decreases when the waiting times fall.
+	// strikes counts recent signs of overload: groups of asks, formed by arrival time, that waited
+	// longer in the mailbox than earlier groups or contained expired asks. It decreases when the
+	// waiting times fall.
 	strikes int
 
 	expiries expiries
@@ -61,8 +63,8 @@ type Shedder struct {
 	began   time.Time     // when the latest overload began
 	refused time.Time     // when an ask was last refused because of an overload
 	timeout time.Duration // shortest timeout among the asks that revealed the overload
-	// declared is the declaration of the ask with the shortest timeout among those that revealed
-	// the overload.
+	// declared holds the class name and read-only flag of one ask: the one with the shortest
+	// timeout among those that revealed the overload.
 	declared Declaration
 }
 

@@ -72,8 +72,9 @@ func (s *Slot) with(f func(*ticket)) {
 	}
 }
 
-// Move changes the place in which the ask is recorded as waiting to the place to. It does nothing
-// unless the current place is from.
+// Move records for load shedding that the ask has moved from one waiting place to another, for
+// example from its handler to the journal. It does nothing unless the ask's recorded place equals
+// the first argument.
 func (s *Slot) Move(from, to Place) {
 	s.with(func(t *ticket) {
 		if t.place == from {

@@ -158,7 +158,8 @@ func (l *Log) IsCurrent(a *ActorLog) bool { return a != nil && a.of == opaque.Lo
 // ForActor returns a logger for the actor at path, based on the current levels.
 func (l *Log) ForActor(path string) *ActorLog { return l.logOf(opaque.Load(&l.now), path) }
 
-// Logger returns the actor's logger, which adds a trace to each line unless the trace is empty.
+// Logger returns the actor's logger. Unless trace is empty, the logger adds it to each line as the
+// field "trace".
 func (a *ActorLog) Logger(trace string) *zerolog.Logger {
 	if trace == "" {
 		return &a.log

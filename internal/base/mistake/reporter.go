@@ -26,7 +26,7 @@ type Reporter struct {
 	// Warn writes a report to the system's log.
 	Warn func(kind Kind, typ reflect.Type, text string)
 
-	seen opaque.Map // set of the kinds and types already seen, as values of type key
+	seen opaque.Map // set of the (kind of mistake, Go type) pairs already checked or reported
 }
 
 type key struct {

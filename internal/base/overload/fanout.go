@@ -31,9 +31,10 @@ type fanout struct {
 	// total, although several queues share that payload.
 	payer *Queue
 
-	// first holds the postponed discounts of the first two additional queues that receive the
-	// payload. A forwarded message also appears in a few queues, but leaves all except the last. So
-	// these discounts are applied only when yet another queue confirms the fan-out.
+	// first holds two postponed deductions from the total of queued bytes, for the second and third
+	// queue that received the same payload. They are applied only when a fourth queue confirms a
+	// broadcast, because a forwarded message also passes through a few queues without being shared
+	// by them.
 	first   [2]discount
 	sharers int
 }

@@ -28,9 +28,11 @@ const (
 // exact measure of memory use: it includes actors' states and everything that messages refer to,
 // and counts shared data once. The zero value has no limit. A Heap is safe for concurrent use.
 type Heap struct {
-	limit   int64 // memory limit in bytes; 0 if there is none
-	memory  Memory
-	process ProcessMemory // the Memory as a ProcessMemory; nil if it doesn't implement that
+	limit  int64 // memory limit in bytes; 0 if there is none
+	memory Memory
+	// process gives further access to the garbage collector of a real process. It is nil if the
+	// configured [Memory] doesn't implement [ProcessMemory].
+	process ProcessMemory
 	now     func() time.Time
 
 	exhausted atomic.Bool // whether the live heap has kept growing beyond 90 % of the limit
@@ -44,8 +46,9 @@ type Heap struct {
 	shortAt atomic.Int64
 	_       [64]byte // keeps the frequently written fields below on another cache line
 
-	// low is the minimum of the counted bytes since the heap was last measured. The heap is
-	// measured again when the count exceeds low by more than step.
+	// low is the smallest estimated size of all queued messages and started entities since the heap
+	// was last measured, in bytes. step is how far that estimate may rise above low before the heap
+	// is measured again.
 	low, step atomic.Int64
 	// starts estimates the memory allocated by all entity starts so far, at startBytes per start.
 	// Its growth triggers heap measurements.

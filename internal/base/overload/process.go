@@ -30,8 +30,8 @@ type trend struct {
 	// noteCollection accesses it.
 	calm int
 
-	// messages counts the messages since the memory in use was last polled. A sender polls again
-	// when the count reaches every.
+	// messages counts the messages queued since the process's memory use was last checked. The
+	// field every is the number of messages between two checks.
 	messages, every atomic.Int64
 	inUse           int64 // bytes in use at the last poll; guarded by Heap.mu
 }

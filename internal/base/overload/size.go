@@ -15,8 +15,10 @@ import (
 // and follows no pointer fields. If the message is itself a pointer, only the lengths in its target
 // are read, which is safe even during a concurrent write.
 type Sizes struct {
-	recent [256]opaque.Pointer[plan] // fast cache of plans, indexed by a hash of the type's address
-	plans  opaque.Map                // analysis of every type seen so far: reflect.Type to *plan
+	// recent caches the analyses of recently seen message types, indexed by a hash of the type
+	// descriptor's address.
+	recent [256]opaque.Pointer[plan]
+	plans  opaque.Map // analysis of every type seen so far: reflect.Type to *plan
 	shared sharedValues
 }
 

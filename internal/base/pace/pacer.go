@@ -94,12 +94,12 @@ type Pacer struct {
 
 	mu     sync.Mutex
 	jobs   []*queuedJob // jobs with units left to start, sorted by due time
-	active bool         // whether a step is running or scheduled
+	active bool         // whether a batch of work units is running or scheduled
 	sizer  sizer
 
 	latest Step
-	// open holds the steps whose finished units are still being counted: the latest step, and
-	// earlier steps that timed out.
+	// open holds the steps (batches of work units) whose completion the pacer is still tracking:
+	// the latest step, and earlier steps that timed out.
 	open map[Step]*progress
 	// stragglers holds the number of unfinished units of each step that the pacer gave up waiting
 	// for because only very slow units remained.

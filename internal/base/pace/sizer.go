@@ -61,8 +61,9 @@ type sizer struct {
 	straggles bool
 }
 
-// next returns the size of the next step, given the units that remain and the time that is left for
-// them.
+// next returns how many work units to start in the next batch. units is the number still to be
+// started, and left is the time until they are due. acknowledged is true if the units finish
+// asynchronously, in which case the durations of earlier batches limit the size.
 func (s *sizer) next(units int, left time.Duration, acknowledged bool) int {
 	limit, cycle := maxStep, max(s.cycle, pauseMin)
 	if acknowledged {

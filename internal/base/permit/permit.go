@@ -71,10 +71,11 @@ func (p *Permit) BeginWork() (held bool) {
 }
 
 // EndWork records that the ask's handler, or a task registered with [Permit.BeginWork], has
-// finished.
+// finished. It releases the permit if no other task is running and the asker has stopped waiting.
 func (p *Permit) EndWork() { p.change(func() { p.working-- }) }
 
-// EndWait records that the asker expects no answer from this node any more.
+// EndWait records that the asker expects no answer from this node any more. The permit is released
+// as soon as no work is running for the ask.
 func (p *Permit) EndWait() { p.change(func() { p.awaited = false }) }
 
 // Answer releases the permit because the ask has been answered, even if work for the ask is still

@@ -63,7 +63,9 @@ func (r *Registry[K]) Silence(peer K, now time.Time) time.Duration {
 // Monitoring reports whether peer has had a heartbeat since it was last removed.
 func (r *Registry[K]) Monitoring(peer K) bool { return r.detectors[peer] != nil }
 
-// Late reports whether interval deserves a warning; see [Detector.Late].
+// Late reports whether interval, the time between two heartbeats, is at least two thirds of
+// [Settings.AcceptablePause], and so deserves a warning. It returns false if no pause is
+// acceptable.
 func (r *Registry[K]) Late(interval time.Duration) bool {
 	d := Detector{settings: r.settings}
 	return d.Late(interval)

@@ -114,8 +114,9 @@ type Streak struct {
 	askPanics int
 }
 
-// Add counts a failure. It returns the backoff that applies, and the number of the attempt, counted
-// from 0.
+// Add records an actor's failure p, and returns the inputs for computing its restart delay: the
+// backoff that applies, and the number of the attempt, counted from 0. A failure for which
+// [Policy.Counts] is false leaves the streak unchanged, and has the shortest delay.
 func (s *Streak) Add(p Panic, policy Policy) (b Backoff, attempt int) {
 	if !policy.Counts(p) {
 		if policy.IsDefault {

@@ -37,7 +37,8 @@ const (
 	StoresReserve = time.Second
 )
 
-// Coordinator runs the phases of one system. It is safe for concurrent use.
+// Coordinator runs the shutdown phases of one actor system in order, and then stops its actors. It
+// is safe for concurrent use.
 type Coordinator struct {
 	sys      System
 	cfg      Config
@@ -54,7 +55,8 @@ type Coordinator struct {
 	holds   []hold
 }
 
-// New returns the coordinator of a running system.
+// New returns a shutdown coordinator for sys. The shutdown doesn't start until [Coordinator.Begin]
+// or [Coordinator.BeginAt] is called.
 func New(sys System, cfg Config) *Coordinator {
 	return &Coordinator{
 		sys: sys, cfg: cfg, budget: &budget.Budget{}, held: sys.NewLatch(), finished: sys.NewLatch(),
