@@ -148,7 +148,9 @@ type Cluster struct {
 	exiting         actor.Latch // opens when this node is Exiting or its membership has ended
 	silent          actor.Latch // opens when the heartbeat actor has stopped
 	stopped         actor.Latch // opens when the cluster daemon has stopped
-	spawned         actor.Latch // opens when the daemon field has been set and may be read
+	// spawned opens once the attempt to start the actor that runs the membership protocol has
+	// finished, so that Cluster.daemon may be read.
+	spawned actor.Latch
 
 	eventsMu    sync.Mutex
 	eventQueues []*eventQueue

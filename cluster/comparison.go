@@ -43,8 +43,10 @@ type comparison struct {
 	// open holds the configuration differences between nodes that the last call of evaluate found.
 	open []difference
 	// dirty is set if the view or any declaration has changed since the last comparison.
-	dirty  bool
-	cursor int // index of the last member chosen round-robin for comparison
+	dirty bool
+	// cursor is the index, in the view's members, of the member that was last chosen round-robin to
+	// compare its settings with this node's.
+	cursor int
 }
 
 // comparedPeer is a node that has sent its declarations.
@@ -70,10 +72,12 @@ type difference struct {
 	// absent is true if a component doesn't run where it should. The doctor reports this problem,
 	// but the node stays ready.
 	absent bool
-	// after is how long the difference must persist before it is logged.
+	// after is how long this configuration difference between nodes must persist before it is
+	// logged.
 	after time.Duration
 	since time.Time
-	// told is true if the difference has been logged with its current text.
+	// told is true if this configuration difference between nodes has been logged with its current
+	// description.
 	told bool
 }
 
@@ -198,7 +202,8 @@ func (a *comparison) evaluate(now time.Time) (differs, agrees []difference) {
 	return differs, agrees
 }
 
-// faults returns the descriptions of the reported differences that make this node unready.
+// faults describes the settings that differ from those on other nodes and make this node unready.
+// It only includes differences that have lasted long enough to be logged.
 func (a *comparison) faults() (texts []string) {
 	for _, d := range a.open {
 		if d.told && d.wrong {

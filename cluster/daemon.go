@@ -43,7 +43,7 @@ type daemon struct {
 	zones             *membership.ZoneTable
 	others            []membership.Zone // the other zones, as last reported by the zone table
 	cutOff            []membership.Node // members of other zones that this node can't reach
-	joinDeferLoggedAt time.Time         // when mayReplace last logged that it deferred a join
+	joinDeferLoggedAt time.Time         // when this node last logged that it deferred a node's join
 	// changedAt is the time of the oldest membership change that hasn't converged yet, or zero if
 	// there is none.
 	changedAt time.Time
@@ -54,7 +54,8 @@ type daemon struct {
 type (
 	// tick is the daemon's timer message. It arrives when one of the protocol cores has work due.
 	tick struct{}
-	// compareDue is the timer message that triggers a comparison of declarations with other nodes.
+	// compareDue is the timer message that makes this node compare its components' settings with
+	// those on other nodes; see [Cluster.Declare].
 	compareDue struct{}
 	// heartbeatStopped notifies the daemon that the heartbeat actor has terminated.
 	heartbeatStopped struct{}
@@ -218,7 +219,8 @@ func (d *daemon) received(ctx *actor.Context, m membership.Message) {
 }
 
 // decided passes a join request to the membership core: as a normal request if it has passed the
-// admission check, and otherwise as [membership.Deferred].
+// admission check, and otherwise as [membership.Deferred]. It drops the request if the joining node
+// may not yet replace the member that has the same address.
 func (d *daemon) decided(ctx *actor.Context, e admission.Decision) {
 	switch {
 	case !d.mayReplace(ctx, e.Join):
@@ -229,7 +231,9 @@ func (d *daemon) decided(ctx *actor.Context, e admission.Decision) {
 	}
 }
 
-// receiveEvidence handles a message about whether a member is still running.
+// receiveEvidence handles a message about whether a member is still running. It passes the message
+// to the component that collects proof of death, or to the one that delays the removal of downed
+// members, and then makes any downing decision that is due.
 func (d *daemon) receiveEvidence(ctx *actor.Context) {
 	if d.over {
 		return
@@ -304,7 +308,8 @@ func (d *daemon) mayReplace(ctx *actor.Context, m membership.Join) bool {
 	return false
 }
 
-// step passes one input to the core, and the resulting view to the downing resolver.
+// step passes one input to the membership core, and carries out the resulting effects. It then
+// makes any downing decision that is due, and resets the daemon's timer.
 func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 	effects := d.core.Step(ctx.Now(), in)
 	if pending := d.core.JoinPending(); pending != d.pending {
@@ -387,7 +392,9 @@ func (d *daemon) carryOut(ctx *actor.Context, e membership.Effect) {
 	}
 }
 
-// changed tells all subscribers and the heartbeat actor about a new view.
+// changed tells all subscribers and the heartbeat actor about a new view, and acts on it. It has
+// removed members quarantined, signals when this node is Up, and begins to stop the actor system
+// when this node is leaving.
 func (d *daemon) changed(ctx *actor.Context, e membership.Changed) {
 	if d.changedAt.IsZero() {
 		d.changedAt = ctx.Now()
@@ -473,7 +480,8 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	d.c.sys.BeginStop(event.String())
 }
 
-// execute carries out a command and answers its sender.
+// execute carries out an administrative command, such as downing a member. If the command has a
+// sender, it replies with Accepted, or with a failure if the command is invalid.
 func (d *daemon) execute(ctx *actor.Context, o Command) {
 	var answer any = Accepted{}
 	if err := o.check(d.withZones(d.core.View())); err != nil {
@@ -503,7 +511,9 @@ func (d *daemon) withZones(v membership.View) membership.View {
 	return v.WithZones(d.cfg.Zone, d.others)
 }
 
-// stepZones carries out the effects that the zone table has returned.
+// stepZones carries out the effects returned by the [membership.ZoneTable], which tracks the
+// members of other zones. It sends the table's messages, publishes changes to subscribers, and
+// schedules the quarantine of nodes that are gone.
 func (d *daemon) stepZones(ctx *actor.Context, effects []membership.Effect) {
 	if d.over {
 		return

@@ -133,7 +133,8 @@ func (h *heartbeatActor) beat(to []membership.Node) {
 	}
 }
 
-// checkLinks sends heartbeats to other zones if they are due, and reports broken links.
+// checkLinks sends heartbeats to members of other zones, if a round is due. It notifies the cluster
+// daemon when the set of those members that this node can't reach has changed.
 func (h *heartbeatActor) checkLinks(now time.Time) {
 	zones := h.c.State().Zones()
 	if zones == nil || now.Before(h.linksAt) {

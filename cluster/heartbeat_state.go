@@ -94,7 +94,8 @@ func (p *heartbeatState) accused(n membership.Node) bool {
 	return p.view.Reachability().Status(p.self, n) != membership.Reachable
 }
 
-// beat returns the nodes to send a heartbeat to now.
+// beat returns the nodes to send a heartbeat to now. It also makes the failure detector start to
+// measure the silence of nodes that have missed the deadline for their first answer.
 func (p *heartbeatState) beat(now time.Time) []membership.Node {
 	active := p.active()
 	for _, n := range active {

@@ -42,8 +42,8 @@ type presence struct {
 	// rival is the readiness error while another cluster of this name may be running, and nil
 	// otherwise.
 	rival atomic.Pointer[error]
-	// ended is set when this node, as the cluster's last member, clears the presence record. It
-	// prevents further renewals.
+	// ended is set when this node, as the last member to leave, clears the lease store's record
+	// that this cluster is running. It prevents further renewals of the record.
 	ended atomic.Bool
 
 	// busy is set while a request to the lease store is in progress. This field and those below it
@@ -179,5 +179,6 @@ func (p *presence) remove(ctx context.Context) error {
 	return nil
 }
 
-// ownerOf returns the owner string that identifies the cluster of v in the presence record.
+// ownerOf returns the string that identifies the cluster of v in the lease store's record of which
+// cluster is running. It is derived from the cluster's creation time.
 func ownerOf(v membership.View) string { return "cluster " + strconv.FormatInt(v.Created, 10) }

@@ -54,7 +54,9 @@ func (p *prover) setView(ctx *actor.Context, v membership.View) {
 	p.apply(ctx, proof.ViewChanged{View: v})
 }
 
-// apply passes an input to the tally, and carries out the effects.
+// apply passes an input to the [proof.Tally], which decides whether a member's process has exited.
+// It sends the resulting notices to other members, and records any proof of death. It does nothing
+// without Config.ProofOfDeath.
 func (p *prover) apply(ctx *actor.Context, in proof.Input) {
 	if p.tally == nil {
 		return

@@ -36,7 +36,9 @@ func newRemover(c *Cluster, step func(*actor.Context, membership.Input)) remover
 	return r
 }
 
-// apply passes an input to the guard, and carries out the effects.
+// apply passes an input to the [removal.Guard], sends the resulting messages, and tells the
+// membership core which downed members must not be removed yet. It does nothing if automatic
+// downing is off.
 func (r remover) apply(ctx *actor.Context, in removal.Input) {
 	if r.guard == nil {
 		return
@@ -62,8 +64,9 @@ func (r remover) next() time.Time {
 	return r.guard.Next()
 }
 
-// announceStop tells the members that this node monitors that it has been downed and is stopping.
-// The returned latch opens when the reachable ones among them have read this node's last messages.
+// announceStop announces that this node has been downed and is stopping. The recipients are the
+// members monitored by this node. The returned latch opens when the reachable ones among them have
+// read this node's last messages.
 func (r remover) announceStop(v membership.View) *actor.Latch {
 	var reachable []string
 	for _, n := range membership.HeartbeatTargets(v, r.c.cfg.Heartbeat.MonitoredBy) {

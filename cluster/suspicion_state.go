@@ -52,8 +52,9 @@ type suspicionPeer struct {
 	dead        bool      // the peer is downed or removed, so its answers are ignored
 	removedAt   time.Time // when the peer was removed, or zero while it is a member
 	askedAt     time.Time // send time of the oldest unanswered heartbeat, or zero
-	// needs is the lowest heartbeat number whose answer clears the suspicion. It is set when a
-	// connection breaks, so that answers to earlier heartbeats are ignored, and is 0 otherwise.
+	// needs is the lowest sequence number of a heartbeat that the peer must answer in order to stop
+	// being suspected. It is set when a connection breaks, so that answers to earlier heartbeats
+	// are ignored, and is 0 otherwise.
 	needs uint64
 	// rechecked is set when a heartbeat from the suspected peer has triggered an extra heartbeat to
 	// it. This happens at most once per round.

@@ -46,7 +46,8 @@ func (z *zoneLinks) heard(n membership.Node) bool {
 	return watched
 }
 
-// failed notes that a connection to a member of another zone has failed.
+// failed records that an attempt to connect to the member of another zone at addr has failed, so
+// that the next round of heartbeats includes that member.
 func (z *zoneLinks) failed(addr string) {
 	if z.unconnected == nil {
 		z.unconnected = map[string]bool{}

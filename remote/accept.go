@@ -268,7 +268,8 @@ func (a *acceptor) classesOf(conns []uint64) (classes []Class) {
 	return classes
 }
 
-// hasInbound reports whether an incarnation has a connection to this node.
+// hasInbound reports whether the incarnation uid at addr has an open connection to this node that
+// it has dialed itself. Lifelines don't count.
 func (a *acceptor) hasInbound(addr string, uid uint64) bool {
 	return slices.ContainsFunc(a.sortedConns(), func(i *inbound) bool {
 		return i.isLane() && !i.dead.Load() && i.who.Addr == addr && i.who.UID == uid

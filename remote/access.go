@@ -134,7 +134,8 @@ func (a Access) classOf(certificate *x509.Certificate, proved bool, bySecret Cla
 	return class
 }
 
-// denied returns the permissions that a class lacks. The decoder checks them.
+// denied returns the permissions that peers of the given class lack. The decoder refuses their
+// messages if the message type requires one of these permissions.
 func (a Access) denied(class Class) codec.Permission {
 	var d codec.Permission
 	if class != Member {

@@ -71,7 +71,8 @@ func (a *announcer) lost(lane proto.LaneID, err error) {
 	a.queues.node.log().WithLevel(level).Str("peer", a.queues.addr).Stringer("lane", lane).Err(err).Msg("connection lost; messages on their way may be lost")
 }
 
-// notConnected reports a failed attempt to connect to the address.
+// notConnected publishes [NotConnected] for a failed attempt to connect to the peer, and stores the
+// failure as the peer's current connection error.
 func (a *announcer) notConnected(uid uint64, cause Cause, text string) {
 	err := &NotConnectedError{Addr: a.queues.addr, Cause: cause, Text: text}
 	a.lastFailure = err

@@ -223,7 +223,9 @@ const flushTimeoutDefault = time.Second
 // v is negative, and otherwise v.
 func orOff[T int | time.Duration](v, standard T) T { return max(cmp.Or(v, standard), 0) }
 
-const largeShare = 4 // number of maximum-size messages that may arrive concurrently
+// largeShare is the memory budget for all incoming large messages together, as a multiple of
+// Config.LargeMax.
+const largeShare = 4
 
 // largeCapacity returns how many bytes all incoming large messages together may occupy.
 func (c Config) largeCapacity() int { return largeShare * c.LargeMax }

@@ -44,13 +44,15 @@ type delivery struct {
 	port      actor.Port // this connection's handle for batched delivery to local actors
 	key       []byte     // reusable buffer for building cache keys
 	ask       receiver   // reusable receiver value for messages addressed to asks
-	// links holds the unused objects behind the reply refs of future incoming asks. They are
-	// allocated in batches.
+	// links holds preallocated link values, which are allocated in batches to save time. Each
+	// incoming ask uses one of them for the ref through which its reply is sent.
 	links []link
 
 	delivered uint64 // delivered messages not yet added to the peer's statistics
 	sampling  sampling
-	exit      *decoderExit // set while a decoder's or tracer's runtime.Goexit unwinds
+	// exit is non-nil after a user's decoder or tracer has called runtime.Goexit on the goroutine
+	// that reads the connection. It lets deferred code process the remaining input.
+	exit *decoderExit
 }
 
 // decoderExit records that a decoder or a tracer has called runtime.Goexit, and that the message in

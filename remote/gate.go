@@ -23,7 +23,8 @@ func newGate(rate int) *gate {
 	return &gate{rate: float64(rate), hosts: hosts}
 }
 
-// take reports whether to accept a connection from a host.
+// take reports whether the rate limits allow a new connection from host, and counts the connection
+// against those limits.
 func (g *gate) take(now time.Time, host string) bool {
 	if g.rate <= 0 {
 		return true

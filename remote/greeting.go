@@ -17,7 +17,9 @@ type greeting struct {
 	node *node
 	conn transport.Conn
 
-	asked   *unproved                     // handshake state while the dialer's proof is awaited, or nil
+	// asked holds the state of the handshake while this node waits for the dialer to prove that it
+	// knows a shared secret. Otherwise it is nil.
+	asked   *unproved
 	session atomic.Pointer[proto.Session] // set once the dialer has proved that it knows a secret
 	class   Class                         // access class of the secret that the dialer has used
 }
@@ -79,7 +81,8 @@ func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, chall
 	return nil, c, nil
 }
 
-// otherVersion refuses a dialer that has no version of the protocol in common with this node.
+// otherVersion returns the refusal for a dialer at addr whose protocol versions, theirs, don't
+// include any that this node supports.
 func (g *greeting) otherVersion(addr string, theirs release.Protocol) *dialerRefusal {
 	self := g.node.self
 	return &dialerRefusal{who: proto.Identity{Addr: addr}, why: proto.RefuseVersion(self, theirs), note: "that node " + proto.Mismatch(self, theirs)}

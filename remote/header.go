@@ -53,8 +53,8 @@ func (d *draft) nameSender(from actor.PID) {
 // recent messages.
 type destination struct {
 	to actor.Location
-	// ask is set if the destination is an ask and there is only one ordinary lane. All answers to
-	// the peer can then share one header cache.
+	// ask is set if the destination is the reply ref of a remote ask, and only one connection
+	// carries ordinary messages. All answers to the peer can then share one cached frame header.
 	ask bool
 
 	headers    queue.HeaderCache

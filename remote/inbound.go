@@ -47,10 +47,13 @@ type inbound struct {
 	// handled.
 	frames proto.Splitter
 	// unlimited is set once the handshake's small frame limit has been raised to Config.FrameMax.
-	unlimited        bool
-	said             uint64    // message count that was last confirmed to the dialer
-	unconfirmedBytes int       // bytes read since the last call of confirmProgress
-	confirmedAt      time.Time // when confirmProgress last sent a confirmation
+	unlimited bool
+	// said is the number of messages read, as this node last acknowledged it to the sending node.
+	said uint64
+	// unconfirmedBytes counts the bytes read since this node last checked whether to send a
+	// progress acknowledgement to the sending node.
+	unconfirmedBytes int
+	confirmedAt      time.Time // when the last progress acknowledgement was sent to the peer
 	delivery
 	parts    parts
 	pacer    queue.ReadPacer // decides when the reader of ordinary messages pauses
@@ -363,7 +366,9 @@ func (i *inbound) skip(kind proto.Kind) error {
 	return nil
 }
 
-// number handles a frame whose only field is a number.
+// number handles the three kinds of frame whose only field is a number, n. A position frame sets
+// the count of the lane's messages to n. A table confirmation activates version n of the name
+// table. A ping is answered if n is this node's uid.
 func (i *inbound) number(kind proto.Kind, n uint64) error {
 	switch {
 	case kind == proto.KindPosition:

@@ -15,7 +15,9 @@ import (
 type indexes struct {
 	tally *proto.Tally
 	table *indexTable
-	next  *indexTable // table offered to the peer but not yet confirmed, or nil
+	// next is a new table of short indexes for names, which this node has offered and the peer has
+	// yet to confirm. It is nil if no offer is pending.
+	next *indexTable
 }
 
 // indexTable is a name table together with the resolved receiver, sender or message type for each
@@ -73,7 +75,8 @@ func (x *indexes) typeOf(at uint64) (*codec.Decoding, error) {
 	return x.table.types[at], nil
 }
 
-// expand replaces the indexes in a message by names.
+// expand replaces the name-table indexes in m with the full names of the receiver, the sender and
+// the message type.
 func (x *indexes) expand(m *proto.Message) error {
 	if x.table == nil {
 		return (*proto.NameTable)(nil).Expand(m)

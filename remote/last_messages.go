@@ -12,13 +12,14 @@ import (
 // distinguish them from IDs that the application chooses.
 const probeIDBase = 0xf3a9_6c1d << 32
 
-// lastMessages tells a stopping node whether its spawned actors have received everything that the
-// nodes of their owners have sent to them. It is safe for concurrent use.
+// lastMessages lets a stopping node check that the actors which other nodes have spawned on it have
+// received all messages from those nodes. It is safe for concurrent use.
 //
-// A probe is an actor.Identify that is sent to the owner, with the spawned actor as its sender.
-// The answer is therefore addressed to the spawned actor, and can't overtake earlier messages for
-// that actor, whichever connections they use. The answer to an ordinary ask could overtake them.
-// Every release answers an Identify, so the owner's node needs no knowledge of probes.
+// The check uses a probe: an actor.Identify that is sent to the spawned actor's owner on the other
+// node, with the spawned actor as its sender. The answer is therefore addressed to the spawned
+// actor, and can't overtake earlier messages for that actor, whichever connections they use. The
+// answer to an ordinary ask could overtake them. Every release answers an Identify, so the owner's
+// node needs no knowledge of probes.
 type lastMessages struct {
 	// active is set once this stopping node waits for messages in transit to the actors that other
 	// nodes have spawned on it. Until then, deliveries aren't recorded, and take no lock.
@@ -37,8 +38,9 @@ type ownerTraffic struct {
 	// received counts the messages that a remotely spawned actor has received from the node that
 	// spawned it, since the shutdown began to wait for messages in transit.
 	received uint64
-	// acknowledged is set if the owner has answered a probe (an actor.Identify), and no other
-	// message from its node has arrived since the probe was created.
+	// acknowledged is set while a remotely spawned actor is known to have received all messages
+	// from the node that spawned it: that node has answered an actor.Identify, and no other message
+	// from it has arrived since the Identify was created.
 	acknowledged bool
 }
 

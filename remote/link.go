@@ -148,7 +148,7 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 	return nil
 }
 
-// encode encodes the frame into the scratch buffer.
+// encode encodes msg as a complete frame in s.buf, using the header and compression options in d.
 func (l *link) encode(s *scratchBuffer, d *draft, msg any) error {
 	b := l.appendHeader(s.buf[:0], &l.peer.node.self, d)
 	switch trace := actor.Trace(d.carried.Trace); {

@@ -51,8 +51,9 @@ func (n *node) watchMemory() {
 	n.checkMemory(&memoryGate{max: limit}, n.clock.Now())
 }
 
-// checkMemory checks the memory now, and schedules the next check. collected is when a
-// garbage collection was last started.
+// checkMemory measures the live memory, starts or stops refusing work from other nodes accordingly,
+// and schedules the next check. While work is refused, it also forces periodic garbage collections;
+// collected is the time from which the interval until the next one is measured.
 func (n *node) checkMemory(a *memoryGate, collected time.Time) {
 	now, memory := n.clock.Now(), n.sys.Memory()
 	needed := memory.Live()

@@ -60,7 +60,8 @@ type outbound struct {
 	rest   unwritten
 	over   actor.Latch // opens when the connection has closed or the dial has failed
 
-	// to and the fields below it are only used within peer.run, and need no lock.
+	// to is the uid of the peer's incarnation at the other end of the connection. This field and
+	// those below it are only used within peer.run, and need no lock.
 	to      uint64 // peer's incarnation, set when the lane opens
 	broken  bool   // set if the connection failed after it had opened
 	settled bool   // set once the connection's lost messages have been reported

@@ -25,7 +25,7 @@ type parts struct {
 
 	mu       sync.Mutex
 	assembly *proto.Assembly
-	message  uint64 // number of the message that is arriving
+	message  uint64 // ordinal of the large message that is being received
 	held     int    // bytes of memory reserved for the large message that is arriving
 	waits    bool   // set while the current message waits for memory
 	over     bool
@@ -101,7 +101,8 @@ func (p *parts) reserved(message uint64, total int) {
 	p.grant()
 }
 
-// grant tells the sender how much more it may send.
+// grant sends a flow-control frame that allows the peer to send more bytes of large messages, if
+// such a frame is due.
 func (p *parts) grant() {
 	p.mu.Lock()
 	n, due := p.assembly.Grant()

@@ -14,8 +14,9 @@ type peerClass struct {
 	// the secret without leading and trailing white space.
 	trimSecret atomic.Bool
 
-	// probes and answered are only used within peer.run, and need no lock.
-	probes   int    // number of probe connections dialed to the address
+	// probes counts the connections that were dialed only to find out which incarnation is at the
+	// address. This field and the next are only used within peer.run, and need no lock.
+	probes   int
 	answered uint64 // the incarnation that last answered when this node dialed
 }
 

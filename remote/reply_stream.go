@@ -15,11 +15,13 @@ type replyStream struct {
 	conn transport.Conn
 
 	replyMu sync.Mutex
-	back    []byte    // reply bytes not yet passed to the transport
-	flight  []byte    // bytes of the write in progress
-	pieces  [1][]byte // backing array for the result of Outgoing
-	greeted bool      // set once the proto.Magic prefix has been queued
-	closing bool      // set if the connection is to close after the last write
+	back    []byte // reply bytes not yet passed to the transport
+	flight  []byte // bytes of the write in progress
+	// pieces is a reusable one-element list in which the Outgoing method returns its buffer without
+	// allocating.
+	pieces  [1][]byte
+	greeted bool // set once the proto.Magic prefix has been queued
+	closing bool // set if the connection is to close after the last write
 }
 
 // reply queues frames for the dialer, and reports whether they fitted into the buffer. If not, they
@@ -47,7 +49,8 @@ func (w *replyStream) closeWritten() {
 	w.conn.Flush()
 }
 
-// Outgoing hands the waiting bytes to the transport.
+// Outgoing removes and returns the queued reply bytes for the transport to write, or nil if there
+// are none. If none are left and closeWritten has been called, it closes the connection.
 func (w *replyStream) Outgoing() [][]byte {
 	w.replyMu.Lock()
 	w.flight, w.back = w.back, w.flight[:0]

@@ -38,8 +38,8 @@ func (r *endpoint) RevalidateCertificates() int {
 // revalidate checks the peer's certificate on the connection o again. If the certificate is no
 // longer valid, it closes o at once and returns true.
 //
-// There is one exception: if o carries user messages and the certificate hasn't been revoked (it
-// may have expired, for example), o is drained and then replaced by a new connection. The result is
+// There is one exception: if o has a send queue and the certificate hasn't been revoked (it may
+// have expired, for example), o is drained and then replaced by a new connection. The result is
 // false in that case.
 func (p *peer) revalidate(o *outbound) bool {
 	err := revalidate(o.conn)

@@ -175,7 +175,7 @@ func (b *sendQueues) takeTraffic() Traffic {
 	return t
 }
 
-// put returns how many messages were ever put into a queue.
+// put returns the total number of messages ever added to the peer's send queues.
 func (b *sendQueues) put() (n uint64) {
 	for _, l := range b.lanes {
 		if l != nil {

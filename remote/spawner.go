@@ -77,8 +77,12 @@ type offer struct {
 // spawner is the parent of the actors that other nodes have started.
 type spawner struct {
 	offers *offers
-	alive  map[actor.PID]actor.PID   // owner of each running child; zero if it has no owner
-	owned  map[actor.PID][]actor.PID // running children of each owner
+	// alive maps each running actor that another node has spawned here to its SpawnRequest.Owner,
+	// which may be zero.
+	alive map[actor.PID]actor.PID
+	// owned maps each SpawnRequest.Owner to the running actors that were spawned here on its
+	// behalf.
+	owned map[actor.PID][]actor.PID
 }
 
 func (s *spawner) Receive(ctx *actor.Context) {
@@ -178,7 +182,8 @@ const (
 	// has handled its mailbox. It can use that time for its stash and for work started with
 	// actor.Go.
 	maxWorkWait = 30 * time.Second
-	// lastMessagesWait is how long a stopping node waits before it probes an owner. An owner that
+	// lastMessagesWait is how long a stopping node pauses before it checks that the actors which
+	// other nodes have spawned on it have received all messages from their owners. An owner that
 	// doesn't know of the stop, or has only just learned of it, may still send during that time.
 	lastMessagesWait = 200 * time.Millisecond
 )

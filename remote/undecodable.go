@@ -9,10 +9,14 @@ import (
 )
 
 const (
-	maxUndecodable     = 100         // undecodable messages per second that a connection may carry
-	minThrottle        = time.Second // first reconnect ban after too many undecodable messages
-	maxThrottle        = time.Minute // longest reconnect ban after too many undecodable messages
-	throttleResetAfter = time.Minute // time without a violation that resets the ban to its minimum
+	maxUndecodable = 100 // undecodable messages per second that a connection may carry
+	// minThrottle is how long a peer may not reconnect after it has first sent too many undecodable
+	// messages.
+	minThrottle = time.Second
+	maxThrottle = time.Minute // longest reconnect ban after too many undecodable messages
+	// throttleResetAfter is how long a peer must stay within the limit on undecodable messages,
+	// after a ban on reconnecting has expired, for its next ban to start at minThrottle again.
+	throttleResetAfter = time.Minute
 )
 
 // undecodableQuota limits the undecodable messages of one incarnation on one lane.

@@ -17,7 +17,9 @@ type unwritten struct {
 	chunks [][]byte // buffers to write, each consisting of whole frames
 	at     int      // bytes of the first chunk already passed to the transport
 
-	pieces [][]byte // reusable result of next, which the transport may modify
+	// pieces is the reusable list of buffers that is passed to the transport for one write. The
+	// transport may modify the list.
+	pieces [][]byte
 }
 
 // next returns roughly maxWrite bytes at most for the transport to write, and their total size. If

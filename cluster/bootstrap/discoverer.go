@@ -123,8 +123,9 @@ func (s *discoverer) askAll(ctx *actor.Context) {
 	}
 }
 
-// decide carries out the core's current decision, and publishes the state that the HTTP handler and
-// Bootstrap.Pending report.
+// decide joins a cluster, forms one or keeps waiting, as the protocol core decides from the lookups
+// and probes so far. It also publishes the state that the HTTP handler and Bootstrap.Pending
+// report. It does nothing once the node has joined.
 func (s *discoverer) decide(ctx *actor.Context) {
 	if s.b.settled() {
 		return

@@ -64,12 +64,14 @@ type (
 // registration is the actor that periodically renews a contact point's key in etcd, and deletes the
 // key at shutdown.
 type registration struct {
-	etcd        *platform.Etcd
-	key, value  string
-	ttl         time.Duration // TTL of the key in etcd; renewed after a third of this time
-	writing     bool
-	end         *actor.Latch // opened after deleting the key; nil before deregistration
-	lastFailure string       // error text of the last etcd request; "" after a success
+	etcd       *platform.Etcd
+	key, value string
+	ttl        time.Duration // TTL of the key in etcd; renewed after a third of this time
+	writing    bool
+	// end opens when the attempt to delete the node's key from etcd has finished. It is nil until
+	// the shutdown requests that deletion.
+	end         *actor.Latch
+	lastFailure string // error text of the last etcd request; "" after a success
 }
 
 func (r *registration) PreStart(ctx *actor.Context) error {

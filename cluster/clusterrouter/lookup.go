@@ -125,7 +125,9 @@ func (l *lookup) candidates() []membership.Node {
 	return candidates
 }
 
-// update publishes the routees if they have changed.
+// update starts to look for routees on newly eligible members, and passes the group's routees to
+// the router if they have changed. The first list is held back until each eligible member has
+// answered or timed out.
 func (l *lookup) update(ctx *actor.Context) {
 	candidates := l.candidates()
 	l.probeAll(ctx, candidates)

@@ -77,9 +77,11 @@ func Pool(parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic,
 // new deployment actor, so pool holds the state that must survive a restart.
 type pool struct {
 	source
-	cfg        PoolConfig
-	total      atomic.Int64 // target number of routees in the whole cluster
-	deployment actor.PID    // current deployment actor; used only in the router's turns
+	cfg   PoolConfig
+	total atomic.Int64 // target number of routees in the whole cluster
+	// deployment is the actor that currently decides on which nodes the pool's routees run. The
+	// field is used only in the router's turns.
+	deployment actor.PID
 }
 
 func (p *pool) Follow(publish func([]actor.PID)) (cancel func(), err error) {

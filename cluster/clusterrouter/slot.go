@@ -13,7 +13,8 @@ import (
 // is reset once a routee has run for maxRetry.
 const minRetry, maxRetry = time.Second, 30 * time.Second
 
-// maxFlush is how long a removed slot waits for its routee to handle the messages in its mailbox.
+// maxFlush is how long a pool waits for a removed routee to handle the messages in its mailbox,
+// before it has the routee stopped.
 const maxFlush = 30 * time.Second
 
 // slot is the actor that keeps one routee of a pool running on a given node. It is the routee's
@@ -27,8 +28,9 @@ type slot struct {
 	since    time.Time // when the routee was started
 	routee   actor.PID // the slot's routee; zero while none is running
 	warned   bool      // set after warning of a failed start, until a start succeeds
-	// flush awaits the routee's reply to the Identify that is sent when the slot is removed from
-	// the pool. It is nil until then.
+	// flush awaits the reply to an actor.Identify that is sent to the routee when it is removed
+	// from the pool. The reply shows that the routee's earlier messages have been handled. flush is
+	// nil before the removal.
 	flush *actor.Promise
 }
 

@@ -18,8 +18,8 @@ type graph struct {
 	members []membership.Member // members that are neither Down nor Exiting, sorted by node
 	// broken[i] lists the indexes of the members to which member i has a broken link, sorted.
 	broken [][]int
-	// counts[i] is true if member i is active and has the strategy's role, and so adds to the size
-	// of its side.
+	// counts[i] is true if member i is active and has the downing strategy's role, and so adds to
+	// the size of its side of a network partition.
 	counts []bool
 	// downed lists the members that are Down but not removed yet. The other side of a partition may
 	// still count them.

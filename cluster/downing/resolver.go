@@ -17,9 +17,9 @@ type Resolver struct {
 	seen     assessment
 	began    time.Time // when this node saw the first broken link of the current fault
 	stable   time.Time // when the downing decision is due, or zero if no link is broken
-	// unseenAt is the time of the latest change that this losing node has seen but the surviving
-	// side hasn't, or zero. Once a survivor has seen it, the wait for a decision restarts from that
-	// time.
+	// unseenAt is used on the losing side of a partition. It is the time of the latest change of
+	// the view that this node has seen but the surviving side hasn't, or zero. Once a survivor has
+	// seen the change, the wait for a downing decision restarts from that time.
 	unseenAt time.Time
 	// selfDownAt is the time at which this node downs itself even if the view keeps changing. It is
 	// zero while the node may still survive.
@@ -117,9 +117,9 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 	return r.decide(now, v)
 }
 
-// firstReports is a divisor: the initial reports about one network fault are expected within
-// StableAfter/firstReports. In that period, they restart the wait for a decision even on a losing
-// node.
+// firstReports is a divisor: the initial reports of unreachability after one network fault are
+// expected within StableAfter/firstReports. In that period, they restart the wait for a downing
+// decision even on the losing side of a partition.
 const firstReports = 5
 
 // prolong restarts the wait for a downing decision if the view v differs in a relevant way from

@@ -15,8 +15,10 @@ type Inspector interface {
 }
 
 const (
-	inspectEvery   = 5 * time.Minute
-	reinspectEvery = 30 * time.Second // interval after an inspection that warned or failed
+	inspectEvery = 5 * time.Minute
+	// reinspectEvery is the delay before a lease store is checked again for needed maintenance,
+	// after a check that has failed or returned a warning.
+	reinspectEvery = 30 * time.Second
 )
 
 // inspectorOf removes this package's wrappers from store, and returns the underlying store if it

@@ -76,13 +76,15 @@ type Lease struct {
 	renew actor.Timer
 	end   actor.Timer
 
-	seen   Record    // last record read in which another owner held the lease
-	seenAt time.Time // when the other holder's latest record was first read
+	seen Record // last record read in which another owner held the lease
+	// seenAt is when this owner first read the latest version of another holder's lease record. The
+	// lease counts as expired if the record stays unchanged for its TTL from then.
+	seenAt time.Time
 	// watch is the timer for the next periodic read of the lease's record. It is nil unless the
 	// store is [Watched].
 	watch actor.Timer
 
-	inspectAt    time.Time // when the store is next inspected
+	inspectAt    time.Time // when the store is next checked for needed maintenance
 	storeWarning string    // warning from the last inspection of the store, or ""
 }
 

@@ -84,7 +84,8 @@ func nameOf(owner string) string {
 	return owner
 }
 
-// expire gives the lease up if it hasn't been renewed in time.
+// expire marks the lease as lost if it hasn't been renewed in time, and calls the callback that was
+// given to Acquire. It doesn't contact the store.
 func (l *Lease) expire() {
 	if _, ok := l.Check(); !ok {
 		l.lose(fmt.Errorf("lease %s: %w: it could not be renewed for %v", l.Name, ErrLost, l.validFor()))

@@ -39,17 +39,20 @@ type Core struct {
 	pending   []pendingJoin // joins that wait for the removal of an older incarnation
 	silent    silence       // unresponsive joining member that keeps others from becoming Up
 	// stuck is the time since which this leader has had joining members but no convergence, or
-	// zero. It is used for WeaklyUpAfter.
+	// zero. After Config.WeaklyUpAfter, the leader makes those members WeaklyUp.
 	stuck     time.Time
 	exit      exitPhase
 	exitUntil time.Time
 
-	early      early     // acknowledgements of a state that this node hasn't received yet
+	// early holds other members' acknowledgements of a version of the membership state that this
+	// node hasn't received yet.
+	early      early
 	pushesLeft int       // how many more times to push the latest change to other members
 	pushed     time.Time // when this node last pushed a change to other members
 	round      time.Time // when the next periodic gossip round is due
-	acked      Node      // leader to which this node last sent a Seen message
-	ackHash    uint64    // digest of the state that this node last acknowledged to the leader
+	// acked is the leader to which this node last acknowledged a version of the membership state.
+	acked   Node
+	ackHash uint64 // digest of the state that this node last acknowledged to the leader
 }
 
 // exitPhase tracks the hand-over of an Exiting node: it starts with [ExitStarted] and is complete
@@ -206,7 +209,8 @@ func (c *Core) warn(format string, args ...any) {
 	c.out = append(c.out, Warning{fmt.Sprintf(format, args...)})
 }
 
-// end stops the core permanently.
+// end ends this node's membership: it emits a [Shutdown] effect with the given reason, after which
+// the core ignores all inputs. Further calls do nothing.
 func (c *Core) end(reason Reason, detail string) {
 	if c.ended {
 		return
@@ -468,7 +472,8 @@ func (c *Core) oldestTombstone() int64 {
 	return oldest
 }
 
-// observed applies a report of the failure detector as a single change.
+// observed records in the membership state which members this node's failure detector reports as
+// unreachable, and which as reachable again. All of them form a single state change.
 func (c *Core) observed(in Observed) {
 	if !c.joined() {
 		return

@@ -54,8 +54,9 @@ func (c *Core) receive(m Message) {
 	}
 }
 
-// isForUs reports whether a message between members is meant for this incarnation in this
-// cluster.
+// isForUs reports whether a message between members is meant for this incarnation in this cluster.
+// created is the creation stamp of the sender's cluster. If it differs from this cluster's, isForUs
+// also reports the second cluster; see [Core.contact].
 func (c *Core) isForUs(from, to Node, created int64) bool {
 	if !c.joined() || to != c.me.Node || from == c.me.Node {
 		return false
@@ -159,7 +160,9 @@ func (c *Core) receiveState(from Node, theirs State, hash uint64) {
 	}
 }
 
-// receiveDelta rebuilds the sender's state and merges it.
+// receiveDelta rebuilds the sender's membership state by applying the changes in m to an earlier
+// state, and merges the result into this node's state. If it can't rebuild the state, it asks the
+// sender for another delta or for the whole state.
 func (c *Core) receiveDelta(m Delta) {
 	if !c.isForUs(m.From, m.To, m.Created) {
 		return
@@ -390,7 +393,8 @@ func (c *Core) push() {
 	}
 }
 
-// gossipRound is the periodic exchange that repairs lost messages.
+// gossipRound gossips with one random member, if the periodic round is due. These rounds make up
+// for lost messages. A node that has finished exiting also repeats its request to be removed.
 func (c *Core) gossipRound() {
 	if !c.round.IsZero() && c.now.Before(c.round) {
 		return

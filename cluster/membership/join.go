@@ -94,7 +94,8 @@ func (c *Core) replace(old Member, m Join) {
 	c.markTerminated(old)
 }
 
-// markTerminated records that the process of a member has ended.
+// markTerminated records in the membership state that the process of the member old has exited. It
+// also downs that member, unless it is Exiting.
 func (c *Core) markTerminated(old Member) {
 	if next := c.state.withTerminated(c.me.Node, old); !next.equalValue(c.state) {
 		c.change(next)

@@ -56,7 +56,7 @@ type (
 		// Age is the time since the cluster was formed; 0 if the sender doesn't know it.
 		Age time.Duration
 	}
-	// Gossip carries the sender's whole state; see [Delta].
+	// Gossip carries the sender's whole membership state, whereas a [Delta] carries only changes.
 	Gossip struct {
 		From, To Node
 		State    State

@@ -33,7 +33,9 @@ const (
 	// claimVoid means that the member needs a new reservation. It has none, or its reserved
 	// up-number was never assigned to it and never will be.
 	claimVoid
-	claimWaits // another node's reservation of the number must be resolved first
+	// claimWaits means that the joining member can't become Up yet, because its up-number is also
+	// reserved for another node, and that conflict must be resolved first.
+	claimWaits
 	// claimDoubtful means that former leaders may have assigned the up-number to this member or to
 	// another node. The member must be downed.
 	claimDoubtful

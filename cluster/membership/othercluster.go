@@ -62,7 +62,8 @@ const (
 	// this node.
 	maxContacts = 8
 	// maxRivalGap is the longest gap in the contact with another cluster of the same name that
-	// still counts as continuous contact. A longer gap restarts the rivalFor delay.
+	// still counts as continuous contact. A longer gap restarts the delay (rivalFor) before this
+	// cluster shuts down in favour of the other.
 	maxRivalGap = 2 * otherClusterEvery
 	// splitAfter is how long a removed node may take to notice its removal. If it is still running
 	// after that time, the cluster is assumed to have split in two.
@@ -125,7 +126,9 @@ func (c *Core) spreadOtherCluster(other Node, created int64) {
 	c.tellOtherCluster(c.others(), other, created)
 }
 
-// receiveMetOtherCluster handles a member's report about another cluster.
+// receiveMetOtherCluster handles a member's report that another cluster has the same name. It
+// records that cluster, and the leader passes the news on to the other members. If the report
+// requires this cluster to shut down in favour of the other, this node shuts down as [Superseded].
 func (c *Core) receiveMetOtherCluster(m MetOtherCluster) {
 	if !c.isForUs(m.From, m.To, m.Created) || !c.state.has(m.From) {
 		return
@@ -199,7 +202,7 @@ func stampText(created int64) string {
 // each other cluster.
 type OtherCluster struct {
 	Name string
-	// Node belongs to the other cluster.
+	// Node is a member of the other cluster that has the same name as this one.
 	Node Node
 	// Created is when the other cluster was formed, and Own when this one was, in Unix
 	// nanoseconds. They are equal if both are parts of one cluster that have declared each

@@ -35,9 +35,11 @@ type seeding struct {
 
 // idleSeed is a seed that is known not to be in a cluster.
 type idleSeed struct {
-	addr           string
-	at             time.Time // when the seed was last found to be in no cluster
-	answeredItself bool      // true if the seed replied, false if the connection was refused
+	addr string
+	at   time.Time // when the seed was last found to be in no cluster
+	// answeredItself is true if the seed has replied that it is in no cluster, and false if that
+	// was inferred from a refused connection.
+	answeredItself bool
 }
 
 type joinPhase uint8
@@ -203,7 +205,8 @@ func (c *Core) seed() {
 	}
 }
 
-// ask asks a node whether it is in a cluster.
+// ask sends an [InitJoin] with this node's settings to the given node. The reply shows whether that
+// node is in a cluster and, if so, includes its settings.
 func (c *Core) ask(to Node) {
 	c.send(to, InitJoin{c.me.Node, c.cfg.Cluster, c.seeding.first, spelledLike(c.seeding.spelling, c.cfg.Settings)})
 }
@@ -270,8 +273,8 @@ func (c *Core) form() {
 	c.enter(formed(c.me, stamp))
 }
 
-// clockTolerance is how far the clock may be behind the stamp of the cluster without a
-// warning. Clocks that are kept in sync differ by much less.
+// clockTolerance is how far this node's clock may be behind the cluster's creation time before a
+// warning is logged. Clocks that are kept in sync differ by much less.
 const clockTolerance = 10 * time.Second
 
 // checkClock warns if this node's clock is behind created, the time at which the cluster was

@@ -89,7 +89,10 @@ func (s seeding) pending() string {
 		"have the same secret or certificates, and that the first of them is up: only that one forms a cluster"
 }
 
-// unanswered handles a failed connection.
+// unanswered handles a failed attempt to connect to in.Addr. A joining node records the failure as
+// that seed's response; a refused connection counts as a seed that is in no cluster. A member
+// instead adjusts when it next probes the address, if that belongs to a seed, and checks for a
+// split cluster if the peer has declared it dead.
 func (c *Core) unanswered(in NoAnswer) {
 	if c.joined() {
 		if in.Gone {

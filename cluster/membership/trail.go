@@ -2,8 +2,10 @@ package membership
 
 // past is one version of the membership state with its digest. It serves as the base of a [Delta].
 type past struct {
-	hash  uint64
-	state State // the version's content; its seen field lists the members known to have had it
+	hash uint64
+	// state is one version of the membership state. Its State.seen field lists the members that are
+	// known to have had this version.
+	state State
 }
 
 // trail keeps recent versions of the membership state that this node has shared with others. A

@@ -80,8 +80,8 @@ func parseVersion(s string) (v appVersion, err error) {
 	return v, nil
 }
 
-// versions returns the versions of all members, sorted alphabetically and without
-// duplicates.
+// versions returns the application versions of all members that have one, sorted alphabetically and
+// without duplicates.
 func (s State) versions() []string {
 	var out []string
 	for _, m := range s.members {

@@ -21,8 +21,8 @@ const (
 	refusedFor = time.Minute
 )
 
-// Always is a value for Config.YieldFor. With it, a cluster that must yield to an older cluster of
-// the same name shuts down at once, however long it has been running.
+// Always is a value for Config.YieldFor. With it, a cluster that must shut down in favour of an
+// older cluster of the same name does so at once, however long it has been running.
 const Always = time.Duration(1<<63 - 1)
 
 // verdict is the result of comparing this cluster with another of the same name. It is either
@@ -47,15 +47,18 @@ type journal struct {
 // settings of both clusters' members, to verify that they are compatible. It requests them with
 // [InitJoin], which every release answers.
 type poll struct {
-	// rival is the other cluster's invitation that started the poll. It is zero if the poll started
-	// because this node's own journal has fenced the cluster.
+	// rival is the invitation from another cluster of the same name that made this node check
+	// whether its own cluster must shut down. It is zero if the check began because this node's
+	// journal has fenced the cluster.
 	rival   Invite
 	since   time.Time
 	awaited []Node
 	// own holds the settings of this node, and of each member of its cluster that has answered the
 	// request for them.
-	own    [][]Setting
-	theirs []InitJoinAck // answers from members of the other cluster
+	own [][]Setting
+	// theirs holds the settings reported by members of the other cluster of the same name, which
+	// show whether they would admit this cluster's nodes.
+	theirs []InitJoinAck
 	// leave is set if this node was asked to leave while it was checking whether its cluster must
 	// shut down in favour of another. The node leaves after that check.
 	leave bool
@@ -63,8 +66,9 @@ type poll struct {
 	// journalKey is the key of the setting that identifies the journal. It is only set if this
 	// node's very first read of the journal found a newer cluster's stamp.
 	journalKey string
-	// olderUser is an older member that also has a journal setting (journalKey), or zero. If there
-	// is one, that member decides whether the cluster has been fenced.
+	// olderUser is a member that is older than this node and also uses a journal, or zero. If there
+	// is one, this node leaves it to that member to decide whether a newer cluster has fenced this
+	// one.
 	olderUser Node
 }
 
@@ -157,7 +161,9 @@ func (c *Core) startPoll(rival Invite, contacts []Node) {
 	}
 }
 
-// polled records the settings in m, if the running [poll] is waiting for an answer from m's sender.
+// polled records the settings that a node reports in m, for the check of whether this cluster must
+// shut down in favour of another (see [poll]). It ignores m unless that check is waiting for m's
+// sender.
 func (c *Core) polled(m InitJoinAck) {
 	p := c.poll
 	if p == nil || !slices.Contains(p.awaited, m.From) {

@@ -61,8 +61,10 @@ type ZoneTable struct {
 
 type knownZone struct {
 	Zone
-	hash  uint64    // digest of the zone's state
-	heard time.Time // when the latest news from the zone originated
+	hash uint64 // digest of the zone's state
+	// heard is the time at which the newest information that this node has about the zone was sent
+	// from that zone.
+	heard time.Time
 	asked time.Time
 }
 

@@ -64,13 +64,14 @@ const retryFor = 30 * time.Second
 // has changed.
 type refresh struct{}
 
-// annotator is the actor that writes the annotation.
+// annotator is the actor that periodically computes this pod's deletion cost, and writes it to the
+// pod's Kubernetes annotation when it has changed.
 type annotator struct {
 	cfg     Config
 	api     *platform.Kubernetes
 	written int
-	// known is true if the pod's annotation is known to equal the written field. It is false at the
-	// start and after a failed write.
+	// known is true if the pod's deletion cost annotation is known to hold the last value written.
+	// It is false at the start and after a failed write.
 	known  bool
 	busy   bool // whether a write of the annotation is in progress
 	failed bool // whether the last write failed; suppresses repeated warnings

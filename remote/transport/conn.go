@@ -34,8 +34,10 @@ type tcpConn struct {
 	poll         poller
 	yields       yieldSkip
 
-	writing sync.Mutex  // held while calling Outgoing and writing
-	rest    net.Buffers // unwritten bytes from Outgoing; guarded by the writing mutex
+	writing sync.Mutex // held while calling Outgoing and writing
+	// rest holds the bytes that Handler.Outgoing has returned but that haven't been written to the
+	// socket yet. The mutex tcpConn.writing guards it.
+	rest net.Buffers
 
 	mu       sync.Mutex
 	lifeline bool // set for a lifeline, which must be closed with a reset

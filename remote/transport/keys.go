@@ -348,7 +348,8 @@ type KeyWatch struct {
 	inUse *loadedKeys // keys that were in use after the last check
 }
 
-// Watch returns a [KeyWatch] that detects changes to the files since the keys were last loaded.
+// Watch returns a [KeyWatch], whose Check method reloads k if the key files have changed since they
+// were last loaded. Nothing runs in the background, so call Check periodically.
 func (k *Keys) Watch() *KeyWatch {
 	l := opaque.Load(&k.loaded)
 	return &KeyWatch{keys: k, seen: l.digest, inUse: l}

@@ -20,7 +20,9 @@ const (
 // next message often arrives sooner than a thread could be put to sleep and woken. A poller is only
 // used by the reading goroutine.
 type poller struct {
-	fixed time.Duration // fixed polling time; 0 is adaptive, and negative is off
+	// fixed is how long to busy-poll for input before each blocking read. With 0, polling adapts to
+	// the traffic; a negative value disables it.
+	fixed time.Duration
 
 	group     *pollGroup
 	number    uint64

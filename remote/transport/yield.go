@@ -3,11 +3,15 @@ package transport
 import "time"
 
 const (
-	yieldSlow = time.Millisecond // duration above which a yield costs more than it gains
-	// yieldSkips is the number of yields to skip after a slow yield. It doubles with each further
-	// consecutive slow yield.
-	yieldSkips   = 100
-	maxYieldSlow = 8 // maximum number of times that yieldSkips is doubled
+	// yieldSlow is the duration above which yielding the processor (runtime.Gosched) counts as too
+	// slow, so that a connection's reader stops doing it for a while.
+	yieldSlow = time.Millisecond
+	// yieldSkips is how many times a connection's reader skips yielding the processor after doing
+	// so has taken too long. The number doubles with each further consecutive slow yield.
+	yieldSkips = 100
+	// maxYieldSlow limits the backoff of a reader for which yielding the processor is repeatedly
+	// slow: the number of skipped yields is doubled at most this many times.
+	maxYieldSlow = 8
 )
 
 // yieldSkip makes a connection's reading goroutine stop yielding the processor for a while after a
@@ -28,7 +32,8 @@ func (s *yieldSkip) skip() bool {
 	return true
 }
 
-// took records that a yield has lasted d. If that is slow, the next yields are skipped.
+// took records that yielding the processor (runtime.Gosched) has taken d. If that is too long, the
+// reading goroutine skips its next opportunities to yield.
 func (s *yieldSkip) took(d time.Duration) {
 	if d <= yieldSlow {
 		s.slow = 0

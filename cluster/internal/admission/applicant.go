@@ -14,7 +14,8 @@ import (
 const (
 	// probeEvery is the minimum time between two probes of one node.
 	probeEvery = 250 * time.Millisecond
-	// refreshAfter is how long after a node's last answer the applicant may probe it again.
+	// refreshAfter is how long a joining node waits, after another node has answered its heartbeat,
+	// before it may test that connection again.
 	refreshAfter = 2 * time.Second
 	// validFor is how long the answer to a probe, or a [Roster], remains valid.
 	validFor = 5 * time.Second

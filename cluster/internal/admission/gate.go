@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// maxApplicants limits the applicants that a gate remembers.
+	// maxApplicants limits how many joining nodes a member tracks while they wait for admission.
 	maxApplicants = 256
-	// applicantFor is how long a gate remembers an applicant that doesn't apply again.
+	// applicantFor is how long a member remembers a joining node that waits for admission, unless
+	// the node repeats its request.
 	applicantFor = 2 * time.Second
 )
 

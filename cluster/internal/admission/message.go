@@ -30,7 +30,8 @@ type (
 	}
 	// ProbeAck is the answer to a probe from a node that supports the admission protocol.
 	ProbeAck struct{ From membership.Node }
-	// Inquiry asks a member to probe Subject.
+	// Inquiry asks a member to check, with a heartbeat, that it can reach the joining node Subject.
+	// The member confirms that with a [Witness].
 	Inquiry struct{ From, Subject membership.Node }
 	// Witness is the reply to an [Inquiry]. It confirms that Subject has answered the sender's
 	// probe.

@@ -67,8 +67,8 @@ type Tally struct {
 // subject holds the evidence about a member that at least one [Notice] has reported as dead.
 type subject struct {
 	node membership.Node
-	// monitors lists the member's monitors at the time of the first notice. Nodes that become
-	// monitors later never had a lifeline to it, and so can't report it.
+	// monitors lists the nodes that monitored the member when it was first reported dead. Nodes
+	// that become monitors later never had a lifeline to it, and so can't report it.
 	monitors []membership.Node
 	noticed  []membership.Node // nodes that have reported a closed lifeline to the member
 	proven   bool

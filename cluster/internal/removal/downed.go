@@ -11,10 +11,14 @@ import (
 type phase uint8
 
 const (
-	following phase = iota // this node only tracks the downed member, because it isn't the leader
-	asking                 // the leader is collecting the last contacts with the downed member
-	waiting                // the removal is delayed, because the member may still be running
-	released               // the downed member may be removed
+	// following means that this node isn't the leader, so it tracks the downed member without
+	// asking the survivors about it.
+	following phase = iota
+	// asking means that this node, as the leader, waits for the survivors to report when they last
+	// had contact with the downed member.
+	asking
+	waiting  // the removal is delayed, because the member may still be running
+	released // the downed member may be removed
 )
 
 // downed is a member that is Down and not removed yet.

@@ -49,7 +49,8 @@ func (Tick) input()        {}
 type Effect interface{ effect() }
 
 type (
-	// Send sends a message to the guard of a member.
+	// Send tells the caller to send Message, a [Query] or [Report] about a downed member, to the
+	// member To.
 	Send struct {
 		To      membership.Node
 		Message Input

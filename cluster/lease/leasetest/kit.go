@@ -98,7 +98,8 @@ func checkStore(t *testing.T, s lease.Store) {
 	require.Error(t, s.Swap(ended, "new", last, late), "a context that has ended")
 }
 
-// checkRace lets many callers swap the same version, again and again.
+// checkRace checks, in several rounds, that exactly one of many concurrent swaps of the same
+// version of a lease record succeeds.
 func checkRace(t *testing.T, stores ...lease.Store) {
 	ctx := context.Background()
 	const contenders, rounds = 8, 25
@@ -182,7 +183,8 @@ func checkLease(t *testing.T, s lease.Store) {
 	require.NoError(t, a.Release(ctx))
 }
 
-// checkSilence tests a holder whose store stops answering.
+// checkSilence checks that a holder that can't reach the store loses its lease before another owner
+// acquires it, and is notified of the loss once.
 func checkSilence(t *testing.T, s lease.Store) {
 	const ttl = time.Second
 	ctx := context.Background()

@@ -12,8 +12,10 @@ import (
 )
 
 const (
-	maxGone            = 64 // number of dead incarnations remembered per address
-	maxPendingInbounds = 16 // limit on inbound connections that wait for a probe's result
+	maxGone = 64 // number of dead incarnations remembered per address
+	// maxPendingInbounds limits the inbound connections that wait while this node dials their
+	// claimed address to verify their incarnation.
+	maxPendingInbounds = 16
 )
 
 // Association is the state machine for the connections and system messages between this node and
@@ -41,7 +43,7 @@ type Association struct {
 	ackConn     uint64              // inbound connection that is owed an acknowledgement, or 0
 	unsent      []proto.SystemFrame // system messages awaiting a handshake with their incarnation
 	unsentAt    time.Time           // when system messages started to wait for a handshake
-	unsentBytes int                 // estimated size of the system messages in unsent
+	unsentBytes int                 // estimated bytes of the system messages awaiting a handshake
 	held        []heldSystem        // received system messages that wait for earlier user messages
 
 	reached proto.Position // user messages read on each lane, as last passed to Progress
@@ -83,7 +85,9 @@ type Limits struct {
 
 	Silence time.Duration // ping interval and timeout on connections for user messages
 	Idle    time.Duration // interval between checks for unused connections
-	Forget  time.Duration // idle time after which an address is probed or forgotten
+	// Forget is how long an address may be unused before this node dials it to check that the peer
+	// still exists, or discards its state if no incarnation is known there.
+	Forget time.Duration
 
 	// Heartbeat is the interval between pings to a peer with watched actors. It is 0 if the cluster
 	// detects failures instead.
@@ -148,8 +152,8 @@ func (a *Association) Incoming(now time.Time, conn uint64, from proto.Identity) 
 	}
 }
 
-// PendingInbounds returns the ids of the inbound connections that wait for a probe to confirm their
-// incarnation.
+// PendingInbounds returns the ids of the inbound connections whose handshake is on hold while this
+// node dials the peer's address to verify the incarnation that they claim.
 func (a *Association) PendingInbounds() (conns []uint64) {
 	for _, k := range a.pendingInbounds {
 		conns = append(conns, k.conn)

@@ -30,11 +30,11 @@ type lane struct {
 	// that announces this node's shutdown.
 	goodbyePending bool
 
-	// pingAt, pinged and awaitingPong are used to detect a dead connection. They only apply to open
-	// lanes for user messages.
-	pingAt       time.Time // when to send the next ping, or time out the last one
-	pinged       uint64    // the lane's message count when the last ping was sent
-	awaitingPong bool      // set while the lane's last ping is unanswered
+	// pingAt is when to send the next ping, or to treat the connection as dead if the previous ping
+	// is unanswered. This field and the next two only apply to open lanes for user messages.
+	pingAt       time.Time
+	pinged       uint64 // the lane's message count when the last ping was sent
+	awaitingPong bool   // set while the lane's last ping is unanswered
 }
 
 // IsOpen reports whether lane has a connection with a completed handshake, and returns the

@@ -12,9 +12,11 @@ import (
 type leaveStep uint8
 
 const (
-	leaveNot      leaveStep = iota
-	leaveOrdinary           // awaiting goodbye acknowledgements on the user message lanes
-	leaveControl            // awaiting the goodbye acknowledgement on the control lane
+	leaveNot leaveStep = iota
+	// leaveOrdinary means that this stopping node waits for the peer to acknowledge its goodbye
+	// frames on the connections for user messages.
+	leaveOrdinary
+	leaveControl // awaiting the goodbye acknowledgement on the control lane
 	leaveDone
 )
 

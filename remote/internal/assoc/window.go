@@ -13,8 +13,10 @@ import (
 // Messages that don't fit into the window wait in the backlog. The slices of frames that its
 // methods return are valid until the next call.
 type outWindow struct {
-	acked   uint64  // sequence number of the last acknowledged message
-	kept    frames  // unacknowledged frames in the window, numbered from acked+1
+	acked uint64 // sequence number of the last acknowledged message
+	// kept holds the encoded system messages in the send window, which the peer has yet to
+	// acknowledge. The first has the sequence number outWindow.acked+1.
+	kept    frames
 	backlog backlog // messages that wait for free capacity in the window
 	resent  int     // number of resends since the peer last acknowledged a message
 	// nacked is set once the unacknowledged messages have been resent because the peer reported one
@@ -23,8 +25,8 @@ type outWindow struct {
 	dueAt   time.Time // when unacknowledged messages are next resent
 	movedAt time.Time // when the window last advanced, or stopped being empty
 
-	// delayedStop is the sequence number of the latest stop message that had to wait in the
-	// backlog.
+	// delayedStop is the sequence number of the latest request to stop a remote actor that had to
+	// wait because the send window was full. A shutdown waits for its acknowledgement.
 	delayedStop uint64
 }
 
@@ -61,8 +63,9 @@ type WindowLimits struct {
 	// Backlog is the limit in bytes for system messages that wait for the send window or for a
 	// handshake. Beyond it, the incarnation is declared gone.
 	Backlog int
-	// SilentBacklog is the lower limit on queued bytes that applies once the peer has acknowledged
-	// nothing for SilentAfter.
+	// SilentBacklog is the maximum size in bytes of the queued system messages once the peer has
+	// acknowledged nothing for the duration SilentAfter. Beyond it, the incarnation is declared
+	// gone.
 	SilentBacklog int
 	// SilentAfter is the time without an acknowledgement after which the lower queue limit
 	// SilentBacklog applies.

@@ -54,8 +54,9 @@ type Assembly struct {
 	reserved bool // set once the sender may send the whole current message
 	discards bool // set if the rest of the current message is being discarded
 
-	// got and granted implement flow control, and cover all messages on the connection.
-	got     uint64 // total payload bytes received on the connection
+	// got is the total number of payload bytes received on the connection, across all large
+	// messages. It is used for flow control.
+	got     uint64
 	granted uint64 // total payload bytes that the sender is allowed to send
 }
 

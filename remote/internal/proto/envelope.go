@@ -20,7 +20,9 @@ type Envelope struct {
 // Sender holds the parsed sender field of a message. Raw is the field's encoded bytes, which can
 // serve as a cache key.
 type Sender struct {
-	Form   byte // encoding of the sender: the SenderForm bits of the flags
+	// Form specifies how the sender is encoded in the frame, for example as SenderNobody or
+	// SenderHere. It is the frame's flags byte masked with SenderForm.
+	Form   byte
 	System []byte
 	Addr   []byte
 	UID    uint64

@@ -75,7 +75,9 @@ type Splitter struct {
 	greeted bool // set once the Magic prefix has been read
 	partial []byte
 	count   uint64 // number of complete frames read so far
-	left    int    // bytes of Feed's input that follow the current frame
+	// left is the number of unprocessed input bytes that follow the frame which Splitter.Feed is
+	// currently handling.
+	left int
 }
 
 // Unread returns the unprocessed remainder of b after a call of Feed with b was aborted, for

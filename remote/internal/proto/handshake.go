@@ -159,7 +159,8 @@ func ReadChallenge(b []byte, newest uint64) (Challenge, error) {
 	return c, r.Err()
 }
 
-// AppendProof appends the frame with the dialer's proof.
+// AppendProof appends the handshake frame with which the dialing node proves that it knows the
+// shared secret.
 func AppendProof(b, proof []byte) []byte {
 	start := len(b)
 	return EndFrame(append(BeginFrame(b, KindProof), proof...), start)

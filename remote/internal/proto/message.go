@@ -117,8 +117,8 @@ type Message struct {
 	Extras []byte // raw bytes of the optional fields; nil if there are none
 	Body   []byte // encoded message, which may still be compressed
 
-	Trace    []byte        // the message's trace, if Extras includes one
-	Metadata []byte        // the message's metadata, if Extras includes any
+	Trace    []byte        // tracing context sent with the message; nil if there is none
+	Metadata []byte        // encoded metadata sent with the message; nil if there is none
 	Timeout  time.Duration // how much longer the asker waits; 0 if not specified
 
 	TargetAt, SenderAt, NameAt uint64 // name table indexes of the receiver, sender and type, if used

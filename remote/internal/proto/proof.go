@@ -74,7 +74,8 @@ func (s *Session) Open(kind Kind, answer []byte) (body []byte, ok bool) {
 	return body, hmac.Equal(answer[len(body):], s.AcceptorProof(kind, body))
 }
 
-// VerifyDialer checks a dialer's proof. The session is valid only if it returns true.
+// VerifyDialer reports whether proof shows that the dialing node knows the shared secret, for the
+// handshake with the transcript said. The returned session may only be used if it does.
 func (k *SecretKeys) VerifyDialer(said Transcript, proof []byte) (*Session, bool) {
 	s := &Session{keys: k, said: said}
 	return s, hmac.Equal(proof, s.DialerProof())

@@ -20,8 +20,9 @@ type SystemFrame struct {
 	FromAnyUID bool
 	FromPath   string
 	FromID     uint64
-	// Lane is the index of the ordinary lane on which After messages must arrive before this system
-	// message is delivered. AfterLarge is the corresponding count for the lane for large messages.
+	// Lane is the index of the ordinary lane whose earlier messages must arrive before this system
+	// message is delivered; SystemFrame.After is their number. AfterLarge is the corresponding
+	// number for the lane for large messages.
 	Lane       uint8
 	AfterLarge uint64
 }

@@ -10,8 +10,12 @@ const (
 	maxChunk   = 64 << 10  // maximum size of a buffer that holds several frames
 	chunkFirst = 512       // initial capacity of a backlog's first buffer, in bytes
 	chunkKept  = 256 << 10 // bytes of spare buffers that may be kept even without traffic
-	minOwn     = 16 << 10  // frame size from which the buffer is adopted, not copied
-	highFades  = 64        // each write lowers the high-water mark by 1/highFades
+	// minOwn is the frame size in bytes from which a queue may take ownership of the sender's
+	// buffer instead of copying the frame.
+	minOwn = 16 << 10
+	// highFades sets how fast a queue frees spare buffers after a burst. Each write reduces
+	// backlog.high, the size of the largest recent write, by the fraction 1/highFades.
+	highFades = 64
 )
 
 // backlog is a queue of frames that wait to be written. It consists of chunks of whole

@@ -3,11 +3,13 @@ package queue
 import "sync/atomic"
 
 const (
-	maxDefer   = 8 << 10 // queued bytes at which a write stops waiting for the reader
-	pauseEvery = 32      // messages read between pauses that let the receivers run
-	// idleEvery is the number of messages that a reader processes between yields if nothing is
-	// being sent back. With a larger number, messages would leave the CPU cache before they are
-	// handled.
+	// maxDefer is the number of queued bytes at which a batch is written without waiting any longer
+	// for the goroutine that reads from the same peer to pause.
+	maxDefer   = 8 << 10
+	pauseEvery = 32 // messages read between pauses that let the receivers run
+	// idleEvery is how many messages a connection's reading goroutine processes before it yields
+	// the processor to the receiving actors, if nothing is being sent back. With a larger number,
+	// messages would leave the CPU cache before they are handled.
 	idleEvery = 512
 )
 
@@ -81,14 +83,15 @@ func wasCutShort(read, sent uint64) bool { return sent > 0 && sent < read }
 // next outgoing message is probably its answer. It clears that flag.
 func (f *Flow) takeSingle() bool { return f.single.Load() && f.single.Swap(false) }
 
-// writeDeferred writes the messages whose write was postponed until the reader pauses.
+// writeDeferred writes the outgoing messages that were held back for batching while incoming
+// messages from the same peer were being processed.
 func (f *Flow) writeDeferred() {
 	for _, l := range f.lanes {
 		l.writeDeferred()
 	}
 }
 
-// sent returns how many messages were ever put into the queues.
+// sent returns the total number of ordinary messages ever queued for the peer.
 func (f *Flow) sent() (n uint64) {
 	for _, l := range f.lanes {
 		n += l.Position()
@@ -151,7 +154,8 @@ func (p *ReadPacer) Pause(n uint64, yield func()) {
 	p.flow.writeDeferred()
 }
 
-// Arrived records that the current read contained n messages.
+// Arrived records whether n, the number of messages in the current read, is exactly 1. If so, the
+// next message to the peer is probably the answer, and is written without batching.
 func (p *ReadPacer) Arrived(n uint64) {
 	if single := n == 1; p.flow.single.Load() != single {
 		p.flow.single.Store(single)

@@ -19,10 +19,14 @@ type Header struct {
 	Type *codec.Type
 
 	goType reflect.Type
-	sender uint64 // serial number of the sending actor; 0 for none or an ask
-	flags  byte   // flag bits for the sender and type name of an answer
-	// head is the encoded header, or the part before the sender if the sender is an ask. It is
-	// empty for answers to asks.
+	// sender is the serial number of the sending actor. It is 0 if the message has no sender, or if
+	// the sender is an ask.
+	sender uint64
+	// flags holds the frame's flag bits that specify how the sender and the type name are encoded.
+	// It is only set in headers for answers to asks.
+	flags byte
+	// head is the encoded frame header. For a request sent by an ask, it is only the part before
+	// the sender field. It is empty for answers to asks.
 	head []byte
 	// tail is the pre-encoded end of the header of a request or an answer. It is appended after the
 	// field that identifies the ask, which differs for each message.

@@ -28,18 +28,22 @@ type Lane struct {
 	// encode again if the options have changed in the meantime.
 	form atomic.Pointer[proto.Form]
 
-	mu       sync.Mutex
-	pending  backlog
-	flight   [][]byte // buffers of the write in progress
-	pieces   [][]byte // copy of the flight slice, which the transport may modify
-	demanded bool     // set once the association has been asked for a connection
-	stream   *Stream  // attached connection, or nil
+	mu      sync.Mutex
+	pending backlog
+	flight  [][]byte // buffers of the write in progress
+	// pieces is the list of buffers that is passed to the transport for the write in progress. It
+	// is a shallow copy of Lane.flight, because the transport may modify the list.
+	pieces   [][]byte
+	demanded bool    // set once the association has been asked for a connection
+	stream   *Stream // attached connection, or nil
 	// first is the frame that a new connection must send before any queued frames. It tells the
 	// peer how many of the lane's messages were sent or dropped before this connection.
 	first    []byte
 	messages uint64 // number of messages ever added to the queue
 	puts     uint64 // number of frames ever added, including protocol frames
-	lastPuts uint64 // count of added frames at the last call of CloseUnused
+	// lastPuts is the total number of frames that had been queued at the previous idle check
+	// (CloseUnused). An unchanged total shows that nothing was queued since.
+	lastPuts uint64
 	pings    uint64 // number of pings queued for the current connection
 	table    *proto.NameTable
 	// adopted lists, in order, the name tables that take effect partway through the queued frames.
@@ -325,7 +329,7 @@ func (l *Lane) Detach(s *Stream) (pings uint64, ok bool) {
 	return l.pingsTaken(), true
 }
 
-// Attach undoes Detach.
+// Attach resumes passing queued frames to the connection s, after Detach has stopped that.
 func (l *Lane) Attach(s *Stream) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

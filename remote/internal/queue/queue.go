@@ -22,7 +22,7 @@ type Queue interface {
 	// Detach stops passing frames to the connection s, so that s can be drained and replaced. It
 	// returns how many pings have been passed to s, or false if s isn't the attached connection.
 	Detach(s *Stream) (pings uint64, ok bool)
-	// Attach undoes Detach.
+	// Attach resumes passing queued frames to the connection s, after Detach has stopped that.
 	Attach(s *Stream)
 	// CloseUnused detaches the connection if the queue is empty and nothing was added since the
 	// last call, and reports whether it did. Later messages wait for a new connection.
@@ -105,8 +105,10 @@ type Result struct {
 	Demand bool // set if the caller must ask the association for a connection
 	// Retry opens when a sender that found the queue full should try again. It is nil if the sender
 	// must not wait.
-	Retry  *actor.Latch
-	Inline InlineConn // if not nil, the caller must call FlushInline on it
+	Retry *actor.Latch
+	// Inline is the connection on which the caller must call FlushInline, to write the queued
+	// message on its own goroutine. It is nil if the caller needn't write.
+	Inline InlineConn
 	// Kept is set if the queue has taken ownership of the frame's buffer. Buffer is then a
 	// replacement for the caller, or nil.
 	Kept   bool
@@ -125,8 +127,9 @@ type InlineConn interface{ FlushInline() }
 type Stream struct {
 	Account
 
-	conn   Conn
-	inline InlineConn // the connection, if it supports inline writes; otherwise nil
+	conn Conn
+	// inline is the connection if it can write on the sender's goroutine, and otherwise nil.
+	inline InlineConn
 }
 
 // Use sets the connection. Call it before the stream is opened on a queue.

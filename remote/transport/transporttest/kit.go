@@ -91,7 +91,9 @@ type node struct {
 
 	rest []byte
 	read uint64
-	want uint64 // number of integers to read before the channel all is closed
+	// want is the number of integers that this end expects to read. The channel node.all is closed
+	// when they have arrived.
+	want uint64
 	all  chan struct{}
 
 	reading, writing atomic.Int32

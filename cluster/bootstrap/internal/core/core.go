@@ -50,12 +50,13 @@ type point struct {
 // Core records the results of a node's lookups and probes, and decides from them whether to join or
 // form a cluster.
 type Core struct {
-	cfg         Config
-	points      []point   // known contact points, sorted by address
-	lastLookup  time.Time // when the last successful lookup finished; zero if none
-	lastFailure string    // why the last lookup failed
-	// changed is when a contact point was last added, or a different node answered at one. The
-	// stable margin is measured from this time.
+	cfg    Config
+	points []point // known contact points, sorted by address
+	// lastLookup is when a lookup of the contact points last succeeded, or zero if none has.
+	lastLookup  time.Time
+	lastFailure string // error of the last lookup of contact points; "" on success
+	// changed is when a contact point was last added, or a different node answered at one. This
+	// node forms no cluster until Config.Margin has passed since then.
 	changed     time.Time
 	lastAttempt time.Time // when this node last tried to join or form a cluster
 }
@@ -74,7 +75,8 @@ func (c *Core) Listed(now time.Time, addrs []string) {
 // LookupFailed records that a lookup has failed.
 func (c *Core) LookupFailed(why string) { c.lastFailure = why }
 
-// AskedBy records that this node was probed by the node whose contact point is from.
+// AskedBy records that another node has probed this one. from is that node's contact point, which
+// is added to the known contact points, or kept from expiring.
 func (c *Core) AskedBy(now time.Time, from string) { c.at(now, from).lastSeen = now }
 
 // Answered records a, the answer of the contact point addr. asked is the time at which the probe

@@ -23,7 +23,9 @@ const (
 type Decision struct {
 	Action Action
 	Seeds  []string // addresses of the members to join through, for Join
-	Why    string   // reason for Wait; changes only if the situation does
+	// Why explains why the node must wait, if the action is Wait. The text changes only if the
+	// situation does.
+	Why string
 }
 
 const (
@@ -36,8 +38,10 @@ type probeResults struct {
 	nodes      []membership.Node // nodes that answered, without duplicates, sorted by address
 	candidates []membership.Node // answering nodes that may form a cluster, sorted by address
 	seeds      []string
-	ending     string // address of a member whose cluster offers no seeds, or ""
-	silent     []string
+	// ending is the address of a node that answered as a member but listed no seeds to join
+	// through, which shows that its cluster is shutting down. It is "" if there is none.
+	ending string
+	silent []string
 }
 
 func (c *Core) probeResults(now time.Time) probeResults {
