@@ -63,7 +63,7 @@ type connector struct {
 	refs      *refs           // resolves the refs in messages from the cluster
 	addr      string          // address of the current gateway
 	connected bool            // the current gateway has accepted the handshake
-	received  uint64          // the connection's Progress value at the last heartbeat tick
+	received  uint64          // bytes received plus frames handled, as of the last heartbeat tick
 	silent    int             // consecutive heartbeat ticks without incoming data
 
 	watches      map[uint64]*watch

@@ -349,8 +349,9 @@ func (o *sendQueue) fail(on *framing.Conn, err error) {
 	o.abandon(on, err)
 }
 
-// subscribe adds the given subscriptions if yes is true, and removes them otherwise. If the client
-// is connected, the change is sent in order with the caller's other messages.
+// subscribe adds the given topic subscriptions if yes is true, and removes them otherwise. If the
+// client is connected, it also sends the change to the gateway, in order with the caller's other
+// messages.
 func (o *sendQueue) subscribe(yes bool, all ...subscription) {
 	o.mu.Lock()
 	l := o.conn

@@ -88,7 +88,8 @@ func (w *packWriter) any(reg *Registry, v reflect.Value) error {
 	return w.typed(reg, v)
 }
 
-// anyOf encodes the value in a field of type any, like [packWriter.any], but also accepts nil.
+// anyOf encodes one value of a map[string]any. It writes nil as a msgpack nil, and passes every
+// other value to [packWriter.any].
 func (w *packWriter) anyOf(reg *Registry, value any) error {
 	if value == nil {
 		w.buf = append(w.buf, packedNil)
@@ -109,7 +110,8 @@ func (w *packWriter) anyList(reg *Registry, v reflect.Value) error {
 	return w.list(v, anyElem(reg, v.Type().Elem()))
 }
 
-// anyElem returns the plan for the elements of a list or map in a field of type any.
+// anyElem returns the encoder for elements of type typ, in a slice, array or map that is stored in
+// a field of type any. The returned plan has no decoder.
 func anyElem(reg *Registry, typ reflect.Type) *plan {
 	return &plan{typ: typ, enc: func(w *packWriter, v reflect.Value) error {
 		for v.Kind() == reflect.Interface {
@@ -177,7 +179,8 @@ func (w *packWriter) typed(reg *Registry, v reflect.Value) error {
 	return w.extension(func(b []byte) ([]byte, error) { return reg.Append(w.scope, b, v.Interface()) })
 }
 
-// extension wraps the bytes that write appends in an extension.
+// extension calls write to encode a type name and a value, and appends the result to w as a msgpack
+// extension of type packedTyped.
 func (w *packWriter) extension(write func(b []byte) ([]byte, error)) error {
 	body, err := write(nil)
 	if err != nil {

@@ -116,7 +116,8 @@ func readSchema(text string) (map[string]*schemaType, error) {
 	return all, nil
 }
 
-// changesSince compares a type with its earlier version.
+// changesSince returns the differences in encoding, options, aliases and fields between t and was,
+// the same type in an earlier schema.
 func (t *schemaType) changesSince(was *schemaType) []Change {
 	var out []Change
 	note := func(field string, breaks bool, format string, args ...any) {

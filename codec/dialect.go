@@ -48,7 +48,8 @@ var (
 	errCurrentForm = errors.New("the value is in the current dialect")
 )
 
-// conclusive marks an error after which the legacy dialect must not be tried.
+// conclusive wraps a decoding error for a payload that is known to be in the current format. It
+// stops [Type.retry] from trying the format of release 0.1.
 type conclusive struct{ error }
 
 func (c conclusive) Unwrap() error { return c.error }

@@ -82,7 +82,7 @@ func isFlatValue(p *plan) bool {
 	return (isBytes || scalarPlan(p.typ.Kind()).enc != nil) && p.isPlain()
 }
 
-// in returns the step's field of the struct v.
+// in returns the possibly nested field of struct v that s describes.
 func (s *flatStep) in(v reflect.Value) reflect.Value {
 	for _, i := range s.index {
 		v = v.Field(i)

@@ -118,7 +118,9 @@ func legacyStringField(f field, p *plan) *plan {
 	}}
 }
 
-// noteCandidate records the next value, if it is a string that may have been interned.
+// noteCandidate remembers the next value, without consuming it, if it is a string that the encoder
+// may have added to its dictionary of interned strings. Later references to that dictionary are
+// resolved from the remembered strings.
 func (r *packReader) noteCandidate() {
 	if at := r.off; !r.interning.tagged && msgpcode.IsString(r.buf[at]) {
 		if p, _ := r.raw(); len(p) >= minInterned {

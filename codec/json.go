@@ -122,7 +122,7 @@ func readJSON(body []byte, v reflect.Value) error {
 	return settleJSON(v.Elem())
 }
 
-// simple reports whether values of a kind contain no other values.
+// simple reports whether kind is a boolean, integer, floating-point or string kind.
 func simple(kind reflect.Kind) bool {
 	return kind <= reflect.Float64 || kind == reflect.String
 }

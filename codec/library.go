@@ -27,7 +27,7 @@ const (
 // libraryState holds the state of the length and stack-depth checks that a packReader applies while
 // the third-party msgpack decoder reads from it.
 type libraryState struct {
-	elements int // remaining budget for the total length of all arrays and maps
+	elements int // number of array and map entries that the input may still declare
 	// codeEnd is the offset after the last single-byte read. The library reads msgpack type codes
 	// that way, so a read at this offset may be a length.
 	codeEnd int

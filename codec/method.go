@@ -101,8 +101,9 @@ func jsonPair(typ reflect.Type) (*pair, error) {
 	return pairOf(typ, true, &jsonFormat, &jsonTextFormat)
 }
 
-// methodOf returns the first of the methods that a type declares, or else the first that is
-// promoted to it.
+// methodOf looks up the candidate methods listed in of. It returns the first that typ or *typ
+// declares itself, or else the first that is promoted from an embedded field. If there is none, the
+// result's found field is false.
 func methodOf(typ reflect.Type, of ...methodSpec) method {
 	var best method
 	for _, w := range of {

@@ -8,7 +8,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// maxPooled is the largest buffer in bytes that a pooled decoder may keep.
+// maxPooled is the largest input in bytes after which a decoder is returned to its pool. It also
+// limits the memory that a pooled encoder keeps for sorting map keys.
 const maxPooled = 64 << 10
 
 // packers keeps a registry's msgpack encoders and decoders for reuse.

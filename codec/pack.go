@@ -45,7 +45,8 @@ func appendString(b []byte, s string) []byte {
 	return append(appendSized(b, len(s), 32, 0xa0, 0xd9, 0xda), s...)
 }
 
-// appendBytesOrNil keeps a nil slice distinct from an empty one.
+// appendBytesOrNil appends p to b as a msgpack bin value, or as a msgpack nil if p is nil. A nil
+// slice thus stays distinct from an empty one.
 func appendBytesOrNil(b, p []byte) []byte {
 	if p == nil {
 		return append(b, packedNil)
@@ -132,7 +133,8 @@ func (w *packWriter) leave(n int) error {
 	return w.fits(0)
 }
 
-// fits returns an error if the body, with n more bytes, is larger than its type allows.
+// fits returns [ErrTooLarge] if n more bytes would make the encoded message exceed the [MaxSize] of
+// its type.
 func (w *packWriter) fits(n int) error {
 	if n > w.sizeMax-(len(w.buf)-w.start) {
 		return fmt.Errorf("%w: more than %d bytes (raise it with codec.MaxSize at registration, or send less)", ErrTooLarge, w.sizeMax)

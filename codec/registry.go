@@ -276,7 +276,8 @@ func (r *Registry) types() []*Type {
 	return types
 }
 
-// tables returns the current table. The first call creates it.
+// tables returns the current look-up table of registered types. The first call creates it, with the
+// basic types.
 func (r *Registry) tables() *table {
 	if tab := opaque.Load(&r.table); tab != nil {
 		return tab
@@ -295,7 +296,9 @@ func (r *Registry) tablesLocked() *table {
 	return tab
 }
 
-// add publishes a copy of the table that includes t.
+// add registers t under its Go type, wire name and aliases, by publishing a new copy of the look-up
+// table. It does nothing if the same registration exists, and returns [ErrClash] if the type or one
+// of the names is registered differently.
 func (r *Registry) add(t *Type) error {
 	r.registerMu.Lock()
 	defer r.registerMu.Unlock()

@@ -111,7 +111,8 @@ func describe(typ reflect.Type, tag string, pair func(reflect.Type) (*pair, erro
 	return d.fields
 }
 
-// value adds the description of a field of the given type.
+// value adds a schema entry for the field with the given name and type, followed by entries for its
+// elements or nested fields.
 func (d *description) value(name string, typ reflect.Type, optional bool) {
 	for typ.Kind() == reflect.Pointer {
 		typ, optional = typ.Elem(), true

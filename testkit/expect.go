@@ -119,7 +119,9 @@ func (p *Probe) Ignore(f func(msg any) bool) {
 // to use for the next message, or nil for none.
 type Autopilot func(ctx *actor.Context) Autopilot
 
-// SetAutopilot makes the probe answer messages with pilot. nil turns that off.
+// SetAutopilot makes the probe call pilot for its next message, for example to reply automatically.
+// Each call returns the [Autopilot] for the following message. The test still receives the
+// messages. A nil pilot turns the autopilot off.
 func (p *Probe) SetAutopilot(pilot Autopilot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -119,14 +119,15 @@ func (h *Harness) Inspect() actor.Inspection {
 // Tell puts a message into the actor's mailbox without running the actor.
 func (h *Harness) Tell(msg any) { h.pid.Tell(msg) }
 
-// Run sends a message and runs the actor until its mailbox is empty.
+// Run sends msg to the actor under test, runs that actor until its mailbox is empty, and returns
+// its effects.
 func (h *Harness) Run(msg any) []Effect {
 	h.t.Helper()
 	h.Tell(msg)
 	return h.RunAll()
 }
 
-// Step lets the actor handle at most one message.
+// Step lets the actor under test handle at most one message, and returns its effects.
 func (h *Harness) Step() []Effect {
 	h.t.Helper()
 	h.exec.settle()
@@ -135,7 +136,8 @@ func (h *Harness) Step() []Effect {
 	return h.take()
 }
 
-// RunAll runs the actor until its mailbox is empty. Time stands still.
+// RunAll runs the actor under test until its mailbox is empty, and returns its effects. Virtual
+// time doesn't advance, unless the actor blocks, as in an ask.
 func (h *Harness) RunAll() []Effect {
 	h.t.Helper()
 	for range maxSteps {
@@ -172,7 +174,7 @@ func (h *Harness) Ask(request any) (any, error) {
 	return answer, err
 }
 
-// Stop stops the actor.
+// Stop stops the actor under test, and returns the effects of stopping it.
 func (h *Harness) Stop() []Effect {
 	h.t.Helper()
 	h.sys.StopActor(h.pid)

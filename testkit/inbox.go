@@ -127,7 +127,8 @@ func (i *Inbox) Take() []any {
 // replies with the result unless that is nil. The inbox still keeps the messages.
 func (i *Inbox) Answer(with func(msg any) any) { i.answer = with }
 
-// Tell sends the actor a message from the inbox, then runs the actor.
+// Tell sends msg to the actor under test, with the inbox as the sender. It then runs that actor and
+// returns its effects.
 func (i *Inbox) Tell(msg any) []Effect {
 	i.harness.t.Helper()
 	return i.send(i.harness.pid, msg)

@@ -109,7 +109,8 @@ func (l *LifecycleChecker) Actor(factory func() actor.Actor) func() actor.Actor 
 	}
 }
 
-// Check fails the test if there were violations.
+// Check fails the test if the checker has seen an actor violate the lifecycle guarantees that
+// [LifecycleChecker] lists.
 func (l *LifecycleChecker) Check(t testing.TB) {
 	t.Helper()
 	if violations := l.Violations(); len(violations) > 0 {

@@ -27,7 +27,8 @@ type Probe struct {
 	sys  *actor.System
 	pid  actor.PID
 	last Received
-	// The next three fields need no lock, because only the test's goroutine uses them.
+	// The fields until, silent and watched need no lock, because only the test's goroutine uses
+	// them.
 	until time.Time // deadline of the innermost Within; zero outside of one
 	// silent is set if the last expectation was ExpectNoMessage or NextWhile. These may wait until
 	// the deadline, so Within doesn't enforce its upper bound after them.

@@ -203,7 +203,8 @@ func (g *Gateway) stopHelpers() {
 	}
 }
 
-// sessions returns all sessions. The caller holds the lock.
+// sessions returns the sessions of all client connections, including those that haven't completed
+// the handshake. The caller must hold g.mu.
 func (g *Gateway) sessions() []*session {
 	byAge := func(a, b *session) int { return cmp.Compare(g.clients[a], g.clients[b]) }
 	return slices.Concat(g.handshaking, slices.SortedFunc(maps.Keys(g.clients), byAge))

@@ -70,11 +70,17 @@ type session struct {
 	addr    string
 	scope   codec.Scope // codec scope that rejects message types needing a permission
 
-	helloReceived bool           // the handshake is complete; accessed only by Frame
-	refusals      int            // refusals on this connection so far; accessed only by handle
-	self          actor.Location // the client's own location, from its Hello frame
-	refusedTells  uint64         // tells refused since the last Ack; accessed only by handle
-	lastRefusal   string         // why the latest tell was refused; accessed only by handle
+	helloReceived bool // the handshake is complete; accessed only by Frame
+	// refusals counts the client's tells, subscriptions and watches that were refused on this
+	// connection. Only the goroutine that is handling frames accesses it.
+	refusals int
+	self     actor.Location // the client's own location, from its Hello frame
+	// refusedTells counts the client's tells that were refused since the gateway's last
+	// acknowledgement. Only the goroutine that is handling frames accesses it.
+	refusedTells uint64
+	// lastRefusal is the reason why the gateway last refused a tell, to be sent in the next
+	// acknowledgement. Only the goroutine that is handling frames accesses it.
+	lastRefusal string
 
 	backlog       backlog
 	stall         backpressure.After // timeout that detects a client that has stopped reading

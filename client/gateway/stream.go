@@ -37,8 +37,9 @@ func (g *Gateway) usesStreams() {
 	})
 }
 
-// EndpointSent implements flow.Relay. It records the node of a stream endpoint that is being sent
-// to a client, so that clients can reach the endpoint even if that node runs no gateway.
+// EndpointSent implements flow.Relay. It is called when a stream endpoint's ref is sent to a
+// client, and records the address of the endpoint's node. Clients can then reach the endpoint even
+// if that node runs no gateway.
 func (r refs) EndpointSent(endpoint actor.PID) {
 	at := endpoint.Location()
 	if !flow.IsEndpoint(at.Path) {

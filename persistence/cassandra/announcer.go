@@ -138,7 +138,8 @@ func (a *announcer) answer(key tickets.Key, e tickets.Effect) {
 	}
 }
 
-// beat triggers the writer's periodic heartbeats until ctx is done.
+// beat periodically triggers the heartbeats that show the journal's readers that this process is
+// still writing. It returns when ctx is done.
 func (a *announcer) beat(ctx context.Context) {
 	for pause(ctx, beatEvery) {
 		a.step(tickets.Tick{})

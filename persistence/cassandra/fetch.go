@@ -20,7 +20,7 @@ type fetching struct {
 	after, end persistence.Offset
 	page       storekit.Page
 
-	events, bytes int  // remaining capacity of the result page
+	events, bytes int  // number of events and payload bytes that still fit in the result
 	full          bool // set once the result page is full or ends at a corrupt event
 }
 

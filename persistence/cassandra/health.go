@@ -25,8 +25,9 @@ type health struct {
 	advised []string
 }
 
-// Err implements [persistence.DurableStore]. It returns the result of a quorum read that the store
-// performs every second. A single failed write doesn't affect it, because other replicas may be
+// Err implements [persistence.DurableStore]. It returns an error if the store is closed, if this
+// process may not write to the journal, or if the latest health check failed. That check is a
+// quorum read every second. A single failed write doesn't affect Err, because other replicas may be
 // available.
 func (s *Store) Err() error {
 	s.mu.RLock()

@@ -30,7 +30,8 @@ type pages struct {
 	index index
 }
 
-// write adds p's partition to the index, so that readers can find it, and then stores p.
+// write stores p, a batch of records that announce appends to the journal's readers. It first adds
+// p's partition to the index of partitions, so that readers can find p.
 func (t *pages) write(ctx context.Context, p tickets.Page) error {
 	if err := t.index.add(ctx, bucketOf(p.Time, p.Log)); err != nil {
 		return err
@@ -38,15 +39,16 @@ func (t *pages) write(ctx context.Context, p tickets.Page) error {
 	return t.put(ctx, p)
 }
 
-// put writes the row of p. The write's timestamp makes the version with the fewest tickets win, so
-// a delayed write can't bring back tickets that Trim has removed.
+// put stores p, a batch of append announcements (tickets), without indexing its partition. The
+// write's timestamp makes the version with the fewest tickets win, so a delayed write can't bring
+// back tickets that Trim has removed.
 func (t *pages) put(ctx context.Context, p tickets.Page) error {
 	timestamp := int64(p.Time) + math.MaxInt16 - int64(len(p.Tickets))
 	return t.db.Write(ctx, cql.New(writePageCQL, timestamp, p.Encode(), int64(bucketOf(p.Time, p.Log)), int64(p.Time), int32(p.Log)))
 }
 
-// scan calls visit for each page whose time is from or later, in offset order, until visit returns
-// false.
+// scan calls visit for each stored page (a batch of append announcements) whose time is from or
+// later, in offset order, until visit returns false.
 func (t *pages) scan(ctx context.Context, from tickets.Time, visit func(tickets.Page) (bool, error)) error {
 	return t.index.walk(ctx, from, forwards, func(minute []bucket) (bool, error) {
 		all := make([]*bucketCursor, len(minute))
@@ -96,8 +98,8 @@ func (t *pages) merge(ctx context.Context, all []*bucketCursor, visit func(ticke
 	}
 }
 
-// last returns the newest page whose time is at most upTo, and the offset of its last event. The
-// offset is zero if there is no such page.
+// last returns the newest page (a batch of append announcements) whose time is at most upTo, and
+// the offset of its last event. The offset is zero if there is no such page.
 func (t *pages) last(ctx context.Context, upTo tickets.Time) (end persistence.Offset, last tickets.Page, err error) {
 	err = t.index.walk(ctx, upTo, backwards, func(minute []bucket) (bool, error) {
 		found := make([][]tickets.Page, len(minute))

@@ -60,7 +60,7 @@ type register struct {
 
 	// begun counts the queries started so far to find out how far readers may read the journal.
 	begun      atomic.Uint64
-	refreshing *semaphore.Weighted // cancellable lock that guards watch, latest and number
+	refreshing *semaphore.Weighted // cancellable lock, held while computing how far readers may read
 	watch      tickets.Watch
 	latest     tickets.Horizon
 	// number is the serial number of the query that produced latest, the cached limit up to which

@@ -7,7 +7,9 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// resolve runs r's queries until it has determined whether its announced append was stored.
+// resolve determines whether the announced append that r describes was stored, and reads its events
+// into r. If the events are absent and weren't deleted, it blocks the append, so that it can't
+// succeed later.
 func (s *Store) resolve(ctx context.Context, r *tickets.Resolution) error {
 	return s.resolveRun(ctx, []*tickets.Resolution{r})
 }
@@ -56,8 +58,9 @@ func (s *Store) complete(ctx context.Context, r *tickets.Resolution, sharedHead 
 	return nil
 }
 
-// resolveAll determines the outcomes of many announced appends concurrently, and reads their
-// events. all must be in offset order.
+// resolveAll concurrently determines whether each announced append in all was stored, and reads its
+// events. Appends that haven't been stored are blocked, so that they can't succeed later. all must
+// be in offset order.
 func (s *Store) resolveAll(ctx context.Context, all []*tickets.Resolution) error {
 	var runs [][]*tickets.Resolution
 	latest := map[string]int{} // the index of each id's last run

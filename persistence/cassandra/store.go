@@ -110,7 +110,9 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	return s, nil
 }
 
-// prepare makes sure that the journal exists, and that this process may use it.
+// prepare creates the journal if it is missing, checks that this process may use it, and sets up
+// the state for announcing appends to readers. For a repair, it also waits until no writer is
+// registered. After a change of owner, it stops the former owner's appends.
 func (s *Store) prepare(ctx context.Context, at location) (err error) {
 	if err := prepareSchema(ctx, s.db, at, s.cfg); err != nil {
 		return err

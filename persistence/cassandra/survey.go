@@ -25,8 +25,9 @@ func (s *Store) Events(ctx context.Context, f persistence.Filter, after persiste
 // reader holds the state of one iteration over [Store.Events].
 type reader struct {
 	*Store
-	// surveyed holds the pages of tickets that the last survey collected, for the fetch that
-	// follows. It is empty if that survey had no limit on the number of events.
+	// surveyed holds the batches of append announcements that were found while determining the next
+	// readable range of offsets. The following fetch uses them to locate the events. It is empty if
+	// the range had no limit on the number of events.
 	surveyed []tickets.Page
 }
 
@@ -95,8 +96,8 @@ func (r *reader) raiseAndRepeat(ctx context.Context, v *survey) (*survey, error)
 }
 
 const (
-	// maxHeldPages is the maximum number of not yet readable pages that a survey inspects in order
-	// to report events that are held back.
+	// maxHeldPages is how many batches of append announcements a reader inspects beyond the
+	// position up to which it may read, in order to report that events are being held back.
 	maxHeldPages = pagesFirst
 	// maxSurveyPages is the maximum number of pages that one survey collects. A limit on events
 	// isn't enough, because trimmed pages may have few tickets or none.
@@ -119,7 +120,8 @@ type survey struct {
 	// beyond counts the scanned batches of append announcements that are later than the time up to
 	// which readers may read.
 	beyond int
-	// orphaned is set if a page isn't readable yet and its writer is no longer registered; see
+	// orphaned is set if the scan found announced appends that aren't readable yet, and whose
+	// writer has deregistered. The reader must then make them readable itself; see
 	// [tickets.Horizon.IsOrphaned].
 	orphaned bool
 }

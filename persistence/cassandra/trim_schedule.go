@@ -43,8 +43,9 @@ type trimSchedule struct {
 	// makes progress.
 	failure atomic.Pointer[error]
 
-	// seen is the checkpoint that this process last read or wrote. Only the goroutine of run uses
-	// seen and changedAt.
+	// seen is the stored progress of the periodic clean-up ([Store.Trim]), as this process last
+	// read or wrote it. The fields seen and changedAt need no lock, because only the goroutine in
+	// trimSchedule.run uses them.
 	seen trimProgress
 	// changedAt is when this process last saw the stored progress of the periodic clean-up
 	// ([Store.Trim]) change. It is used to detect a stalled clean-up.

@@ -56,7 +56,8 @@ func (n *Network) Break(a, b string) {
 	}
 }
 
-// Stall holds back all bytes between two nodes, without breaking anything.
+// Stall holds back all bytes between nodes a and b until [Network.Heal] is called. Their
+// connections stay open.
 func (n *Network) Stall(a, b string) { n.change(a, b, func(l *link) { l.stalled = true }) }
 
 // Heal undoes Cut and Stall.

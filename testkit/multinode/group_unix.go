@@ -54,7 +54,7 @@ func (g *group) resume() { _ = syscall.Kill(-g.id(), syscall.SIGCONT) }
 
 func (g *group) quit() { _ = syscall.Kill(-g.id(), syscall.SIGQUIT) }
 
-// close kills all processes. Call it once.
+// close kills all processes of the group, including its watchdog shell. Call it once.
 func (g *group) close() {
 	_ = syscall.Kill(-g.id(), syscall.SIGKILL)
 	_ = g.watchdogStdin.Close()

@@ -63,5 +63,5 @@ func (g *group) freeze() {}
 func (g *group) resume() {}
 func (g *group) quit()   {}
 
-// close kills all processes. Call it once.
+// close kills all processes of the group by closing their job object. Call it once.
 func (g *group) close() { _ = syscall.CloseHandle(g.job) }

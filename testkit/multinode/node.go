@@ -176,8 +176,9 @@ func (n *Node) Barrier(name string) {
 	n.call(opBarrier, 0, name)
 }
 
-// ClusterConfig returns the settings of this node, for a body that starts its node itself instead of
-// calling [Node.Join]. From this call on, connections to the node's address are let through.
+// ClusterConfig returns this node's cluster settings, and makes the test's network accept
+// connections to the node's address. Use it in a test body that starts the cluster member itself
+// instead of calling [Node.Join].
 func (n *Node) ClusterConfig() cluster.Config {
 	n.t.Helper()
 	n.call(opListening, 0)

@@ -239,7 +239,9 @@ func (p *Process) setFrozen(frozen bool) bool {
 	return true
 }
 
-// quit sends SIGQUIT to the process and then to its descendants, so that their dumps don't mix.
+// quit sends SIGQUIT, which makes a Go program print its goroutines and exit. It signals the
+// process first and its descendants afterwards, so that their output doesn't mix, and waits up to
+// dumpTimeout for the exit.
 func (p *Process) quit() {
 	_ = p.cmd.Process.Signal(syscall.SIGQUIT) // it may have ended
 	p.setFrozen(false)

@@ -27,8 +27,9 @@ func mergedLog(events *stream, processes []*Process) string {
 	return b.String()
 }
 
-// suspects returns the running processes for which a wait has timed out. If there are none and
-// otherwiseAll is set, it returns all that run: the test may have waited for one by its own means.
+// suspects returns the processes that may hang: those that still run although the test's wait for
+// them has timed out. If there are none and otherwiseAll is set, it returns all running processes,
+// because the test may have waited for one without using this package.
 func suspects(processes []*Process, otherwiseAll bool) []*Process {
 	running := slices.DeleteFunc(slices.Clone(processes), func(p *Process) bool { return !p.running() })
 	hanging := slices.DeleteFunc(slices.Clone(running), func(p *Process) bool { return !p.hangs.Load() })

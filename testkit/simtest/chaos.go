@@ -231,7 +231,8 @@ func (c *chaos) cutFor(d time.Duration, links [][2]*Node, format string, args ..
 	})
 }
 
-// partition splits the nodes into two groups.
+// partition splits the nodes into two random groups, and cuts the links between the groups for a
+// random time.
 func (c *chaos) partition() {
 	a, b := c.sides()
 	d := c.upTo(c.w.swarm.CutMax)
@@ -257,7 +258,7 @@ func (c *chaos) killProxy() {
 	c.w.KillProxy(n, d)
 }
 
-// partial cuts about a quarter of all links.
+// partial cuts a random selection of one-way links between the nodes, for a random time.
 func (c *chaos) partial() {
 	var some [][2]*Node
 	for _, l := range across(c.nodes, c.nodes) {
@@ -269,7 +270,8 @@ func (c *chaos) partial() {
 	c.cutFor(d, some, "partial cut of %v", some)
 }
 
-// swizzle cuts links one by one, and restores them one by one.
+// swizzle splits the nodes into two random groups, cuts the links between the groups one by one,
+// and later restores them one by one.
 func (c *chaos) swizzle() {
 	a, b := c.sides()
 	over, stay := c.upTo(10*time.Second), c.upTo(c.w.swarm.CutMax)

@@ -55,7 +55,9 @@ func newDowned(w *World) *Downed { return &Downed{w: w, known: map[downDeclarati
 // Name implements Checker.
 func (d *Downed) Name() string { return "SB" }
 
-// Declared returns how many times a living process was declared dead.
+// Declared returns how many times one process has declared another dead while that other process
+// was still running. Each pair of processes counts once, and only if the downed process had been
+// Up.
 func (d *Downed) Declared() int { return d.declared }
 
 // saw records the members that p regards as dead in its new view v: those that are Down, and those

@@ -70,7 +70,8 @@ func (l *Instances) Name() string { return "one instance of each " + l.what }
 // Check implements Checker.
 func (l *Instances) Check(*World) error { return l.err }
 
-// Began records that an instance of id has started on n under the given epoch.
+// Began records that an instance of id has started on n under the given epoch. The seed fails if
+// this start breaks one of the rules listed at [Instances].
 func (l *Instances) Began(n *Node, id string, epoch actor.Epoch) {
 	p := n.running()
 	if p.dead {

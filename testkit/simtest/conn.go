@@ -299,7 +299,8 @@ func (e *end) timeout() {
 	})
 }
 
-// retransmit resumes a stalled pipe some time after a link was restored.
+// retransmit simulates a TCP retransmission after a cut link is restored. If sending from e is
+// stalled, it resumes after a random delay, unless the link is blocked at that time.
 func (e *end) retransmit() {
 	n := e.c.n
 	if !e.stalled && !e.ackBlocked {

@@ -45,7 +45,9 @@ func newDiskRecorder(w *World) *diskRecorder {
 		starting: map[instanceKey]*entry{}, handled: map[string]bool{}, reminders: map[reminderKey]string{}}
 }
 
-// writing records a write that p sends to the database.
+// writing adds a database write by p to the failure report's timeline, and returns the new entry.
+// id is the affected entity, and text describes the write. It returns nil unless the run records
+// details.
 func (s *diskRecorder) writing(p *process, id string, text func() string) *entry {
 	if !s.w.chronicle.detailed {
 		return nil
@@ -53,7 +55,9 @@ func (s *diskRecorder) writing(p *process, id string, text func() string) *entry
 	return s.w.record(entry{topic: topicStored, column: p.node.name, peer: columnDatabase, id: id, text: text()})
 }
 
-// appending records an append, with its events decoded.
+// appending adds an append by p to the failure report's timeline, with the events in readable form,
+// and returns the new entry. It returns nil for an empty append, for the internal ids of sharding
+// and of the outbox, and if the run doesn't record details.
 func (s *diskRecorder) appending(p *process, id string, events []persistence.Event) *entry {
 	if strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) || len(events) == 0 { // an empty append verifies the owner
 		return nil
@@ -108,7 +112,8 @@ func describeMessage(p *process, m outbox.Message) string {
 	return fmt.Sprintf("the message %s for %v", command, m.To)
 }
 
-// claimed records that an entity recovers in p.
+// claimed notes in the failure report's timeline that the entity id has started in p, and recovers
+// its events up to the sequence number highest.
 func (s *diskRecorder) claimed(p *process, id string, highest uint64) {
 	if !s.w.chronicle.detailed || strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) {
 		return
@@ -123,14 +128,15 @@ func (s *diskRecorder) claimed(p *process, id string, highest uint64) {
 	}
 }
 
-// spawned records that an entity starts in p.
+// spawned notes in the failure report's timeline that the entity id starts in p, and returns the
+// new entry.
 func (s *diskRecorder) spawned(p *process, id string) *entry {
 	e := s.w.record(entry{topic: topicMove, column: p.node.name, id: id, text: s.arrives(p, id)})
 	s.starting[instanceKey{p, id}] = e
 	return e
 }
 
-// projects records that a projection starts in p.
+// projects notes in the failure report's timeline that the named projection starts in p.
 func (s *diskRecorder) projects(p *process, name string) {
 	if s.w.chronicle.detailed {
 		s.w.record(entry{topic: topicMove, column: p.node.name, text: s.arrives(p, "projection "+name) + " at its stored offset"})

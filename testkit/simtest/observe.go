@@ -17,7 +17,9 @@ import (
 var frequent = []string{"cluster.heartbeat", "cluster.beatDue", "cluster.reapDue", "cluster.tick", "membership.Digest", "membership.Seen",
 	"membership.Gossip", "membership.Delta", "membership.Recent", "singleton.tick", "sharding.tick", "cluster.viewChanged", "cluster.Change"}
 
-// delivers records a message that is about to be delivered in p.
+// delivers adds the message s, which is about to be delivered in p, to the failure report's
+// timeline. It omits Troupe's internal messages that don't mention the subject of the failure or,
+// if there is no subject, routine ones such as heartbeats.
 func (p *process) delivers(s actor.Sending) {
 	typ := reflect.TypeOf(s.Message)
 	for typ != nil && typ.Kind() == reflect.Pointer {
@@ -75,7 +77,8 @@ func (p *process) spawns(child actor.PID) {
 	}
 }
 
-// logged records a line of the log, if it is a warning or an error.
+// logged adds a JSON log line of p to the failure report's timeline, if its level is warning or
+// error.
 func (p *process) logged(line []byte) {
 	var l struct{ Level, Message, Actor, Error string }
 	if json.Unmarshal(line, &l) != nil || l.Level != "warn" && l.Level != "error" {

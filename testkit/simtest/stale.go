@@ -30,7 +30,9 @@ type repeater struct {
 	telling bool // set while delivering a duplicate, to avoid duplicating it
 }
 
-// observer returns the observer for the messages of a process; nil if none is needed.
+// observer returns the actor.Observer for p, which duplicates or delays protocol messages if
+// [Swarm.Stale] is set, and records messages and entity starts if the run is for a failure report.
+// It returns nil if neither applies.
 func (n *Node) observer(p *process) *actor.Observer {
 	w := n.w
 	if w.swarm.Stale <= 0 && !w.chronicle.detailed {

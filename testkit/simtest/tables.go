@@ -108,7 +108,9 @@ const sagaPrefix = "saga-"
 // rather than reminders to deliver.
 func isIndex(kind string) bool { return strings.Contains(kind, ".") }
 
-// writing records a change of a reminder.
+// writing adds the setting or cancelling of a reminder to the failure report's timeline, and
+// returns the new entry. It returns nil for the records of a saga index, and if the run doesn't
+// record details.
 func (r reminders) writing(kind, entity string, text func() string) *entry {
 	if isIndex(kind) {
 		return nil

@@ -73,7 +73,8 @@ func (t *trace) add(r record, task actor.Task) {
 	t.count++
 }
 
-// compare records the first event that differs from the first run.
+// compare checks r against the event at the same position in the first run of this seed. If the two
+// differ, or the first run had already ended, it describes the difference in t.differ.
 func (t *trace) compare(r record) {
 	if t.count >= uint64(len(t.follow)) {
 		t.differ = fmt.Sprintf("event %d: the first run had ended, the second goes on with\n  %v", t.count, r)
@@ -96,7 +97,7 @@ func taskName(t actor.Task) string {
 	return "task"
 }
 
-// tail returns the last n lines, oldest first.
+// tail returns the last n events of the trace as text, one per line, oldest first.
 func (t *trace) tail(n int) string {
 	var b strings.Builder
 	n = min(n, traceMax, int(t.count))

@@ -42,7 +42,8 @@ func (v *verdict) Skipped() bool { return v.skipped }
 // because one test may run thousands of worlds.
 func (v *verdict) Cleanup(f func()) { v.cleanups = append(v.cleanups, f) }
 
-// clean runs the functions of Cleanup, the last first, even if one of them ends the goroutine.
+// clean runs the functions registered with Cleanup, in reverse order. It continues even if one of
+// them calls runtime.Goexit.
 func (v *verdict) clean() {
 	if last := len(v.cleanups) - 1; last >= 0 {
 		f := v.cleanups[last]

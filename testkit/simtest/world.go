@@ -283,8 +283,8 @@ func (w *World) onlyScript(verb string) {
 	}
 }
 
-// Note adds a note to the trace and the hash. The report of a failure shows the notes that name the
-// entity concerned.
+// Note adds a formatted note to the run's log and timeline. The note affects [World.Hash], so its
+// text must be deterministic. A failure report shows the notes that mention the affected entity.
 func (w *World) Note(format string, args ...any) {
 	column := ""
 	if w.current != nil {

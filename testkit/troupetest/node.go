@@ -64,7 +64,8 @@ func Start(t testing.TB, setup func(n *troupe.Node) error, cfg ...Config) *Node 
 	return n
 }
 
-// tryWithoutStore starts and stops a node that has only one role, and no store.
+// tryWithoutStore checks that the service's setup needs no store on a node that has only the given
+// role. It starts and stops such a node, and fails the test if setup fails.
 func (n *Node) tryWithoutStore(role string) {
 	n.t.Helper()
 	alone := &Node{t: n.t, cfg: n.cfg, setup: func(node *troupe.Node) error {

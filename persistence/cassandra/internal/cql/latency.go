@@ -42,7 +42,8 @@ type movingAverage struct {
 	updated time.Time
 }
 
-// record adds the duration of a successful attempt.
+// record adds took, the duration of a successful attempt, to the moving average for statements of
+// kind k. An expired average first restarts from zero.
 func (l *latency) record(k kind, took time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

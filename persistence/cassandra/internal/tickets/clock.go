@@ -28,8 +28,8 @@ func (c *Clock) Next(now Time) Time {
 	return c.last
 }
 
-// Observe advances c to t, a timestamp that another process has used, if t is later. now is the
-// reading of the local clock.
+// Observe makes all future timestamps of c later than t, a timestamp that another process has used.
+// now is the reading of the local clock.
 func (c *Clock) Observe(now, t Time) {
 	if t > c.last {
 		c.lead, c.last = max(c.lead, t-now), t
