@@ -21,8 +21,9 @@ type view struct {
 type coordination struct {
 	view        atomic.Pointer[view]
 	coordinator atomic.Pointer[actor.PID] // the coordinator if it runs on this node, otherwise nil
-	// lastGrant is the Count of the epoch of this node's latest grant. The next coordinator on this
-	// node continues from it, so that epochs keep increasing.
+	// lastGrant is the serial number (Epoch.Count) of the latest shard grant that a coordinator on
+	// this node has made. The next coordinator on this node continues from it, so that epochs keep
+	// increasing.
 	lastGrant atomic.Uint64
 
 	retiredMu sync.Mutex

@@ -13,7 +13,8 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// keeperPhase is the state of a daemon's keeper. A rescale passes from steady through announcing
+// keeperPhase is the state of the keeper, the singleton that controls how many workers a sharded
+// daemon runs. To change that number, the keeper passes from the phase steady through announcing
 // and halting back to steady.
 type keeperPhase uint8
 
@@ -44,8 +45,9 @@ type keeper struct {
 
 	phase keeperPhase
 	scale scale
-	// reports holds each member's answer, in the current phase, about which workers may run. The
-	// value is nil for a member that hasn't started the daemon.
+	// reports holds the number of workers, and its revision, that each member has reported since
+	// the daemon's keeper last began to ask all members. The value is nil for a member that hasn't
+	// started the daemon.
 	reports  map[membership.Node]*scale
 	polling  map[membership.Node]bool
 	former   []generation    // old workers that must stop before the new ones start
@@ -118,8 +120,9 @@ func (k *keeper) enter(ctx *actor.Context, phase keeperPhase) {
 	}
 }
 
-// advance moves the keeper to its next phase, and answers or starts queued rescale requests, until
-// it has to wait for a reply.
+// advance continues the work of the keeper, the singleton that controls a daemon's number of
+// workers, until it has to wait for a reply. It takes the next steps of any change to that number,
+// answers the requests that are fulfilled, and starts the next queued request.
 func (k *keeper) advance(ctx *actor.Context) {
 	for {
 		switch {
@@ -141,9 +144,9 @@ func (k *keeper) advance(ctx *actor.Context) {
 	}
 }
 
-// adopt makes a new keeper continue from the newest [scale] that any node has reported. If
-// DaemonConfig.Count differs from the configured count recorded there, a new version of the program
-// has changed it, and the daemon is rescaled to the new count.
+// adopt sets a new keeper's number of daemon workers to the most recent one that any node has
+// reported, and completes any interrupted change of that number. If no node knows a number, or a
+// new version of the program has changed DaemonConfig.Count, the configured count is used instead.
 func (k *keeper) adopt(ctx *actor.Context) {
 	var reports []scale
 	for _, n := range slices.SortedFunc(maps.Keys(k.reports), membership.Node.Compare) {

@@ -31,8 +31,8 @@ type leases struct {
 	logAt    time.Time // earliest time to log another failure to acquire a lease
 	failed   time.Time // when acquiring a lease began to fail; zero after a success
 
-	// busy is set while a goroutine is calling the lease store. Only that goroutine may use
-	// clients, latest and known.
+	// busy is set while a goroutine is calling the lease store. Only that goroutine may use the
+	// fields leases.clients, leases.latest and leases.known.
 	busy    atomic.Bool
 	clients map[int]*owner.Client // client for each lease that this node has tried, by lease index
 	latest  int                   // index of the lease that this node acquired most recently
@@ -96,8 +96,9 @@ func (l *leases) nameOf(i int) string {
 	return fmt.Sprintf("%s-%s-%d", l.node.cluster.Scope(), l.node.name, i)
 }
 
-// holds reports whether the [session] with the given number is the current one, and its lease is
-// still valid.
+// holds reports whether this node still holds its lease from the acquisition with the given number.
+// It returns false if that lease has expired or was released, even if the node has acquired a lease
+// again since.
 func (l *leases) holds(number uint64) bool {
 	s := l.mine.Load()
 	return s != nil && s.number == number && s.hold.Valid()

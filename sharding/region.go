@@ -143,7 +143,8 @@ func (r *region) carryOut(ctx *actor.Context) {
 	}
 }
 
-// addMarker queues the LastSent message m, replacing any queued one for the same hand-off.
+// addMarker queues m, which tells the host of some moving shards that this node has sent its last
+// message for them. It replaces any queued marker for the same host and hand-off.
 func (r *region) addMarker(m marker) {
 	r.markers = slices.DeleteFunc(r.markers, func(o marker) bool { return o.to == m.to && o.msg.HandOff == m.msg.HandOff })
 	r.markers = append(r.markers, m)

@@ -28,8 +28,8 @@ func (r *region) noteMembers(v membership.View) {
 	}
 }
 
-// learnHomes passes the shard homes in m to the core, and records their epochs in the host's
-// routes.
+// learnHomes updates this node's routing with the shard locations that the coordinator has
+// announced in m, and records the epoch of each shard's grant.
 func (r *region) learnHomes(now time.Time, m core.Homes) {
 	r.core.Receive(now, m)
 	for _, h := range m.Homes {

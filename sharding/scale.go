@@ -46,7 +46,9 @@ type (
 
 func (s generation) id(index int) string { return fmt.Sprintf("%d.%d.%d", s.Revision, s.Count, index) }
 
-// parseWorker parses the id of a worker.
+// parseWorker parses the entity id of a sharded daemon's worker, which has the form
+// "revision.count.index". It returns the revision and the total number of workers in s, and the
+// worker's own number in index.
 func parseWorker(id string) (s generation, index int, err error) {
 	parts := strings.Split(id, ".")
 	if len(parts) != 3 {

@@ -107,7 +107,9 @@ func (w *workers) resolve(path string) (actor.PID, bool) {
 	return actor.PID{}, false
 }
 
-// receive handles a message to the region about the workers.
+// receive handles the region's current message, which either asks for the number of a sharded
+// daemon's workers or announces that number. It answers the former, and applies the latter unless
+// it is outdated.
 func (w *workers) receive(ctx *actor.Context) {
 	known := w.scale.Load()
 	switch m := ctx.Message().(type) {
@@ -122,9 +124,9 @@ func (w *workers) receive(ctx *actor.Context) {
 	}
 }
 
-// learn switches this node to the newer scale s. If s.Count is 0, a rescale is in progress, and
-// messages for the workers are buffered. Otherwise the buffered messages are sent to the new
-// workers.
+// learn applies s, a newer announcement of the number of a daemon's workers. If s.Count is 0, the
+// number is being changed, and messages for the workers are buffered. Otherwise learn stops any
+// replaced workers on this node, and sends the buffered messages to the new workers.
 func (w *workers) learn(ctx *actor.Context, s scale) {
 	w.waiting.Hold()
 	w.routable.Store(nil)

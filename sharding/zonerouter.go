@@ -46,7 +46,8 @@ type zoneRouter struct {
 	// refused.
 	waitUntil time.Time
 	// stall and slotStall time out the senders that are blocked on a queue that makes no progress.
-	// stall applies to the per-zone queues, and slotStall to the per-slot queues.
+	// stall applies to the queue for each zone. slotStall applies to the queues for groups of
+	// entities whose entrance is unreachable.
 	stall, slotStall *backpressure.Stall
 
 	mu        sync.Mutex
@@ -134,8 +135,9 @@ func (z *zoneRouter) pass(zone string, entrance membership.Node, err error, m ho
 	return host.Retry(z.host.Forward(z.refAt(zone, entrance, host.InboxRoot+z.name), m))
 }
 
-// enter returns the entrance of slot for m, which is about to be sent, and records the time if m is
-// a tell. The caller must hold z.mu.
+// enter returns the entrance through which to send m to slot, a group of entities in another zone.
+// It returns zero and no error if m has to wait. If m is a tell, enter records the time, so that
+// later messages don't overtake m through another entrance. The caller must hold z.mu.
 func (z *zoneRouter) enter(slot zoneSlot, m host.Message) (membership.Node, error) {
 	entrance, err := z.entrance(slot)
 	if _, asks := actor.AskDeadline(m.From); !asks && entrance != (membership.Node{}) {
@@ -144,8 +146,9 @@ func (z *zoneRouter) enter(slot zoneSlot, m host.Message) (membership.Node, erro
 	return entrance, err
 }
 
-// usesSlotQueue reports whether new messages for slot must wait in the slot's own queue, because
-// its entrance is unreachable or earlier messages are waiting there. The caller must hold z.mu.
+// usesSlotQueue reports whether new messages for slot, a group of entities in another zone, must
+// wait in that group's own queue. They must if they are held for an unreachable entrance, or if
+// earlier messages are in that queue. The caller must hold z.mu.
 func (z *zoneRouter) usesSlotQueue(slot zoneSlot) bool {
 	return z.slotQueues[slot] != nil || z.awaitsEntrance(slot)
 }
@@ -184,8 +187,8 @@ func (z *zoneRouter) buffer(zone string, m host.Message) (*actor.Latch, error) {
 	return z.buffered[zone].Push(m, m.MayBlock)
 }
 
-// bufferInSlot appends m to the queue in which the messages of slot wait for an unreachable
-// entrance. The caller must hold z.mu.
+// bufferInSlot appends m to the queue for slot, a group of entities in another zone whose messages
+// wait for an unreachable entrance. The caller must hold z.mu.
 func (z *zoneRouter) bufferInSlot(slot zoneSlot, m host.Message) (*actor.Latch, error) {
 	if z.slotQueues[slot] == nil {
 		z.slotQueues[slot] = z.newQueue(0, z.slotStall)
@@ -211,8 +214,9 @@ func (z *zoneRouter) refAt(zone string, entrance membership.Node, path string) a
 	return crossing.Ref(z.sys, crossing.Target{Zone: zone, Node: entrance, Path: path, Role: z.config.Role})
 }
 
-// entrance returns the node through which the messages of slot enter their zone. It returns zero
-// and no error if the messages have to wait. The caller must hold z.mu.
+// entrance chooses the node that forwards this node's messages to slot, a group of entities in
+// another zone. It keeps the previous choice if possible, to preserve the order of messages. It
+// returns zero and no error if the messages have to wait. The caller must hold z.mu.
 func (z *zoneRouter) entrance(slot zoneSlot) (none membership.Node, _ error) {
 	zone := slot.zone
 	if z.closed {

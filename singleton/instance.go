@@ -44,8 +44,9 @@ type life struct {
 	sys  *actor.System
 	pid  actor.PID // the instance's actor; used only during the manager's turn
 
-	// mu guards started and stopped. The manager holds it while it sends to the instance, so the
-	// instance's mailbox can't close between the check and the send.
+	// mu guards the fields life.started and life.stopped. The manager holds it while it checks them
+	// and sends to the singleton instance, so the instance's mailbox can't close between the check
+	// and the send.
 	mu sync.Mutex
 	// started is set when the instance's PreStart has succeeded, and stopped when its PostStop
 	// begins.

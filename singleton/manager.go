@@ -94,8 +94,8 @@ type manager struct {
 	// confirmed the pause of a hand-over.
 	arrivals   backpressure.Progress
 	departures backpressure.Progress
-	// pausedAt is when this node last received Pause. A host repeats Pause for as long as its
-	// hand-over makes progress.
+	// pausedAt is when the singleton's host last asked this node to buffer messages for a
+	// hand-over. The host repeats that request for as long as the hand-over makes progress.
 	pausedAt   time.Time
 	leaves     owner.Leaves
 	handedOver bool // this node is leaving and has completed its hand-over
@@ -231,7 +231,9 @@ func (m *manager) Receive(ctx *actor.Context) {
 	m.front.update(&m.proxy, handled)
 }
 
-// tick handles the protocol's timeouts, and updates the diagnosis of why the instance isn't
+// tick does the singleton manager's periodic work. It handles the protocol's timeouts, runs load
+// balancing, retries messages that were held back, and gives up the singleton if this node can't
+// write its lease but another host can. It also updates the diagnosis of why the instance isn't
 // running.
 func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	m.noteTransit(ctx)
@@ -422,9 +424,10 @@ func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
 	})
 }
 
-// guard returns an interceptor that checks the lease hold before each message of the instance, and
-// stops the instance if the lease is lost. After a pause of the process, the instance's timers may
-// fire before the manager learns of the loss.
+// guard returns an interceptor that checks, before each message of the singleton instance, that
+// this node still holds the lease. If not, it refuses the message and stops the instance. The check
+// is needed because after a pause of the process, the instance's timers may fire before the manager
+// learns of the loss.
 func (m *manager) guard(hold *owner.Hold) actor.Intercept {
 	return func(ctx *actor.Context, msg any, next func(any)) {
 		if hold.Valid() {

@@ -18,8 +18,9 @@ type front struct {
 	// which senders block. If it is 0, senders never block.
 	limit   int
 	timeout backpressure.After
-	// overflowTimeout limits how long a sender blocks when the capacity for holding back a
-	// suspected host's messages is used up. In all other cases, timeout applies.
+	// overflowTimeout limits how long a sender blocks while the singleton's host is suspected and
+	// the buffer for its messages is full. In all other cases, the field front.timeout sets the
+	// limit.
 	overflowTimeout backpressure.After
 	// moved is a progress counter: blocked senders don't time out while it keeps changing. It is
 	// incremented when the buffer shrinks, and while the buffer waits for a hand-over or a full

@@ -26,8 +26,9 @@ type transfer struct {
 	successionRead *actor.Latch
 }
 
-// passOn notifies the manager that all unhandled messages have been sent to the next host, so it
-// can send the final message, last.
+// passOn notifies the singleton's manager that the stopped instance's unhandled messages have all
+// been sent to the next host. The manager then sends the message in the field last, which carries
+// the instance's state.
 type passOn struct {
 	successor membership.Node
 	last      succession

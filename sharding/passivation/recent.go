@@ -81,7 +81,9 @@ func newSegmented(limit int, s SegmentedLRU) *segmented {
 
 func (s *segmented) Len() int { return s.once.Len() + s.often.Len() }
 
-// hit records the use of an id, and reports whether the id is known.
+// hit marks the entity id as the most recently used, and moves it to the protected part of the
+// cache, which holds entities that were used more than once. If the policy doesn't track id, hit
+// does nothing and returns false.
 func (s *segmented) hit(id string) bool {
 	switch {
 	case s.often.Contains(id):

@@ -114,8 +114,8 @@ func (t *tinyLFU) climb() {
 	t.divide()
 }
 
-// divide moves entities between the window and the main part until both are within their limits. It
-// evicts no entity.
+// divide moves entity ids between the policy's two lists, the window for new entities and the main
+// list for established ones, until both are within their size limits. It evicts no entity.
 func (t *tinyLFU) divide() {
 	t.main.limit = t.limit - t.windowMax()
 	for t.window.Len() > t.windowMax() {

@@ -92,7 +92,8 @@ func (s *Store) Open(ctx context.Context, id sharding.ShardID, epoch actor.Epoch
 	return slices.Sorted(maps.Keys(sh.ids)), nil
 }
 
-// read claims the shard's persistence id for the epoch and replays its events.
+// read loads the ids of a shard's remembered entities from the journal into sh. It first claims the
+// shard's persistence id with epoch, which fences the shard's earlier hosts.
 func (s *Store) read(ctx context.Context, id sharding.ShardID, sh *shard, epoch actor.Epoch) error {
 	last, err := s.journal.Claim(ctx, idOf(id), epoch)
 	if err != nil {
@@ -189,8 +190,9 @@ func without(a, b map[string]bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(a)), func(id string) bool { return b[id] })
 }
 
-// write appends the events for a change, and applies it to the cache. Without ids it only checks
-// the epoch.
+// write records in the journal, and in the cache sh, that the given entities of a shard have
+// started or stopped. If both lists are empty, it only checks that no newer host has fenced this
+// one.
 func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, started, stopped []string) error {
 	var events []persistence.Event
 	add := func(name string, ids []string) {

@@ -58,7 +58,8 @@ func (d *dispatcher) sent(ctx *actor.Context, s core.Sent) {
 	d.step(ctx, s)
 }
 
-// offer sends messages to the receiver, and calls done once. done must not block.
+// offer sends a batch of durable messages to the receiving entity, without waiting for the answer.
+// It calls done once, with the number of decided messages and any error. done must not block.
 func (a attempt) offer(messages []*outbox.Posted, done func(core.Sent)) {
 	sys := a.store.sys
 	entity, err := a.store.cfg.Entity(a.To)

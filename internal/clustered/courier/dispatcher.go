@@ -51,8 +51,8 @@ type dispatcher struct {
 	start outbox.Offset // messages up to this journal offset are never delivered
 
 	offered readOffer // messages from the projection that await buffer capacity
-	// offeredBy is the asker to reply to once the offered messages are accepted. It is zero if no
-	// messages are on offer.
+	// offeredBy is the asker to reply to once the courier has buffered the messages that its
+	// projection has just read from the journal. It is zero if no such messages are waiting.
 	offeredBy actor.PID
 
 	keys        *usedKeys

@@ -192,7 +192,8 @@ func (l *ledger) compact(ctx context.Context) error {
 	return nil
 }
 
-// write atomically appends listings and the current progress to the ledger.
+// write atomically stores the courier's current progress in the journal, together with listings,
+// which are changes to the list of receivers that have parked messages.
 func (l *ledger) write(ctx context.Context, listings []outbox.Listing) error {
 	if l.inDoubt {
 		last, err := l.cfg.Journal.Claim(ctx, l.id, l.epoch)

@@ -48,7 +48,10 @@ type pendingRetry struct {
 	begun bool // a delivery attempt has begun since the request arrived
 }
 
-// operate handles the requests of other components and of operators.
+// operate handles a request to report the courier's status, to list, retry or reject a receiver's
+// messages, or to wait until a sender's events may be deleted. It replies with
+// persistence.ErrUnavailable if the courier hasn't loaded its progress yet, or if too many requests
+// are waiting.
 func (d *dispatcher) operate(ctx *actor.Context) {
 	if d.core == nil || len(d.requests.senders) >= maxWaiters || d.requests.count >= maxWaiters {
 		ctx.Reply(actor.Failure{Err: fmt.Errorf("%w: the courier hasn't read its progress yet, or too many requests wait", persistence.ErrUnavailable)})
@@ -153,7 +156,8 @@ func (r *requests) answerRetries(ctx *actor.Context, to outbox.Address, selected
 	}
 }
 
-// dismiss answers all requests with a failure.
+// dismiss sends failure to everyone who waits for the stopping courier: senders that want to delete
+// events, and operators who have asked to retry or reject messages.
 func (r *requests) dismiss(ctx *actor.Context, failure actor.Failure) {
 	for _, s := range r.senders {
 		ctx.Tell(s.who, failure)

@@ -44,7 +44,8 @@ func (r *retirements) rejectedThrough(to outbox.Address) outbox.Offset {
 	return r.through[to]
 }
 
-// covers reports whether a stored rejection applies to m.
+// covers reports whether an operator has rejected the durable message m while its receiver's entity
+// type didn't exist.
 func (r *retirements) covers(m *outbox.Posted) bool { return !m.Offset.After(r.rejectedThrough(m.To)) }
 
 // add durably records that the given receiver's messages are rejected, up to and including the

@@ -52,7 +52,9 @@ type search struct {
 	cl       Cluster
 	journals []Journal
 
-	running sync.Mutex // held during a search; guards dueAt and members
+	// running is held during a search of the journals. It guards the fields search.dueAt and
+	// search.members.
+	running sync.Mutex
 	dueAt   time.Time
 	members []membership.Node // the cluster's members at the time of the last search
 
@@ -147,7 +149,9 @@ func (s *search) searchJournal(j Journal, examples map[string]string) {
 	}
 }
 
-// note records the result for a type. An empty Example means that nothing is stranded.
+// note records for the doctor whether the entity type result.Senders has pending durable messages
+// that no courier delivers. An empty result.Example means that it has none. When such messages are
+// first found, note logs a warning.
 func (s *search) note(result Stranded) {
 	s.mu.Lock()
 	_, known := s.found[result.Senders]

@@ -70,8 +70,8 @@ type channel struct {
 	// window counts the bytes sent through a relaying node since the channel last checked that its
 	// messages arrive. At windowMax, further messages wait for the next check.
 	window atomic.Int64
-	// holds counts the calls of [Follow] that make this channel wait until a previous entrance has
-	// been flushed.
+	// holds is the number of previous entrances that must finish forwarding this node's earlier
+	// messages before the channel may send; see [Follow].
 	holds atomic.Int64
 	queue *forward.Queue[waiting]
 
@@ -80,12 +80,13 @@ type channel struct {
 	// legacy is set if the entrance runs release 0.3 and can't decode probes. Messages are then
 	// always sent directly.
 	legacy bool
-	// busy is set while advance is scheduled or running. New messages are then queued instead of
-	// being sent directly.
+	// busy is set while [channel.advance], which finds a route and sends the queued messages, is
+	// scheduled or running. New messages are then queued instead of being sent directly.
 	busy bool
 
-	// trial is the probe whose answer the channel is waiting for, or nil. Only advance uses this
-	// field and those below, so they need no lock.
+	// trial is the pending request that tests a route to the other zone, or confirms that earlier
+	// messages have arrived. It is nil if there is none. Only the method [channel.advance] uses
+	// this field and those below, so they need no lock.
 	trial *trial
 	// abandoned is a route that was dropped without confirmation that its last message arrived. It
 	// is zero if there is none.
@@ -122,8 +123,8 @@ type trial struct {
 	// closing is set if the probe confirms the arrival of earlier messages, rather than testing a
 	// new route.
 	closing bool
-	// graceEnd is the time until which the channel waits for the answer to a closing probe, even if
-	// the probe's route appears broken.
+	// graceEnd is the time until which the channel waits for confirmation that its earlier messages
+	// have arrived, even if their route appears broken.
 	graceEnd time.Time
 	result   atomic.Pointer[error]
 	wake     atomic.Pointer[actor.Latch]
@@ -203,7 +204,8 @@ func (c *channel) suits(r route) bool {
 	return c.legacy || slices.Contains(c.routes(scratch[:0]), r)
 }
 
-// enqueue adds a message to the queue, and makes sure that advance runs.
+// enqueue queues e until a route to the other zone is usable, and starts the background work that
+// finds a route and sends the queue. After [Links.Close], it drops e instead.
 func (c *channel) enqueue(e ref.Envelope) (retry *actor.Latch, err error) {
 	if c.closed.Load() {
 		return nil, c.drop(c.direct, e, actor.DropStopped)
@@ -326,8 +328,8 @@ func (c *channel) probeFor(msg any) probe {
 	return probe{Type: t.Name()}
 }
 
-// try sends the probe p along the route of t, and arranges for advance to run again when the answer
-// arrives.
+// try sends p, a request that checks whether messages arrive in the other zone, along the route of
+// t. It doesn't block; a later call of [channel.advance] handles the answer.
 func (c *channel) try(t *trial, p probe) {
 	c.trial = t
 	if !c.awaits(t) {

@@ -19,8 +19,9 @@ const maxReplyWait = time.Minute
 
 var errOvertaken = errors.New("the message has waited for a broken link between zones, and newer messages have taken another route")
 
-// fence records, on an entrance, the newest route epoch of the messages from one sending node to
-// one actor path. Messages of older epochs are dropped, because they would arrive out of order.
+// fence keeps the messages from one node of another zone to one local actor in order when their
+// route changes. The sender numbers its routes in increasing order, and fence records the highest
+// number over which a message was delivered. Messages from earlier routes are then dropped.
 type fence struct {
 	// mu is held during a delivery, so that a message that took a newer route from the other zone
 	// can't overtake the one being delivered.
@@ -28,8 +29,9 @@ type fence struct {
 	// epoch is the number of the newest route over which a message has been delivered. The sending
 	// node gives each new route to this zone a higher number.
 	epoch uint64
-	// probed is the highest route epoch of any probe. A probe reorders no messages, so it doesn't
-	// cause older epochs to be rejected.
+	// probed is the number of the newest route that the sender in the other zone has tested with a
+	// probe. Unlike a delivered message, a probe doesn't cause messages from earlier routes to be
+	// rejected.
 	probed uint64
 	used   atomic.Int64 // arrival time of the latest message, in Unix nanoseconds
 	// via is the node from which the newest route's probes arrive: either the original sender or a
@@ -96,8 +98,9 @@ func (*gate) Traits() ref.Traits { return ref.Traits{Isolated: true} }
 
 func (g *gate) Explain(any) ref.Explanation { return ref.Explained(g.to, nil) }
 
-// Send forwards a message to the target actor, unless a message of a later route epoch has already
-// arrived. It answers probes itself.
+// Send forwards a message from another zone to the target actor. To preserve the order, it refuses
+// the message if the same node has already delivered one over a newer route. It answers probes,
+// which only test the route, itself.
 func (g *gate) Send(e ref.Envelope) (*actor.Latch, error) {
 	msg, from := e.Plain(), e.From
 	g.note(g.fence)

@@ -187,7 +187,8 @@ func (d departures) Deliver(msg any, from actor.PID) error {
 	return nil
 }
 
-// queuesFor reports whether messages for an entrance wait on this node.
+// queuesFor reports whether this node still has messages queued for entrance, a node of another
+// zone.
 func (l *Links) queuesFor(entrance membership.Node) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -166,8 +166,9 @@ func (l *Ledger) call(f func(context.Context) error) (err error) {
 	return f(ctx)
 }
 
-// PendingErasure returns the sequence number up to which the data of the persistence id still has to be
-// erased, according to the last sweep, or 0. It implements retention.Ledger.
+// PendingErasure returns the sequence number up to which the data of the persistence id still has
+// to be erased, or 0. The answer comes from the latest periodic check of the postponed erasures,
+// not from a new read. It implements retention.Ledger.
 func (l *Ledger) PendingErasure(id string) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

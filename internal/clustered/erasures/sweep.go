@@ -41,7 +41,9 @@ func (l *Ledger) schedule(after time.Duration) {
 	})
 }
 
-// run checks one page of erasure records, and schedules its own next call.
+// run reads one page of the records of postponed erasures, starts the entities whose erasure is
+// incomplete so that they finish it, and deletes completed records. It then schedules its own next
+// call.
 func (l *Ledger) run() {
 	removed := l.kind.Removed()
 	// The node that adds a record completes that erasure, unless it is removed.
@@ -110,7 +112,8 @@ func (l *Ledger) sweep() error {
 	})
 }
 
-// page reads the records after the cursor, and reports whether more follow.
+// page reads the next records of postponed erasures from the journal, at most maxRecords after the
+// sequence number l.cursor. more reports whether further records follow.
 func (l *Ledger) page() (page []persistence.Event, more bool, err error) {
 	err = l.call(func(ctx context.Context) error {
 		for e, err := range l.kind.Journal.Replay(ctx, l.id, l.cursor+1, persistence.SeqMax) {

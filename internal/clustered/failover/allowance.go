@@ -92,8 +92,9 @@ func (p *Reservation) Release() {
 	}
 }
 
-// Take reserves capacity for msg, and reports whether msg fits. address is the number of bytes that
-// identify the receiver.
+// Take reserves capacity for holding back msg while its host is suspected, and reports whether msg
+// fits. address is the length in bytes of the receiver's address, which counts towards the
+// message's size.
 func (a *Allowance) Take(msg any, from actor.PID, address int) (_ Reservation, fits bool) {
 	c := a.connection
 	buffered := 2 * int64(c.BufferMax) // a connection can fill one buffer while it writes another

@@ -7,7 +7,8 @@ import (
 
 // Copy returns a deep copy of msg to hold back in its place, with any trace context preserved. The
 // copy is needed because a connection encodes messages at once, so senders may rely on being able
-// to reuse a message's slices and maps.
+// to reuse a message's slices and maps. If this node can encode msg but not decode it, Copy returns
+// msg itself.
 //
 // If encodable is false, the caller must not hold the message back: its size is unknown, and the
 // connection will refuse it with the proper error. Copy runs the application's codecs, and resolves

@@ -49,7 +49,8 @@ type Peers struct {
 	lostAt map[actor.PID]*Peer // for each pending ask, the first host that lost it
 }
 
-// Peer is one incarnation of a host.
+// Peer is this node's record of one incarnation of a host: whether the host is suspected or gone,
+// whether it deduplicates commands, and the capacity for holding back its messages.
 type Peer struct {
 	Allowance
 	Node  membership.Node

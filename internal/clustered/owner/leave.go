@@ -102,8 +102,9 @@ func (s *Leaves) Force() { s.forced = true }
 // Waiting reports whether a hand-over is pending that hasn't been forced.
 func (s *Leaves) Waiting() bool { return len(s.pending) > 0 && !s.forced }
 
-// NoteIdle signals that none of the owned actors is running. It has no effect before
-// [Leaves.Force], because until then more actors could start.
+// NoteIdle tells the waiting shutdown that the entities or the singleton being handed over no
+// longer run on this node. It has no effect before [Leaves.Force], because until then they could
+// start again.
 func (s *Leaves) NoteIdle() {
 	if !s.forced {
 		return

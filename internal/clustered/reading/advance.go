@@ -53,9 +53,10 @@ func storedEventOf(e persistence.Event) states.StoredEvent {
 	return states.StoredEvent{Seq: e.Seq, Epoch: e.Epoch, Time: e.Time, Name: e.Name, Payload: e.Payload}
 }
 
-// advanceRecent calls readBefore concurrently for the entities of a batch that are in memory, so
-// that the batch doesn't wait for one round trip after another. It stops at the first failure, and
-// leaves it to Prepare to repeat that read and to classify the error.
+// advanceRecent brings each cached entity state up to just before that entity's first event in
+// batch. It reads the journal concurrently, so that the batch doesn't wait for one round trip after
+// another. It stops at the first failure, and leaves it to [Projector.Prepare] to repeat that read
+// and to classify the error.
 func (p *Projector) advanceRecent(ctx context.Context, batch []projection.Event) {
 	var reads []func() error
 	seen := map[string]bool{}

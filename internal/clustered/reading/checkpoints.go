@@ -41,7 +41,8 @@ func (c *checkpoints) idOf(persistenceID string) string {
 	return fmt.Sprintf("troupe.checkpoints/%x", sum[:16])
 }
 
-// checkpoint is a decrypted checkpoint. Its Seq is 0 if there is none.
+// checkpoint is the decrypted form of an entity's state that a projection has saved for its own
+// use, to avoid replaying a long history. Its Seq is 0 if no state was saved.
 type checkpoint struct {
 	persistence.Snapshot
 	// basis is the fingerprint of the last event in the checkpoint's state. It is stored in front
@@ -75,7 +76,8 @@ func (c *checkpoints) load(ctx context.Context, persistenceID string, seq uint64
 	return saved, nil
 }
 
-// save replaces the checkpoint of an entity.
+// save encrypts and stores snap as the projection's private snapshot of an entity, replacing any
+// earlier one. basis is the fingerprint of the last event that snap includes.
 func (c *checkpoints) save(ctx context.Context, persistenceID string, snap persistence.Snapshot, basis states.Fingerprint) error {
 	plain, err := binary.Append(nil, binary.BigEndian, basis)
 	if err != nil {

@@ -20,8 +20,9 @@ import (
 // the state for that event, and the projection omits the others.
 type gap struct {
 	first, last uint64
-	// firstChecksum is the checksum of the gap's first event. It distinguishes a retry of that
-	// event from a different event with the same sequence number.
+	// firstChecksum is the checksum of the first event in a range for which the entity's state
+	// can't be computed. It distinguishes a retry of that event from a different event with the
+	// same sequence number.
 	firstChecksum uint32
 }
 

@@ -22,7 +22,8 @@ type readQueue struct {
 	readers int       // number of goroutines that are serving the queue
 }
 
-// addReaders returns how many goroutines the caller must start for the queue.
+// addReaders returns how many more goroutines the caller must start to read the queued entities,
+// and counts them as running. A queue has at most maxReaders of them.
 func (q *readQueue) addReaders() int {
 	missing := min(q.due.Len(), maxReaders-q.readers)
 	q.readers += missing

@@ -84,8 +84,9 @@ func (all *followers) countOrStop() int {
 	return len(all.cachedEntities)
 }
 
-// requestChanged schedules a refresh of each followed entity that changes covers. The caller must
-// hold all.mu.
+// requestChanged schedules a new read of the state of each followed entity that is listed in
+// changes.IDs. If changes.All is set, it has all followed entities checked for new events. The
+// caller must hold all.mu.
 func (all *followers) requestChanged(changes states.Changes) {
 	if changes.All {
 		all.eachFollowed(all.poll)

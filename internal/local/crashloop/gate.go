@@ -47,8 +47,9 @@ func (g *Guard) NewGate(next func() (b Batch, repeated bool), wake func()) Gate 
 	return Gate{guard: g, next: next, wake: wake}
 }
 
-// Pass reports whether the next item may be handled now. If so, the caller calls [Gate.Done]
-// afterwards.
+// Pass reports whether the next work item may be handled now. It returns false while the item is
+// delayed as a possible cause of a crash, or while the other members are being told that this node
+// is about to handle it. After handling an item, the caller must call [Gate.Done].
 func (g *Gate) Pass() bool { return !g.guard.Active() || g.checkBatch() }
 
 func (g *Gate) checkBatch() bool {

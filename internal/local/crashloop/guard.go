@@ -44,8 +44,9 @@ type Guard struct {
 	// byAge lists this node's unfinished attempts at work that might crash a host, oldest first.
 	byAge  list.List
 	unsent []change
-	// announced opens when other members have received the changes that are now in unsent. It is
-	// nil if no attempt is waiting for that.
+	// announced opens when other members have been told of the work whose announcements are still
+	// queued in Guard.unsent, or when the wait for them times out. That work may then begin. It is
+	// nil if no work is waiting.
 	announced *actor.Latch
 }
 
@@ -147,8 +148,9 @@ func (g *Guard) Begin(item Item, repeated bool) *Attempt {
 	return a
 }
 
-// Answered ends the open attempt for source. Call it when a reply arrives after
-// [Attempt.Unanswered] was called.
+// Answered records that this node's current work for source, such as a projection, has finished, so
+// that no later crash is blamed on it. Call it when a reply arrives after [Attempt.Unanswered] was
+// called.
 func (g *Guard) Answered(source string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// alertFor is how long after a crash a node announces its attempts. It outlasts the slowest
-	// takeover, which is a broker's reassignment of a feed's partitions after 45 s.
+	// alertFor is how long after a member's crash this node tells the other members about work
+	// before repeating it, in case that work caused the crash. It outlasts the slowest takeover,
+	// which is a broker's reassignment of a feed's partitions after 45 s.
 	alertFor = time.Minute
 	// maxCrashes is how many crashes a node remembers: enough to tell one crash from a series.
 	maxCrashes = 2
@@ -218,7 +219,9 @@ func (l *ledger) blameOf(item Item) *blame {
 	return nil
 }
 
-// received applies the report of another member.
+// received records the contents of r, a report from another member: the work that the member has
+// begun or finished, the recent crashes that it knows of, and the work items that it blames for
+// crashes.
 func (l *ledger) received(now time.Time, from membership.Node, r report) {
 	m := l.members[from]
 	// If a report was lost, some of the member's attempts may have ended. Forget all of them, so

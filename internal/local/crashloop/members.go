@@ -77,7 +77,10 @@ func (g *Guard) updateSilent() {
 	}
 }
 
-// updateActive recomputes and returns [Guard.Active]. The caller holds the lock.
+// updateActive switches crash-loop protection on or off, and reports whether it is on. It is on
+// while a member is suspected or has crashed recently, or a work item is blamed for a crash. When
+// it is off, the work that this node has announced is marked as finished. The caller must hold
+// g.mu.
 func (g *Guard) updateActive() bool {
 	active := g.ledger.onAlert(g.sys.Clock().Now()) || len(g.ledger.blamed) > 0
 	g.active.Store(active)

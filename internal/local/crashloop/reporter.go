@@ -49,8 +49,9 @@ type reporter struct {
 	guard *Guard
 	links map[membership.Node]*link
 
-	// round opens when the announcements in flight are acknowledged or overdue, which lets their
-	// attempts start. It is nil if none are in flight.
+	// round opens when other members have acknowledged this node's latest report of work that it is
+	// about to begin, or when the wait for them times out. The work may then start. It is nil if no
+	// acknowledgement is awaited.
 	round *actor.Latch
 	// awaited holds a latch for each member whose acknowledgement this node waits for before it
 	// begins the work that it has announced. The latch opens when the announcement is delivered.

@@ -6,8 +6,9 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// report tells another member what has changed on the sender's node. Times travel as durations,
-// so the nodes' clocks needn't agree.
+// report tells another member which work the sender has begun or finished, which members have
+// crashed recently, and which work is blamed for crashes. Times are sent as durations, so the
+// nodes' clocks needn't agree.
 type report struct {
 	// Seq numbers the reports to one member. Previous is the Seq of the report that this one builds
 	// on, or 0 if this report starts a full state.

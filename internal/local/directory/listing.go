@@ -26,7 +26,8 @@ type listener struct {
 	listing func(Found) any
 }
 
-// notice is a listing that the receptionist actor has yet to send.
+// notice is a pending notification that tells the listeners of a key which actors are registered
+// under it. The receptionist actor sends it.
 type notice struct {
 	key      Key
 	snapshot snapshot
@@ -147,7 +148,8 @@ func (d *Directory) notify(e *entry, to []actor.PID) {
 	d.work.notices = append(d.work.notices, n)
 }
 
-// announceOutdated queues the listings that were postponed in order to batch changes.
+// announceOutdated queues the current list of registered actors for the listeners of each key whose
+// notification was postponed in order to batch changes.
 func (d *Directory) announceOutdated() {
 	d.mu.Lock()
 	defer d.unlock()

@@ -63,8 +63,8 @@ type Change struct {
 	// the same pointer.
 	Key *Key
 	Add bool
-	// Ref is the actor of a service. It is zero for a subscription: other nodes only learn of the
-	// first and the last local subscriber.
+	// Ref is the actor that was registered or deregistered as a service. It is zero for a topic
+	// subscription, because other nodes learn only whether this node has any subscribers.
 	Ref actor.PID
 	// Durable identifies the entity or singleton that was added or removed. It is zero for an
 	// ordinary actor.
@@ -180,7 +180,8 @@ func (d *Directory) SetSuspects(nodes []Node) {
 	d.replication.suspects = nodes
 }
 
-// SetRemote adds or removes an actor of another node.
+// SetRemote records that another node has registered the actor r.Ref under key, or has deregistered
+// it if present is false. If that is a change, the key's listeners are notified.
 func (d *Directory) SetRemote(key Key, r Remote, present bool) {
 	d.mu.Lock()
 	defer d.unlock()

@@ -11,7 +11,7 @@ type set[T comparable] struct {
 	slots    []T       // elements in insertion order; removed ones leave a zero T
 	index    map[T]int // position of each element in slots; nil for a small set
 	size     int
-	snapshot []T // cached result of all; nil after a change
+	snapshot []T // cached result of [set.all]; nil after a change
 }
 
 // maxUnindexed is the number of slots up to which a linear search is cheaper than a map.

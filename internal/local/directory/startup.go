@@ -133,7 +133,9 @@ func (d *Directory) hold(m delivery) {
 	d.limitHolding()
 }
 
-// limitHolding makes sure that the held messages are released after startupWait.
+// limitHolding starts a timer, unless one is running, that limits how long this starting node holds
+// back messages while it waits for the registrations of other nodes. After startupWait, the
+// messages are sent to the recipients that are known by then.
 func (d *Directory) limitHolding() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -22,8 +22,9 @@ func (d *Directory) Unheard() uint64 { return d.unheard.count.Load() }
 // IsUnheard reports whether letter describes a publication to a topic without subscribers.
 func (d *Directory) IsUnheard(letter actor.DeadLetter) bool { return letter.To == d.unheard.to }
 
-// noteUnheard counts a publication that nobody has received, unless the topic has subscribers that
-// couldn't be reached or have refused it. It reports whether it has counted the publication.
+// noteUnheard counts msg as a publication to a topic without subscribers, publishes a DeadLetter
+// event for it, and returns true. It does nothing and returns false if the key isn't a topic, or if
+// the topic has subscribers, even unreachable ones.
 func (d *Directory) noteUnheard(topic Key, msg any, sender actor.PID) bool {
 	if topic.Kind != Topic || d.hasSubscribers(topic) {
 		return false

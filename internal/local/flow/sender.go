@@ -12,8 +12,10 @@ type Sender struct {
 	window Window
 	// kept holds the batches that the receiver hasn't consumed. The elements of a batch are freed
 	// once its receipt is acknowledged.
-	kept     []Frame
-	consumed uint64 // number of consumed batches, which is the Seq of kept[0]
+	kept []Frame
+	// consumed is the number of batches that the receiver has consumed. It is also the sequence
+	// number of the oldest batch that the sender still keeps.
+	consumed uint64
 	released Window // total size of the batches that the receiver has consumed
 	// unasked counts the elements and bytes produced since the sender last asked the receiver for
 	// more flow-control credit.
@@ -26,8 +28,9 @@ type Sender struct {
 	needsNoProbes bool
 	probes        uint64
 	idle          int // timer ticks since the sender last probed the receiver
-	// evaluated is the number of the last probe before the latest loss was handled. Replies to
-	// probes up to that number trigger no retransmission.
+	// evaluated is the serial number of the last probe (request for an acknowledgement) that the
+	// sender had sent when it last handled lost batches. Replies to probes up to that number are
+	// outdated, and trigger no retransmission.
 	evaluated uint64
 	stalls    int // how often the receiver has reported the same batch as missing
 }
@@ -80,7 +83,8 @@ func (s *Sender) probe(out *Effects) {
 	out.Send = append(out.Send, Frame{Kind: Probe, Probe: s.probes, Sent: s.sent})
 }
 
-// transmit sends the new batches, if the receiver has granted its window.
+// transmit adds the batches that haven't been sent yet to out.Send. It does nothing until the
+// receiver has granted its first flow-control credit.
 func (s *Sender) transmit(out *Effects) {
 	if s.window != (Window{}) {
 		out.Send = append(out.Send, s.kept[s.sent-s.consumed:]...)

@@ -9,9 +9,10 @@ const (
 	SilenceTicks = 30
 	// idleTicks is the number of ticks between a sender's probes while no batch is outstanding.
 	idleTicks = 5
-	// dormantAfterTicks is the number of ticks without a frame after which a side of a stream may
-	// become dormant. It exceeds idleTicks, so a receiver stays awake while its sender keeps
-	// probing.
+	// dormantAfterTicks is the number of ticks without a frame after which an idle side of a stream
+	// may become dormant, that is, do without further ticks. It exceeds idleTicks, the interval
+	// between the sender's liveness probes, so a receiver doesn't become dormant while those probes
+	// arrive.
 	dormantAfterTicks = idleTicks + 2
 	// closeTicks is how many times an unacknowledged Close frame is resent, once per tick.
 	closeTicks = 5

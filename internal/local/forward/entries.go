@@ -58,8 +58,8 @@ func (q *Queue[T]) insert(older []entry[T], inherited bool) {
 	}
 }
 
-// ownInherited clears the inherited flag of q.entries[:end], so that these entries count towards
-// Config.Max.
+// ownInherited turns the messages in q.entries[:end] that [Queue.Inherit] has taken over from an
+// older backlog into ordinary entries, which count towards the length limit Config.Max.
 func (q *Queue[T]) ownInherited(end int) {
 	for i := range end {
 		q.count(&q.entries[i], -1)
@@ -195,7 +195,8 @@ func (q *Queue[T]) shrunk(after *effects[T]) {
 	}
 }
 
-// count adds an entry to the counts, or subtracts the entry if sign is -1.
+// count updates the queue's length, counters and statistics after e was added (sign is 1) or
+// removed (sign is -1). It also updates whether senders may bypass the queue.
 func (q *Queue[T]) count(e *entry[T], sign int) {
 	switch {
 	case e.inherited:

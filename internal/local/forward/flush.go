@@ -112,8 +112,10 @@ type step[T Message] struct {
 	moved    bool // whether this flush has forwarded any message
 }
 
-// settle processes retry and err, the target's results for the first entry, and updates s for the
-// next call. resumes reports that the flush was interrupted and will be resumed later.
+// settle handles retry and err, the results of passing the first queued message to the queue's
+// target. It removes that message unless it has to be tried again, and stores the next message to
+// forward in s, or ends the flush. resumes reports that the flush was interrupted and will be
+// resumed later.
 func (q *Queue[T]) settle(s *step[T], retry *actor.Latch, err error) (resumes bool) {
 	var after effects[T]
 	defer q.carryOut(&after)

@@ -43,8 +43,9 @@ type Queue[T Message] struct {
 	tellBytes, askBytes overload.Queue
 
 	senders backpressure.Waiters
-	// since is the stall count at the moment when the queue last became non-empty. It shows whether
-	// a stall happened before or after that moment.
+	// since is the number of times that blocked senders had timed out, as counted by Config.Stall,
+	// when this queue last became non-empty. It shows whether the latest timeout happened before or
+	// after the queue began to fill.
 	since    backpressure.Mark
 	barriers []barrier
 	flush    flushState
@@ -212,7 +213,8 @@ func (q *Queue[T]) newEntry(m T) entry[T] {
 	return e
 }
 
-// hasCapacity reports whether Max permits another message.
+// hasCapacity reports whether e fits within the queue's length limit, Config.Max. Asks may also use
+// a reserve of a quarter of that limit.
 func (q *Queue[T]) hasCapacity(e entry[T]) bool {
 	length, reserve := len(q.entries)-q.inherited, q.cfg.Max/4
 	if e.ask {

@@ -50,7 +50,8 @@ type Inlet struct {
 	// message that it has received; see [Inlet.TakeBlame].
 	blamed atomic.Bool
 
-	// mu guards the cursors, their runs and their steps. It is never held while a message is sent.
+	// mu guards the entity's progress in each feed partition or outbox, and the state of the
+	// batches and records in progress. It is never held while a message is sent.
 	mu      sync.Mutex
 	cursors []*cursor
 	// known caches the actor that was last verified to be the receiving entity or one of its
@@ -85,7 +86,7 @@ type run struct {
 	timer      actor.Timer
 	expired    bool
 	ended      bool
-	refused    bool // whether the entity has refused items[next]
+	refused    bool // the entity has refused the batch's current record
 }
 
 // Step is the virtual ref that an entity sees as the sender of one record. The first reply to it
@@ -102,9 +103,10 @@ type Step struct {
 // NewInlet returns the inlet of an entity.
 func NewInlet(sys *actor.System, entity Entity) *Inlet { return &Inlet{sys: sys, entity: entity} }
 
-// Accept starts the batch b, whose [Result] will go to from. It returns the first step, and the
-// caller must send that step's message to the entity. If all items are duplicates, Accept replies
-// itself and returns nil.
+// Accept starts to deliver the batch b, whose [Result] will be sent to from. It returns the reply
+// ref ([Step]) of the first record that isn't a known duplicate, and the caller must send that
+// record to the entity. If all records are duplicates, Accept sends the result itself and returns
+// nil.
 func (in *Inlet) Accept(b Batch, from actor.PID) *Step {
 	in.mu.Lock()
 	r := &run{inlet: in, cursor: in.cursor(b.Log), from: from, items: b.Items, endAttempt: b.endAttempt}
@@ -368,7 +370,8 @@ func (s *Step) Actor() actor.PID {
 // Path returns the placeholder path that the reply ref s has once its record has been answered.
 func (s *Step) Path() string { return "/feed/record" }
 
-// release frees p, the promise of a finished step. p may be zero.
+// release frees p, the promise through which other nodes could reply to a record, once that record
+// has been answered. p may be zero.
 func release(p actor.Promise) {
 	if p != (actor.Promise{}) {
 		p.Fail(actor.ErrStopped)

@@ -199,8 +199,9 @@ func (g *Gate) await(queues []*queue, d Deletion, limit time.Duration) (*queue, 
 	return nil, nil
 }
 
-// postpone adds d to q, or updates a deletion of the same id and kind that is already waiting. It
-// returns false if q is full.
+// postpone queues the deletion d until the reader of q has handled its events. If a deletion of the
+// same persistence id and with the same value of Erases is already waiting, postpone updates that
+// one instead. It returns false if q is full.
 func (g *Gate) postpone(q *queue, d Deletion, cause error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -241,7 +242,8 @@ func (g *Gate) setCause(q *queue, cause error) {
 	q.cause = cause
 }
 
-// work runs the deletions of a queue in turn, until none is left or the system has stopped.
+// work performs the postponed deletions of events in q, each once all its readers have handled
+// those events. It retries failed deletions, and returns when q is empty or the system has stopped.
 func (g *Gate) work(q *queue) {
 	for g.life.Err() == nil {
 		g.mu.Lock()

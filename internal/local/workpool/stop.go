@@ -86,8 +86,8 @@ type WorkOff struct {
 
 // trend tracks whether the backlog of one worker is shrinking.
 type trend struct {
-	// low is the worker's state at the moment when its number of waiting jobs last reached a
-	// minimum.
+	// low holds the worker's numbers of waiting jobs and of processed messages, as of the moment
+	// when its backlog last reached a minimum.
 	low WorkerBacklog
 	// peak is the largest number of jobs that have waited for the worker since its backlog last
 	// reached a minimum.

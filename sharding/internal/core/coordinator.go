@@ -50,8 +50,8 @@ type CoordinatorSettings struct {
 	Others Others
 	// PlaceAll gives every shard a host, even if no region asks for it.
 	PlaceAll bool
-	// Count is the Count part of the epoch of this node's latest grant. Each new grant increments
-	// it.
+	// Count is the serial number of the latest shard grant that a coordinator on this node has
+	// made. Each new grant increments it, and uses it as the field Count of the grant's epoch.
 	Count uint64
 }
 
@@ -83,8 +83,10 @@ type Coordinator struct {
 	// shards, because a region has lost its lease; see retellFor.
 	retellUntil time.Time
 
-	hosts      []Host  // cached list of the hosts that may be granted shards
-	hostPeers  []*peer // hostPeers[i] is the region of the candidate host hosts[i]
+	hosts []Host // cached list of the hosts that may be granted shards
+	// hostPeers holds the record of each region that may be granted shards, in the same order as
+	// Coordinator.hosts.
+	hostPeers  []*peer
 	hostsStale bool
 	// used is the number of shards that have entities. Balancing ignores the shards numbered used
 	// and above. If used is 0, all shards count.
@@ -219,8 +221,8 @@ func (c *Coordinator) Members(now time.Time, members *roster.Roster, unreachable
 	c.Tick(now)
 }
 
-// maxRetired is the number of recorded [Retired] promises above which those of removed nodes are
-// discarded.
+// maxRetired limits the set of nodes that have promised, with [Retired], never to host a shard
+// again. Above this size, the nodes that were removed from the cluster are dropped from the set.
 const maxRetired = 1024
 
 // Retire records that node n hosts no shards and has promised never to host any again.
@@ -379,8 +381,10 @@ func (c *Coordinator) proxiesKnown(now time.Time) bool {
 	return c.mayMove
 }
 
-// adopt continues the hand-offs of the previous coordinator, and tells all regions where
-// the shards are.
+// adopt runs when a new coordinator has learned which shards the regions host. It continues the
+// previous coordinator's hand-offs, and sends the shards' homes to all regions. It also assigns
+// hosts to the unowned shards that have lingering entities or, with PlaceAll, to all unowned
+// shards.
 func (c *Coordinator) adopt(now time.Time) {
 	for _, p := range c.order {
 		c.resume(now, p)

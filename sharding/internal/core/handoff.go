@@ -44,7 +44,8 @@ const slowAfter = time.Second
 // from a region is still arriving, instead of a confirmation. Real hand-off ids start at 1.
 const stillArriving = 0
 
-// begin starts a hand-off of shards, which must all belong to owner.
+// begin starts a hand-off of shards, which must all belong to owner. As the first step, it asks
+// every registered region to buffer its messages for those shards.
 func (c *Coordinator) begin(now time.Time, owner *peer, shards []uint32, why Reason) {
 	// Send the queued homes first. If they arrived after BeginHandOff, the regions would stop
 	// buffering again.

@@ -172,7 +172,8 @@ func (r *Region) ShardStuck(g Grant) {
 }
 
 // ShardBusy notifies the region that some entities of the stopping shard in g are still working.
-// The region cancels the stop as [Region.ShardStuck] does, unless it is draining.
+// The region cancels the stop and keeps hosting the shard, unless it is draining or leaving, or the
+// hand-off is mandatory.
 func (r *Region) ShardBusy(g Grant) {
 	if !r.draining {
 		r.ShardStuck(g)
@@ -183,9 +184,10 @@ func (r *Region) ShardBusy(g Grant) {
 // nodes it is still receiving data.
 const arrivingEvery = time.Second
 
-// AwaitsMarkers reports whether the caller should check now for incoming data, and report it with
-// [Region.Arriving]. It returns true once per arrivingEvery while the region is leaving and waits
-// for the [LastSent] markers of other regions. It must be called at each tick.
+// AwaitsMarkers reports whether the caller should check now from which nodes data is arriving, and
+// pass those nodes to [Region.Arriving]. It returns true once per arrivingEvery while this region
+// is leaving and waits for other regions to confirm, with [LastSent], that they have stopped
+// sending to its shards. It must be called at each tick.
 func (r *Region) AwaitsMarkers(now time.Time) bool {
 	if !r.leaving {
 		return false

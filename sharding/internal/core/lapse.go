@@ -58,10 +58,12 @@ func (c *Coordinator) isLeased(n Node) bool {
 	return c.holders[n] || p != nil && p.leased
 }
 
-// noteSession records the lease session that region p reports in m, and returns m. If that session
-// is known to have expired, the session, shards and linger groups are removed from the result. This
-// happens when a region wakes from a pause and registers before it notices that it has lost its
-// lease.
+// noteSession records the lease session that region p reports in its registration m, and returns m.
+// A session is one uninterrupted period in which the region holds its lease.
+//
+// If that session is known to have expired, the session, shards and linger groups are removed from
+// the result. This happens when a region wakes from a pause and registers before it notices that it
+// has lost its lease.
 func (c *Coordinator) noteSession(now time.Time, p *peer, m Register) Register {
 	if m.Session != 0 && m.Session <= p.lapsed {
 		m.Session, m.Hosted, m.Loads, m.LingerGroups = 0, nil, nil, nil
@@ -113,8 +115,8 @@ func (c *Coordinator) endLapsed(now time.Time) {
 // notice that the lease is missing.
 func (r *Region) lacksLease() bool { return r.Failover && r.session == 0 }
 
-// grantedInSession handles the grant m. If the region uses a lease, it accepts only a grant that
-// was made during its current lease session.
+// grantedInSession handles m, which grants a shard to this region. A region that uses a lease
+// accepts the grant only if it has held its lease without interruption since the grant was made.
 func (r *Region) grantedInSession(now time.Time, m HostShard) {
 	switch {
 	case !r.Leased || r.session != 0 && r.session == m.Session:

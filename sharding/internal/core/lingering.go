@@ -125,9 +125,9 @@ func (r *Region) lingerGroupOver(over Home) {
 	r.do(ReleaseLingerGroup{LingerGroup: over})
 }
 
-// expireLingerGroups applies only under a coordinator of release 0.4, which doesn't know linger
-// groups. It limits the time of the local groups, and stops waiting for groups on removed nodes
-// once the removal margin has passed.
+// expireLingerGroups does nothing unless the coordinator runs release 0.4, which doesn't support
+// linger groups. In that case, it gives this node's lingering entities a deadline to stop. It also
+// stops waiting for linger groups on removed nodes, once the removal margin has passed.
 func (r *Region) expireLingerGroups(now time.Time) {
 	if !r.registered || r.byEntity {
 		return

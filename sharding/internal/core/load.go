@@ -69,8 +69,9 @@ func (r *Region) Measure(shard uint32, load float64) {
 	}
 }
 
-// loads returns the value for Register.Loads: the load of each shard in hosted plus 1, or 0 for a
-// shard with too few measurements.
+// loads returns the loads that the region reports to the coordinator, one for each shard in hosted.
+// Each value is the shard's average load plus 1, so that 0 can mean that there are too few
+// measurements. The result is nil if the region doesn't measure loads.
 func (r *Region) loads(hosted []Hosted) (all []uint32) {
 	if !r.Measures {
 		return nil
@@ -140,7 +141,9 @@ type move struct {
 }
 
 // movesByLoad returns the next batch of shards to move for load balancing, within the rate limit
-// s.Churn. At the start of a round, it computes a new plan if no planned move remains.
+// s.Churn. It takes them from a plan of moves, which it computes at the start of a rebalance if the
+// previous plan is used up. It returns nil while a rolling update is about to replace any of the
+// hosts.
 func (c *Coordinator) movesByLoad(now time.Time, s LeastLoad, owners []int, hosts []Host) (ids []int) {
 	if slices.ContainsFunc(hosts, isOutdated) {
 		return nil

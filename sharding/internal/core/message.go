@@ -123,10 +123,12 @@ type (
 		// group. It is sent only to coordinators that support linger groups.
 		Lingers bool
 	}
-	// Held is sent by the owner of the shards in a hand-off. It confirms that Region is buffering,
-	// and that all of Region's earlier messages for the shards have arrived. If HandOff is
-	// stillArriving, it only reports that data from Region is still arriving; release 0.3 ignores
-	// that form.
+	// Held reports progress of a hand-off to the coordinator, and is sent by the host that is
+	// giving up the shards. It confirms that the node named in the field Region is buffering its
+	// messages for those shards, and that all its earlier messages have arrived.
+	//
+	// If the field HandOff is [stillArriving], the message only reports that data from that node is
+	// still arriving. Release 0.3 ignores that form.
 	Held struct {
 		Header
 		HandOff uint64
@@ -166,8 +168,9 @@ type (
 	HostShard struct {
 		Header
 		Grant Grant
-		// Session is the region's lease session, from Register.Session. The grant is invalid if the
-		// region has lost that lease since.
+		// Session identifies the period of lease ownership for which the shard is granted. It is
+		// the number that the region reported in Register.Session. The grant is invalid if the
+		// region has lost its lease since.
 		Session uint64
 		// Former is the shard's previous home, if that region has entity states for the new host to
 		// fetch. Otherwise it is zero.
@@ -269,8 +272,8 @@ type (
 	// stop.
 	ResumeShard struct{ Shard uint32 }
 	// ShardCountMismatch reports that the region is excluded from sharding, because the other
-	// regions are configured with a different number of shards. Shards is their number, or 0 if the
-	// exclusion is lifted.
+	// regions are configured with a different number of shards. Shards is the number of shards that
+	// those regions use, or 0 if the exclusion is lifted.
 	ShardCountMismatch struct{ Shards uint32 }
 	// LeaveDone reports that the leaving region has nothing left to hand off.
 	LeaveDone struct{}
@@ -281,7 +284,7 @@ type (
 		Routine bool
 		Text    string
 		Node    Node
-		// Shard is -1 if the note isn't about a shard.
+		// Shard is the number of the shard that the log message concerns, or -1 if there is none.
 		Shard int
 	}
 )

@@ -35,7 +35,8 @@ type peer struct {
 	// passedOver is set if placement skips the region because it has never been ready, while at
 	// least half of the reachable hosts have.
 	passedOver bool
-	// fitAt is the last time at which the region wasn't being skipped for never having been ready.
+	// fitAt measures how long this region has been refused new shards because its node has never
+	// been ready. It is the latest time at which that wasn't the case.
 	fitAt        time.Time
 	lingerGroups []Grant
 	load         float64 // total measured load of the region's shards

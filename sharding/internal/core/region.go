@@ -250,7 +250,8 @@ func serving(s membership.Status) bool { return !dead(s) && s != membership.Exit
 
 func dead(s membership.Status) bool { return s == membership.Removed || s == membership.Down }
 
-// end stops everything because this node was declared dead.
+// end shuts the region down because this node was declared dead. It stops all hosted and lingering
+// entities at once, drops buffered and future messages, and emits [LeaveDone].
 func (r *Region) end() {
 	r.ended = true
 	r.close()
@@ -262,7 +263,8 @@ func (r *Region) end() {
 	r.do(LeaveDone{})
 }
 
-// close drops all messages from now on.
+// close makes the region drop the buffered messages for all shards, and all messages that this node
+// sends to entities from now on.
 func (r *Region) close() {
 	r.wanted = 0
 	for s := range r.places {
@@ -442,8 +444,10 @@ func (r *Region) withdraw() {
 	}
 }
 
-// leaveIfEmpty emits [LeaveDone] once a leaving region hosts no shards and has no buffered
-// messages. It doesn't wait for buffered messages that no other node can accept.
+// leaveIfEmpty completes the departure of a leaving region once it has no shards, lingering
+// entities or buffered messages. It promises the other hosts, with [Retired], never to host a shard
+// again, and emits [LeaveDone]. It doesn't wait for buffered messages that no other node can
+// accept.
 func (r *Region) leaveIfEmpty() {
 	if r.left || !r.withdrawn && !r.released && !r.mismatch || !r.isEmpty() {
 		return
@@ -583,7 +587,9 @@ func (r *Region) acknowledged(now time.Time, m Registered) {
 // when they register, but input from the wire is checked anyway.
 func (r *Region) valid(shard uint32) bool { return shard < r.Shards }
 
-// learn updates the route to a shard with the home that the coordinator has announced.
+// learn updates the route to a shard with the home that the coordinator has announced. If this
+// region hosts the shard but another node has a newer grant, learn stops the local shard. If the
+// home is this node, which doesn't host the shard, learn refuses the grant.
 func (r *Region) learn(home Home) {
 	if !r.valid(home.Shard) {
 		return

@@ -19,9 +19,10 @@ type shard struct {
 	stopping bool
 	handOff  *handOff // hand-off that is moving the shard, or nil
 	asking   []*peer  // regions that wait for the shard's home
-	// warm and former identify a previous home that has entity states for the next host to fetch.
-	// warm is set while the shard has no owner, and becomes former when the shard is granted. If
-	// that grant is never used, former becomes warm again.
+	// warm and former identify a previous host of the shard, from which the next host can fetch the
+	// entities' states. The field warm holds that host while the shard has no owner. The value
+	// moves to the field former when the shard is granted, and back if the new owner never starts
+	// the shard.
 	warm, former Home
 	waits        bool // the shard is in Coordinator.unplaced, waiting for a host
 	unannounced  bool // the shard's new home is queued for broadcast to all regions
@@ -261,8 +262,9 @@ func (c *Coordinator) tell(p *peer, id uint32) {
 	p.tell = append(p.tell, c.home(id))
 }
 
-// flush sends each region the homes that tell has queued for it. The homes therefore follow any
-// grants that were made while handling the same event.
+// flush sends each region the shard locations that [Coordinator.tell] has queued for it. It
+// normally runs after the coordinator has handled an event, so the locations are sent after any
+// grants that the event caused.
 func (c *Coordinator) flush() {
 	for _, p := range c.toNotify {
 		c.tellAll(p, p.tell)

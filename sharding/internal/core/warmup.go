@@ -54,7 +54,9 @@ type warmUp struct {
 
 func (w *warmUp) begin(now time.Time) { w.warming, w.since, w.busy = true, now, 0 }
 
-// step updates the warm-up with the statistics s, and reports whether the warm-up has just ended.
+// step uses s, the latest statistics of entity starts, to decide whether the region is still
+// warming up, that is, busy starting the entities of newly received shards. It reports whether the
+// warm-up has just ended.
 func (w *warmUp) step(now time.Time, s Starts) (ended bool) {
 	queued := w.isQueued(now, s)
 	if !w.warming {

@@ -17,8 +17,8 @@ type (
 		// AtMarker is set if the entity has just reached the marker that the host put in its
 		// mailbox to test whether it is idle.
 		AtMarker bool
-		// OnlyTicks is set if, when the entity reaches the marker, all messages left in its mailbox
-		// are from timers and watches.
+		// OnlyTicks is set if the check whether the entity is idle found only messages from timers
+		// and watches left in its mailbox.
 		OnlyTicks bool
 		// HasNextHost is set if the shard's next host is known, and will take over the entity's
 		// messages.

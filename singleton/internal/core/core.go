@@ -30,8 +30,8 @@ type Settings struct {
 	PauseLimit time.Duration
 }
 
-// maxPromises is the number of recorded HandOverDone promises at which those of long-removed nodes
-// are discarded.
+// maxPromises limits the set of hosts that have promised never to run the singleton again. When the
+// set reaches this size, hosts that were removed from the cluster long ago are dropped from it.
 const maxPromises = 1024
 
 // running is the state of the instance on this node.
@@ -271,8 +271,8 @@ func (c *Core) StoppedBy(now time.Time, p restart.Panic) (delay time.Duration) {
 	return delay
 }
 
-// advance recomputes the phase from the core's current state, and emits the effects of entering the
-// new phase.
+// advance recomputes this node's [phase] in the singleton protocol, and queues the actions that are
+// due, such as starting or stopping the instance, pausing the proxies or requesting a hand-over.
 func (c *Core) advance(now time.Time) {
 	if c.running == isPausing && (len(c.pausing) == 0 || !now.Before(c.pauseBy)) {
 		c.running = isStopping
@@ -534,8 +534,9 @@ func (c *Core) Message(now time.Time, msg any) {
 	}
 }
 
-// prunePromises limits the number of recorded HandOverDone promises. Once there are maxPromises, it
-// keeps only those of current hosts and of hosts whose removal margin hasn't passed.
+// prunePromises limits the set of hosts that have promised never to run the singleton again. Once
+// the set has maxPromises entries, it keeps only the current hosts and the removed hosts whose
+// removal margin hasn't passed.
 func (c *Core) prunePromises(now time.Time) {
 	if len(c.cleared) < maxPromises {
 		return

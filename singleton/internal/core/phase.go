@@ -1,18 +1,21 @@
 package core
 
-// phase is the state of a node's manager. What a node does depends on what it knows about
-// older members, so the phase is computed from that knowledge, not just advanced by
-// messages:
+// phase is the state of one node in the protocol that decides where the singleton's instance runs.
+// After each event, it is recomputed from what the node knows about the older hosts.
+//
+// A host can "yield", that is, give up the singleton without leaving the cluster. It then counts as
+// younger than the host that replaces it. The main changes of phase and their causes are shown
+// below; [transitions] has the complete list.
 //
 //	start        → younger | becomingOldest | oldest   this node is Up
 //	younger      → becomingOldest | oldest             no older host is Up any more
-//	becomingOldest → oldest                            every older host has handed over, or has been gone for the margin
+//	becomingOldest → oldest                            every older host has handed over, or has been gone for the removal margin
 //	becomingOldest → younger                           an older host is Up after all
 //	oldest       → wasOldest                           this node is leaving
 //	oldest | wasOldest → handingOver                   the shutdown has reached the hand-over: proxies pause, the instance stops
-//	oldest | wasOldest → handingOver                   this node is leaving between two instances, and proxies send to it
-//	oldest       → reverted                            an older host that never handed over is back, or this node yields
-//	oldest       → younger | becomingOldest            this node yields between two instances
+//	oldest | wasOldest → handingOver                   this node is leaving and runs no instance, but proxies still send to it
+//	oldest       → reverted                            the instance must stop: an older host that never handed over is back, or this node yields
+//	oldest       → younger | becomingOldest            this node yields while it runs no instance
 //	reverted     → younger | becomingOldest            the instance has stopped
 //	handingOver  → ended                               the instance has stopped, and the other hosts are told
 //	start | younger | becomingOldest → ended           this node is leaving or declared dead

@@ -24,11 +24,13 @@ import (
 // A host yields only to hosts that have answered [Unfit] or a load survey. Hosts of release 0.3
 // don't answer, so their position relative to all other hosts is always determined by age.
 type Rank struct {
-	// Behind is the primary sort key of a rank. It is initially the host's own up-number. A host
-	// that yields the instance copies the value of the host to which it yields.
+	// Behind is the primary key of the order in which hosts take over the singleton, lowest first.
+	// It is initially the host's own up-number. A host that gives up the singleton copies the value
+	// of the host that is to replace it.
 	Behind uint64
-	// Round orders ranks with the same Behind. It is initially 0. A host that yields the instance
-	// chooses a round that is larger than all rounds it knows.
+	// Round breaks ties between hosts with the same Rank.Behind: the host with the lower round
+	// takes over the singleton first. It is initially 0. A host that gives up the singleton chooses
+	// a round that is larger than all rounds it knows.
 	Round uint64
 }
 
@@ -40,8 +42,8 @@ const (
 	// roundShift is the bit position of Rank.Round in an epoch's Count. It leaves 2³² values per
 	// round for numbering the instances and the grants of a shard coordinator.
 	roundShift = 32
-	// announceAfter is the interval at which a host that has yielded repeats its new rank to other
-	// hosts, as a multiple of Settings.Retry.
+	// announceAfter is the interval, as a multiple of Settings.Retry, at which a host that has
+	// given up the singleton resends its new position in the order of succession to other hosts.
 	announceAfter = 4
 	// broadcasts is the number of times that a host announces its new rank to all hosts that may
 	// precede it. Later announcements go only to the first host and to one other host in rotation,
@@ -67,8 +69,9 @@ type succession struct {
 	// volunteer is the rank of the host that was able to take over the instance at the previous
 	// check, or zero if no host was.
 	volunteer Rank
-	// yieldTo is the rank behind which this node will place itself once its instance has stopped.
-	// It is zero unless this node is giving up the instance.
+	// yieldTo is the position, in the order in which hosts take over the singleton, behind which
+	// this node will move once its instance has stopped. It is zero unless this node is giving up
+	// the singleton.
 	yieldTo Rank
 	// yieldFor is the host to which this node is moving, or last moved, the instance to balance the
 	// load. It may be zero.
@@ -148,8 +151,9 @@ func (c *Core) firstFit() Rank {
 	return Rank{}
 }
 
-// yieldIfStopped completes a pending yield once the local instance has stopped: it moves this node
-// back in the order of succession, and announces the new rank.
+// yieldIfStopped moves this node back in the order in which hosts take over the singleton, and
+// announces the new position to other hosts. It does nothing unless this node has decided to give
+// up the singleton and runs no instance.
 func (c *Core) yieldIfStopped(now time.Time) {
 	if c.yieldTo == (Rank{}) || c.running != notRunning {
 		return
@@ -195,9 +199,10 @@ func (c *Core) learnRank(now time.Time, m Yielded) {
 	}
 }
 
-// redirect forwards a proxy's query m to the first host in the order of succession, if this node
-// has yielded the instance. This is needed because proxies query only the oldest hosts. redirect
-// sends this node's rank before the query, so that the receiver doesn't forward the query back.
+// redirect forwards m, a proxy's query for the singleton's location, to the host that should run
+// the singleton. It does so only if this node has given up the singleton, and is needed because
+// proxies query only the oldest hosts. It first sends this node's position in the order of
+// succession, so that the receiver doesn't forward the query back.
 func (c *Core) redirect(m Where) {
 	own, yielded := c.ranks[c.Self]
 	if !yielded {

@@ -165,8 +165,9 @@ func (c *Core) proceed(l *lane) {
 	c.tidy(l)
 }
 
-// tidy removes the receiver of l from the list of receivers with parked messages, if it has none
-// left. If l is also idle, tidy deletes l.
+// tidy cleans up l, the queue of messages for one receiver, once none of its messages are parked or
+// being parked. It removes the receiver from the list of receivers with parked messages. If nothing
+// is left to deliver, it also deletes l and emits [Ended].
 func (c *Core) tidy(l *lane) {
 	if l.hasParked() || l.parking != notParking || l.delivery == sendingParked {
 		return

@@ -51,8 +51,8 @@ type lane struct {
 	// queue is the scheduling queue in which this receiver's next batch waits to be sent, or which
 	// counts its current batch as running.
 	queue *batchQueue
-	// inFlight is the lane's element in batches.inFlight. It is nil if no batch is in flight, or if
-	// the batch is overdue.
+	// inFlight is this receiver's element in the courier's list of unanswered batches. It is nil if
+	// no batch is in flight to the receiver, or if the batch is overdue.
 	inFlight *list.Element
 	sentAt   time.Time
 	busy     time.Duration // total time that the receiver has taken for its finished batches
@@ -107,9 +107,10 @@ func (l *lane) busyUntil(now time.Time) time.Duration {
 	return l.busy
 }
 
-// ownDelay returns how much time the receiver has spent on finished batches since the lane's oldest
-// in-memory message was read. Time spent waiting for a sending slot is excluded, because that is
-// the lag of the whole courier.
+// ownDelay returns how long the receiver's own backlog has delayed its oldest in-memory message:
+// the time that the receiver has spent on finished batches since the courier read that message.
+// Time spent waiting for the courier to send a batch is excluded, because that is the lag of the
+// whole courier.
 func (l *lane) ownDelay() time.Duration {
 	if len(l.entries) == 0 {
 		return 0

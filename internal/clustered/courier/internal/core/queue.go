@@ -53,8 +53,9 @@ type batches struct {
 	inFlight list.List
 }
 
-// add queues l to send a batch of class c. If l is already waiting in another queue, that entry
-// becomes stale and is skipped.
+// add schedules the next batch from l, the pending messages of one receiver, in the queue for the
+// scheduling class c. If l is already waiting in another queue, that entry becomes stale and is
+// skipped.
 func (b *batches) add(l *lane, c class) {
 	l.delivery, l.queue = ready, b.queueOf(l.to.Type, c)
 	l.queue.add(l)
@@ -93,8 +94,8 @@ func (b *batches) begin(now time.Time, l *lane) {
 	l.sentAt, l.inFlight = now, b.inFlight.PushBack(l)
 }
 
-// end releases the sending slot of l. It does nothing if the batch was overdue, because expire has
-// released the slot already.
+// end stops counting the batch that was sent to the receiver of l towards the limit on batches in
+// flight. It does nothing if the batch was overdue, because [batches.expire] has already done so.
 func (b *batches) end(l *lane) {
 	if l.inFlight != nil {
 		b.inFlight.Remove(l.inFlight)
