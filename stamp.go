@@ -19,7 +19,8 @@ import (
 // journal, with that of n's cluster. If stamp is newer, the journal would refuse this cluster's
 // writes, so checkStamp stops the node. It also reports stamp to the membership protocol, which
 // then stops the other members, including those without a store. It does nothing if the journal
-// isn't exclusive to this cluster, or if the node hasn't joined yet.
+// isn't exclusive to this cluster, or if the node hasn't joined yet. In a few cases, which
+// docs/concepts/split-brain.md lists, only this node stops.
 func (st *storage) checkStamp(n *Node, stamp uint64) {
 	cl := n.cluster
 	created := uint64(cl.State().Created)

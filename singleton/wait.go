@@ -79,7 +79,10 @@ const missingFor = 10 * time.Second
 // absence reports to the doctor when the proxy has been unable to locate the instance for
 // missingFor. It is used only during the manager's turn.
 type absence struct {
-	since    time.Time // when the proxy began to look for the instance; zero if it isn't looking
+	// since is the tick at which messages or lookups were first seen waiting for the instance to be
+	// located. It is zero while none are waiting, this node isn't Up, or no member of the role is
+	// Up.
+	since    time.Time
 	reported bool
 }
 

@@ -124,9 +124,10 @@ type Queue struct {
 // Held returns how many bytes the queue holds.
 func (q *Queue) Held() int64 { return q.held.Load() }
 
-// TakeFor adds n bytes to q if they fit, and reports whether it did. msg is one of the messages
-// that make up those bytes, and size is its size; it is assumed to be typical of the queue. msg is
-// nil for a batch. TakeFor calls no method of msg, but may block for a garbage collection.
+// TakeFor adds n bytes to q if they fit, and reports whether it did. msg is the message being
+// queued, or nil if several are queued at once. size is the size of msg; n may also cover earlier
+// and future messages, which are assumed to resemble msg. TakeFor calls no method of msg, but may
+// block for a garbage collection.
 func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
 	if a.explicitLimit && !a.isWithinLimit(q, n) {
 		return false

@@ -150,9 +150,10 @@ func (m *matcher) followKeys() {
 	}
 }
 
-// isSettled reports whether the `troupe:"key"` tags of the stored struct n suffice to decide
-// whether the next state still contains the same object, even if that is unclear for an enclosing
-// struct.
+// isSettled reports whether it is certain what became of n, a struct of the stored state, in the
+// state that is about to be written. Normally n's key must show that; see keyDecides. A struct that
+// was matched by its location (see [node.isPinned]) is settled unless that location is uncertain,
+// because an enclosing list element or moved struct has no certain match.
 func (n *node) isSettled() bool {
 	if !n.isPinned() || n.partner == nil {
 		return n.keyDecides

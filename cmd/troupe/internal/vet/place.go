@@ -146,8 +146,8 @@ func (p *program) throughGetter(call *ast.CallExpr, steps []string) place {
 	return place{}
 }
 
-// part returns the location that the access path steps reaches from operand, which is the x in
-// x.field or x[i].
+// part returns the location that is reached by starting at operand and following each access in
+// steps. operand is the x in x.field or x[i].
 func (p *program) part(operand ast.Expr, steps ...string) place {
 	if _, isCall := ast.Unparen(operand).(*ast.CallExpr); isCall {
 		return p.through(operand, steps)
