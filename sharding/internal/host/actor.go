@@ -21,20 +21,6 @@ func (sh *shard) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop returns the messages that have waited for entities to the route.
-func (sh *shard) PostStop(ctx *actor.Context) {
-	sh.ended.Store(true)
-	sh.counters.running.Add(-int64(sh.counted))
-	sh.endFetch()
-	sh.endAllTrials()
-	sh.endServingDependents(ctx)
-	if sh.handOff == lingering {
-		sh.table.endLingerGroup(sh.entitySet)
-	} else {
-		sh.table.detach(sh.entitySet)
-	}
-}
-
 func (sh *shard) Receive(ctx *actor.Context) {
 	if sh.handOff == lingering {
 		sh.receiveLingering(ctx)
@@ -140,4 +126,14 @@ func (sh *shard) receiveMove(ctx *actor.Context) {
 	default:
 		ctx.Unhandled()
 	}
+}
+
+// PostStop returns the messages that have waited for entities to the route.
+func (sh *shard) PostStop(ctx *actor.Context) {
+	sh.ended.Store(true)
+	sh.counters.running.Add(-int64(sh.counted))
+	sh.endFetch()
+	sh.endAllTrials()
+	sh.endServingDependents(ctx)
+	sh.buffer.discard(sh.table.routes[sh.number].detach(sh.entitySet))
 }

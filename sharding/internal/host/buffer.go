@@ -88,8 +88,8 @@ func (m Message) isPlain() bool {
 	return true
 }
 
-// waitsForRoom reports whether the sender of m waits for a full mailbox with actor.BlockSender.
-func (m Message) waitsForRoom() bool {
+// waitsForMailbox reports whether the sender of m waits for a full mailbox with actor.BlockSender.
+func (m Message) waitsForMailbox() bool {
 	switch m.Msg.(type) {
 	case Wake, Halt, actor.PoisonPill, actor.Kill: // they need no room
 		return false
@@ -131,7 +131,7 @@ type buffer struct {
 	stall   *backpressure.Stall // of senders that wait for room in any of the queues
 	gauges  forward.Gauges      // Paced also counts other transfers for which a leaving node waits
 
-	stopping         *stoppingShards
+	stoppingShards   *stoppingShards
 	explainedHeldAsk atomic.Bool
 }
 
@@ -141,7 +141,7 @@ func (b *buffer) senderOf(m Message) Sender {
 	if m.Origin == nil {
 		return s
 	}
-	s.Dependent, s.Outside = b.stopping.stopOf(m.Origin) == limitedStop, b.stopping.isFromOutside(m.Origin)
+	s.Dependent, s.Outside = b.stoppingShards.stopOf(m.Origin) == limitedStop, b.stoppingShards.isFromOutside(m.Origin)
 	if uid := access.CallerOf(m.Origin); uid != 0 {
 		s.Caller = move.SourceOf(uid)
 	}

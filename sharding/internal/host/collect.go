@@ -10,44 +10,6 @@ import (
 // The host of a shard collects the entities of a remnant with one request, which it may repeat. The answer names all
 // ids that the remnant still has. A remnant never gains an id, so an id that any answer omits is free.
 
-// AnswerCollect answers the sender, which is the region of the shard's host.
-func (h *Host) AnswerCollect(ctx *actor.Context, m Collect) {
-	if int(m.Shard) >= len(h.routes) {
-		return
-	}
-	self, collector := ctx.Self(), ctx.Sender()
-	s := h.lingerGroupOf(m.Shard, m.Epoch)
-	if s == nil {
-		ctx.Tell(collector, Lingering{Shard: m.Shard, Epoch: m.Epoch})
-		return
-	}
-	answer, backlog, ok := s.release(m, collector, ctx.Now())
-	if !ok {
-		return
-	}
-	answered := func() {
-		s.mu.Lock()
-		s.lingerGroup.answering = false
-		s.mu.Unlock()
-	}
-	finish := func() {
-		_ = collector.TellFrom(answer, self) // a drop is counted
-		if !answer.isEmpty() {
-			answered()
-			return
-		}
-		forward.AfterReceipt(h.sys, collector, func() { // the coordinator's news of the end must not overtake the states
-			answered()
-			h.region.LingerGroupChanged(s.pid)
-		})
-	}
-	if len(backlog) == 0 {
-		finish()
-		return
-	}
-	h.sendBacklog(collector, backlog, finish)
-}
-
 // release takes the lock, and removes the entities that a request takes. It reports false if the request is outdated, or
 // its answer could overtake an earlier backlog.
 func (s *entitySet) release(m Collect, collector actor.PID, now time.Time) (answer Lingering, backlog []Message, ok bool) {
@@ -104,4 +66,43 @@ func (h *Host) LingerGroupChanged(ctx *actor.Context, pid actor.PID) {
 	case !collector.IsZero():
 		ctx.Tell(collector, news)
 	}
+}
+
+// AnswerCollect answers the sender, which is the region of the shard's host.
+func (h *Host) AnswerCollect(ctx *actor.Context, m Collect) {
+	if int(m.Shard) >= len(h.routes) {
+		return
+	}
+	self, collector := ctx.Self(), ctx.Sender()
+	at := h.shards[h.routes[m.Shard].lingerGroupActor(m.Epoch)]
+	if at == nil {
+		ctx.Tell(collector, Lingering{Shard: m.Shard, Epoch: m.Epoch})
+		return
+	}
+	s := at.set
+	answer, backlog, ok := s.release(m, collector, ctx.Now())
+	if !ok {
+		return
+	}
+	answered := func() {
+		s.mu.Lock()
+		s.lingerGroup.answering = false
+		s.mu.Unlock()
+	}
+	finish := func() {
+		_ = collector.TellFrom(answer, self) // a drop is counted
+		if !answer.isEmpty() {
+			answered()
+			return
+		}
+		forward.AfterReceipt(h.sys, collector, func() { // the coordinator's news of the end must not overtake the states
+			answered()
+			h.region.LingerGroupChanged(s.pid)
+		})
+	}
+	if len(backlog) == 0 {
+		finish()
+		return
+	}
+	h.sendBacklog(collector, backlog, finish)
 }

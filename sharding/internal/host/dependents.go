@@ -19,19 +19,19 @@ type checkDependents struct{}
 const dependentsEvery = 25 * time.Millisecond
 
 // waitsFor reports whether a message is an ask of a dependent on any node.
-func (s *stoppingShards) waitsFor(m Message) bool { return m.hops == hopsDependent || s.asks(m) }
+func (s *stoppingShards) waitsFor(m Message) bool { return m.hops == hopsDependent || s.hasAsked(m) }
 
 // asks reports whether a message is an ask of an entity in one of the shards, or of such an entity's child.
-func (s *stoppingShards) asks(m Message) bool { return s.stopOf(m.Origin) != noStop }
+func (s *stoppingShards) hasAsked(m Message) bool { return s.stopOf(m.Origin) != noStop }
 
 func (sh *shard) beginServingDependents(ctx *actor.Context) {
-	sh.buffer.stopping.set(ctx.Self(), limitedStop)
+	sh.buffer.stoppingShards.set(ctx.Self(), limitedStop)
 	ctx.AfterKey(checkDependents{}, dependentsEvery, checkDependents{})
 }
 
 func (sh *shard) endServingDependents(ctx *actor.Context) {
 	if sh.cancelled != nil {
-		sh.buffer.stopping.remove(ctx.Self())
+		sh.buffer.stoppingShards.remove(ctx.Self())
 		ctx.CancelKey(checkDependents{})
 	}
 }
@@ -42,7 +42,7 @@ func (sh *shard) serveDependents(ctx *actor.Context) {
 		return
 	}
 	ctx.AfterKey(checkDependents{}, dependentsEvery, checkDependents{})
-	stopping := sh.buffer.stopping
+	stopping := sh.buffer.stoppingShards
 	sh.mu.Lock()
 	if sh.stopping {
 		sh.takeAsked(stopping)
@@ -58,7 +58,7 @@ func (sh *shard) serveDependents(ctx *actor.Context) {
 
 // takeAsked moves the asks of dependents from the route to their entities. The caller holds the lock.
 func (sh *shard) takeAsked(stopping *stoppingShards) {
-	for _, m := range sh.table.routes[sh.number].takeUpTo(func(m Message) bool { return stopping.waitsFor(m) && !sh.mayBeHeld(m.ID) }) {
+	for _, m := range sh.table.routes[sh.number].takeUpToLocked(func(m Message) bool { return stopping.waitsFor(m) && !sh.mayBeHeld(m.ID) }) {
 		r := sh.records.get(m.ID)
 		if r == nil {
 			r = sh.newRecord(m.ID)
@@ -68,35 +68,13 @@ func (sh *shard) takeAsked(stopping *stoppingShards) {
 	}
 }
 
-// takeUpTo removes and returns the buffered messages that match, with the earlier messages for their entities. An
-// entity's messages stay in the buffer if one of those isn't plain. The caller holds the lock.
-func (r *route) takeUpTo(match func(Message) bool) []Message {
-	last := map[string]int{} // by entity: how many messages of the route go up to its last match
-	waiting := r.queue.Messages()
-	for i, m := range waiting {
-		if match(m) {
-			last[m.ID] = i + 1
-		}
-	}
-	for i, m := range waiting {
-		if i < last[m.ID] && !m.isPlain() {
-			delete(last, m.ID)
-		}
-	}
-	position := 0
-	return r.queue.Remove(func(m Message) bool {
-		position++
-		return position <= last[m.ID] && m.ticket().Pass() // a withdrawn ask is dropped when the route opens
-	})
-}
-
 // cancelStop passes the buffered messages to an entity that was told to stop, and reports whether the entity still
 // runs. The caller holds the lock.
 func (s *entitySet) cancelStop(r *record) bool {
 	if !r.canCancelStop() {
 		return false
 	}
-	r.cancelStopWith(s.buffer, r.buffered)
+	r.cancelStopWith(&s.buffer, r.buffered)
 	r.emptyBuffer()
 	return true
 }

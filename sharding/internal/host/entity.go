@@ -196,11 +196,6 @@ func (r *record) emptyBuffer() {
 	}
 }
 
-// takeMatching removes and returns the buffered messages that match.
-func (r *record) takeMatching(match func(Message) bool) []Message {
-	return takeMatching(&r.buffered, match)
-}
-
 func (r *record) rareFields() *rareFields {
 	if r.rare == nil {
 		r.rare = &rareFields{}
@@ -277,3 +272,22 @@ func (r *record) PostStop(ctx *actor.Context) {
 
 // Recovered implements lifecycle.Host.
 func (r *record) Recovered() { r.home.observer.recovered(r) }
+
+func hasMessages(r *record) bool { return len(r.buffered) > 0 }
+
+// backoffEnd returns when the entity's backoff ends, or the zero time if it isn't backing off.
+func (r *record) backoffEnd() time.Time {
+	if r.state != backingOff {
+		return time.Time{}
+	}
+	return r.rare.until
+}
+
+// blockingMailbox returns the mailbox of an active entity if it has the option actor.BlockSender,
+// and otherwise nil. r may be nil.
+func (r *record) blockingMailbox() lifecycle.MailboxCapacity {
+	if r == nil || r.rare == nil || r.state != active {
+		return nil
+	}
+	return r.rare.room
+}

@@ -14,7 +14,6 @@ import (
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/errclass"
@@ -22,47 +21,6 @@ import (
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
-
-// entitySet has the entities of a hosted shard under one grant. It is the part of the shard that
-// senders use. They hand anything that takes time to the shard's actor.
-//
-// mu is the lock of the shard's route, and guards the fields below it. A method expects the caller
-// to hold the lock, unless its comment says otherwise.
-type entitySet struct {
-	home
-	buffer   *buffer
-	counters *counters
-	starts   *starts
-	visitor  lifecycle.Visitor[actor.PID]
-	pacer    *pace.Pacer
-	busyTime atomic.Int64 // in ns; see measureBusyTime
-	capacity *capacity    // nil: any number of entities may run
-	drain    any          // the lifecycle.Drain that passivates an entity
-	daemon   bool         // the successors of the entities begin their own loops
-
-	newInlet func(id string) *relay.Inlet
-	guard    *crashloop.Guard
-	tookOver bool // the shard has started soon after a crash, so it may come from the crashed host
-
-	mu         *sync.Mutex
-	admitted   bool // messages that have waited for the shard were delivered
-	stopping   bool
-	forced     bool // HandOffTimeout is over
-	records    records
-	idle       idleClock
-	pid        actor.PID // of the shard's actor
-	policy     *policy   // nil: any number of entities may run
-	touched    bool      // since the node last looked here for an entity to evict
-	leaseErr   error     // why the shard doesn't have its own lease yet
-	backoffEnd time.Time // of the entity that backs off the longest
-	handingOff int       // entities that were told to stop, and that the shard no longer watches
-	inheriting bool      // the shard waits for the former host
-	inherited  []Message // the backlog that the former host has sent so far
-	backlog    []Message // for the next host, once the shard has stopped
-	formerHosts
-	mover       *mover       // nil unless the shard moves entity by entity
-	lingerGroup *lingerGroup // nil unless the set has left its route
-}
 
 // Messages from an entity set to the shard's actor. A *record asks for its entity to be started.
 type (
@@ -453,7 +411,7 @@ func (r *record) failSteps(end lifecycle.End[actor.PID]) {
 // forceMoves gives the entities that linger only the time of a hand-off.
 func (s *entitySet) forceMoves() {
 	s.mover.forced = true
-	s.buffer.stopping.set(s.pid, limitedStop)
+	s.buffer.stoppingShards.set(s.pid, limitedStop)
 	now := s.mover.now()
 	for r := range s.records.all() {
 		if !r.pid.IsZero() {
@@ -467,4 +425,63 @@ func (s *entitySet) recovered(r *record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.starts.end(r, true)
+}
+
+// entitySet has the entities of a hosted shard under one grant. It is the part of the shard that
+// senders use. They hand anything that takes time to the shard's actor.
+//
+// mu is the lock of the shard's route, and guards the fields below it. A method expects the caller
+// to hold the lock, unless its comment says otherwise.
+type entitySet struct {
+	home
+	*shared
+	busyTime atomic.Int64 // in ns; see measureBusyTime
+	drain    any          // the lifecycle.Drain that passivates an entity
+	daemon   bool         // the successors of the entities begin their own loops
+
+	newInlet func(id string) *relay.Inlet
+	guard    *crashloop.Guard
+	tookOver bool // the shard has started soon after a crash, so it may come from the crashed host
+
+	mu         *sync.Mutex
+	stopping   bool
+	forced     bool // HandOffTimeout is over
+	records    records
+	idle       idleClock
+	pid        actor.PID // of the shard's actor
+	policy     *policy   // nil: any number of entities may run
+	touched    bool      // since the node last looked here for an entity to evict
+	leaseErr   error     // why the shard doesn't have its own lease yet
+	backoffEnd time.Time // of the entity that backs off the longest
+	handingOff int       // entities that were told to stop, and that the shard no longer watches
+	inheriting bool      // the shard waits for the former host
+	inherited  []Message // the backlog that the former host has sent so far
+	backlog    []Message // for the next host, once the shard has stopped
+	formerHosts
+	mover       *mover       // nil unless the shard moves entity by entity
+	lingerGroup *lingerGroup // nil unless the set has left its route
+}
+
+// contains reports whether a record that a ref has cached still belongs to the set. r may be nil.
+func (s *entitySet) contains(r *record) bool { return r != nil && r.home == &s.home && !r.removed }
+
+// clear empties a set whose actor has stopped, and returns the messages that were buffered in it.
+func (s *entitySet) clear() []Message {
+	waiting := s.takeBuffered()
+	if s.capacity != nil {
+		s.capacity.releaseAll(&s.home)
+	}
+	s.dropPolicy()
+	s.records = records{} // a ref that caches one record would otherwise keep all of them in memory
+	return waiting
+}
+
+// any reports whether any record matches.
+func (s *entitySet) any(match func(r *record) bool) bool {
+	for r := range s.records.all() {
+		if match(r) {
+			return true
+		}
+	}
+	return false
 }

@@ -57,7 +57,7 @@ func (sh *shard) drain(ctx *actor.Context, order stopShard) {
 	sh.mu.Lock()
 	if byEntity {
 		marker := lifecycle.Drain{Marker: true, Cancelled: sh.cancelled}
-		sh.mover = &mover{buffer: sh.buffer, visitor: sh.visitor, limits: sh.settings.moveLimits(), began: sh.drainedAt, marker: marker, evacuates: order.evacuates}
+		sh.mover = &mover{buffer: &sh.buffer, visitor: sh.visitor, limits: sh.settings.moveLimits(), began: sh.drainedAt, marker: marker, evacuates: order.evacuates}
 		stop = marker
 	}
 	for r := range sh.records.all() {

@@ -11,8 +11,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
 // Host hosts the shards of one type of entities on one node. It outlives their actors. Methods
@@ -88,26 +90,10 @@ func (h *Host) StartShard(ctx *actor.Context, g Grant) error {
 	sh.pid = pid
 	h.shards[pid] = &hosted{Grant: g, set: sh.entitySet, ended: &sh.ended}
 	ctx.Watch(pid)
-	h.attach(sh.entitySet)
+	h.routes[g.Shard].attach(sh.entitySet)
 	h.counters.shardsStarted.Add(1)
 	h.countHosted()
 	return nil
-}
-
-// countHosted counts a new shard. If that lowers the share of each shard in EntitiesMax, the others
-// make room.
-func (h *Host) countHosted() {
-	if h.capacity == nil {
-		h.counters.hosted.Add(1)
-		return
-	}
-	before := h.capacity.share()
-	h.counters.hosted.Add(1)
-	if share := h.capacity.share(); share != before {
-		for shard := range uint32(len(h.routes)) {
-			h.withHosted(shard, func(s *entitySet) { s.policy.resize(share) })
-		}
-	}
 }
 
 func (h *Host) newShard(g Grant) *shard {
@@ -116,7 +102,7 @@ func (h *Host) newShard(g Grant) *shard {
 	set.daemon = s.Daemon
 	set.inheriting = !g.Former.Region.IsZero()
 	for _, at := range g.LingerGroups {
-		set.formerHosts = append(set.formerHosts, h.newFormerHost(g.Shard, at, h.inboxOf(at.Region)))
+		set.formerHosts = append(set.formerHosts, h.routes[g.Shard].newFormerHost(at, h.inboxOf(at.Region)))
 	}
 	set.drain = lifecycle.Drain{Within: s.HandOffTimeout, StashWithin: s.stashTimeout()}
 	if h.capacity != nil {
@@ -175,34 +161,6 @@ func (h *Host) RunsEntities() bool {
 		}
 	}
 	return false
-}
-
-// StopShard stops a shard: at once, or after its entities have handled their messages. With byEntity, the shard may
-// become a remnant. evacuates says that the node leaves or drains.
-func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity, evacuates bool) {
-	set := h.quiesce(shard)
-	if set == nil {
-		return // it has stopped already, and the region will hear of it
-	}
-	if at := h.shards[set.pid]; at != nil && at.stoppedAt.IsZero() {
-		at.stoppedAt = ctx.Now()
-	}
-	if now {
-		set.states.saving.Store(false)
-		ctx.Stop(set.pid)
-	} else {
-		ctx.Tell(set.pid, stopShard{byEntity: byEntity && h.movesByEntity(ctx), evacuates: evacuates})
-	}
-}
-
-// ResumeShard lets a shard continue that was told to stop.
-func (h *Host) ResumeShard(ctx *actor.Context, shard uint32) {
-	if set := h.resume(shard); set != nil {
-		if at := h.shards[set.pid]; at != nil {
-			at.stoppedAt = time.Time{}
-		}
-		ctx.Tell(set.pid, resumeShard{})
-	}
 }
 
 // movesByEntity reports whether the program permits remnants.
@@ -266,46 +224,23 @@ func (h *Host) giveUp(ctx *actor.Context, at *hosted) Stopped {
 
 // HurryLingerGroup gives the entities of a remnant only the time of a hand-off.
 func (h *Host) HurryLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	h.tell(ctx, h.lingerGroupOf(shard, epoch), hurry{})
+	h.tell(ctx, h.routes[shard].lingerGroupActor(epoch), hurry{})
 }
 
 // ForceLingerGroup stops the entities of a remnant now. Their messages still follow them.
 func (h *Host) ForceLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	h.tell(ctx, h.lingerGroupOf(shard, epoch), forceStop{})
-}
-
-// StopLingerGroup stops a remnant at once, and drops its messages.
-func (h *Host) StopLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	if set := h.lingerGroupOf(shard, epoch); set != nil {
-		set.states.saving.Store(false)
-		ctx.Stop(set.pid)
-	}
+	h.tell(ctx, h.routes[shard].lingerGroupActor(epoch), forceStop{})
 }
 
 // ReleaseLingerGroup lets a hosted shard start the entities of a remnant that is over.
 func (h *Host) ReleaseLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	h.tell(ctx, h.hostedSet(shard), formerHostOver{epoch})
+	h.tell(ctx, h.routes[shard].shardActor(), formerHostOver{epoch})
 }
 
 // PassLingering passes the news of a remnant to the hosted shard.
 func (h *Host) PassLingering(ctx *actor.Context, m Lingering) {
 	if int(m.Shard) < len(h.routes) {
-		h.tell(ctx, h.hostedSet(m.Shard), m)
-	}
-}
-
-func (h *Host) hostedSet(shard uint32) (set *entitySet) {
-	h.withHosted(shard, func(s *entitySet) { set = s })
-	return set
-}
-
-// tell sends a message to the actor of a set, unless that actor has stopped. set may be nil.
-func (h *Host) tell(ctx *actor.Context, set *entitySet, msg any) {
-	if set == nil {
-		return
-	}
-	if at := h.shards[set.pid]; at != nil && !at.ended.Load() {
-		ctx.Tell(set.pid, msg)
+		h.tell(ctx, h.routes[m.Shard].shardActor(), m)
 	}
 }
 
@@ -335,4 +270,77 @@ func (h *Host) inboxOf(pid actor.PID) actor.PID {
 	}
 	at := pid.Location()
 	return h.sys.RefOf(actor.Location{System: at.System, Addr: at.Addr, UID: at.UID, Path: InboxRoot + h.name})
+}
+
+// newEntitySet returns an empty set for a shard. It gets no messages before attach.
+func (t *Table) newEntitySet(h home) *entitySet {
+	h.reads, h.gate = &t.reads, t.gate
+	s := &entitySet{home: h, shared: t.shared, mu: &t.routes[h.number].mu}
+	s.guard = crashloop.Of(t.sys)
+	s.tookOver = s.guard.OnAlert()
+	s.observer, s.idle = s, idleClock{next: 2}
+	s.newInlet = func(id string) *relay.Inlet { return t.newInlet(h.number, s.pid, id) }
+	return s
+}
+
+// StopShard stops a hosted shard: immediately if now is set, and otherwise after its entities have
+// handled their messages. With byEntity, busy entities may linger on this node while the shard moves.
+// evacuates indicates that the node is leaving or being drained.
+func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity, evacuates bool) {
+	at := h.shards[h.routes[shard].quiesce()]
+	if at == nil {
+		return // the shard has stopped already, and the region is about to be notified
+	}
+	if at.stoppedAt.IsZero() {
+		at.stoppedAt = ctx.Now()
+	}
+	if now {
+		at.stopNow(ctx)
+	} else {
+		ctx.Tell(at.set.pid, stopShard{byEntity: byEntity && h.movesByEntity(ctx), evacuates: evacuates})
+	}
+}
+
+// stopNow stops the shard's actor without a hand-off. The states of its entities aren't passed on,
+// because they may be incomplete.
+func (at *hosted) stopNow(ctx *actor.Context) {
+	at.set.states.saving.Store(false)
+	ctx.Stop(at.set.pid)
+}
+
+// ResumeShard cancels the hand-off of a shard.
+func (h *Host) ResumeShard(ctx *actor.Context, shard uint32) {
+	if at := h.shards[h.routes[shard].resume()]; at != nil {
+		at.stoppedAt = time.Time{}
+		ctx.Tell(at.set.pid, resumeShard{})
+	}
+}
+
+// StopLingerGroup stops a linger group immediately, and drops its messages.
+func (h *Host) StopLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	if at := h.shards[h.routes[shard].lingerGroupActor(epoch)]; at != nil {
+		at.stopNow(ctx)
+	}
+}
+
+// tell sends a message to the actor of a shard or linger group, unless pid is zero or the actor has
+// stopped.
+func (h *Host) tell(ctx *actor.Context, pid actor.PID, msg any) {
+	if at := h.shards[pid]; at != nil && !at.ended.Load() {
+		ctx.Tell(pid, msg)
+	}
+}
+
+// countHosted counts a new shard. If that lowers each shard's share of EntitiesMax, the other shards
+// evict entities.
+func (h *Host) countHosted() {
+	if h.capacity == nil {
+		h.counters.hosted.Add(1)
+		return
+	}
+	before := h.capacity.share()
+	h.counters.hosted.Add(1)
+	if share := h.capacity.share(); share != before {
+		h.eachHosted(func(s *entitySet) { s.policy.resize(share) })
+	}
 }

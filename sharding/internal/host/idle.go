@@ -63,37 +63,6 @@ func (sh *shard) checkIdle(ctx *actor.Context) {
 	sh.passivateIdle(ctx)
 }
 
-// planEarlyCheck plans a check before the next regular check, as soon as the node has many entities. The shard calls it after
-// each of its messages.
-func (sh *shard) planEarlyCheck(ctx *actor.Context) {
-	if sh.earlyCheckAt.IsZero() || sh.running == 0 || !sh.counters.hasMany() {
-		return
-	}
-	if sh.counters.manyAnnounced.CompareAndSwap(false, true) {
-		sh.table.announceMany()
-	}
-	wait := sh.earlyCheckAt.Sub(ctx.Now())
-	sh.earlyCheckAt = time.Time{}
-	if wait <= 0 {
-		return
-	}
-	sh.mu.Lock()
-	sh.idle.planEarlyCheck()
-	sh.mu.Unlock()
-	ctx.AfterKey(checkIdleEarly{}, wait, checkIdleEarly{})
-}
-
-// announceMany makes the hosted shards plan their early checks, also those that start no further entity.
-func (t *Table) announceMany() {
-	for shard := range uint32(len(t.routes)) {
-		t.withHosted(shard, func(s *entitySet) {
-			if !s.stopping {
-				s.pid.Tell(manyRun{})
-			}
-		})
-	}
-}
-
 func (sh *shard) checkIdleEarly(ctx *actor.Context) {
 	sh.mu.Lock()
 	sh.idle.checkEarly()
@@ -120,4 +89,29 @@ func (sh *shard) passivateIdle(ctx *actor.Context) {
 		stop:  func(r *record) { sh.stop(r.id) },
 		ended: func() { sh.sweepsIdle.Store(false) },
 	})
+}
+
+// planEarlyCheck plans a check before the next regular check, as soon as the node has many entities. The shard calls it after
+// each of its messages.
+func (sh *shard) planEarlyCheck(ctx *actor.Context) {
+	if sh.earlyCheckAt.IsZero() || sh.running == 0 || !sh.counters.hasMany() {
+		return
+	}
+	if sh.counters.manyAnnounced.CompareAndSwap(false, true) {
+		// The other shards must plan their checks too, even if they receive no further message.
+		sh.table.eachHosted(func(s *entitySet) {
+			if !s.stopping {
+				s.pid.Tell(manyRun{})
+			}
+		})
+	}
+	wait := sh.earlyCheckAt.Sub(ctx.Now())
+	sh.earlyCheckAt = time.Time{}
+	if wait <= 0 {
+		return
+	}
+	sh.mu.Lock()
+	sh.idle.planEarlyCheck()
+	sh.mu.Unlock()
+	ctx.AfterKey(checkIdleEarly{}, wait, checkIdleEarly{})
 }

@@ -2,24 +2,28 @@ package host
 
 import (
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// inbox receives messages from other nodes, on the connection's goroutine.
+// inbox receives the messages from other nodes. It runs on the goroutine that reads the connection.
 type inbox struct{ t *Table }
 
 func (inbox) Traits() ref.Traits { return ref.Traits{} }
 
 func (inbox) Explain(any) ref.Explanation { return ref.Explanation{} }
 
-// Send takes an envelope from another node. It never waits.
+// Send routes an envelope from another node. It never waits.
 func (i inbox) Send(in ref.Envelope) (*actor.Latch, error) {
 	msg, carried := wire.Split(in.Msg)
 	if _, ok := msg.(Flush); ok {
@@ -43,19 +47,67 @@ func (i inbox) Send(in ref.Envelope) (*actor.Latch, error) {
 	return nil, i.t.Send(m)
 }
 
-// flush answers a Flush when the routes have sent the messages that they buffer now, and those messages have arrived.
-// A shard may stay without a home, so flush waits for the buffers only while messages move.
-func (t *Table) flush(asker actor.PID) {
+// InboxAt returns the inbox of another node.
+func (t *Table) InboxAt(n membership.Node) actor.PID {
+	return t.sys.RefOf(actor.Location{System: t.sys.Name(), Addr: n.Addr, UID: n.UID, Path: InboxRoot + t.name})
+}
+
+// inherit accepts a message of the backlog that a former host sends to the hosted shard.
+func (t *Table) inherit(m Message) error {
+	reason, fits := actor.DropStopped, false
+	if shard, err := t.ShardOf(m.ID); err == nil {
+		t.routes[shard].withHosted(func(s *entitySet) {
+			if _, state := s.formerHostOf(m.ID); !s.inheriting && state != idTaken {
+				return
+			}
+			m.overdue = true // in case the shard moves on before the entity starts
+			m.exempt = true  // the former host has accepted the message, so no limit refuses it
+			t.NoteProgress()
+			reason, fits = t.reserve(&m, s.inherited, true)
+			if fits {
+				s.inherited = append(s.inherited, m)
+			}
+		})
+	}
+	if !fits {
+		return t.drop(m, reason)
+	}
+	return nil
+}
+
+// deliverToLingerGroup delivers a message that the shard's new host has forwarded. If the linger
+// group no longer has the entity, the message is dropped: the new host is about to start the entity,
+// and the message would arrive there out of order.
+func (t *Table) deliverToLingerGroup(m Message) error {
+	shard, err := t.ShardOf(m.ID)
+	if err != nil {
+		return t.drop(m, actor.DropRefused)
+	}
+	if found, err := t.routes[shard].offerToLingerGroup(m); found {
+		return err
+	}
+	return t.drop(m, actor.DropStopped)
+}
+
+// flush answers a [Flush] when the messages that the routes buffer now have arrived at their hosts.
+// A shard may never get a home, so flush waits for the buffers only as long as messages move.
+func (t *Table) flush(replyTo actor.PID) {
 	barriers := make([]*actor.Latch, len(t.routes))
 	for i := range t.routes {
 		barriers[i] = t.routes[i].queue.Barrier()
 	}
 	t.sys.Executor().Go(func() {
 		t.awaitBarriers(barriers)
-		for _, target := range t.targets() {
+		var targets []actor.PID
+		for i := range t.routes {
+			if target := t.routes[i].status().target; !slices.Contains(targets, target) {
+				targets = append(targets, target)
+			}
+		}
+		for _, target := range targets {
 			t.sys.Executor().Wait(actor.Receipt(target))
 		}
-		_ = asker.TellFrom(true, actor.PID{}) // a drop is counted
+		_ = replyTo.TellFrom(true, actor.PID{}) // a drop is counted
 	})
 }
 
@@ -75,44 +127,25 @@ func (t *Table) awaitBarriers(barriers []*actor.Latch) {
 	}
 }
 
-// targets returns the distinct targets of the routes.
-func (t *Table) targets() (all []actor.PID) {
-	for i := range t.routes {
-		r := &t.routes[i]
-		r.mu.Lock()
-		target := r.target
-		r.mu.Unlock()
-		if !slices.Contains(all, target) {
-			all = append(all, target)
-		}
-	}
-	return all
-}
-
-// InboxAt returns the inbox of another node.
-func (t *Table) InboxAt(n membership.Node) actor.PID {
-	return t.sys.RefOf(actor.Location{System: t.sys.Name(), Addr: n.Addr, UID: n.UID, Path: InboxRoot + t.name})
-}
-
-// inherit takes a message of a former host's backlog. Once its entity may run, that message would come out of order.
-func (t *Table) inherit(m Message) error {
-	reason, fits := actor.DropStopped, false
-	if shard, err := t.ShardOf(m.ID); err == nil {
-		t.withHosted(shard, func(s *entitySet) {
-			if _, state := s.formerHostOf(m.ID); !s.inheriting && state != idTaken {
-				return
+// newInlet returns the inlet through which feeds and couriers pass their batches to an entity, one
+// record at a time. The inlet may outlive the shard's actor, so it routes each record like any other
+// message.
+func (t *Table) newInlet(shard uint32, shardActor actor.PID, id string) *relay.Inlet {
+	var at *record
+	return relay.NewInlet(t.sys, relay.Entity{
+		Blameless: func(err error) bool { return clusterclass.Of(err).Blameless() },
+		Type:      t.name, ID: id,
+		Runs: func(pid actor.PID) bool { // an entity's path is region/shard/id
+			below, inRegion := strings.CutPrefix(pid.Path(), path.Dir(shardActor.Path())+"/")
+			names := strings.SplitN(below, "/", 3)
+			return inRegion && len(names) > 1 && names[1] == Escape(id)
+		},
+		Send: func(msg any, from actor.PID) error {
+			m := Message{ID: id, Msg: msg, From: from, AtOnce: true}
+			if lingers, err := t.routes[shard].offerToLingerGroup(m); lingers {
+				return err
 			}
-			m.overdue = true // in case the shard moves on before the entity starts
-			m.exempt = true  // the former host has accepted the message, so no limit refuses it
-			t.NoteProgress()
-			reason, fits = t.reserve(&m, s.inherited, true)
-			if fits {
-				s.inherited = append(s.inherited, m)
-			}
-		})
-	}
-	if !fits {
-		return t.drop(m, reason)
-	}
-	return nil
+			return t.deliverTo(shard, nil, m, &at)
+		},
+	})
 }

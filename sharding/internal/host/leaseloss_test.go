@@ -33,17 +33,17 @@ func TestAForfeitedShardForwardsOnlyTheMessagesOfItsNode(t *testing.T) {
 			open()
 		}, []any{"theirs"}},
 		{"they had reached the shard", func(tab *Table, sh *entitySet, open func()) {
-			tab.attach(sh)
+			tab.routes[0].attach(sh)
 			tab.RecordLeaseLoss(0)
 			sh.records.get("e").buffered = []Message{here("from a mailbox")}
 			tab.waiting.Add(1)
-			tab.detach(sh)
+			tab.discard(tab.routes[0].detach(sh))
 			_ = tab.Send(here("mine"))
 			open()
 		}, []any{"mine"}},
 		{"the shard has been here again", func(tab *Table, sh *entitySet, open func()) {
-			tab.attach(sh)
-			tab.detach(sh)
+			tab.routes[0].attach(sh)
+			tab.discard(tab.routes[0].detach(sh))
 			_ = tab.Send(there("theirs"))
 			open()
 		}, []any{"theirs"}},

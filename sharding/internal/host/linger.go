@@ -184,9 +184,9 @@ func (sh *shard) review(now time.Time) (hasNews, uncollected bool) {
 	patience := 2 * fetchTimeout(sh.table.sys)
 	if !sh.mover.forced {
 		patience = maxUncollected
-		sh.buffer.stopping.set(sh.pid, voluntaryStop) // not at the split, because a leaving region forces the moves only afterwards
+		sh.buffer.stoppingShards.set(sh.pid, voluntaryStop) // not at the split, because a leaving region forces the moves only afterwards
 	}
 	hasNews = sh.mover.hasNews || sh.records.len() > running
 	sh.mover.hasNews = false
-	return hasNews, now.Sub(sh.lingerGroup.activeAt) >= patience || running == 0 && sh.table.routes[sh.number].closed
+	return hasNews, now.Sub(sh.lingerGroup.activeAt) >= patience || running == 0 && sh.table.routes[sh.number].state == routeClosed
 }

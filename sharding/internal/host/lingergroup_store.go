@@ -46,7 +46,7 @@ func (sh *shard) orphans(now time.Time) (done []string, epoch actor.Epoch) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	route := &sh.table.routes[sh.number]
-	if !route.closed && (!sh.mover.forced || route.open || now.Sub(sh.lingerGroup.heardAt) < orphanedAfter) {
+	if route.state != routeClosed && (!sh.mover.forced || route.state == routeOpen || now.Sub(sh.lingerGroup.heardAt) < orphanedAfter) {
 		return nil, epoch
 	}
 	done = sh.ids(func(r *record) bool {

@@ -1,15 +1,6 @@
 package host
 
-import (
-	"github.com/troupe-go/troupe/internal/base/loadshed"
-	"github.com/troupe-go/troupe/internal/local/access"
-)
-
-// openGate finds the gate that limits the open asks of all entities of the type on this node.
-func (b *buffer) openGate() {
-	b.gates = access.System(b.sys).Gates
-	b.gate = b.gates.Gate(b.sys.Clock().Now(), b.name, true)
-}
+import "github.com/troupe-go/troupe/internal/base/loadshed"
 
 // SheddingGate implements lifecycle.Host.
 func (r *record) SheddingGate() *loadshed.Gate { return r.home.gate }

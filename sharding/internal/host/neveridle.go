@@ -4,13 +4,9 @@ import (
 	"fmt"
 	"math"
 	"strings"
-	"time"
 
 	"github.com/troupe-go/troupe/internal/wire"
 )
-
-// maxNamed is how many entities of a remnant a [NeverIdle] names.
-const maxNamed = 3
 
 // NeverIdle describes the entities of a remnant that haven't been at rest since their shard moved.
 type NeverIdle struct {
@@ -41,20 +37,4 @@ func (r NeverIdle) Append(b []byte) []byte {
 // ReadNeverIdle reverses [NeverIdle.Append].
 func ReadNeverIdle(r *wire.Reader) NeverIdle {
 	return NeverIdle{Shard: readShard(r), Count: uint32(min(r.Uvarint(), math.MaxInt32)), IDs: readIDs(r)}
-}
-
-// NeverIdle returns the entities that linger on this node in voluntary moves that began at a time or earlier.
-func (t *Table) NeverIdle(beganBy time.Time) (all []NeverIdle) {
-	for i := range t.routes {
-		r := &t.routes[i]
-		r.mu.Lock()
-		for _, s := range r.lingerGroups {
-			ids := s.ids(func(e *record) bool { return !e.pid.IsZero() && !s.mover.moveOf(e).IsForced() })
-			if len(ids) > 0 && !s.mover.began.After(beganBy) {
-				all = append(all, NeverIdle{Shard: s.number, Count: uint32(len(ids)), IDs: ids[:min(len(ids), maxNamed)]})
-			}
-		}
-		r.mu.Unlock()
-	}
-	return all
 }

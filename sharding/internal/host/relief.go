@@ -82,7 +82,8 @@ func (t *Table) passivateOldest(share float64) bool {
 		waiting, busy, _ := r.pid.Pending()
 		return waiting == 0 && !busy && !streaming.Has(r.pid) && !t.visitor.IsWorking(r.pid)
 	}
-	sets := t.hostedSets()
+	var sets []*entitySet
+	t.eachHosted(func(s *entitySet) { sets = append(sets, s) })
 	var ages []int32
 	for i := 0; i < len(sets) && len(ages) < reliefSamples; i++ {
 		sets[i].scan(func(r *record) {
@@ -108,14 +109,6 @@ func (t *Table) passivateOldest(share float64) bool {
 		})
 	}
 	return true
-}
-
-// hostedSets returns the entity sets of the shards that this node hosts.
-func (t *Table) hostedSets() (sets []*entitySet) {
-	for shard := range uint32(len(t.routes)) {
-		t.withHosted(shard, func(s *entitySet) { sets = append(sets, s) })
-	}
-	return sets
 }
 
 // passivateIfIdle passivates an entity unless it has timers or owes an answer, which no recovery restores. Only the entity's turn

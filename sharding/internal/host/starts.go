@@ -59,3 +59,12 @@ func (s *starts) end(r *record, succeeded bool) {
 func isRecovering(ctx *actor.Context) bool {
 	return access.Turn(ctx).Hosted().Activity().Awaits
 }
+
+// take returns the measurements since the last call, for a node on which running entities run.
+func (s *starts) take(running int) (observed Starts) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	observed, s.Starts = s.Starts, Starts{Pending: s.Pending}
+	observed.Running = running
+	return observed
+}

@@ -42,6 +42,7 @@ func newTestTable(t *testing.T) (tab *Table, sh *entitySet, entity sink, wanted 
 	wanted = new(int)
 	tab = newTable(sys, Settings{Name: "t", Shards: 1, BufferMax: 8}, countingRegion{wanted: wanted})
 	sh = tab.newEntitySet(home{epoch: actor.Epoch{Count: 1}})
+	sh.pid = sys.NewRef("/test/shard", sink{got: make(chan any, 100)})
 	entity = sink{got: make(chan any, 100)}
 	r := sh.newRecord("e")
 	r.state, r.pid = active, sys.NewRef("/test/e", entity)
@@ -67,7 +68,7 @@ func TestWhatWaitsIsNotOvertaken(t *testing.T) {
 	tab, sh, entity, wanted := newTestTable(t)
 	require.NoError(t, tab.Send(there(1)))
 	require.NoError(t, tab.Send(here(2)))
-	tab.attach(sh)
+	tab.routes[0].attach(sh)
 	require.NoError(t, tab.Send(there(3)))
 	require.Empty(t, entity.take())
 	require.Equal(t, 1, *wanted, "the region is told once")
@@ -82,18 +83,18 @@ func TestWhatWaitsIsNotOvertaken(t *testing.T) {
 // The stages of a hand-off on the side of the old owner.
 func TestHandOffAtTheOldOwner(t *testing.T) {
 	tab, sh, entity, _ := newTestTable(t)
-	tab.attach(sh)
+	tab.routes[0].attach(sh)
 	tab.Open(0, actor.PID{})
 	tab.Hold(0)
 	require.NoError(t, tab.Send(here("mine, behind the marker")))
 	require.NoError(t, tab.Send(there("theirs, before theirs")))
 	require.Equal(t, []any{"theirs, before theirs"}, entity.take())
-	require.Same(t, sh, tab.quiesce(0))
+	require.Equal(t, sh.pid, tab.routes[0].quiesce())
 	require.NoError(t, tab.Send(there("theirs, too late")))
 	require.Empty(t, entity.take())
 	sh.records.get("e").buffered = []Message{here("waited for the entity")}
 	tab.waiting.Add(1)
-	tab.detach(sh)
+	tab.discard(tab.routes[0].detach(sh))
 
 	next := sink{got: make(chan any, 100)}
 	tab.Open(0, tab.sys.NewRef("/test/next", next))
@@ -126,10 +127,10 @@ func TestAClosedRouteDeclaresWhatItDrops(t *testing.T) {
 	require.NoError(t, tab.Send(here(2)))
 	tab.Close(0)
 	require.ErrorIs(t, tab.Send(here(3)), actor.ErrStopped)
-	tab.attach(sh)
+	tab.routes[0].attach(sh)
 	sh.records.get("e").buffered = []Message{here(4)}
 	tab.waiting.Add(1)
-	tab.detach(sh)
+	tab.discard(tab.routes[0].detach(sh))
 	tab.Open(0, actor.PID{})
 	require.ErrorIs(t, tab.Send(here(5)), actor.ErrStopped)
 	require.EqualValues(t, 5, tab.sys.Dropped(actor.DropStopped))
@@ -161,7 +162,7 @@ func TestTracesReachEntities(t *testing.T) {
 	sh.records.get("e").pid = tab.sys.NewRef("/test/traced", tracing{entity})
 	ref := newRefs(tab).get("e")
 	ref.Tell(actor.WithTrace(1, "waits"))
-	tab.attach(sh)
+	tab.routes[0].attach(sh)
 	tab.Open(0, actor.PID{})
 	ref.Tell(actor.WithTrace(2, "at once"))
 	require.NoError(t, inboxOf(tab).TryTell(actor.WithTrace(Envelope{ID: "e", Hops: 1, Msg: 3}, "from afar")))

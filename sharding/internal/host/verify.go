@@ -18,25 +18,6 @@ type Remembered struct {
 	Missing, Surplus []string
 }
 
-// VerifyRemembered compares the store with the entities of each hosted shard in turn.
-func (t *Table) VerifyRemembered(ctx context.Context, rebuild bool) (all Remembered, _ error) {
-	for shard := range uint32(len(t.routes)) {
-		var pid actor.PID
-		t.withHosted(shard, func(s *entitySet) { pid = s.pid })
-		if pid.IsZero() {
-			continue
-		}
-		found, err := actor.AskAs[Remembered](ctx, pid, any(verify{rebuild: rebuild}))
-		if err != nil {
-			return all, fmt.Errorf("verify the remembered entities of %q in shard %d: %w", t.name, shard, err)
-		}
-		all.Entities += found.Entities
-		all.Missing = append(all.Missing, found.Missing...)
-		all.Surplus = append(all.Surplus, found.Surplus...)
-	}
-	return all, nil
-}
-
 // verify asks a shard for a [Remembered].
 type verify struct {
 	rebuild bool
@@ -111,4 +92,22 @@ func compareRemembered(known, changing map[string]bool, stored []string) Remembe
 	}
 	slices.Sort(found.Surplus)
 	return found
+}
+
+// VerifyRemembered compares the store with the entities of each hosted shard in turn.
+func (t *Table) VerifyRemembered(ctx context.Context, rebuild bool) (all Remembered, _ error) {
+	for shard := range uint32(len(t.routes)) {
+		pid := t.routes[shard].shardActor()
+		if pid.IsZero() {
+			continue
+		}
+		found, err := actor.AskAs[Remembered](ctx, pid, any(verify{rebuild: rebuild}))
+		if err != nil {
+			return all, fmt.Errorf("verify the remembered entities of %q in shard %d: %w", t.name, shard, err)
+		}
+		all.Entities += found.Entities
+		all.Missing = append(all.Missing, found.Missing...)
+		all.Surplus = append(all.Surplus, found.Surplus...)
+	}
+	return all, nil
 }

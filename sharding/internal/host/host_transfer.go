@@ -8,12 +8,15 @@ import (
 	"github.com/troupe-go/troupe/internal/local/forward"
 )
 
-// Backlogs and the asks of dependents travel to other nodes outside the routes of their shards.
+// A shard's backlog and the asks of dependents travel to other nodes outside the shard's route,
+// because they have to arrive before the messages that the route holds.
 
-// AnswerFetch sends the backlog and then the states of a shard to the next host, which is the sender.
+// AnswerFetch sends the backlog and then the warm states of a shard to its next host, which is the
+// sender of m.
 func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
 	self, next := ctx.Self(), ctx.Sender()
-	if !h.Offers(m.Shard, m.Epoch) { // the request may be a repeat, whose answer must not overtake the backlog or the states
+	if !h.Offers(m.Shard, m.Epoch) {
+		// The request may be a repetition, whose empty answer must not overtake the real one.
 		if answered := h.answered[m.Shard]; answered == nil || answered.IsOpen() {
 			forward.AfterReceipt(h.sys, next, func() { _ = next.TellFrom(States{}, self) })
 		}
@@ -36,24 +39,22 @@ func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
 	})
 }
 
-// sendBacklog sends messages to the shard's host, on whose node an actor runs, and calls answer when they have arrived.
+// sendBacklog sends messages to the hosted shard on the node of the actor at, and calls answer when
+// they have arrived.
 func (h *Host) sendBacklog(at actor.PID, backlog []Message, answer func()) {
 	inbox := h.inboxOf(at)
 	for i := range backlog {
 		backlog[i].mark = hopsBacklog
 	}
-	h.gauges.Paced.Add(1) // a leaving node waits until it has answered
-	finish := func() {
+	h.gauges.Paced.Add(1) // makes a leaving node wait until it has answered
+	h.afterArrival(h.transfer(inbox, backlog), inbox, func() {
 		answer()
 		h.gauges.Paced.Add(-1)
-	}
-	h.transfer(inbox, backlog).Notify(func() {
-		h.soon(func() { forward.AfterReceipt(h.sys, inbox, finish) })
 	})
 }
 
-// transfer sends buffered messages that belong to no route, as fast as the connection takes them. It returns a latch
-// that opens when all are sent.
+// transfer sends buffered messages as fast as the connection accepts them. It returns a latch that
+// opens when all have been sent.
 func (h *Host) transfer(inbox actor.PID, messages []Message) (sent *actor.Latch) {
 	h.transfers = slices.DeleteFunc(h.transfers, func(q *forward.Queue[Message]) bool { return q.Len() == 0 })
 	queue := forward.New(forward.Config[Message]{System: h.sys, Capacity: h.NewRoom(), Drop: h.drop, Gauges: &h.gauges})
@@ -63,31 +64,16 @@ func (h *Host) transfer(inbox actor.PID, messages []Message) (sent *actor.Latch)
 	return queue.Barrier()
 }
 
-// PassDependents sends the held asks of this node's dependents to the shards that hand off on other nodes, each
-// behind the earlier messages for its entity.
+// PassDependents sends the asks of entities that are being handed off to their shards, although the
+// routes of those shards are held; route_dependents.go explains why. handsOff reports whether a node
+// is still handing off a shard.
 func (h *Host) PassDependents(handsOff func(shard uint32, home membership.Node) bool) {
 	if h.Waiting() == 0 || h.IsPacing() { // an earlier transfer must not be overtaken
 		return
 	}
-	stopping := h.stopping
-	for shard := range uint32(len(h.routes)) {
-		r := &h.routes[shard]
-		var taken []Message
-		r.mu.Lock()
-		former := r.former
-		if !r.open && !former.IsZero() && r.queue.Len() > 0 {
-			if at := former.Location(); handsOff(shard, membership.Node{Addr: at.Addr, UID: at.UID}) {
-				taken = r.takeUpTo(stopping.asks)
-			}
-		}
-		for i, m := range taken {
-			if stopping.asks(m) {
-				taken[i].mark, taken[i].From = hopsDependent, h.relayAnswer(r, m.From)
-			}
-		}
-		r.mu.Unlock()
-		if len(taken) > 0 {
-			h.transfer(former, taken)
+	for i := range h.routes {
+		if inbox, taken := h.routes[i].takeAsksForFormerHost(handsOff); len(taken) > 0 {
+			h.transfer(inbox, taken)
 		}
 	}
 }

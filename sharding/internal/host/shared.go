@@ -1,0 +1,67 @@
+package host
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
+	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/sharding/internal/move"
+)
+
+// shared holds the settings, limits and counters that all routes, entity sets and shards of one
+// entity type share on a node. It is safe for concurrent use.
+type shared struct {
+	buffer
+	settings Settings
+	region   Region
+	source   move.Source // identifies this node as the sender of a message
+	counters counters
+	starts   starts
+	reads    reads
+	visitor  lifecycle.Visitor[actor.PID]
+	pacer    *pace.Pacer     // spreads the passivation of many entities over time
+	peers    *failover.Peers // the hosts to which the routes lead
+	capacity *capacity       // nil if EntitiesMax isn't set
+	store    *checkedStore   // nil unless the program has configured a store of remembered entities
+
+	loopLogged atomic.Int64          // when a forwarding loop was last logged, in Unix nanoseconds
+	excluded   atomic.Pointer[error] // the result of Excluded
+}
+
+func newShared(sys *actor.System, s Settings, region Region) *shared {
+	internals, clock := access.System(sys), sys.Clock()
+	n := &shared{
+		buffer:   buffer{sys: sys, name: s.Name, max: int64(s.BufferMax), account: internals.Account, gates: internals.Gates, stoppingShards: stoppingShardsOf(sys)},
+		settings: s, region: region, source: move.SourceOf(sys.UID()), starts: starts{clock: clock},
+		visitor: internals.Visitor, pacer: pace.New(clock), peers: failover.NewPeers(sys, s.Connection),
+	}
+	n.stall = backpressure.NewStall(clock, forward.StallAfter, n.moved.Load)
+	n.gate = n.gates.Gate(clock.Now(), s.Name, true)
+	if s.EntitiesMax > 0 {
+		n.capacity = &capacity{max: s.EntitiesMax, counters: &n.counters, shards: map[*home]*shardPermits{}}
+	}
+	if s.ShardCounts != nil {
+		n.store = &checkedStore{sys: sys, name: s.Name, store: s.Store, failing: map[uint32]storeFailure{}}
+	}
+	return n
+}
+
+func (n *shared) now() time.Time { return n.sys.Clock().Now() }
+
+// soon calls f on another goroutine, because the caller may hold a lock or be writing to a
+// connection.
+func (n *shared) soon(f func()) { n.sys.Clock().AfterFunc(0, f) }
+
+// Excluded returns the reason why this node takes no part in the sharding, or nil if it does.
+func (n *shared) Excluded() error {
+	if why := n.excluded.Load(); why != nil {
+		return *why
+	}
+	return nil
+}
