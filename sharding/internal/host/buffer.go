@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"sync"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
@@ -38,7 +39,7 @@ type Message struct {
 	mark      uint8            // if not 0, what Envelope.Hops is instead of a count
 	sender    Sender           // complete only once the message has come from another node; see senderOf
 	callsBack bool             // see mover.isCallback
-	overdue   bool             // it belongs to the backlog of its shard
+	inBacklog bool             // it belongs to the backlog of its shard
 	exempt    bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
 	bulk      bool             // it has been buffered, and its sender has waited for room or would have
 	extra     bool             // it is an ask that waits beyond BufferMax
@@ -321,4 +322,49 @@ func (b *buffer) isRegistered(msg any) bool {
 // isPortable reports whether the next host can get a message that has waited in a mailbox. A feed sends its record again.
 func (b *buffer) isPortable(left lifecycle.Message[actor.PID]) bool {
 	return b.travels(left) || relay.StepOf(left.From) != nil
+}
+
+// blockedSenders are the senders that wait for capacity in the buffer of one entity. They have
+// their own lock, because a timer also releases them.
+type blockedSenders struct {
+	mu      sync.Mutex
+	waiters backpressure.Waiters
+}
+
+// wait returns the latch on which a sender waits, or nil if the buffer has stalled.
+func (b *blockedSenders) wait(timeout backpressure.After) *actor.Latch {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.waiters.Wait(&b.mu, timeout)
+}
+
+func (b *blockedSenders) release() {
+	b.mu.Lock()
+	latch := b.waiters.Release()
+	b.mu.Unlock()
+	backpressure.Open(latch)
+}
+
+// joinRetry is the inverse of [Retry].
+func joinRetry(retry *actor.Latch, err error) error {
+	if retry != nil {
+		return retryError{retry}
+	}
+	return err
+}
+
+// hasAsked reports whether a message is an ask from an entity of this node that is being handed off,
+// or from a child of such an entity.
+func (s *stoppingShards) hasAsked(m Message) bool { return s.stopOf(m.Origin) != noStop }
+
+// waitsFor is like hasAsked, but includes the entities of other nodes.
+func (s *stoppingShards) waitsFor(m Message) bool { return m.hops == hopsDependent || s.hasAsked(m) }
+
+// allowsStart reports whether a message may start its entity. If not, the message is an ask that has
+// been shed, because starts are overloaded. The entity itself could shed it only after its recovery.
+func (b *buffer) allowsStart(m Message) bool {
+	if m.From.IsZero() || !m.isPlain() {
+		return true
+	}
+	return b.gates.AllowsStart(b.gate, m.Msg, m.From, b, m.ID)
 }

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"github.com/troupe-go/troupe/actor"
 )
 
 // capacity enforces EntitiesMax for the whole node: an entity needs a permit to start, and returns it
@@ -13,22 +11,22 @@ import (
 type capacity struct {
 	max       int
 	counters  *counters
-	lingering atomic.Int64 // permits of remnants; changed under mu
+	lingering atomic.Int64 // the number of permits that linger groups hold; changed under mu
 
 	mu      sync.Mutex
 	used    int
 	shards  map[*home]*shardPermits
-	waiters []*record // oldest first
-	stalls  int       // ticks since a waiter has last got a permit
+	waiters []*record // entities that wait for a permit, oldest first
+	stalls  int       // the number of ticks since a waiting entity last received a permit
 }
 
+// shardPermits counts the permits of one shard or linger group.
 type shardPermits struct {
 	held    int
-	pid     actor.PID // of the shard's actor
 	lingers bool
 }
 
-// permitGranted tells a shard's actor that an entity has got the permit that it has waited for.
+// permitGranted tells a shard's actor that a waiting entity has received its permit.
 type permitGranted struct{ r *record }
 
 // available returns the number of permits that the hosted shards share.
@@ -37,17 +35,17 @@ func (c *capacity) available() int { return c.max - int(c.lingering.Load()) }
 // share returns how many entities may run in one shard.
 func (c *capacity) share() int { return max(1, c.available()/int(max(1, c.counters.hosted.Load()))) }
 
-// overcommitted reports whether the shares of the shards add up to more than the limit. Then the
-// policies of the shards don't free enough permits.
+// overcommitted reports whether there are more shards than permits. Each shard's policy then keeps one
+// entity running, so the policies alone don't free enough permits.
 func (c *capacity) overcommitted() bool { return c.counters.hosted.Load() > int64(c.available()) }
 
-// acquire gets a permit for an entity of the shard with the actor pid. If none is free, it returns the
-// entity's position in the queue, from 1, and the shard gets a permitGranted later.
-func (c *capacity) acquire(r *record, pid actor.PID) (position int) {
+// acquire obtains a permit for an entity, and returns 0. If none is free, it returns the entity's
+// position in the queue, counted from 1, and the entity's shard receives a permitGranted later.
+func (c *capacity) acquire(r *record) (position int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.shards[r.home] == nil {
-		c.shards[r.home] = &shardPermits{pid: pid}
+		c.shards[r.home] = &shardPermits{}
 	}
 	if c.used == c.max {
 		c.waiters = append(c.waiters, r)
@@ -66,7 +64,8 @@ func (c *capacity) count(s *shardPermits, by int) {
 	}
 }
 
-// linger takes the permits of a shard that has become a remnant out of the shares.
+// linger excludes the permits of a shard that has become a linger group from those that the hosted
+// shards share.
 func (c *capacity) linger(h *home) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -98,13 +97,13 @@ func (c *capacity) releaseAll(h *home) {
 	}
 }
 
+// grant gives the free permits to waiting entities. The caller holds the lock.
 func (c *capacity) grant() {
 	for c.used < c.max && len(c.waiters) > 0 {
 		r := c.waiters[0]
 		c.waiters[0], c.waiters, c.stalls = nil, c.waiters[1:], 0
-		s := c.shards[r.home]
-		c.count(s, 1)
-		s.pid.Tell(permitGranted{r})
+		c.count(c.shards[r.home], 1)
+		r.home.pid.Tell(permitGranted{r})
 	}
 }
 
@@ -129,19 +128,4 @@ func (c *capacity) stalled() bool {
 	}
 	c.stalls++
 	return c.stalls > 1
-}
-
-// relief is the state of the passivation that makes room in a crowded heap.
-type relief struct {
-	enabled bool         // the type's idle entities may be passivated
-	sweeps  atomic.Int64 // of the last round that haven't ended
-	// Of the entities that the last round has chosen.
-	stopped, spared atomic.Int64
-
-	mu      sync.Mutex // taken before the lock of a route
-	level   float64    // of the heap at the last round; 0: the heap isn't crowded
-	share   float64    // of the idle entities that the last round has chosen
-	pending bool       // no collection has shown the result of the last round
-	vain    bool       // the last round has found no entity
-	ticked  bool       // the last round began at the latest tick, or earlier
 }

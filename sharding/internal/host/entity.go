@@ -1,6 +1,7 @@
 package host
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -12,8 +13,11 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/sharding/internal/life"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // Entity identifies an entity to its factory.
@@ -21,8 +25,8 @@ type Entity struct {
 	id   string
 	home *home
 
-	recoverable bool   // the entity's receiver recovers its state; set before the entity is active
-	lastUsed    uint32 // the era of its last message; guarded by the route's lock
+	recoverable bool   // set before the entity is active if its next incarnation can recover its state
+	lastUsed    uint32 // the value of counters.era at its last message; guarded by the route's lock
 }
 
 // Detached returns an entity that doesn't run. It has no epoch.
@@ -39,35 +43,21 @@ func (e *Entity) Shard() int { return int(e.home.number) }
 // Epoch returns the epoch under which this node hosts the shard.
 func (e *Entity) Epoch() actor.Epoch { return e.home.epoch }
 
-// Restore gives the entity's receiver the state of its predecessor, if it is a handoff.Stateful. The
-// factory calls it for every entity.
+// Restore gives the entity's receiver the state of its predecessor, if the receiver is a
+// handoff.Stateful. The factory calls it for every incarnation.
 func (e *Entity) Restore(receiver any) {
-	// A restart calls the factory of an active entity, while other goroutines read the field.
+	// Other goroutines read the field, so it is written only when it changes.
 	if recoverable := lifecycle.IsRecoverable(receiver); recoverable != e.recoverable {
 		e.recoverable = recoverable
 	}
 	e.home.states.restore(e.id, warm.StateOf(receiver))
 }
 
-// Factory makes the actor of an entity.
+// Factory creates the actor of an entity.
 type Factory func(e *Entity) actor.Actor
 
-// home is a shard as its entities see it. It never changes.
-type home struct {
-	number uint32
-	epoch  actor.Epoch
-	// leased reports whether the entities may run; nil if that needs no lease. A process that
-	// was paused may have lost the lease without knowing it.
-	leased   func() bool
-	factory  Factory
-	observer observer
-	states   *states
-	gate     *loadshed.Gate
-	reads    *reads
-}
-
-// reads records what the program has read of its entities. A program that knows their shards and epochs may fence
-// by shard, and would then refuse the writes of entities that linger.
+// reads records whether the program has read the shards and the epochs of its entities. A program
+// that knows both may fence its writes by shard, and would then refuse those of lingering entities.
 type reads struct{ shard, epoch atomic.Bool }
 
 // NoteShardRead records that the program has read the entity's shard.
@@ -76,14 +66,44 @@ func (e *Entity) NoteShardRead() { setOnce(&e.home.reads.shard) }
 // NoteEpochRead records that the program has read the entity's epoch.
 func (e *Entity) NoteEpochRead() { setOnce(&e.home.reads.epoch) }
 
-// setOnce writes a flag only the first time, because all entities share it.
+// setOnce writes a flag only the first time, because all entities share its cache line.
 func setOnce(flag *atomic.Bool) {
 	if !flag.Load() {
 		flag.Store(true)
 	}
 }
 
-// observer learns of the life of entities, on their turns.
+// home describes a shard under one grant. It doesn't change once the shard is attached to its
+// route, so it may be read without a lock.
+type home struct {
+	number uint32
+	epoch  actor.Epoch
+	pid    actor.PID // the shard's actor
+	// leased reports whether the shard still has its lease, and is nil if it needs none. It is called
+	// for each message, because a paused process may have lost the lease without noticing.
+	leased   func() bool
+	factory  Factory
+	observer observer
+	states   *states
+	gate     *loadshed.Gate
+	reads    *reads
+	guard    *crashloop.Guard
+}
+
+func (h *home) mayRun() bool { return h.leased == nil || h.leased() }
+
+// checkLease is the interceptor of entities that need a lease. Unlike a Receive method on record,
+// an interceptor also sees the messages of an entity that has called Become.
+func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
+	if !h.leased() {
+		access.Turn(ctx).Release()
+		ctx.System().Drop(ctx.Self(), msg, asker.Peek(ctx), actor.DropStopped)
+		return
+	}
+	next(msg)
+}
+
+// observer is notified of the steps in the life of an entity's actor, on that actor's turn.
 type observer interface {
 	started(ctx *actor.Context, r *record)
 	recovered(r *record)
@@ -93,107 +113,52 @@ type observer interface {
 	keepUnhandled(r *record, end lifecycle.End[actor.PID])
 }
 
-func (h *home) mayRun() bool { return h.leased == nil || h.leased() }
-
-// state is the state of an entity.
-//
-//	starting → active                   its actor has started
-//	starting → backingOff               its actor could not start
-//	active → passivating                it is idle or evicted, has asked to stop, or its shard moves
-//	active → exited                     its actor has stopped without being told to
-//	passivating | exited → (gone)       nothing waits for it
-//	passivating | exited → starting     messages wait, or it is remembered and has work left
-//	passivating | exited → backingOff   it has failed, or is remembered and has stopped itself
-//	backingOff → starting               the backoff is over, and messages wait or come
-//	backingOff → (gone)                 its failures are forgotten
-type state uint8
-
-const (
-	starting state = iota
-	active
-	passivating
-	exited
-	backingOff
-)
-
-// permit says whether an entity counts towards EntitiesMax.
-type permit uint8
-
-const (
-	noPermit permit = iota
-	permitWanted
-	permitHeld
-)
-
-// record is what a shard knows about an entity, and also the entity's actor: there may be
-// millions, and one object takes less memory than two. The route's lock guards the fields
-// from pid on.
+// record is what a shard knows about an entity. It is also the actor that wraps the user's actor,
+// because there may be millions of entities, and one object takes less memory than two.
 type record struct {
 	Entity
-	actor.Actor // made by the user's factory; nil unless the entity runs
+	actor.Actor // the result of the user's factory; nil unless the entity runs
 
-	pid      actor.PID
-	buffered []Message
-	state    state
-	evict    bool // stop it as soon as it has started, to make room
-	permit   permit
-	removed  bool // from the shard: refs that cache it must look it up again
-
-	done          bool // it has stopped after Passivate, with no work left
-	handingOff    bool // the shard hands off, and counts it instead of watching it
-	ended         bool // its PostStop has run
-	stopCancelled bool // it gets messages although it was told to stop, and may have begun to
-
-	recovering  bool              // it counts among the pending starts
-	step        pace.Step         // that waits for its passivation
-	unusedFrom  quarter           // it has had no message since that check for idle entities
-	filledSince backpressure.Mark // of the first message in buffered
+	// The route's lock guards the remaining fields.
+	pid         actor.PID // zero unless the entity has an actor
+	buffered    []Message // messages that wait until the entity is active
+	life        life.State
+	recovering  bool              // set while the entity is counted in Starts.Pending
+	step        pace.Step         // the step of a sweep that waits for the entity to stop, or 0
+	unusedFrom  quarter           // the first check for idle entities after its last message
+	filledSince backpressure.Mark // when the oldest message in buffered arrived
 	rare        *rareFields
-	since       int64 // time of the last start, in ns
+	since       int64 // when the entity was last started, in Unix nanoseconds
 }
 
-// rareFields are the fields of a record that most entities never need.
+// rareFields holds the fields of a record that most entities never need.
 type rareFields struct {
-	halts []actor.PID               // senders of Halt, which wait for the entity to stop permanently
-	room  lifecycle.MailboxCapacity // of the latest incarnation, if its mailbox blocks senders
+	halts   []actor.PID               // senders of Halt, which wait for the entity to stop permanently
+	mailbox lifecycle.MailboxCapacity // nil unless the latest incarnation's mailbox blocks senders
+	senders blockedSenders            // senders that wait for capacity in record.buffered
+	move    *entityMove               // nil unless the entity may linger in a hand-off
+	work    *longWork                 // nil until it has worked without messages for PassivateAfter
+	inlet   *relay.Inlet              // nil until a feed or a courier sends it a batch
 
-	senders backpressure.Waiters // for room in buffered
-
-	move *entityMove // nil unless its shard moves entity by entity
-
-	work *longWork // nil until the entity has worked without messages for PassivateAfter
-
-	inlet *relay.Inlet // nil until a feed sends a batch
-
-	failure     error // the latest
-	unstarted   bool  // the failure was in its start: asks get it as their answer until the next attempt
-	backoffOver bool  // the next message starts it
-	keptPermit  bool  // for its present incarnation, from the one before
-	stashed     bool  // its buffered messages come from a stash that it has not emptied in time
-
+	failure  error // the cause of the latest stop, or nil
 	failures restart.Streak
-	until    time.Time // end of the backoff; after that, when its failures are forgotten
+	until    time.Time // the end of the phase life.BackingOff or life.Dormant
 }
 
-// longWork is what the checks for idle entities have seen of an entity's work.
+// entityMove is the state of one entity in a hand-off that lets busy entities linger.
+type entityMove struct {
+	move.Entity
+	// unexamined is set if a message that a forced move might deliver was buffered since mover.serve
+	// last ran. That method runs at each step of the entity's work, and must not scan a long buffer
+	// each time.
+	unexamined bool
+}
+
+// longWork records the background work of an entity that receives no messages.
 type longWork struct {
-	unusedFrom quarter   // of the record; a message changes it
-	seen       time.Time // by the latest check that has found work
-	until      time.Time // the end of WorkMax
-}
-
-// blocksSenders reports whether the entity's mailbox has actor.BlockSender.
-func (r *record) blocksSenders() bool { return r.rare != nil && r.rare.room != nil }
-
-// isFull reports whether the entity's mailbox would make a sender wait.
-func (r *record) isFull() bool { return r.blocksSenders() && r.rare.room.IsFull() }
-
-// emptyBuffer forgets the buffered messages, and lets waiting senders try again.
-func (r *record) emptyBuffer() {
-	r.buffered = nil
-	if r.rare != nil {
-		backpressure.Open(r.rare.senders.Release())
-	}
+	unusedFrom quarter   // a copy of record.unusedFrom, which differs again after a new message
+	seen       time.Time // when a check for idle entities last found the work
+	until      time.Time // when WorkMax expires
 }
 
 func (r *record) rareFields() *rareFields {
@@ -203,8 +168,72 @@ func (r *record) rareFields() *rareFields {
 	return r.rare
 }
 
+// note applies an event that has no effects and depends on no facts. Other events go through
+// entitySet.step.
+func (r *record) note(e life.Event) { r.life, _ = r.life.Step(e, life.Facts{}) }
+
+func (r *record) isActive() bool { return r.life.Phase() == life.Active }
+
 // isHalted reports whether somebody waits for the entity to stop permanently.
 func (r *record) isHalted() bool { return r.rare != nil && len(r.rare.halts) > 0 }
+
+func hasMessages(r *record) bool { return len(r.buffered) > 0 }
+
+func hasActor(r *record) bool { return r.life.HasActor() }
+
+// isFinished reports whether an entity has passivated itself, and nothing waits for it.
+func isFinished(r *record) bool { return r.life.IsFinished() && !hasActor(r) && !hasMessages(r) }
+
+func inTurn(r *record) bool {
+	_, busy, _ := r.pid.Pending()
+	return busy
+}
+
+// backoffEnd returns when the entity's backoff ends, or the zero time if it isn't backing off.
+func (r *record) backoffEnd() time.Time {
+	if !r.life.HasBackoffTimer() {
+		return time.Time{}
+	}
+	return r.rare.until
+}
+
+// blockingMailbox returns the mailbox of an active entity if it has the option actor.BlockSender,
+// and otherwise nil. r may be nil.
+func (r *record) blockingMailbox() lifecycle.MailboxCapacity {
+	if r == nil || r.rare == nil || !r.isActive() {
+		return nil
+	}
+	return r.rare.mailbox
+}
+
+// takeBuffered removes and returns the buffered messages, and lets blocked senders try again.
+func (r *record) takeBuffered() (taken []Message) {
+	taken, r.buffered = r.buffered, nil
+	if r.rare != nil {
+		r.rare.senders.release()
+	}
+	return taken
+}
+
+// canServeLate reports whether an entity that was asked to stop still runs, and all its buffered
+// messages can be put directly into its mailbox.
+func (r *record) canServeLate() bool {
+	return r.life.WasAskedToStop() && r.life.IsAlive() && !slices.ContainsFunc(r.buffered, func(m Message) bool { return !m.isPlain() })
+}
+
+// serveLate delivers buffered messages to an entity that was asked to stop. Those that it doesn't
+// handle come back through TakeUnhandled.
+func (r *record) serveLate(b *buffer, messages []Message) {
+	r.note(life.ServedLate)
+	if r.rare != nil && r.rare.mailbox != nil { // the senders of these messages can no longer be blocked
+		r.rare.mailbox.Allow(true)
+		defer r.rare.mailbox.Allow(false)
+	}
+	b.release(messages)
+	for _, m := range messages {
+		_ = r.pid.Offer(m.Msg, m.From) // a drop is counted
+	}
+}
 
 type records = index[*record, record]
 
@@ -216,78 +245,3 @@ func (r *record) of(id string) *record {
 }
 
 func (r *record) gone() bool { return r == nil }
-
-func (r *record) newActor() actor.Actor {
-	r.Actor = r.home.factory(&r.Entity)
-	return r
-}
-
-var _ lifecycle.Host[actor.PID] = (*record)(nil)
-
-// HostKind implements lifecycle.Host.
-func (*record) HostKind() lifecycle.HostKind { return lifecycle.Entity }
-
-// Wrapped makes actor.Inspect show the inner actor.
-func (r *record) Wrapped() actor.Actor { return r.Actor }
-
-// PreStart runs the PreStart of the entity, if it has one. Then it lets messages in. Until
-// then they wait outside the mailbox, so a failed start loses none.
-func (r *record) PreStart(ctx *actor.Context) error {
-	if s, ok := r.Actor.(actor.PreStarter); ok {
-		if err := s.PreStart(ctx); err != nil {
-			return err
-		}
-	}
-	r.home.observer.started(ctx, r)
-	return nil
-}
-
-// checkLease is the interceptor of entities that need a lease. Unlike a Receive of the record, it also
-// sees the messages of an entity that has called Become.
-func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
-	if !h.leased() {
-		access.Turn(ctx).Release()
-		ctx.System().Drop(ctx.Self(), msg, asker.Peek(ctx), actor.DropStopped)
-		return
-	}
-	next(msg)
-}
-
-func (r *record) TakeUnhandled(end lifecycle.End[actor.PID]) {
-	// r.Actor is still set if PostStop has panicked.
-	variable := r.home.states.release(r.id)
-	if end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
-		r.home.states.save(r.id, variable)
-	}
-	r.home.observer.keepUnhandled(r, end)
-}
-
-func (r *record) PostStop(ctx *actor.Context) {
-	defer r.home.observer.stopped(r) // even if PostStop panics
-	if s, ok := r.Actor.(actor.PostStopper); ok {
-		s.PostStop(ctx)
-	}
-	r.Actor = nil // a ref may cache the record for long
-}
-
-// Recovered implements lifecycle.Host.
-func (r *record) Recovered() { r.home.observer.recovered(r) }
-
-func hasMessages(r *record) bool { return len(r.buffered) > 0 }
-
-// backoffEnd returns when the entity's backoff ends, or the zero time if it isn't backing off.
-func (r *record) backoffEnd() time.Time {
-	if r.state != backingOff {
-		return time.Time{}
-	}
-	return r.rare.until
-}
-
-// blockingMailbox returns the mailbox of an active entity if it has the option actor.BlockSender,
-// and otherwise nil. r may be nil.
-func (r *record) blockingMailbox() lifecycle.MailboxCapacity {
-	if r == nil || r.rare == nil || r.state != active {
-		return nil
-	}
-	return r.rare.room
-}

@@ -7,41 +7,43 @@ import (
 	"github.com/troupe-go/troupe/internal/local/forward"
 )
 
-// A holder is a remnant as the shard's next host sees it. An id of the holder passes through these states:
-//
-//	held        its messages wait here
-//	forwarded   the entity waits for long work and can answer, so its messages go to the holder; most ids skip this state
-//	taken       the entity has ended there; its messages wait here, behind those that the holder returns
-//	free        the holder has released it, or is over
-//
-// The request to take an id follows the arrival of the last forwarded message, and the answer follows the arrival of
-// the last returned message. So messages keep their order.
-
-type idState uint8
-
-const (
-	idFree idState = iota
-	idHeld
-	idForwarded
-	idTaken
-)
-
-// formerHost is guarded by the route's lock, but only the shard's turn changes its fields.
+// formerHost is a linger group as the shard's next host sees it. Only the shard's actor changes its
+// fields, under the route's lock, so that actor may read them without the lock.
 type formerHost struct {
 	Former
 	inbox  actor.PID
-	queue  *forward.Queue[Message]
-	target forward.Target[Message]
+	queue  *forward.Queue[Message] // messages on their way to lingering entities
+	target forward.Target[Message] // the target of queue
 
-	ids    map[string]idState // nil until the holder has answered
-	taken  []string
-	fenced bool // the forwarded messages for taken have arrived
+	ids     map[string]idState // the lingering entities; nil until the former host has answered
+	taken   []string           // the ids in the state idTaken
+	arrived bool               // set once all messages that were forwarded for taken have arrived
 }
 
-// holders are the former hosts on which entities of a shard linger.
+// idState is the state of a lingering entity at the shard's next host. The request to take an entity
+// follows the arrival of its last forwarded message, and the answer follows the arrival of the last
+// message that the former host returns. So the entity's messages keep their order.
+type idState uint8
+
+const (
+	idFree      idState = iota // the former host doesn't have the entity, so it may start here
+	idHeld                     // it runs on the former host, and its messages wait here
+	idForwarded                // it has long work there, so its messages are forwarded to it
+	idTaken                    // it has stopped; its messages wait behind those that are returned
+)
+
+func (h *formerHost) has(id string) bool { return h.ids[id] != idFree }
+
+// forward sends a message to a lingering entity.
+func (h *formerHost) forward(m Message) error {
+	m.mark = hopsLingering
+	return joinRetry(h.queue.Pass(m, m.MayBlock))
+}
+
+// formerHosts lists the nodes on which entities of a shard linger.
 type formerHosts []*formerHost
 
-// formerHostOf returns the holder that has an id, or nil.
+// formerHostOf returns the former host on which an entity lingers, or nil.
 func (all formerHosts) formerHostOf(id string) (*formerHost, idState) {
 	for _, h := range all {
 		if state := h.ids[id]; state != idFree {
@@ -51,6 +53,7 @@ func (all formerHosts) formerHostOf(id string) (*formerHost, idState) {
 	return nil, idFree
 }
 
+// isHeld reports whether an entity is known to linger on a former host.
 func (all formerHosts) isHeld(id string) bool {
 	_, state := all.formerHostOf(id)
 	return state != idFree
@@ -59,14 +62,17 @@ func (all formerHosts) isHeld(id string) bool {
 // mayBeHeld reports whether an entity may still run on a former host.
 func (all formerHosts) mayBeHeld(id string) bool { return all.isHeld(id) || all.awaitsIDs() }
 
+// awaitsIDs reports whether a former host has yet to name its lingering entities.
 func (all formerHosts) awaitsIDs() bool {
 	return slices.ContainsFunc(all, func(h *formerHost) bool { return h.ids == nil })
 }
 
-// forward passes a message to the holder.
-func (h *formerHost) forward(m Message) error {
-	m.mark = hopsLingering
-	return joinRetry(h.queue.Pass(m, m.MayBlock))
+// take stops forwarding the messages for entities that have stopped on the former host.
+func (h *formerHost) take(ended []string) {
+	for _, id := range ended {
+		if h.has(id) {
+			h.ids[id], h.taken = idTaken, append(h.taken, id)
+		}
+	}
+	h.arrived = false
 }
-
-func (h *formerHost) has(id string) bool { return h.ids[id] != idFree }

@@ -52,29 +52,6 @@ func (t *Table) InboxAt(n membership.Node) actor.PID {
 	return t.sys.RefOf(actor.Location{System: t.sys.Name(), Addr: n.Addr, UID: n.UID, Path: InboxRoot + t.name})
 }
 
-// inherit accepts a message of the backlog that a former host sends to the hosted shard.
-func (t *Table) inherit(m Message) error {
-	reason, fits := actor.DropStopped, false
-	if shard, err := t.ShardOf(m.ID); err == nil {
-		t.routes[shard].withHosted(func(s *entitySet) {
-			if _, state := s.formerHostOf(m.ID); !s.inheriting && state != idTaken {
-				return
-			}
-			m.overdue = true // in case the shard moves on before the entity starts
-			m.exempt = true  // the former host has accepted the message, so no limit refuses it
-			t.NoteProgress()
-			reason, fits = t.reserve(&m, s.inherited, true)
-			if fits {
-				s.inherited = append(s.inherited, m)
-			}
-		})
-	}
-	if !fits {
-		return t.drop(m, reason)
-	}
-	return nil
-}
-
 // deliverToLingerGroup delivers a message that the shard's new host has forwarded. If the linger
 // group no longer has the entity, the message is dropped: the new host is about to start the entity,
 // and the message would arrive there out of order.
@@ -148,4 +125,16 @@ func (t *Table) newInlet(shard uint32, shardActor actor.PID, id string) *relay.I
 			return t.deliverTo(shard, nil, m, &at)
 		},
 	})
+}
+
+// inherit passes a message of a former host's backlog to the hosted shard.
+func (t *Table) inherit(m Message) error {
+	reason, fits := actor.DropStopped, false
+	if shard, err := t.ShardOf(m.ID); err == nil {
+		t.routes[shard].withHosted(func(s *entitySet) { reason, fits = s.inherit(m) })
+	}
+	if !fits {
+		return t.drop(m, reason)
+	}
+	return nil
 }

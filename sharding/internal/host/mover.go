@@ -7,26 +7,27 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
-// mover performs the effects that package move decides for the entities of a set, except those that need the shard's turn; see
-// linger.go. Its methods expect the caller to hold the route's lock.
+// mover connects the entities of a shard that is being handed off to package move, which decides
+// when each of them stops, and which messages it receives until then. It performs the effects on
+// messages, and leaves the others to shard.advanceMoves. The route's lock guards it.
 type mover struct {
-	buffer  *buffer
-	visitor lifecycle.Visitor[actor.PID]
-	limits  move.Limits
-	began   time.Time
-	marker  lifecycle.Drain
+	*shared
+	limits move.Limits
+	began  time.Time
+	marker lifecycle.Drain // the message that tests whether an entity is idle
 
-	evacuates bool // the region will force the moves as soon as the set is a remnant
-	forced    bool // the moves of all entities are forced
-	hasNews   bool // an entity has been announced since the last review
+	evacuates bool // set if the region will force the moves as soon as the entities linger
+	forced    bool // set once all entities have a deadline
+	hasNews   bool // set if the next host has yet to learn that an entity accepts forwarded messages
 }
 
 // beginning returns the move of an entity that has had no input yet.
 func (v *mover) beginning(r *record) move.Entity {
-	if r.handingOff {
+	if r.life.IsCounted() {
 		return move.Begin(v.began, &v.limits, move.Checking)
 	}
 	return move.Begin(v.began, &v.limits, move.Unmarked)
@@ -41,9 +42,8 @@ func (v *mover) moveOf(r *record) *entityMove {
 	return rare.move
 }
 
-func (v *mover) now() time.Time { return v.buffer.sys.Clock().Now() }
-
-// step passes an input to the move of an entity. It performs the effects on the entity's messages, and returns all effects.
+// step passes an input to the move of an entity. It performs the effects on the entity's messages,
+// and returns all effects.
 func (v *mover) step(r *record, now time.Time, in move.Input) move.Effects {
 	effects := v.moveOf(r).Step(now, in)
 	if effects.Has(move.Announce) {
@@ -58,12 +58,12 @@ func (v *mover) step(r *record, now time.Time, in move.Input) move.Effects {
 	return effects
 }
 
-// observe takes the report of an entity, on the entity's turn, and returns whether the entity has to stop.
+// observe examines an entity on its own turn, and reports whether it has to stop now.
 func (v *mover) observe(r *record, turn lifecycle.Hosted[actor.PID], atMarker, hasNextHost bool) (stop bool) {
 	now, in := v.now(), move.Observed{Activity: turn.Activity(), AtMarker: atMarker, HasNextHost: hasNextHost}
 	in.OnlyTicks = atMarker && in.HasBacklog && turn.HasOnlyTicks()
 	if first := v.beginning(r); r.rare == nil && first.Step(now, in) == move.Stop {
-		return true // there may be a million idle entities, which need no state
+		return true // there may be a million idle entities, so nothing is allocated for them
 	}
 	effects := v.step(r, now, in)
 	switch {
@@ -78,9 +78,10 @@ func (v *mover) observe(r *record, turn lifecycle.Hosted[actor.PID], atMarker, h
 	return effects.Has(move.Stop)
 }
 
-// deliver takes a message for an entity of a remnant. The message counts as it would in the entity's mailbox.
+// deliver delivers or buffers a message for a lingering entity. A buffered message doesn't count
+// towards BufferMax, because it would be in the entity's mailbox without the move.
 func (v *mover) deliver(m Message, r *record) error {
-	state, now, runs := v.moveOf(r), v.now(), !r.pid.IsZero() && !r.ended
+	state, now, runs := v.moveOf(r), v.now(), r.life.IsAlive()
 	v.step(r, now, move.Used{})
 	switch m.Msg.(type) {
 	case Wake:
@@ -94,8 +95,8 @@ func (v *mover) deliver(m Message, r *record) error {
 	m.callsBack = state.IsForced() && v.isCallback(m, r)
 	needs := v.describe(m).Needs
 	passes := runs && m.isPlain() && needs <= state.Service() && v.isNext(m, r)
-	if passes && !r.isFull() {
-		r.stopCancelled = true
+	if passes && (r.rare.mailbox == nil || !r.rare.mailbox.IsFull()) {
+		r.note(life.ServedLate)
 		return r.pid.Offer(m.Msg, m.From)
 	}
 	m.exempt = true
@@ -103,7 +104,7 @@ func (v *mover) deliver(m Message, r *record) error {
 		return v.buffer.drop(m, reason)
 	}
 	if passes {
-		r.cancelStopWith(v.buffer, []Message{m})
+		r.serveLate(&v.buffer, []Message{m})
 		return nil
 	}
 	if needs == move.ServeDependents || needs == move.ServeReads && !r.holdsFrom(m.sender.Node) {
@@ -138,7 +139,7 @@ func (v *mover) isNext(m Message, r *record) bool {
 	return !r.holdsFrom(m.sender.Node)
 }
 
-// holdsFrom reports whether a buffered message may be from a source.
+// holdsFrom reports whether any buffered message may have been sent from the node source.
 func (r *record) holdsFrom(source move.Source) bool {
 	return slices.ContainsFunc(r.buffered, func(m Message) bool { return m.sender.Node.MayEqual(source) })
 }
@@ -150,7 +151,7 @@ func (v *mover) isCallback(m Message, r *record) bool {
 	return sender.Caller == here && (m.From.IsLocal() || v.visitor.AsksRemotely(r.pid))
 }
 
-// describe returns a message as package move sees it.
+// describe returns the properties of a message that package move needs.
 func (v *mover) describe(m Message) move.Request {
 	sender := v.buffer.senderOf(m)
 	r := move.Request{Source: sender.Node, Needs: move.ServeAll, Outside: sender.Outside}
@@ -163,11 +164,11 @@ func (v *mover) describe(m Message) move.Request {
 	return r
 }
 
-// serve passes the buffered messages that the move admits to the mailbox.
+// serve delivers those of an entity's buffered messages that its move currently allows.
 func (v *mover) serve(r *record) {
 	state := v.moveOf(r)
 	service := state.Service()
-	if len(r.buffered) == 0 || service != move.ServeAll && !state.unexamined || !r.canCancelStop() {
+	if len(r.buffered) == 0 || service != move.ServeAll && !state.unexamined || !r.canServeLate() {
 		return
 	}
 	state.unexamined = false
@@ -184,23 +185,5 @@ func (v *mover) serve(r *record) {
 		}
 	}
 	r.buffered = held
-	r.cancelStopWith(v.buffer, admitted)
-}
-
-// canCancelStop reports whether an entity that was told to stop still runs, and its mailbox can take its buffered messages.
-func (r *record) canCancelStop() bool {
-	return r.state == passivating && !r.pid.IsZero() && !r.ended && !slices.ContainsFunc(r.buffered, func(m Message) bool { return !m.isPlain() })
-}
-
-// cancelStopWith passes messages that were buffered to an entity that was told to stop. What it doesn't handle comes back through salvage.
-func (r *record) cancelStopWith(b *buffer, messages []Message) {
-	r.stopCancelled = true
-	if r.blocksSenders() { // the senders can no longer wait
-		r.rare.room.Allow(true)
-		defer r.rare.room.Allow(false)
-	}
-	b.release(messages)
-	for _, m := range messages {
-		_ = r.pid.Offer(m.Msg, m.From) // a drop is counted
-	}
+	r.serveLate(&v.buffer, admitted)
 }

@@ -1,35 +1,40 @@
 package host
 
 import (
+	"fmt"
+
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
-// policy drives the passivation policy of a shard. If the user's policy panics or ends its goroutine,
-// LRU takes its place. The caller holds the route's lock.
+// policy runs the eviction policy of one shard, which chooses the entities to stop for EntitiesMax. If
+// a user's policy panics or ends its goroutine, LRU replaces it. The route's lock guards it.
 type policy struct {
 	passivation.Policy
-	limit    int
-	custom   bool               // the user's code
-	evict    func(id string)    // stops an entity
-	evictAll func(ids []string) // stops many entities
-	ids      func() []string    // of the shard's entities
-	failure  func(panicked any)
-	runner   callback.Runner // of the user's code
+	*shared
+	shard  uint32
+	limit  int             // the number of entities that may run in the shard
+	custom bool            // set if Policy is the user's code
+	runner callback.Runner // runs the user's code on another goroutine
+
+	// These functions act on the shard's entity set.
+	evict      func(id string)
+	evictPaced func(ids []string)
+	ids        func(match func(r *record) bool) []string
 }
 
-// init makes the policy.
-func (p *policy) init(s passivation.Strategy) {
-	switch s.(type) {
+func (p *policy) init() {
+	switch p.settings.Passivation.(type) {
 	case passivation.LRU, passivation.MRU, passivation.LFU, passivation.SegmentedLRU, passivation.TinyLFU:
 	default:
 		p.custom = true
 	}
-	p.call(func() { p.Policy = s.New(p.limit) })
+	p.limit = p.capacity.share()
+	p.call(func() { p.Policy = p.settings.Passivation.New(p.limit) })
 }
 
-// call calls the policy. The user's code runs on another goroutine, because the caller may be
-// reading a connection or running the region.
+// call runs f, which uses the policy. The user's code runs on another goroutine, because
+// runtime.Goexit must not end a goroutine that reads a connection or runs the region.
 func (p *policy) call(f func()) {
 	if !p.custom {
 		f()
@@ -39,15 +44,16 @@ func (p *policy) call(f func()) {
 }
 
 func (p *policy) replace(panicked any) {
-	p.failure(panicked)
+	p.sys.Log().Error().Str("sharding", p.name).Uint32("shard", p.shard).Str("strategy", fmt.Sprintf("%T", p.settings.Passivation)).Str("panic", fmt.Sprint(panicked)).
+		Msg("the passivation policy panics or calls runtime.Goexit; LRU takes its place in this shard")
 	p.Policy, p.custom = passivation.LRU{}.New(p.limit), false
-	for _, id := range p.ids() {
+	for _, id := range p.ids(func(r *record) bool { return r.isActive() || r.life.IsStarting() }) {
 		p.touch(id, true)
 	}
 }
 
-// touch records a message for an entity, and evicts another if there are too many. known says that
-// the entity is running.
+// touch records a message for an entity, and evicts another entity if there are too many. known
+// indicates that the entity is already running.
 func (p *policy) touch(id string, known bool) {
 	var other string
 	switch {
@@ -63,7 +69,8 @@ func (p *policy) touch(id string, known bool) {
 	}
 }
 
-// touchInline spares most messages the switch to another goroutine.
+// touchInline calls the user's policy on the sender's goroutine. A switch to another goroutine would
+// be too slow for each message to a running entity.
 func (p *policy) touchInline(id string) (other string) {
 	returned := false
 	defer func() {
@@ -91,7 +98,13 @@ func (p *policy) resize(limit int) {
 	p.limit = limit
 	var others []string
 	p.call(func() { others = p.Resize(limit) })
-	p.evictAll(others)
+	if p.counters.hasMany() {
+		p.evictPaced(others)
+		return
+	}
+	for _, id := range others {
+		p.evict(id)
+	}
 }
 
 func (p *policy) remove(id string) {

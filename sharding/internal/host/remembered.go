@@ -79,7 +79,7 @@ func (m *remembered) failed(ctx *actor.Context, err error, retry any) bool {
 // remember reports whether an entity may start. If not, the entity is stored first, and
 // onStored is called afterwards.
 func (m *remembered) remember(ctx *actor.Context, id string) bool {
-	if m.stored[id] {
+	if m == nil || m.stored[id] {
 		return true
 	}
 	m.pending[id] = true

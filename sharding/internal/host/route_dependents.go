@@ -79,3 +79,15 @@ func (r *route) endPassedAsk() {
 		r.openLocked(*r.deferred)
 	}
 }
+
+// serveDependents delivers the asks of dependents to the hosted shard s, each behind the earlier
+// messages for its entity. It returns the entities that have to start for such an ask.
+func (r *route) serveDependents(s *entitySet) []*record {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var taken []Message
+	if s.stopping {
+		taken = r.takeUpToLocked(func(m Message) bool { return r.stoppingShards.waitsFor(m) && !s.mayBeHeld(m.ID) })
+	}
+	return s.serveDependents(taken)
+}

@@ -117,3 +117,49 @@ func (r *route) newFormerHost(at Former, inbox actor.PID) *formerHost {
 	}
 	return h
 }
+
+// split turns the hosted shard s into a linger group, and reports whether that was possible.
+func (r *route) split(s *entitySet) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !s.becomeLingerGroup(r.now()) {
+		return false
+	}
+	r.local, r.lingerGroups = nil, append(r.lingerGroups, s)
+	return true
+}
+
+// orphans returns the finished entities of the linger group s if the shard has no host that could
+// collect them, together with the epoch of the shard's last host.
+func (r *route) orphans(s *entitySet) (finished []string, epoch actor.Epoch) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.state == routeClosed || r.state == routeHeld && s.mover.forced && r.now().Sub(s.lingerGroup.heardAt) >= orphanedAfter {
+		finished = s.ids(isFinished)
+	}
+	if s.lingerGroup.collectorEpoch.Older(s.epoch) {
+		return finished, s.epoch
+	}
+	return finished, s.lingerGroup.collectorEpoch
+}
+
+// scansPerLock is how many records a scan reads before it lets senders take the route's lock.
+const scansPerLock = 1024
+
+// scan calls f under the lock for each entity of s that may be passivated, in no particular order.
+// It releases the lock now and then, so it may miss entities that start meanwhile.
+func (r *route) scan(s *entitySet, f func(*entitySet, *record)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	read := 0
+	for e := range s.records.all() {
+		if s.mayPassivate(e) {
+			f(s, e)
+		}
+		read++
+		if read%scansPerLock == 0 {
+			r.mu.Unlock()
+			r.mu.Lock()
+		}
+	}
+}

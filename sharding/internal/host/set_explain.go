@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 
 // explain returns why the messages for an entity wait, or else the entity's actor.
@@ -20,9 +21,9 @@ func (s *entitySet) explain(id string) (next actor.PID, cause error) {
 	switch cause := s.obstacle(r); {
 	case cause != nil:
 		return next, cause
-	case r.state == starting:
+	case r.life.IsStarting():
 		return next, errors.New("the entity is still starting")
-	case r.state == passivating:
+	case r.life.WasAskedToStop() || r.life.Phase() == life.Stopped:
 		return next, errors.New("the entity is finishing its work before it is passivated")
 	}
 	return r.pid, nil
@@ -31,11 +32,11 @@ func (s *entitySet) explain(id string) (next actor.PID, cause error) {
 // obstacle returns the fault or limit that keeps an entity from starting, or nil.
 func (s *entitySet) obstacle(r *record) error {
 	switch {
-	case r.state == backingOff && r.rare.failure != nil:
+	case r.life.HasBackoffTimer() && r.rare.failure != nil:
 		return fmt.Errorf("the entity has failed, and waits for the end of its backoff: %v", r.rare.failure)
-	case r.state != starting || !r.pid.IsZero():
+	case r.life.Phase() != life.Waiting:
 		return nil
-	case r.permit == permitWanted:
+	case r.life.AwaitsPermit():
 		return fmt.Errorf("the node runs EntitiesMax (%d) entities, and waits for one of them to stop", s.capacity.max)
 	}
 	return s.shardObstacle()

@@ -1,8 +1,6 @@
 package host
 
 import (
-	"net/url"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -12,215 +10,88 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
-// shard is an actor that hosts the entities of one shard under one grant, and is their
-// parent. Its own fields are owned by its turn.
+// shard is the actor of one shard under one grant, and the parent of its entities. It does the work
+// that is too slow for senders: it starts entities, stores remembered ones, looks for idle ones, and
+// hands the shard off. Only its own turn uses its fields, except for the atomic ones.
 type shard struct {
-	*entitySet
-	table    *Table
-	settings *Settings
-	options  []actor.SpawnOption // of its entities
+	*shared
+	guardedSet
+	table   *Table
+	relief  *relief
+	options []actor.SpawnOption // the spawn options of its entities
+	ended   atomic.Bool         // set when the shard's actor has stopped
 
-	running  int       // actors of entities that the shard watches
-	counted  int       // its part of counters.running
-	ready    bool      // entities can start: the shard has its lease, and the store has been read
-	deferred []*record // entities that start when the shard is ready
+	running  int // the number of entity actors that the shard watches
+	reported int // the value of running that is included in counters.running
 
-	earlyCheckAt time.Time   // when an early check for idle entities would be due; zero: one is planned, or its time is over
-	sweepsIdle   atomic.Bool // a sweep of idle entities hasn't ended
+	// These fields are for the shard's start; see shard_takeover.go and shard_lease.go.
+	readiness     readiness
+	deferred      []*record      // entities that start when the shard is ready
+	former        Former         // the host from which to fetch the warm states; zero afterwards
+	fetch         *actor.Promise // the open request for those states, or nil
+	lease         *owner.Client  // nil unless the shard has a lease of its own
+	leaseWanted   time.Time      // when the shard began to wait for that lease
+	leaseWarnings int            // how often that wait has been logged
 
-	remembered   *remembered // nil: nothing is remembered
-	toRestore    []string    // remembered entities that are still to be started
-	lastRestored *record
-	trials       []*trial // announced starts of remembered entities
-	announced    []*trial // those trials that wait for their turn to start
-	unrestored   []string // remembered entities whose start was due during the current hand-off
-	toRelocate   []string // remembered entities that now belong to other shards
+	earlyCheckAt time.Time   // the time of an early check for idle entities, until that is planned
+	sweepsIdle   atomic.Bool // set while a sweep of idle entities is in progress
 
-	asksForIDs bool // it waits for the first answers of its holders
-	unflushed  int  // holders that may not have got all its messages yet
+	// These fields are for remembered entities; see shard_restore.go.
+	remembered   *remembered // nil if entities aren't remembered
+	toRestore    []string    // entities that have yet to be started
+	lastRestored *record     // the last entity of the latest batch
+	trials       []*trial    // starts that are being announced to the other nodes, or observed
+	announced    []*trial    // announced starts that wait for their batch
+	unrestored   []string    // entities whose start was due during the current hand-off
+	toRelocate   []string    // entities that belong to other shards under the current settings
 
+	// These fields are for the shard's hand-off; see shard_handoff.go.
 	handOff   handOffStage
-	drainedAt time.Time      // when the hand-off began
-	maySplit  bool           // the hand-off may leave a remnant
-	cancelled *atomic.Bool   // takes back the Drains of the current hand-off
-	ended     atomic.Bool    // its actor has stopped
-	former    Former         // zero once its states have been fetched
-	fetch     *actor.Promise // of the request for those states; nil: none is open
-
-	lease         *owner.Client // of this shard alone; nil: it has none
-	leaseWanted   time.Time     // when the shard has started to wait for its lease
-	leaseWarnings int           // how often the log has said that the shard has no lease
+	drainedAt time.Time    // when the hand-off began
+	cancelled *atomic.Bool // withdraws the latest hand-off's requests to stop; nil before the first
+	maySplit  bool         // set while the shard may still become a linger group
+	unflushed int          // former hosts that may not have received all forwarded messages yet
 }
 
-// handOffStage says how far a shard has come with stopping.
+// readiness specifies whether a shard may start entities.
+type readiness uint8
+
+const (
+	preparing    readiness = iota // it waits for its lease, the warm states or the store
+	askingForIDs                  // it waits for its former hosts to name their lingering entities
+	ready
+)
+
+// handOffStage specifies how far the hand-off of a shard has progressed.
 type handOffStage uint8
 
 const (
-	serving   handOffStage = iota
-	draining               // its entities finish their work
-	finishing              // entities have been started once more for the messages that were buffered for them
-	flushing               // the store gets the last changes
-	forced                 // HandOffTimeout is over
-	lingering              // it is a remnant
+	serving   handOffStage = iota // there is no hand-off
+	draining                      // the entities are finishing their work
+	finishing                     // entities have been started once more for their buffered messages
+	flushing                      // the last changes are being written to the store
+	forced                        // HandOffTimeout has expired
+	lingering                     // the shard has moved, and this actor runs its linger group
 )
+
+// isDraining reports whether the hand-off is waiting for entities to finish their work.
+func (sh *shard) isDraining() bool { return sh.handOff == draining || sh.handOff == finishing }
 
 // log begins a log entry about the shard.
 func (sh *shard) log(ctx *actor.Context, level zerolog.Level) *zerolog.Event {
 	return ctx.Log().WithLevel(level).Str("sharding", sh.settings.Name).Uint32("shard", sh.number)
 }
 
-// idOf returns the id of a running entity of this shard by its ref. Refs are looked up
-// rarely, so they aren't worth a map.
-func (sh *shard) idOf(pid actor.PID) (id string, ok bool) {
-	id, err := url.PathUnescape(pid.Name())
-	sh.with(id, func(r *record) { ok = r.pid == pid })
-	return id, ok && err == nil
-}
-
-// becomeReady starts the entities that have waited for the shard to be ready.
-func (sh *shard) becomeReady(ctx *actor.Context) {
-	deferred := sh.deferred
-	sh.ready, sh.deferred = true, nil
-	for _, r := range deferred {
-		sh.start(ctx, r)
+// notify sends a message to the shard from another goroutine, unless it would be a dead letter.
+func (sh *shard) notify(self actor.PID, msg any) {
+	if !sh.ended.Load() {
+		self.Tell(msg)
 	}
-}
-
-// start spawns an entity, unless it runs already, should no longer run, or has to wait for the store
-// or a permit. Messages that wait for it are delivered by started.
-func (sh *shard) start(ctx *actor.Context, r *record) {
-	if !sh.ready {
-		sh.deferred = append(sh.deferred, r)
-		return
-	}
-	sh.mu.Lock()
-	due := r.state == starting && r.pid.IsZero() && !r.removed && !sh.stopping && !sh.isHeld(r.id)
-	if !due && r.pid.IsZero() {
-		sh.releasePermit(r)
-	}
-	sh.mu.Unlock()
-	if due && sh.mayRun() && (sh.remembered == nil || sh.remembered.remember(ctx, r.id)) && sh.admit(r) {
-		sh.spawn(ctx, r)
-	}
-}
-
-// admit reports whether EntitiesMax lets an entity start now. If not, a permitGranted follows.
-func (sh *shard) admit(r *record) bool {
-	if sh.capacity == nil {
-		return true
-	}
-	position := 0
-	sh.mu.Lock()
-	if r.permit == noPermit {
-		r.permit = permitHeld
-		position = sh.capacity.acquire(r, sh.pid)
-		if position > 0 {
-			r.permit = permitWanted
-		}
-	}
-	admitted := r.permit == permitHeld
-	sh.mu.Unlock()
-	// For the waiters further back, entities stop as soon as they have handled their first messages.
-	if position > 0 && position <= sh.capacity.max && sh.capacity.overcommitted() {
-		sh.table.evictAny()
-	}
-	return admitted
-}
-
-// permitted starts an entity that has waited for a permit, or passes the permit on.
-func (sh *shard) permitted(ctx *actor.Context, r *record) {
-	sh.mu.Lock()
-	r.permit = permitHeld
-	sh.mu.Unlock()
-	sh.start(ctx, r)
-}
-
-func (sh *shard) spawn(ctx *actor.Context, r *record) {
-	if sh.cancelled != nil && sh.awaitFormer(ctx, r) {
-		return
-	}
-	now := ctx.Now().UnixNano()
-	sh.mu.Lock()
-	r.since, r.done, r.ended, r.stopCancelled = now, false, false, false
-	sh.starts.begin(r)
-	if r.rare != nil {
-		r.rare.stashed, r.rare.move = false, nil
-	}
-	sh.mu.Unlock()
-	sh.counters.activated.Add(1)
-	sh.table.noteStart()
-	pid, err := ctx.Spawn(Escape(r.id), r.newActor, sh.options...)
-	if err != nil {
-		ctx.Log().Error().Str("entity", r.id).Err(err).Msg("entity can't be started")
-		sh.abandon(r.id)
-		return
-	}
-	ctx.Watch(pid)
-	sh.running++
-	sh.mu.Lock()
-	r.pid = pid
-	sh.mu.Unlock()
-}
-
-// startID is start by id. The entity may have been removed meanwhile.
-func (sh *shard) startID(ctx *actor.Context, id string) {
-	var found *record
-	sh.with(id, func(r *record) { found = r })
-	if found != nil {
-		sh.start(ctx, found)
-	}
-}
-
-// abandon drops an entity that can't be started, and the messages that wait for it.
-func (sh *shard) abandon(id string) {
-	var waiting []Message
-	sh.with(id, func(r *record) {
-		waiting = r.buffered
-		sh.releasePermit(r)
-		sh.remove(id)
-	})
-	sh.buffer.discard(waiting)
 }
 
 // forget removes entities from the store of remembered entities, if there is one.
 func (sh *shard) forget(ctx *actor.Context, ids ...string) {
-	if sh.ready && sh.remembered != nil && len(ids) > 0 {
+	if sh.readiness == ready && sh.remembered != nil && len(ids) > 0 {
 		sh.remembered.forget(ctx, ids...)
 	}
-}
-
-// startOnce starts those of the entities that don't run and can start. They stop again after their buffered messages.
-func (sh *shard) startOnce(ctx *actor.Context, pending []*record) {
-	if !sh.ready || !sh.mayRun() {
-		return
-	}
-	sh.mu.Lock()
-	pending = slices.DeleteFunc(pending, func(r *record) bool {
-		hopeless := r.rare != nil && (r.rare.unstarted || r.rare.stashed || r.isHalted())
-		return hopeless || sh.isHeld(r.id) || !r.pid.IsZero() || sh.remembered != nil && !sh.remembered.stored[r.id]
-	})
-	for _, r := range pending {
-		r.state, r.evict = starting, true
-	}
-	sh.mu.Unlock()
-	for _, r := range pending {
-		if sh.admit(r) {
-			sh.spawn(ctx, r)
-		}
-	}
-}
-
-// awaitFormer reports whether the entity's last actor, which has counted itself as stopped for a hand-off, still has
-// the entity's name. Then the entity starts after that actor's Terminated.
-func (sh *shard) awaitFormer(ctx *actor.Context, r *record) bool {
-	former := ctx.Child(Escape(r.id))
-	if former.IsZero() {
-		return false
-	}
-	sh.mu.Lock()
-	r.pid, r.state, r.ended, r.stopCancelled = former, passivating, true, true
-	sh.mu.Unlock()
-	ctx.Watch(former)
-	sh.running++
-	return true
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // Starts has the fields of core.Starts, which documents them.
@@ -53,11 +52,6 @@ func (s *starts) end(r *record, succeeded bool) {
 	}
 	s.Ended++
 	s.Total += took
-}
-
-// isRecovering reports whether the PreStart of an entity has made it wait.
-func isRecovering(ctx *actor.Context) bool {
-	return access.Turn(ctx).Hosted().Activity().Awaits
 }
 
 // take returns the measurements since the last call, for a node on which running entities run.

@@ -9,50 +9,47 @@ import (
 	"github.com/troupe-go/troupe/internal/base/pace"
 )
 
-const (
-	// scansPerUnit is how many records a scan reads in the time of one unit of a pace.Job.
-	scansPerUnit = 16
-	// scansPerLock is how many records a scan reads before it lets senders take the route's lock.
-	scansPerLock = 1024
-)
+// scansPerUnit is how many records a scan reads in the time of one unit of a pace.Job.
+const scansPerUnit = 16
 
-// sweep passivates the entities of a shard that meet a condition. If the node runs many entities of the type, the type's pacer
-// runs the sweep: first a scan, then the stops. The functions matches and stop run under the route's lock.
+// sweep passivates the entities of a shard that meet a condition. If the node runs many entities,
+// stopping them all at once would delay requests, so the pacer runs the sweep in steps: first a scan,
+// and then the stops.
 type sweep struct {
-	// scanBy and stopBy are the due times of the two parts. The zero time means as soon as possible.
+	guardedSet
+	// scanBy and stopBy are the deadlines of the two parts. The zero time means as soon as possible.
 	scanBy, stopBy time.Time
-	// matches is called for active entities, in the scan and again before the stop.
-	matches func(r *record) bool
-	// stop begins the passivation. If the entity keeps running after all, entitySet.acknowledge must follow.
-	stop func(r *record)
+	// matches is called under the route's lock for active entities, in the scan and before the stop.
+	matches func(s *entitySet, r *record) bool
+	// stop is called under that lock to begin the passivation. If the entity keeps running after
+	// all, entitySet.acknowledge must follow.
+	stop func(s *entitySet, r *record)
 	// ended is called when the last stop has begun. It must not block.
 	ended func()
 }
 
-// sweep takes the lock, and runs or queues a sweep.
-func (s *entitySet) sweep(w sweep) {
-	if !s.counters.hasMany() {
-		chosen := s.choose(w)
-		s.stopChosen(w, chosen, 0)
+// run performs the sweep, or passes it to the pacer.
+func (w sweep) run() {
+	if !w.route.counters.hasMany() {
+		w.stopChosen(w.choose(), 0)
 		w.ended()
 		return
 	}
-	s.mu.Lock()
-	units := 1 + s.records.len()/scansPerUnit
-	s.mu.Unlock()
-	s.pacer.Add(pace.Job{Due: w.scanBy, Units: units, Whole: true, Assisted: true, Start: func(int, int, pace.Step) int {
-		s.queueStops(w, s.choose(w))
+	var units int
+	w.with(func(s *entitySet) { units = 1 + s.records.len()/scansPerUnit })
+	w.route.pacer.Add(pace.Job{Due: w.scanBy, Units: units, Whole: true, Assisted: true, Start: func(int, int, pace.Step) int {
+		w.queueStops(w.choose())
 		return 0
 	}})
 }
 
-func (s *entitySet) queueStops(w sweep, chosen []candidate) {
+func (w sweep) queueStops(chosen []candidate) {
 	if len(chosen) == 0 {
 		w.ended()
 		return
 	}
-	s.pacer.Add(pace.Job{Due: w.stopBy, Units: len(chosen), Acknowledged: true, Assisted: true, Start: func(from, to int, step pace.Step) int {
-		pending := s.stopChosen(w, chosen[from:to], step)
+	w.route.pacer.Add(pace.Job{Due: w.stopBy, Units: len(chosen), Acknowledged: true, Assisted: true, Start: func(from, to int, step pace.Step) int {
+		pending := w.stopChosen(chosen[from:to], step)
 		clear(chosen[from:to]) // frees the records
 		if to == len(chosen) {
 			w.ended()
@@ -61,16 +58,16 @@ func (s *entitySet) queueStops(w sweep, chosen []candidate) {
 	}})
 }
 
-// candidate is a record with its time of start, so that candidates can be sorted without the lock.
+// candidate is a record with a copy of its start time, so that it can be sorted without the lock.
 type candidate struct {
 	since int64
 	r     *record
 }
 
-// choose takes the lock, and returns the entities that match, in the order of their starts.
-func (s *entitySet) choose(w sweep) (chosen []candidate) {
-	s.scan(func(r *record) {
-		if w.matches(r) {
+// choose returns the entities that match, in the order of their starts.
+func (w sweep) choose() (chosen []candidate) {
+	w.route.scan(w.set, func(s *entitySet, r *record) {
+		if w.matches(s, r) {
 			chosen = append(chosen, candidate{r.since, r})
 		}
 	})
@@ -83,71 +80,32 @@ func (s *entitySet) choose(w sweep) (chosen []candidate) {
 	return chosen
 }
 
-// scan takes the lock, and calls f for the active entities in no particular order. It releases the lock now and then, so it may
-// miss entities that start meanwhile.
-func (s *entitySet) scan(f func(r *record)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	read := 0
-	for r := range s.records.all() {
-		if s.mayPassivate(r) {
-			f(r)
+// stopChosen stops those of the entities that still match, and returns how many the step waits for.
+func (w sweep) stopChosen(chosen []candidate, step pace.Step) (pending int) {
+	w.with(func(s *entitySet) {
+		for _, c := range chosen {
+			if s.mayPassivate(c.r) && w.matches(s, c.r) {
+				pending += s.awaitStop(c.r, step)
+				w.stop(s, c.r)
+			}
 		}
-		read++
-		if read%scansPerLock == 0 {
-			s.mu.Unlock()
-			s.mu.Lock()
-		}
-	}
-}
-
-func (s *entitySet) mayPassivate(r *record) bool {
-	return r.state == active && !r.removed && !s.stopping
-}
-
-// stopChosen takes the lock, and stops those of the entities that still match. It returns how many of them the step waits for.
-func (s *entitySet) stopChosen(w sweep, chosen []candidate, step pace.Step) (pending int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, c := range chosen {
-		if s.mayPassivate(c.r) && w.matches(c.r) {
-			pending += s.awaitStop(c.r, step)
-			w.stop(c.r)
-		}
-	}
+	})
 	return pending
 }
 
-// awaitStop makes a step wait for the end of an entity, and returns 1. For an entity that is busy, and might stay so, it
-// returns 0. The caller holds the lock.
-func (s *entitySet) awaitStop(r *record, step pace.Step) int {
-	if step == 0 || r.state != active || inTurn(r) || s.visitor.IsWorking(r.pid) {
-		return 0
-	}
-	s.acknowledge(r)
-	r.step = step
-	return 1
-}
-
-// evictAll stops the entities for which the shard's share of EntitiesMax has become too small. New entities wait for their permits
-// meanwhile, so the limit holds. The caller holds the lock.
-func (s *entitySet) evictAll(ids []string) {
-	if !s.counters.hasMany() {
-		for _, id := range ids {
-			s.stop(id)
-		}
-		return
-	}
+// evictPaced stops, in small steps, the entities for which the shard's share of EntitiesMax has
+// become too small. New entities wait for their permits meanwhile, so the limit still holds.
+func (g guardedSet) evictPaced(ids []string) {
 	ids = slices.Clone(ids) // the policy may reuse the slice
-	s.pacer.Add(pace.Job{Units: len(ids), Acknowledged: true, Start: func(from, to int, step pace.Step) (pending int) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for _, id := range ids[from:to] {
-			if r := s.records.get(id); r != nil && !s.stopping {
-				pending += s.awaitStop(r, step)
-				s.stop(id)
+	g.route.pacer.Add(pace.Job{Units: len(ids), Acknowledged: true, Start: func(from, to int, step pace.Step) (pending int) {
+		g.with(func(s *entitySet) {
+			for _, id := range ids[from:to] {
+				if r := s.records.get(id); r != nil && !s.stopping {
+					pending += s.awaitStop(r, step)
+					s.stop(id)
+				}
 			}
-		}
+		})
 		return pending
 	}})
 }

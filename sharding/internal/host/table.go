@@ -22,8 +22,7 @@ type Table struct {
 	routes    []route
 	asks      *askstats.Stats
 	check     sendable.Check // checks in tests that each message could be encoded; otherwise nil
-	relief    relief
-	evictFrom atomic.Uint32 // the shard at which the last search for an entity to evict stopped
+	evictFrom atomic.Uint32  // the shard at which the last search for an entity to evict stopped
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
@@ -31,7 +30,6 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 	for i := range t.routes {
 		t.routes[i].init(t.shared, uint32(i))
 	}
-	t.relief.enabled = s.PassivateAfter > 0 && s.Store == nil
 	return t
 }
 
@@ -122,4 +120,8 @@ func (t *Table) evictAny() {
 			return
 		}
 	}
+}
+
+func (t *Table) guarded(s *entitySet) guardedSet {
+	return guardedSet{home: &s.home, route: &t.routes[s.number], set: s}
 }

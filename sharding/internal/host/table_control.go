@@ -118,7 +118,7 @@ func (t *Table) refuseLateAsks(before time.Time) {
 func (t *Table) reclaimPermits() {
 	needed := t.capacity.available() <= 0
 	t.eachSet(func(s *entitySet) {
-		if needed && s.lingerGroup != nil && len(s.ids(func(r *record) bool { return r.permit == permitHeld })) > 0 {
+		if needed && s.lingerGroup != nil && len(s.ids(func(r *record) bool { return r.life.HasPermit() })) > 0 {
 			s.forceMoves()
 			needed = false
 		}

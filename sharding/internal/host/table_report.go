@@ -48,7 +48,7 @@ func (t *Table) NeverIdle(beganBy time.Time) (all []NeverIdle) {
 		if s.lingerGroup == nil {
 			return
 		}
-		ids := s.ids(func(r *record) bool { return !r.pid.IsZero() && !s.mover.moveOf(r).IsForced() })
+		ids := s.ids(func(r *record) bool { return hasActor(r) && !s.mover.moveOf(r).IsForced() })
 		if len(ids) > 0 && !s.mover.began.After(beganBy) {
 			all = append(all, NeverIdle{Shard: s.number, Count: uint32(len(ids)), IDs: ids[:min(len(ids), maxNamed)]})
 		}

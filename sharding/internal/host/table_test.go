@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -41,12 +42,13 @@ func newTestTable(t *testing.T) (tab *Table, sh *entitySet, entity sink, wanted 
 	sys := testkit.New(t)
 	wanted = new(int)
 	tab = newTable(sys, Settings{Name: "t", Shards: 1, BufferMax: 8}, countingRegion{wanted: wanted})
-	sh = tab.newEntitySet(home{epoch: actor.Epoch{Count: 1}})
+	sh = tab.newEntitySet(Grant{Epoch: actor.Epoch{Count: 1}}, nil)
 	sh.pid = sys.NewRef("/test/shard", sink{got: make(chan any, 100)})
 	entity = sink{got: make(chan any, 100)}
-	r := sh.newRecord("e")
-	r.state, r.pid = active, sys.NewRef("/test/e", entity)
-	sh.records.add("e", r)
+	r := sh.add("e")
+	r.note(life.Spawned)
+	r.note(life.Started)
+	r.pid = sys.NewRef("/test/e", entity)
 	return tab, sh, entity, wanted
 }
 

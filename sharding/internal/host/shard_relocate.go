@@ -90,7 +90,7 @@ func (sh *shard) relocate(ctx *actor.Context, failures int) {
 
 // adoptFormerShards moves the entities of shards that no longer exist. It is the job of shard 0.
 func (sh *shard) adoptFormerShards(ctx *actor.Context, failures int) {
-	a := &adoption{table: sh.table, settings: sh.settings, epoch: sh.epoch, limit: storeTimeout << min(failures, storeTimeoutDoublings)}
+	a := &adoption{table: sh.table, settings: &sh.settings, epoch: sh.epoch, limit: storeTimeout << min(failures, storeTimeoutDoublings)}
 	actor.Go(ctx, a.run, func(moved int, err error) {
 		if moved > 0 {
 			sh.log(ctx, zerolog.InfoLevel).Int("entities", moved).Msg("remembered entities of shards that no longer exist have moved to their new shards")
@@ -98,7 +98,7 @@ func (sh *shard) adoptFormerShards(ctx *actor.Context, failures int) {
 		if err == nil {
 			return
 		}
-		if sh.table.store.errOf(sh.number) == nil && failures > 0 {
+		if sh.store.errOf(sh.number) == nil && failures > 0 {
 			sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("remembered entities stored under a higher Shards setting, if there are any, have not all started yet")
 		}
 		ctx.After(sh.relocateDelay(failures), retryAdopt{failures + 1})

@@ -43,7 +43,7 @@ func (sh *shard) verify(ctx *actor.Context, v verify) {
 		v.asker = ctx.Sender()
 	}
 	m := sh.remembered
-	if !sh.ready || m.writing {
+	if sh.readiness != ready || m.writing {
 		v.tries++
 		if v.tries > verifyTries {
 			v.asker.Tell(actor.Failure{Err: errStoreBusy})

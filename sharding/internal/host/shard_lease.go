@@ -10,38 +10,32 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
-// leaseLost says that another node may get the shard's lease soon.
+// leaseLost reports that another node may soon obtain the shard's lease.
 type leaseLost struct{ why error }
 
-// acquire gets the shard's lease, and then lets its entities start.
+// acquire obtains the shard's own lease, and then continues the shard's start.
 func (sh *shard) acquire(ctx *actor.Context) {
 	self := ctx.Self()
 	sh.lease.Acquire(ctx, owner.Request{
 		RetryEvery: sh.settings.RetryEvery,
 		Granted: func(hold *owner.Hold) {
-			sh.setLeaseErr(nil)
+			sh.with(func(s *entitySet) { s.leaseErr = nil })
 			sh.states.leased(hold.Token())
 			sh.fetchStates(ctx)
 		},
 		Lost: func(why error) { self.Tell(leaseLost{why}) },
 		Failed: func(err error) {
-			sh.setLeaseErr(err)
+			sh.with(func(s *entitySet) { s.leaseErr = err })
 			sh.logLeaseWait(ctx, err)
 			if !errors.Is(err, lease.ErrHeld) {
-				sh.table.region.LeaseStoreFailed()
+				sh.region.LeaseStoreFailed()
 			}
 		},
 	})
 }
 
-func (sh *shard) setLeaseErr(err error) {
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	sh.leaseErr = err
-}
-
-// logLeaseWait logs why the shard has no lease: at first, and as a warning if that lasts longer than
-// the lease of a dead node.
+// logLeaseWait logs why the shard has no lease: once at first, and again as a warning if the wait is
+// longer than the lease of a dead node could explain.
 func (sh *shard) logLeaseWait(ctx *actor.Context, why error) {
 	waits := ctx.Now().Sub(sh.leaseWanted)
 	if sh.leaseWarnings > 1 || sh.leaseWarnings == 1 && waits <= sh.lease.Settings().TTL+sh.settings.RetryEvery {
@@ -55,6 +49,6 @@ func (sh *shard) logLeaseWait(ctx *actor.Context, why error) {
 // leaseLost stops the shard at once, because it may soon start elsewhere.
 func (sh *shard) leaseLost(ctx *actor.Context, why error) {
 	sh.log(ctx, zerolog.WarnLevel).Err(why).Msg("the shard has lost its lease, and stops")
-	sh.table.region.LeaseStoreFailed()
+	sh.region.LeaseStoreFailed()
 	ctx.Stop(ctx.Self())
 }

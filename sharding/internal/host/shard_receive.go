@@ -2,11 +2,11 @@ package host
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
-// PreStart gets the shard's lease, if it needs one of its own, and starts to check for idle
-// entities.
+// PreStart begins the steps that shard_takeover.go lists, and the checks for idle entities.
 func (sh *shard) PreStart(ctx *actor.Context) error {
 	if sh.lease != nil {
 		sh.leaseWanted = ctx.Now()
@@ -21,20 +21,47 @@ func (sh *shard) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
+// PostStop returns the buffered messages of the shard's entities to the route.
+func (sh *shard) PostStop(ctx *actor.Context) {
+	sh.ended.Store(true)
+	sh.counters.running.Add(-int64(sh.reported))
+	sh.endFetch()
+	sh.endAllTrials()
+	sh.stoppingShards.remove(ctx.Self())
+	sh.buffer.discard(sh.route.detach(sh.set))
+}
+
 func (sh *shard) Receive(ctx *actor.Context) {
-	if sh.handOff == lingering {
-		sh.receiveLingering(ctx)
-	} else {
-		sh.receiveHosted(ctx)
+	switch m := ctx.Message().(type) {
+	case actor.Terminated:
+		if sh.terminated(ctx, m) {
+			sh.stopIfDrained(ctx)
+		}
+	case passivateMe:
+		entity := ctx.Sender()
+		sh.with(func(s *entitySet) { s.passivate(entity) })
+	case permitGranted:
+		sh.step(m.r, life.PermitGranted)
+		sh.start(ctx, m.r)
+	case checkBusy:
+		sh.reportBusy(ctx, m.turns)
+	case checkStuck:
+		sh.reportStuck(ctx)
+	default:
+		if sh.handOff == lingering {
+			sh.receiveLingering(ctx)
+		} else {
+			sh.receiveHosted(ctx)
+		}
 	}
-	if sh.running != sh.counted {
-		sh.counters.running.Add(int64(sh.running - sh.counted))
-		sh.counted = sh.running
+	if sh.running != sh.reported {
+		sh.counters.running.Add(int64(sh.running - sh.reported))
+		sh.reported = sh.running
 	}
 	sh.planEarlyCheck(ctx)
 }
 
-// receiveHosted is the behaviour of a shard that isn't a remnant.
+// receiveHosted handles the remaining messages while this node hosts the shard.
 func (sh *shard) receiveHosted(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *record:
@@ -68,18 +95,10 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 		sh.relocate(ctx, m.failures)
 	case retryAdopt:
 		sh.adoptFormerShards(ctx, m.failures)
-	case permitGranted:
-		sh.permitted(ctx, m.r)
 	case verify:
 		sh.verify(ctx, m)
-	case actor.Terminated:
-		sh.terminated(ctx, m.Ref, m.Cause)
 	case backoffOver:
 		sh.endBackoff(ctx, m.id)
-	case passivateMe:
-		if id, ok := sh.idOf(ctx.Sender()); ok {
-			sh.passivate(id)
-		}
 	case checkIdle:
 		sh.checkIdle(ctx)
 	case manyRun: // Receive plans the early check
@@ -102,12 +121,8 @@ func (sh *shard) receiveMove(ctx *actor.Context) {
 		sh.stopIfDrained(ctx)
 	case forceStop:
 		sh.force(ctx)
-	case checkBusy:
-		sh.reportBusy(ctx, m.turns)
 	case checkDependents:
 		sh.serveDependents(ctx)
-	case checkStuck:
-		sh.reportStuck(ctx)
 	case checkMoves:
 		sh.advanceMoves(ctx, move.Tick{})
 	case checkSplit:
@@ -128,12 +143,23 @@ func (sh *shard) receiveMove(ctx *actor.Context) {
 	}
 }
 
-// PostStop returns the messages that have waited for entities to the route.
-func (sh *shard) PostStop(ctx *actor.Context) {
-	sh.ended.Store(true)
-	sh.counters.running.Add(-int64(sh.counted))
-	sh.endFetch()
-	sh.endAllTrials()
-	sh.endServingDependents(ctx)
-	sh.buffer.discard(sh.table.routes[sh.number].detach(sh.entitySet))
+// receiveLingering handles the remaining messages of a linger group. It ignores most of them, because
+// a linger group starts no entities.
+func (sh *shard) receiveLingering(ctx *actor.Context) {
+	switch m := ctx.Message().(type) {
+	case checkMoves:
+		sh.advanceMoves(ctx, move.Tick{})
+		sh.checkLingerGroup(ctx)
+	case hurry:
+		sh.with((*entitySet).forceMoves)
+	case forceStop:
+		sh.with((*entitySet).forceMoves)
+		sh.advanceMoves(ctx, move.Abort{})
+		sh.checkLingerGroup(ctx)
+	case restoreAnnounced, checkTrials: // the next host restores the remaining entities
+		sh.endAllTrials()
+		ctx.CancelKey(checkTrials{})
+	case verify:
+		m.refuse(ctx)
+	}
 }

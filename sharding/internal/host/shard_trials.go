@@ -79,21 +79,17 @@ func (sh *shard) beginTrials(ctx *actor.Context, size int) {
 
 // restoreNow starts a remembered entity, unless it runs or has passivated itself meanwhile.
 func (sh *shard) restoreNow(ctx *actor.Context, id string) {
-	if !sh.remembered.stored[id] {
-		return
-	}
-	r := sh.newRecord(id)
-	sh.mu.Lock()
-	missing, stopping := sh.records.get(id) == nil && !sh.isHeld(id), sh.stopping
-	if missing && !stopping {
-		sh.records.add(id, r)
-	}
-	sh.mu.Unlock()
-	switch {
-	case !missing:
-	case stopping: // the hand-off may be called off, and then nobody else starts the entity
-		sh.unrestored = append(sh.unrestored, id)
-	default:
+	var r *record
+	sh.with(func(s *entitySet) {
+		switch {
+		case !sh.remembered.stored[id] || s.records.get(id) != nil || s.isHeld(id):
+		case s.stopping: // if the hand-off is cancelled, nobody else starts the entity
+			sh.unrestored = append(sh.unrestored, id)
+		default:
+			r = s.add(id)
+		}
+	})
+	if r != nil {
 		sh.lastRestored = r
 		sh.start(ctx, r)
 	}
@@ -123,11 +119,13 @@ func (sh *shard) endAllTrials() {
 	sh.trials, sh.announced = nil, nil
 }
 
-// isBusy reports whether an entity is starting, has messages, or has work in the background.
+// isBusy reports whether an entity is starting, has messages, or has background work.
 func (sh *shard) isBusy(id string) (busy bool) {
-	sh.with(id, func(r *record) {
-		waiting, inTurn, _ := r.pid.Pending()
-		busy = r.state == starting || r.recovering || waiting > 0 || inTurn || sh.visitor.IsWorking(r.pid)
+	sh.with(func(s *entitySet) {
+		if r := s.records.get(id); r != nil {
+			waiting, inTurn, _ := r.pid.Pending()
+			busy = r.life.IsStarting() || r.recovering || waiting > 0 || inTurn || s.visitor.IsWorking(r.pid)
+		}
 	})
 	return busy
 }

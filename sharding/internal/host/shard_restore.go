@@ -10,38 +10,15 @@ import (
 type restoreNext struct{}
 
 const (
-	// restoreEvery is the time between two batches of remembered entities that are
-	// started.
+	// restoreEvery is the time between the starts of two batches of remembered entities.
 	restoreEvery = 10 * time.Millisecond
-	// restoreRate is how many remembered entities a node starts per second at most. The
-	// limit leaves room for entities that get messages. Entities that need longer to start
-	// limit themselves: each batch of a shard waits for the one before.
+	// restoreRate is the maximum number of remembered entities that a node starts per second. It leaves
+	// processor time for entities that receive messages. Slow starts lower the rate further, because
+	// each batch of a shard waits for the one before.
 	restoreRate = 50_000
-	// restoreWait is how long a batch waits for the one before at most.
+	// restoreWait is the longest time that a batch waits for the one before.
 	restoreWait = time.Second
 )
-
-// prepare finds out which entities still run on former hosts, reads the remembered entities, if there are any, and
-// then lets entities start.
-func (sh *shard) prepare(ctx *actor.Context) {
-	sh.asksForIDs = sh.awaitsIDs()
-	if sh.asksForIDs {
-		sh.askFormerHosts(ctx)
-		return
-	}
-	if sh.remembered == nil {
-		sh.becomeReady(ctx)
-		return
-	}
-	sh.remembered.load(ctx, func(ids []string) {
-		sh.toRestore = ids
-		sh.becomeReady(ctx)
-		sh.restore(ctx)
-		if sh.number == 0 && sh.settings.ShardCounts != nil {
-			sh.adoptFormerShards(ctx, 0)
-		}
-	})
-}
 
 // restore starts the remembered entities in batches.
 func (sh *shard) restore(ctx *actor.Context) {
@@ -56,16 +33,13 @@ func (sh *shard) restore(ctx *actor.Context) {
 	}
 }
 
-// isRestoring reports whether the latest batch is still starting. An entity that takes too
-// long doesn't hold up the others.
-func (sh *shard) isRestoring(now time.Time) bool {
-	r := sh.lastRestored
-	if r == nil || now.UnixNano()-r.since > int64(restoreWait) {
-		return false
+// isRestoring reports whether the latest batch is still starting. An entity that takes too long
+// doesn't delay the others.
+func (sh *shard) isRestoring(now time.Time) (starting bool) {
+	if r := sh.lastRestored; r != nil {
+		sh.with(func(*entitySet) { starting = r.life.IsStarting() && now.UnixNano()-r.since <= int64(restoreWait) })
 	}
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	return r.state == starting
+	return starting
 }
 
 // restoreBatchSize returns this shard's part of restoreRate for one batch.
@@ -73,8 +47,8 @@ func (sh *shard) restoreBatchSize() int {
 	return max(1, restoreRate*int(restoreEvery/time.Millisecond)/1000/int(max(1, sh.counters.hosted.Load())))
 }
 
-// restoreBatch starts the next batch. It leaves the entities that now belong to another shard to
-// relocate.
+// restoreBatch starts the next batch, and sets aside the entities that belong to another shard under
+// the current settings.
 func (sh *shard) restoreBatch(ctx *actor.Context) {
 	size := min(len(sh.toRestore), sh.restoreBatchSize())
 	batch := sh.toRestore[:size]
@@ -82,11 +56,12 @@ func (sh *shard) restoreBatch(ctx *actor.Context) {
 	var own []string
 	for _, id := range batch {
 		if !sh.remembered.stored[id] {
-			continue // passivated in the meantime
+			continue // the entity has passivated itself meanwhile
 		}
 		switch shard, err := sh.table.IsolatedShardOf(id); {
 		case err != nil:
-			_ = sh.table.deliverTo(0, err, Message{ID: id, Msg: Wake{}}, nil) // as a dead letter; the store keeps the entity
+			// The dead letter reports the invalid id. The entity stays in the store.
+			_ = sh.table.deliverTo(0, err, Message{ID: id, Msg: Wake{}}, nil)
 		case shard != sh.number:
 			sh.toRelocate = append(sh.toRelocate, id)
 		default:
@@ -96,7 +71,7 @@ func (sh *shard) restoreBatch(ctx *actor.Context) {
 	sh.restoreGuarded(ctx, own)
 }
 
-// resumeRestoring starts the entities that were left out during a hand-off that has been called off.
+// resumeRestoring starts the entities that were skipped during a hand-off that has been cancelled.
 func (sh *shard) resumeRestoring(ctx *actor.Context) {
 	ids := sh.unrestored
 	sh.unrestored = nil

@@ -1,0 +1,65 @@
+package host
+
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
+)
+
+// The runtime calls the methods in this file on the turn of an entity's actor.
+var _ lifecycle.Host[actor.PID] = (*record)(nil)
+
+func (r *record) newActor() actor.Actor {
+	r.Actor = r.home.factory(&r.Entity)
+	return r
+}
+
+// Wrapped makes actor.Inspect show the user's actor.
+func (r *record) Wrapped() actor.Actor { return r.Actor }
+
+// PreStart runs the user's PreStart, if there is one, and then delivers the buffered messages. Until
+// then they wait outside the mailbox, so that a failed start loses none.
+func (r *record) PreStart(ctx *actor.Context) error {
+	if s, ok := r.Actor.(actor.PreStarter); ok {
+		if err := s.PreStart(ctx); err != nil {
+			return err
+		}
+	}
+	r.home.observer.started(ctx, r)
+	return nil
+}
+
+func (r *record) PostStop(ctx *actor.Context) {
+	defer r.home.observer.stopped(r) // even if PostStop panics
+	if s, ok := r.Actor.(actor.PostStopper); ok {
+		s.PostStop(ctx)
+	}
+	r.Actor = nil // a ref that caches the record must not keep the user's state in memory
+}
+
+// TakeUnhandled saves the entity's warm state and its unhandled messages.
+func (r *record) TakeUnhandled(end lifecycle.End[actor.PID]) {
+	variable := r.home.states.release(r.id)
+	// r.Actor is still set if PostStop has panicked, and then the state may be incomplete.
+	if end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
+		r.home.states.save(r.id, variable)
+	}
+	r.home.observer.keepUnhandled(r, end)
+}
+
+// HostKind implements lifecycle.Host.
+func (*record) HostKind() lifecycle.HostKind { return lifecycle.Entity }
+
+// SheddingGate implements lifecycle.Host.
+func (r *record) SheddingGate() *loadshed.Gate { return r.home.gate }
+
+// Recovered implements lifecycle.Host.
+func (r *record) Recovered() { r.home.observer.recovered(r) }
+
+// Moves implements lifecycle.Host.
+func (r *record) Moves() bool { return r.home.observer.moves() }
+
+// MayFollow implements lifecycle.Host.
+func (r *record) MayFollow(turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
+	return r.home.observer.mayFollow(r, turn, marker, atMarker)
+}

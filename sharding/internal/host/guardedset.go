@@ -1,0 +1,62 @@
+package host
+
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/sharding/internal/life"
+)
+
+// guardedSet is an entity set as the shard's actor, the entities and the region see it. They can
+// reach its mutable state only through the route, which takes its lock for them.
+type guardedSet struct {
+	*home
+	route *route
+	set   *entitySet // only to be passed to methods of route
+}
+
+// with calls f under the route's lock. f must not block or send to the ref of an entity.
+func (g guardedSet) with(f func(s *entitySet)) { g.route.withSet(g.set, f) }
+
+// step applies an event that needs no facts of its own to an entity.
+func (g guardedSet) step(r *record, event life.Event) (effects life.Effects) {
+	g.with(func(s *entitySet) { effects = s.step(r, event, life.Facts{}) })
+	return effects
+}
+
+// ids returns the sorted ids of the entities that match.
+func (g guardedSet) ids(match func(r *record) bool) (ids []string) {
+	g.with(func(s *entitySet) { ids = s.ids(match) })
+	return ids
+}
+
+// formerHosts returns the nodes on which entities of the shard linger.
+func (g guardedSet) formerHosts() (all formerHosts) {
+	g.with(func(s *entitySet) { all = s.formerHosts })
+	return all
+}
+
+// The remaining methods implement observer.
+
+func (g guardedSet) started(ctx *actor.Context, r *record) {
+	g.with(func(s *entitySet) { s.started(ctx, r) })
+}
+
+func (g guardedSet) recovered(r *record) { g.with(func(s *entitySet) { s.starts.end(r, true) }) }
+
+func (g guardedSet) stopped(r *record) { g.step(r, life.PostStop) }
+
+func (g guardedSet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
+	g.with(func(s *entitySet) { s.keepUnhandled(r, end) })
+}
+
+func (g guardedSet) moves() (stopping bool) {
+	g.with(func(s *entitySet) { stopping = s.stopping })
+	return stopping
+}
+
+func (g guardedSet) mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) (stop bool) {
+	g.with(func(s *entitySet) {
+		stop = !marker.IsCancelled() && s.mover.observe(r, turn, atMarker, s.lingerGroup.hasCollector(s.now()))
+	})
+	return stop
+}

@@ -1,0 +1,213 @@
+package host
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/sharding/internal/life"
+	"github.com/troupe-go/troupe/sharding/internal/move"
+)
+
+// entitySet holds the entities of a shard under one grant. Senders, the entities and the shard's
+// actor all use it, and must hold the route's lock for every call; see [guardedSet]. Its methods
+// leave everything that takes time to the shard's actor.
+type entitySet struct {
+	*shared
+	home
+	records  records
+	busyTime atomic.Int64 // nanoseconds that the entities have spent in Receive, if that is measured
+	drain    any          // the lifecycle.Drain that passivates an entity, boxed only once
+	newInlet func(id string) *relay.Inlet
+	tookOver bool // set if the shard started soon after a crash, which one of its entities may have caused
+
+	idle       idleClock
+	policy     *policy   // chooses the entities to evict; nil if EntitiesMax isn't set
+	touched    bool      // set if a message has arrived since Table.evictAny last looked here
+	leaseErr   error     // why the shard doesn't have its own lease yet, or nil
+	backoffEnd time.Time // when the last backoff of any entity ends
+
+	// These fields are for taking over the shard from former hosts; see set_takeover.go.
+	formerHosts
+	inheriting bool      // set while the previous host may still send its backlog
+	inherited  []Message // the backlog that former hosts have sent so far
+
+	// These fields are for handing off the shard; see set_handoff.go.
+	stopping    bool         // set while the shard is being handed off
+	forced      bool         // set once HandOffTimeout has expired
+	moving      int          // the number of entities that the shard counts instead of watching them
+	mover       *mover       // nil unless the hand-off lets busy entities linger
+	lingerGroup *lingerGroup // nil until the shard has moved without its busy entities
+	backlog     []Message    // the unhandled messages for the next host, once the shard has stopped
+}
+
+// lingerGroup holds the state of an entity set whose shard has moved on. The shard's new host, which
+// takes over each entity after it has stopped, is called the collector.
+type lingerGroup struct {
+	collector      actor.PID   // the collector's region; zero until it has sent a request
+	collectorEpoch actor.Epoch // the epoch of the collector's grant
+	answering      bool        // set while messages are being returned, which no answer may overtake
+	activeAt       time.Time   // when an entity last ran, or the collector last sent a request
+	heardAt        time.Time   // when the collector last sent a request, or else when the group began
+}
+
+// Messages from an entity set to the shard's actor. In addition, a *record asks the shard to start
+// that entity.
+type (
+	// backoffOver reports that the timer of an entity's backoff has expired.
+	backoffOver struct{ id string }
+	// allStopped reports that entitySet.moving has dropped to zero.
+	allStopped struct{}
+)
+
+// step applies an event to an entity, performs the effects that are the same for all events, and
+// returns all effects. The caller supplies only the facts that are specific to its event.
+func (s *entitySet) step(r *record, event life.Event, facts life.Facts) (effects life.Effects) {
+	facts.HasMessages, facts.Halting, facts.OnFormerHost = hasMessages(r), r.isHalted(), s.isHeld(r.id)
+	facts.Remembered, facts.ShardStopping = s.settings.Store != nil, s.stopping
+	r.life, effects = r.life.Step(event, facts)
+	if !hasActor(r) {
+		r.pid = actor.PID{}
+	}
+	if effects.Has(life.Drain) {
+		s.askToStop(r)
+	}
+	if effects.Has(life.Delete) {
+		s.starts.end(r, false)
+		s.records.remove(r.id)
+		s.states.release(r.id) // an entity that couldn't start hasn't released its warm state
+		if s.policy != nil {
+			s.policy.remove(r.id)
+		}
+	}
+	if effects.Has(life.ReleasePermit) {
+		s.capacity.release(&s.home)
+	}
+	return effects
+}
+
+func (s *entitySet) askToStop(r *record) {
+	if s.mover != nil && !r.isHalted() {
+		s.mover.step(r, s.now(), move.Started{})
+		return
+	}
+	if !s.stopping {
+		s.counters.passivated.Add(1)
+	}
+	r.pid.Tell(s.drain)
+}
+
+// stop passivates an entity, if the set has it.
+func (s *entitySet) stop(id string) {
+	if r := s.records.get(id); r != nil {
+		s.step(r, life.Passivate, life.Facts{})
+	}
+}
+
+// add creates the record of an entity that the set doesn't have yet.
+func (s *entitySet) add(id string) *record {
+	r := &record{Entity: Entity{id: id, home: &s.home}}
+	s.records.add(id, r)
+	return r
+}
+
+// remove deletes entities that have no actor, and returns their buffered messages.
+func (s *entitySet) remove(entities ...*record) []Message {
+	for _, r := range entities {
+		s.step(r, life.Remove, life.Facts{})
+	}
+	return takeBuffered(entities)
+}
+
+// takeBuffered removes and returns the buffered messages of several entities.
+func takeBuffered(entities []*record) (all []Message) {
+	for _, r := range entities {
+		all = append(all, r.takeBuffered()...)
+	}
+	return all
+}
+
+// clear empties a set whose actor has stopped, and returns the messages that were buffered in it.
+func (s *entitySet) clear() []Message {
+	waiting := takeBuffered(s.sorted(hasMessages))
+	if s.capacity != nil {
+		s.capacity.releaseAll(&s.home)
+	}
+	s.dropPolicy()
+	s.records = records{} // a ref that caches one record would otherwise keep all of them in memory
+	return waiting
+}
+
+// dropPolicy ends the evictions of a set that starts no more entities.
+func (s *entitySet) dropPolicy() {
+	if s.policy != nil {
+		s.policy.runner.Release()
+	}
+	s.policy = nil
+}
+
+// contains reports whether a record that a ref has cached still belongs to the set. r may be nil.
+func (s *entitySet) contains(r *record) bool {
+	return r != nil && r.home == &s.home && r.life.Phase() != life.Removed
+}
+
+// recordOf returns the record of the entity whose actor is pid, or nil. That is needed too rarely
+// to justify a second index.
+func (s *entitySet) recordOf(pid actor.PID) *record {
+	id, _ := url.PathUnescape(pid.Name()) // an invalid name yields the empty id, which no entity has
+	if r := s.records.get(id); r != nil && r.pid == pid {
+		return r
+	}
+	return nil
+}
+
+// sorted returns the records that match, in the order in which their entities were started. A fixed
+// order makes simulations repeatable.
+func (s *entitySet) sorted(match func(r *record) bool) []*record {
+	var some []*record
+	for r := range s.records.all() {
+		if match(r) {
+			some = append(some, r)
+		}
+	}
+	slices.SortFunc(some, func(a, b *record) int {
+		if a.since != b.since {
+			return cmp.Compare(a.since, b.since)
+		}
+		return strings.Compare(a.id, b.id)
+	})
+	return some
+}
+
+// ids returns the sorted ids of the records that match.
+func (s *entitySet) ids(match func(r *record) bool) (ids []string) {
+	for r := range s.records.all() {
+		if match(r) {
+			ids = append(ids, r.id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// any reports whether any record matches.
+func (s *entitySet) any(match func(r *record) bool) bool {
+	for r := range s.records.all() {
+		if match(r) {
+			return true
+		}
+	}
+	return false
+}
+
+// measureBusyTime is the interceptor of entities whose shards are placed by their load.
+func (s *entitySet) measureBusyTime(ctx *actor.Context, msg any, next func(any)) {
+	began := ctx.Now()
+	next(msg)
+	s.busyTime.Add(int64(ctx.Now().Sub(began)))
+}

@@ -1,0 +1,107 @@
+package host
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/life"
+	"github.com/troupe-go/troupe/sharding/internal/move"
+)
+
+// beginHandOff begins to count the active entities, which the caller must then ask to stop. It
+// returns the actors of the other entities, which are stopping already or will do so after their
+// start. v is nil if the shard moves as a whole.
+func (s *entitySet) beginHandOff(v *mover) (watched map[actor.PID]bool) {
+	watched, s.mover = map[actor.PID]bool{}, cmp.Or(v, s.mover)
+	for r := range s.records.all() {
+		if r.isActive() {
+			s.moving++
+		} else if hasActor(r) {
+			watched[r.pid] = true
+		}
+		r.note(life.HandOff)
+	}
+	return watched
+}
+
+// cancelHandOff lets the entities continue that haven't stopped yet, and calls watch for those that
+// were being counted. It returns the entities that have to start again, and those that need a new
+// backoff timer.
+func (s *entitySet) cancelHandOff(watch func(actor.PID)) (starts, backoffs []*record) {
+	for _, r := range s.sorted(wasToldToMove) {
+		effects := s.step(r, life.StopWithdrawn, life.Facts{Forced: s.forced, Deliverable: r.canServeLate()})
+		if effects.Has(life.Deliver) {
+			s.serveLate(r)
+		}
+		if effects.Has(life.RepeatDrain) {
+			r.pid.Tell(s.drain)
+		}
+		if effects.Has(life.Watch) {
+			watch(r.pid)
+		}
+	}
+	s.forced, s.moving, s.mover = false, 0, nil
+	for r := range s.records.all() {
+		if r.rare != nil {
+			r.rare.move = nil
+		}
+		switch effects := s.step(r, life.Resume, life.Facts{}); {
+		case effects.Has(life.RequestStart):
+			starts = append(starts, r)
+		case effects.Has(life.SetTimer):
+			backoffs = append(backoffs, r)
+		}
+	}
+	return starts, backoffs
+}
+
+// wasToldToMove reports whether an entity was asked to stop by the current hand-off.
+func wasToldToMove(r *record) bool {
+	return r.life.IsCounted() || hasActor(r) && r.rare != nil && r.rare.move != nil && r.rare.move.IsRunning()
+}
+
+// serveLate delivers all buffered messages to an entity that was asked to stop.
+func (s *entitySet) serveLate(r *record) {
+	r.serveLate(&s.buffer, r.buffered)
+	r.takeBuffered()
+}
+
+// serveDependents adds messages from the route to the buffers of their entities. It then empties each
+// buffer that contains an ask of a dependent, and returns the entities that have to start for that.
+func (s *entitySet) serveDependents(fromRoute []Message) (stopped []*record) {
+	for _, m := range fromRoute {
+		r := s.records.get(m.ID)
+		if r == nil {
+			r = s.add(m.ID)
+		}
+		r.buffered = append(r.buffered, m)
+	}
+	for _, r := range s.sorted(func(r *record) bool { return slices.ContainsFunc(r.buffered, s.stoppingShards.waitsFor) }) {
+		if r.canServeLate() {
+			s.serveLate(r)
+		} else if r.life.Phase() != life.Starting {
+			stopped = append(stopped, r)
+		}
+	}
+	return stopped
+}
+
+// forceMoves gives all entities a deadline of HandOffTimeout from now, unless they have one.
+func (s *entitySet) forceMoves() {
+	s.mover.forced = true
+	s.buffer.stoppingShards.set(s.pid, limitedStop)
+	now := s.now()
+	for r := range s.records.all() {
+		if hasActor(r) {
+			s.mover.step(r, now, move.Force{})
+		}
+	}
+}
+
+// takeBacklog removes and returns all buffered messages of the entities that have a backlog.
+func (s *entitySet) takeBacklog() []Message {
+	return takeBuffered(s.sorted(func(r *record) bool {
+		return slices.ContainsFunc(r.buffered, func(m Message) bool { return m.inBacklog })
+	}))
+}

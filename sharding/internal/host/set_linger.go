@@ -1,0 +1,110 @@
+package host
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/life"
+)
+
+const (
+	// askFormerHostsEvery is how often a host sends a request to the linger groups of its shards.
+	askFormerHostsEvery = time.Second
+	// orphanedAfter is how long a linger group must have received no request before it assumes that
+	// its shard has no host.
+	orphanedAfter = 2 * askFormerHostsEvery
+	// maxUncollected is how long a linger group without a deadline keeps messages that no host collects.
+	maxUncollected = time.Minute
+	// maxIDBytes limits the total size of a linger group's ids, which have to fit into one message.
+	maxIDBytes = 1 << 20
+)
+
+// becomeLingerGroup keeps only the entities that run or have messages. It returns false, and changes
+// nothing, if there are too many of them, if one is being halted, or if the hand-off was cancelled.
+func (s *entitySet) becomeLingerGroup(now time.Time) bool {
+	stays := func(r *record) bool { return hasActor(r) || hasMessages(r) }
+	idBytes := 0
+	for r := range s.records.all() {
+		if stays(r) {
+			idBytes += len(r.id) + 2
+		}
+		if r.isHalted() || idBytes > maxIDBytes {
+			return false
+		}
+	}
+	if !s.stopping {
+		return false
+	}
+	// An entity that lingers on an earlier host must not belong to this linger group too.
+	s.backlog = s.remove(s.sorted(func(r *record) bool { return s.isHeld(r.id) })...)
+	var kept records // a new index, because a map doesn't shrink
+	for r := range s.records.all() {
+		if stays(r) {
+			kept.add(r.id, r)
+		} else {
+			r.note(life.Remove)
+		}
+	}
+	s.records, s.formerHosts, s.lingerGroup = kept, nil, &lingerGroup{activeAt: now, heardAt: now}
+	s.dropPolicy()
+	if s.capacity != nil {
+		s.capacity.linger(&s.home)
+	}
+	return true
+}
+
+// hasCollector reports whether the shard's new host has sent a request lately. r may be nil.
+func (r *lingerGroup) hasCollector(now time.Time) bool {
+	return r != nil && !r.collector.IsZero() && now.Sub(r.heardAt) < orphanedAfter
+}
+
+// describe lists the entities of a linger group.
+func (s *entitySet) describe() Lingering {
+	return Lingering{
+		Shard: s.number, Epoch: s.epoch,
+		Working:   s.ids(func(r *record) bool { return hasActor(r) && !s.mover.moveOf(r).IsAnnounced() }),
+		Answering: s.ids(func(r *record) bool { return hasActor(r) && s.mover.moveOf(r).IsAnnounced() }),
+		Ended:     s.ids(func(r *record) bool { return !hasActor(r) }),
+	}
+}
+
+// collect removes the stopped entities that the collector asks for, and returns the answer and their
+// messages. It returns false if the request comes from an outdated host, or if the answer could
+// overtake the messages of an earlier one.
+func (s *entitySet) collect(m Collect, collector actor.PID, now time.Time) (answer Lingering, backlog []Message, ok bool) {
+	if m.By.Older(s.lingerGroup.collectorEpoch) || s.lingerGroup.answering {
+		return answer, nil, false
+	}
+	*s.lingerGroup = lingerGroup{collector: collector, collectorEpoch: m.By, answering: true, activeAt: now, heardAt: now}
+	var taken, done []string
+	for _, id := range m.Take {
+		if r := s.records.get(id); r != nil && !hasActor(r) {
+			if r.life.IsFinished() {
+				done = append(done, id)
+			}
+			taken, backlog = append(taken, id), append(backlog, s.remove(r)...)
+		}
+	}
+	answer = s.describe()
+	answer.Done, answer.States = done, s.states.takeOf(taken)
+	return answer, backlog, true
+}
+
+// review reports whether the collector should be told of a change, and whether the linger group should
+// give up waiting for a collector. closed indicates that the node no longer routes any messages.
+func (s *entitySet) review(now time.Time, closed bool) (hasNews, uncollected bool) {
+	running := s.any(hasActor)
+	if running || s.lingerGroup.answering {
+		s.lingerGroup.activeAt = now
+	}
+	timeout := 2 * fetchTimeout(s.sys)
+	if !s.mover.forced {
+		timeout = maxUncollected
+		// This can't be done when the group is formed, because a leaving region forces the moves only
+		// afterwards.
+		s.stoppingShards.set(s.pid, voluntaryStop)
+	}
+	hasNews = s.mover.hasNews || s.any(func(r *record) bool { return !hasActor(r) })
+	s.mover.hasNews = false
+	return hasNews, now.Sub(s.lingerGroup.activeAt) >= timeout || !running && closed
+}

@@ -1,0 +1,71 @@
+package life
+
+// Event is an input of [State.Step]. An event that doesn't apply to a state changes nothing.
+type Event uint8
+
+// The events, roughly in the order in which an entity meets them.
+const (
+	Buffered      Event = iota // a message for the entity was buffered
+	Used                       // the eviction policy has counted the entity as used, and keeps it
+	Start                      // the shard is about to start the entity
+	StartOnce                  // during a hand-off, the entity is needed for its buffered messages
+	PermitQueued               // the entity has to wait for a permit of EntitiesMax
+	PermitGranted              // the entity has obtained such a permit
+	NameTaken                  // the previous actor still occupies the entity's name
+	Spawned                    // the shard spawns the entity's actor
+	SpawnFailed                // the runtime has refused to spawn the actor
+	Started                    // the actor's PreStart has succeeded
+	Passivate                  // the entity is idle or evicted, or has asked to stop
+	Halt                       // the entity has to stop permanently
+	HandOff                    // the shard's hand-off begins
+	ServedLate                 // the actor is given messages although it was asked to stop
+	StopWithdrawn              // a cancelled hand-off withdraws its request to stop the actor
+	Resume                     // the shard continues after a cancelled hand-off
+	PostStop                   // the actor's PostStop has run
+	MailboxClosed              // the actor has returned its unhandled messages
+	Terminated                 // the shard has received the actor's Terminated
+	TimerExpired               // the timer of the phase BackingOff or Dormant has expired
+	Remove                     // the entity belongs to another node, or is no longer needed
+	numEvents
+)
+
+// Facts describes the circumstances of an [Event].
+type Facts struct {
+	HasMessages   bool // messages are buffered for the entity
+	Halting       bool // somebody waits for the entity to stop permanently
+	Remembered    bool // the entity has to run even without messages
+	ShardStopping bool // the shard is being handed off
+	OnFormerHost  bool // the entity still runs on a former host of the shard
+
+	Forced        bool // for StopWithdrawn: the hand-off is already stopping the actor by force
+	Deliverable   bool // for StopWithdrawn: all buffered messages can go directly into the mailbox
+	Finished      bool // for MailboxClosed: the actor called Passivate, and had no work left
+	LeftStash     bool // for MailboxClosed: the unhandled messages begin with a stash
+	Failed        bool // for Terminated: the actor was stopped because of a failure
+	FailedToStart bool // for Terminated: that failure occurred during its start
+}
+
+// Effects is a set of actions that the host must perform after a step.
+type Effects uint16
+
+// The effects.
+const (
+	RequestStart  Effects = 1 << iota // make the shard's actor report the event Start
+	Spawn                             // obtain a permit, and spawn the actor
+	Deliver                           // move the buffered messages into the mailbox
+	StopAgain                         // report the event Passivate after the delivery
+	Drain                             // ask the actor to finish its work and stop
+	RepeatDrain                       // ask the actor again, in place of the withdrawn request
+	Watch                             // watch the actor
+	CountStop                         // count the end of an actor that the shard doesn't watch
+	ReleasePermit                     // return the entity's permit
+	CountFailure                      // count a failure, and set the timer for the resulting backoff
+	SetTimer                          // set the timer that ends the current phase
+	ExpireTimer                       // let that timer expire at once
+	Delete                            // delete the entity from the shard
+	Forget                            // delete it from the store of remembered entities
+	AnswerHalts                       // confirm the halt, and route the buffered messages again
+)
+
+// Has reports whether e includes effect.
+func (e Effects) Has(effect Effects) bool { return e&effect != 0 }
