@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
-	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
 // measureEvery is the interval at which a region measures the load of its shards, and checks which
@@ -20,7 +19,7 @@ const rebalancesWithin = 5 * time.Minute
 // reports them to the coordinator. It is called at each tick.
 func (r *region) observe(now time.Time) {
 	r.checkFitness(now)
-	r.core.Observe(now, core.Starts(r.host.TakeStarts()))
+	r.core.Observe(now, r.host.TakeStarts())
 	if r.core.Measures && now.Sub(r.measuredAt) >= measureEvery {
 		r.measure(now)
 	}

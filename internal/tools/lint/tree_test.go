@@ -29,6 +29,7 @@ func TestTree(t *testing.T) {
 		{"the world is injected", checkCalls(all, injected)},
 		{"no order from maps", checkOrder(all)},
 		{"files form layers", checkFileLayers(all, layeredPackages)},
+		{"each lock has one owner", checkLockOwners(all, packagesWithOwnedLocks)},
 		{"large packages have design notes", checkDesignNotes(all)},
 		{"no variables of packages that change", checkState(all, stateful)},
 		{"tests don't wait for luck", checkTests(all)},

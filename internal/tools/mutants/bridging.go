@@ -19,8 +19,8 @@ var bridging = area{
 		new:    "r.peer != nil",
 		breaks: "a command takes effect twice, because its first host didn't store its id",
 	}, {
-		name: "repeats-to-any-successor", file: "sharding/internal/host/hold.go",
-		old:    "if b.room.repeats {",
+		name: "repeats-to-any-successor", file: "sharding/internal/host/route_failover.go",
+		old:    "if r.limits.repeats {",
 		new:    "if false {",
 		breaks: "a command takes effect twice on a host that doesn't deduplicate",
 	}, {

@@ -110,7 +110,7 @@ var feed = area{
 		new:    `l.panics = 0`,
 		breaks: "a record that crashes its entity holds up its partition for ever",
 	}, {
-		name: "temporary-failure-is-a-refusal", file: "sharding/internal/host/route.go",
+		name: "temporary-failure-is-a-refusal", file: "sharding/internal/host/inbox.go",
 		old:    `clusterclass.Of(err).Blameless()`,
 		new:    `clusterclass.Of(err) == ""`,
 		breaks: "an outage of a service rejects valid records",

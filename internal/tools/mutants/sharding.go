@@ -54,10 +54,10 @@ var sharding = area{
 		new:    "\t\t\tdefer r.hold(s, held)\n\t\t}\n\t}\n\tif m.Owner",
 		breaks: "messages arrive after the region has said that it will send no more",
 	}, {
-		name: "delivers-to-a-shard-that-stops", file: "sharding/internal/host/table.go",
+		name: "delivers-to-a-shard-that-stops", file: "sharding/internal/host/route_send.go",
 		checks: []check{hostTests, shardingTests, shardingSim},
-		old:    `return r.local != nil && !r.local.stopping && (r.open`,
-		new:    `return r.local != nil && (r.open`,
+		old:    `return r.local != nil && !r.local.stopping && (r.state`,
+		new:    `return r.local != nil && (r.state`,
 		breaks: "messages reach a shard during its hand-off and start entities in it",
 	}, {
 		name: "leaves-with-a-busy-entity", file: "internal/clustered/owner/leave.go",
@@ -101,19 +101,19 @@ var sharding = area{
 		new:    "if false {",
 		breaks: "a coordinator of release 0.4 treats a shard with lingering entities as fully stopped",
 	}, {
-		name: "held-entity-starts", file: "sharding/internal/host/shard.go",
+		name: "held-entity-starts", file: "sharding/internal/host/set.go",
 		checks: []check{shardingTests, lingerSim},
-		old:    "!sh.stopping && !sh.isHeld(r.id)",
-		new:    "!sh.stopping",
+		old:    "r.isHalted(), s.isHeld(r.id)",
+		new:    "r.isHalted(), false",
 		breaks: "the next host starts an entity that the former host has reported as lingering",
 	}, {
-		name: "takes-before-its-messages-arrive", file: "sharding/internal/host/formerhost_news.go",
+		name: "takes-before-its-messages-arrive", file: "sharding/internal/host/shard_takeover.go",
 		checks: []check{shardingTests, lingerSim},
 		old:    "\t\tsh.afterForwarding(h, forwarded{h})",
 		new:    "\t\tsh.pid.Tell(forwarded{h})\n\t\th.queue.Hold()",
 		breaks: "forwarded messages are lost or reordered when their entity moves to the new host",
 	}, {
-		name: "returned-messages-come-last", file: "sharding/internal/host/backlog.go",
+		name: "returned-messages-come-last", file: "sharding/internal/host/set_takeover.go",
 		checks: []check{shardingTests, lingerSim},
 		old:    "append(byID[id], r.buffered...)",
 		new:    "append(r.buffered, byID[id]...)",

@@ -1,157 +1,45 @@
 package host
 
 import (
-	"context"
 	"fmt"
-	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/wire"
-	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
-// Message is a message for an entity that is buffered, or on its way.
-type Message struct {
-	ID   string
-	Msg  any
-	From actor.PID
-	// Origin is the context of an ask from this node; see handle.OriginKey. It may be nil.
-	Origin context.Context
-	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
-	AtOnce bool
-	// MayBlock says that the sender keeps the message and waits while a connection or buffer is full; see [Retry].
-	MayBlock  bool
-	hops      uint8            // number of nodes that have forwarded it
-	mark      uint8            // if not 0, what Envelope.Hops is instead of a count
-	sender    Sender           // complete only once the message has come from another node; see senderOf
-	callsBack bool             // see mover.isCallback
-	inBacklog bool             // it belongs to the backlog of its shard
-	exempt    bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
-	bulk      bool             // it has been buffered, and its sender has waited for room or would have
-	extra     bool             // it is an ask that waits beyond BufferMax
-	copying   copying          // whether Msg still belongs to the sender
-	charge    *overload.Charge // while it is buffered
-	share     *share           // while it is in the buffer of a route
-	wait      *wait            // nil unless it is an ask that has waited in the buffer of a route, or has been held for a suspected host
-}
-
-// MessageFor returns the message for an entity that its ref has got.
-func MessageFor(id string, e ref.Envelope) Message {
-	return Message{ID: id, Msg: e.Msg, From: e.From, Origin: e.Origin, AtOnce: e.AtOnce, MayBlock: e.MayBlock}
-}
-
-// Parts implements forward.Message.
-func (m Message) Parts() (any, actor.PID) { return m.Msg, m.From }
-
-func (m Message) isAsk() bool { return asker.Is(m.From) }
-
-func (m Message) ticket() *askstate.Ticket {
-	if m.wait == nil {
-		return nil
-	}
-	return m.wait.ticket
-}
-
-func (m Message) wasHeld() bool { return m.wait != nil && m.wait.held }
-
-func (m Message) repeatsCommand() bool { return m.wait != nil && m.wait.repeats == failover.Command }
-
-// copy returns the message to hold for a suspected host; see [failover.Copy].
-func (m Message) copy(sys *actor.System) Message {
-	msg, encodable := failover.Copy(sys, m.Msg)
-	m.Msg, m.copying = msg, copied
-	if !encodable {
-		m.copying = unencodable
-	}
-	return m
-}
-
-// isPlain reports whether the message goes into its entity's mailbox as it is.
-func (m Message) isPlain() bool {
-	switch m.Msg.(type) {
-	case Wake, Halt, relay.Batch, relay.DurableBatch:
-		return false
-	}
-	return true
-}
-
-// waitsForMailbox reports whether the sender of m waits for a full mailbox with actor.BlockSender.
-func (m Message) waitsForMailbox() bool {
-	switch m.Msg.(type) {
-	case Wake, Halt, actor.PoisonPill, actor.Kill: // they need no room
-		return false
-	}
-	return !m.AtOnce
-}
-
-// share is what one entity has in a buffer that it shares with others.
-type share struct {
-	messages atomic.Int64
-	last     *overload.Charge // of the entity's latest message
-}
-
-func takeMatching(queue *[]Message, match func(Message) bool) (taken []Message) {
-	*queue = slices.DeleteFunc(*queue, func(m Message) bool {
-		matches := match(m)
-		if matches {
-			taken = append(taken, m)
-		}
-		return matches
-	})
-	return taken
-}
-
-// buffer limits how many messages and bytes wait on this node, in the queues of all routes and entities
-// together, and drops those that can't be delivered.
+// buffer limits the messages and bytes that wait on this node for one entity type, in the queues of
+// all routes and entities together. It also drops the messages that can't be delivered. It holds no
+// messages itself, and is safe for concurrent use.
 type buffer struct {
 	sys     *actor.System
-	account *overload.Account
 	name    string
+	max     int64 // the setting BufferMax
+	account *overload.Account
 	gates   *loadshed.Node
-	gate    *loadshed.Gate
-	waiting atomic.Int64  // messages that count towards max
-	exempt  atomic.Int64  // messages that wait in place of a mailbox
-	extra   atomic.Int64  // asks beyond max
-	bulk    atomic.Int64  // messages of patient senders, among all
-	moved   atomic.Uint64 // changes while a hand-off makes progress
-	max     int64
-	stall   *backpressure.Stall // of senders that wait for room in any of the queues
-	gauges  forward.Gauges      // Paced also counts other transfers for which a leaving node waits
+	gate    *loadshed.Gate // sheds the asks for all entities of the type on this node
 
-	stoppingShards   *stoppingShards
-	explainedHeldAsk atomic.Bool
+	waiting atomic.Int64 // the number of messages that count towards max
+	exempt  atomic.Int64 // the number of messages that don't
+	extra   atomic.Int64 // the number of asks that were accepted beyond max
+	bulk    atomic.Int64 // how many of all these messages come from senders that may block
+
+	moved  atomic.Uint64       // changes while a hand-off makes progress
+	stall  *backpressure.Stall // releases the blocked senders when moved no longer changes
+	gauges forward.Gauges      // Paced also counts the other transfers for which a leaving node waits
 }
 
-// senderOf describes the sender of a message.
-func (b *buffer) senderOf(m Message) Sender {
-	s := m.sender
-	if m.Origin == nil {
-		return s
-	}
-	s.Dependent, s.Outside = b.stoppingShards.stopOf(m.Origin) == limitedStop, b.stoppingShards.isFromOutside(m.Origin)
-	if uid := access.CallerOf(m.Origin); uid != 0 {
-		s.Caller = move.SourceOf(uid)
-	}
-	return s
-}
-
-// reserve makes room for m at the end of a queue, or returns why there is none. No queue may be
-// longer than the room that is left for others, so that a single one can't keep out all
-// others. accepted says that the node has admitted the bytes of m before.
+// reserve counts m, which is about to join an entity's queue, or returns why it doesn't fit. accepted
+// indicates that the node has accepted the message before, so a lack of memory must not refuse it.
 func (b *buffer) reserve(m *Message, queue []Message, accepted bool) (_ actor.DropReason, fits bool) {
 	var behind *overload.Charge
 	if len(queue) > 0 {
@@ -161,7 +49,9 @@ func (b *buffer) reserve(m *Message, queue []Message, accepted bool) (_ actor.Dr
 	return b.admit(m, int64(len(queue)-backlog), behind, accepted)
 }
 
-// admit is reserve for a queue of a given length. behind is the charge whose bytes count together with those of m.
+// admit is like reserve, for a queue of a given length. No queue may be longer than the capacity that
+// is left for others, so that a single one can't keep out all the rest. behind is the charge of the
+// preceding message, whose bytes count as the same queue as those of m.
 func (b *buffer) admit(m *Message, length int64, behind *overload.Charge, accepted bool) (_ actor.DropReason, fits bool) {
 	m.extra, m.share = false, nil
 	count := b.countOf(m)
@@ -172,21 +62,22 @@ func (b *buffer) admit(m *Message, length int64, behind *overload.Charge, accept
 		}
 		count = &b.extra
 	}
-	// A feed's record frees memory when it is done.
+	// A feed's record is never refused, because its batch occupies memory until the record is
+	// handled.
 	m.charge, fits = b.account.Charge(behind, m.Msg, accepted || m.charge != nil || relay.StepOf(m.From) != nil)
 	if !fits {
 		count.Add(-1)
 		return actor.DropOverBudget, false
 	}
-	m.bulk = m.bulk || m.MayBlock // also in the next buffer, where the asks behind it need their share again
+	m.bulk = m.bulk || m.MayBlock // stays set in later buffers, where it may again crowd out asks
 	if m.bulk {
 		b.bulk.Add(1)
 	}
 	return 0, true
 }
 
-// admitExtra counts an ask beyond the bounds, because patient senders keep the buffer full. Such asks may amount to a
-// quarter of BufferMax.
+// admitExtra accepts an ask beyond BufferMax if blocking senders keep the buffer full, which would
+// otherwise make every ask fail. Such asks may amount to a quarter of BufferMax.
 func (b *buffer) admitExtra(m *Message) bool {
 	if b.bulk.Load() == 0 || !m.isAsk() {
 		return false
@@ -198,7 +89,7 @@ func (b *buffer) admitExtra(m *Message) bool {
 	return m.extra
 }
 
-// countOf returns the count that a waiting message belongs to.
+// countOf returns the counter in which a buffered message is included.
 func (b *buffer) countOf(m *Message) *atomic.Int64 {
 	switch {
 	case m.extra:
@@ -209,19 +100,7 @@ func (b *buffer) countOf(m *Message) *atomic.Int64 {
 	return &b.waiting
 }
 
-// NoteProgress makes the senders that wait for room wait longer, because a hand-off has made progress.
-func (b *buffer) NoteProgress() { b.moved.Add(1) }
-
-// Progress returns a number that changes while a hand-off makes progress.
-func (b *buffer) Progress() uint64 { return b.moved.Load() }
-
-// Gauges returns the gauges of the routes. A leaving node waits for all queues that use them.
-func (b *buffer) Gauges() *forward.Gauges { return &b.gauges }
-
-// Drop makes a dead letter of a message for which a queue has no room.
-func (b *buffer) Drop(m Message, reason actor.DropReason) error { return b.drop(m, reason) }
-
-// release frees the room of messages that no longer wait.
+// release stops counting messages that have left their queue.
 func (b *buffer) release(messages []Message) {
 	for i := range messages {
 		b.releaseOne(&messages[i])
@@ -242,26 +121,35 @@ func (b *buffer) releaseOne(m *Message) {
 	}
 }
 
-// discard drops messages that have waited in vain.
-func (b *buffer) discard(messages []Message) {
-	b.release(messages)
-	for _, m := range messages {
-		_ = b.drop(m, actor.DropStopped) // the drop is counted
+// Waiting returns how many messages wait on this node.
+func (b *buffer) Waiting() int { return int(b.waiting.Load() + b.exempt.Load() + b.extra.Load()) }
+
+// NoteProgress records that a hand-off has made progress, so that blocked senders keep waiting.
+func (b *buffer) NoteProgress() { b.moved.Add(1) }
+
+// Progress returns a number that changes while a hand-off makes progress.
+func (b *buffer) Progress() uint64 { return b.moved.Load() }
+
+// Gauges returns the gauges of the routes. A leaving node waits for all queues that use them.
+func (b *buffer) Gauges() *forward.Gauges { return &b.gauges }
+
+// allowsStart reports whether a message may start its entity. If not, the message is an ask that has
+// been shed, because starts are overloaded. The entity itself could shed it only after its recovery.
+func (b *buffer) allowsStart(m Message) bool {
+	if m.From.IsZero() || !m.isPlain() {
+		return true
 	}
+	return b.gates.AllowsStart(b.gate, m.Msg, m.From, b, m.ID)
 }
 
-// refuseAll refuses messages that have waited in vain.
-func (b *buffer) refuseAll(messages []Message, cause error) {
-	b.release(messages)
-	for _, m := range messages {
-		_ = b.Refuse(m, cause) // the drop is counted
-	}
-}
+// RefOf implements loadshed.Members.
+func (b *buffer) RefOf(id string) any { return b.recipient(id) }
 
 // recipient returns the ref that names an entity in a dead letter.
 func (b *buffer) recipient(id string) actor.PID { return b.sys.RefAt("", refPrefix(b.name)+Escape(id)) }
 
-func (b *buffer) drop(m Message, reason actor.DropReason) error {
+// Drop turns a message into a dead letter, and returns the error for its sender.
+func (b *buffer) Drop(m Message, reason actor.DropReason) error {
 	if !failStep(m.From, &actor.DeadLetterError{Reason: reason}) {
 		b.sys.Drop(b.recipient(m.ID), m.Msg, m.From, reason)
 	}
@@ -274,8 +162,8 @@ func (b *buffer) drop(m Message, reason actor.DropReason) error {
 	return fmt.Errorf("entity %s/%s: %w", b.name, m.ID, actor.ErrStopped)
 }
 
-// Refuse drops a message because its entity isn't available, and tells the sender the
-// cause if the message is an ask.
+// Refuse drops a message because its entity isn't available. If the message is an ask, the asker
+// receives the cause.
 func (b *buffer) Refuse(m Message, cause error) error {
 	err := fmt.Errorf("entity %s/%s: %w", b.name, m.ID, cause)
 	if !failStep(m.From, err) {
@@ -284,42 +172,32 @@ func (b *buffer) Refuse(m Message, cause error) error {
 	return err
 }
 
-// Waiting returns how many messages wait on this node.
-func (b *buffer) Waiting() int { return int(b.waiting.Load() + b.exempt.Load() + b.extra.Load()) }
-
-// failStep ends the batch of a message that won't reach its entity, and reports whether the message
-// belongs to a batch. The feed sends the record again, so it is no dead letter.
-func failStep(from actor.PID, cause error) bool {
-	step := relay.StepOf(from)
-	if step != nil {
-		step.Fail(cause)
+// discard releases and drops buffered messages.
+func (b *buffer) discard(messages []Message) {
+	b.release(messages)
+	for _, m := range messages {
+		_ = b.Drop(m, actor.DropStopped) // the drop is counted
 	}
-	return step != nil
 }
 
-// canFollow reports whether a message that an entity has left behind may go to the next host.
-func (m Message) canFollow() bool {
-	switch m.Msg.(type) {
-	case lifecycle.Drain, actor.PoisonPill, actor.Kill: // they are for this incarnation
-		return false
+// refuseAll releases and refuses buffered messages.
+func (b *buffer) refuseAll(messages []Message, cause error) {
+	b.release(messages)
+	for _, m := range messages {
+		_ = b.Refuse(m, cause) // the drop is counted
 	}
-	return relay.StepOf(m.From) == nil // a feed sends its record again
 }
 
-// travels reports whether a message that has waited in a mailbox can go to another node.
+// travels reports whether a message from a mailbox can be sent to another node.
 func (b *buffer) travels(left lifecycle.Message[actor.PID]) bool {
 	msg, _ := wire.Untrace(left.Msg)
-	return b.isRegistered(msg) && Message{Msg: msg, From: left.From}.canFollow()
-}
-
-// isRegistered reports whether the type of a message, which may carry a trace, has a name on the wire.
-func (b *buffer) isRegistered(msg any) bool {
 	plain, _ := wire.Split(msg)
-	_, err := b.sys.Registry().Of(plain)
-	return err == nil
+	_, unregistered := b.sys.Registry().Of(plain)
+	return unregistered == nil && Message{Msg: msg, From: left.From}.canFollow()
 }
 
-// isPortable reports whether the next host can get a message that has waited in a mailbox. A feed sends its record again.
+// isPortable reports whether a message from a mailbox will reach the next host, either because it
+// travels there or because its feed sends it again.
 func (b *buffer) isPortable(left lifecycle.Message[actor.PID]) bool {
 	return b.travels(left) || relay.StepOf(left.From) != nil
 }
@@ -343,28 +221,4 @@ func (b *blockedSenders) release() {
 	latch := b.waiters.Release()
 	b.mu.Unlock()
 	backpressure.Open(latch)
-}
-
-// joinRetry is the inverse of [Retry].
-func joinRetry(retry *actor.Latch, err error) error {
-	if retry != nil {
-		return retryError{retry}
-	}
-	return err
-}
-
-// hasAsked reports whether a message is an ask from an entity of this node that is being handed off,
-// or from a child of such an entity.
-func (s *stoppingShards) hasAsked(m Message) bool { return s.stopOf(m.Origin) != noStop }
-
-// waitsFor is like hasAsked, but includes the entities of other nodes.
-func (s *stoppingShards) waitsFor(m Message) bool { return m.hops == hopsDependent || s.hasAsked(m) }
-
-// allowsStart reports whether a message may start its entity. If not, the message is an ask that has
-// been shed, because starts are overloaded. The entity itself could shed it only after its recovery.
-func (b *buffer) allowsStart(m Message) bool {
-	if m.From.IsZero() || !m.isPlain() {
-		return true
-	}
-	return b.gates.AllowsStart(b.gate, m.Msg, m.From, b, m.ID)
 }

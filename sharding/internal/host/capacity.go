@@ -35,8 +35,8 @@ func (c *capacity) available() int { return c.max - int(c.lingering.Load()) }
 // share returns how many entities may run in one shard.
 func (c *capacity) share() int { return max(1, c.available()/int(max(1, c.counters.hosted.Load()))) }
 
-// overcommitted reports whether there are more shards than permits. Each shard's policy then keeps one
-// entity running, so the policies alone don't free enough permits.
+// overcommitted reports whether there are more shards than permits. Each shard's policy then keeps
+// one entity running, so the policies alone don't free enough permits.
 func (c *capacity) overcommitted() bool { return c.counters.hosted.Load() > int64(c.available()) }
 
 // acquire obtains a permit for an entity, and returns 0. If none is free, it returns the entity's
@@ -51,12 +51,12 @@ func (c *capacity) acquire(r *record) (position int) {
 		c.waiters = append(c.waiters, r)
 		return len(c.waiters)
 	}
-	c.count(c.shards[r.home], 1)
+	c.countLocked(c.shards[r.home], 1)
 	return 0
 }
 
-// count changes the number of a shard's permits. The caller holds the lock.
-func (c *capacity) count(s *shardPermits, by int) {
+// countLocked changes the number of a shard's permits.
+func (c *capacity) countLocked(s *shardPermits, by int) {
 	s.held += by
 	c.used += by
 	if s.lingers {
@@ -80,8 +80,8 @@ func (c *capacity) release(h *home) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s := c.shards[h]; s != nil {
-		c.count(s, -1)
-		c.grant()
+		c.countLocked(s, -1)
+		c.grantLocked()
 	}
 }
 
@@ -91,18 +91,18 @@ func (c *capacity) releaseAll(h *home) {
 	defer c.mu.Unlock()
 	if s := c.shards[h]; s != nil {
 		delete(c.shards, h)
-		c.count(s, -s.held)
+		c.countLocked(s, -s.held)
 		c.waiters = slices.DeleteFunc(c.waiters, func(r *record) bool { return r.home == h })
-		c.grant()
+		c.grantLocked()
 	}
 }
 
-// grant gives the free permits to waiting entities. The caller holds the lock.
-func (c *capacity) grant() {
+// grantLocked gives the free permits to waiting entities.
+func (c *capacity) grantLocked() {
 	for c.used < c.max && len(c.waiters) > 0 {
 		r := c.waiters[0]
 		c.waiters[0], c.waiters, c.stalls = nil, c.waiters[1:], 0
-		c.count(c.shards[r.home], 1)
+		c.countLocked(c.shards[r.home], 1)
 		r.home.pid.Tell(permitGranted{r})
 	}
 }

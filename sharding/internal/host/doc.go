@@ -1,25 +1,55 @@
-// Package host runs the entities of one type on one node, and routes the node's messages to
-// entities wherever they run. It doesn't decide where shards live: the region tells a [Host]
+// Package host runs the entities of one type on one node, and routes that node's messages to
+// entities wherever they run. It doesn't decide where shards live: the node's region tells a [Host]
 // which shards to start and stop, and where the other shards are.
 //
 // # Guarantees
 //
-//   - Messages from one sender to one entity stay in order, whether they are buffered or not.
-//   - A message is delivered, forwarded, buffered, or dropped as a dead letter with a reason.
-//   - Sending doesn't block and involves no actor besides the entity. A sender that may block is told when to try again.
-//   - If the node runs many entities of the type, passivation runs in small steps behind requests; see sweep.go.
-//
-// # The senders' path
-//
-// A message goes from a ref to the routing table, from there to the entity set of a hosted shard,
-// and from there to the entity's mailbox. Each step calls only the next. One lock for each shard
-// guards its route and its entity set. The path is in one package so that the compiler can inline
-// along it.
-//
-// The shard's actor is not on that path. It starts entities, backs off after failures, passivates,
-// stores remembered entities and hands off. If some entities are still busy then, the actor stays as their
-// linger group, while the next host runs all other entities; linger.go and formerhost.go describe the two sides.
+//   - An entity has at most one actor on this node, and isn't started while a former host of its
+//     shard reports that it still runs there.
+//   - Messages from one sender to one entity stay in order, whether they are buffered or not. The
+//     exceptions are listed in docs/concepts/delivery.md.
+//   - Each message is delivered, forwarded, buffered, or dropped as a dead letter with a reason.
+//   - A message to an active entity passes through no other actor. If a buffer or connection is
+//     full, a sender that may block is told when to try again.
 package host
 
-// Start reading with table.go and entityset.go for the senders' path, then shard.go for the shard's
-// actor. Some comments in this package call a linger group a remnant, and its node the holder.
+// Design
+//
+// If messages passed through an actor for each shard, they would be easy to keep in order, but each
+// would cost an extra turn. So senders deliver their messages themselves, and the shard's actor
+// does only the slow work. Five types divide the job. Each has the files that begin with its name,
+// and calls only the types below it in this list:
+//
+//	Host       runs on the region's turn, and starts and stops the actors of shards
+//	shard      is such an actor: it starts, remembers and passivates entities, and hands them off
+//	Table      runs on the senders' goroutines, and finds the route for a message
+//	route      forwards, holds or delivers the messages for one shard
+//	entitySet  holds a record for each entity of a shard, with its buffered messages (files set*.go)
+//
+// Package life decides what happens to an entity, and entitySet.step connects the two. Package move
+// decides when a busy entity stops for a hand-off, and is connected by the type mover.
+//
+// Locks
+//
+// Each lock belongs to one type, and only that type's methods take it. The important one is the
+// lock of a route, which also guards the shard's entity sets and their records. A sender holds it
+// from looking up an entity until the message is in a mailbox or a buffer, so no change of the route
+// or of the entity can let a later message overtake it. The shard's actor, the region and the
+// entities reach a set through guardedSet.with, which has the route take the lock.
+//
+// The lock of relief is taken before a route's lock. Those of capacity, starts, states, checkedStore
+// and blockedSenders may be taken while a route's lock is held. Nothing locks two routes at once.
+//
+// A hand-off
+//
+//  1. All nodes hold their routes to the shard, and the region calls Host.StopShard.
+//  2. The shard asks its entities to stop. Their unhandled messages become the shard's backlog.
+//  3. When all have stopped, the shard stops too. If some stay busy, the set instead leaves its
+//     route and continues as a linger group, which starts no more entities.
+//  4. The next host fetches the backlog and the warm states, and asks which entities linger. Only
+//     then does it start entities.
+//  5. It forwards or buffers the messages for each lingering entity, and starts that entity after
+//     the former host has reported its stop and returned its messages.
+//
+// Start reading with route_send.go and set_deliver.go for the path of a message, and then
+// shard_entities.go for the start and the end of an entity.

@@ -1,7 +1,9 @@
 package host
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -113,7 +115,7 @@ type observer interface {
 	keepUnhandled(r *record, end lifecycle.End[actor.PID])
 }
 
-// record is what a shard knows about an entity. It is also the actor that wraps the user's actor,
+// record holds a shard's data about one entity. It is also the actor that wraps the user's actor,
 // because there may be millions of entities, and one object takes less memory than two.
 type record struct {
 	Entity
@@ -245,3 +247,16 @@ func (r *record) of(id string) *record {
 }
 
 func (r *record) gone() bool { return r == nil }
+
+// startedRecord is a record with a copy of its start time, so that it can be sorted without the lock.
+type startedRecord struct {
+	since int64
+	r     *record
+}
+
+func byStart(a, b startedRecord) int {
+	if a.since != b.since {
+		return cmp.Compare(a.since, b.since)
+	}
+	return strings.Compare(a.r.id, b.r.id)
+}

@@ -7,6 +7,7 @@ import (
 )
 
 // The runtime calls the methods in this file on the turn of an entity's actor.
+
 var _ lifecycle.Host[actor.PID] = (*record)(nil)
 
 func (r *record) newActor() actor.Actor {

@@ -23,7 +23,7 @@ func (n *shared) Forward(inbox actor.PID, m Message) error {
 		return n.dropLooping(m)
 	}
 	msg, carried := wire.Split(m.Msg)
-	envelope := carried.On(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Sender: n.senderOf(m), Msg: msg})
+	envelope := carried.On(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Sender: n.stoppingShards.senderOf(m), Msg: msg})
 	if !m.MayBlock {
 		return inbox.TellFrom(envelope, m.From)
 	}

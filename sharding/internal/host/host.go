@@ -10,9 +10,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// Host hosts the shards of one type of entities on one node, on behalf of the node's region. Only the
-// region's actor, which is the parent of the shards, may use the fields from offers on and the methods
-// that need them. The methods of [Table] and the refs are safe for concurrent use.
+// Host hosts the shards of one type of entities on one node, on behalf of the node's region. Only
+// the region's actor, which is the parent of the shards, may use the fields from offers on and the
+// methods that need them. The methods of [Table] and the refs are safe for concurrent use.
 type Host struct {
 	*Table
 	factory Factory
@@ -29,7 +29,7 @@ type Host struct {
 	loggedFences bool // set once the log has explained why shards move as a whole
 }
 
-// hosted is what the region knows about the actor of a shard.
+// hosted holds the region's data about the actor of a shard.
 type hosted struct {
 	Grant
 	guardedSet
@@ -57,7 +57,7 @@ func New(sys *actor.System, s Settings, factory Factory, region Region) *Host {
 	t := newTable(sys, s, region)
 	return &Host{
 		Table: t, factory: factory, refs: newRefs(t), relief: relief{Table: t},
-		inbox: ref.New(sys, InboxRoot+s.Name, inbox{t}), shards: map[actor.PID]*hosted{},
+		inbox: ref.New(sys, InboxRoot+s.Name, inbox{t}), shards: map[actor.PID]*hosted{}, answered: map[uint32]*actor.Latch{},
 	}
 }
 

@@ -17,8 +17,9 @@ func (h *Host) ShardLingers(ctx *actor.Context, pid actor.PID) (_ Stopped, ok bo
 
 // AnswerCollect answers the shard's new host, whose region is the sender of m.
 //
-// The answer lists all entities that the linger group still has. A linger group never gains an entity,
-// so the new host may start any entity that any answer omits, and may safely repeat its request.
+// The answer lists all entities that the linger group still has. A linger group never gains an
+// entity, so the new host may start any entity that any answer omits, and may safely repeat its
+// request.
 func (h *Host) AnswerCollect(ctx *actor.Context, m Collect) {
 	if int(m.Shard) >= len(h.routes) {
 		return
@@ -40,7 +41,8 @@ func (h *Host) AnswerCollect(ctx *actor.Context, m Collect) {
 			answered()
 			return
 		}
-		// The coordinator announces the end of the linger group, which must not overtake the warm states.
+		// The coordinator announces the end of the linger group, which must not overtake the warm
+		// states.
 		forward.AfterReceipt(h.sys, collector, func() {
 			answered()
 			h.region.LingerGroupChanged(at.pid)

@@ -22,14 +22,12 @@ func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
 		}
 		return
 	}
-	found := h.takeOffer(m)
+	found := h.offers.byShard[m.Shard]
+	delete(h.offers.byShard, m.Shard)
 	if len(found.backlog) == 0 || !m.TakesBacklog {
 		h.discard(found.backlog)
 		ctx.Reply(found.states)
 		return
-	}
-	if h.answered == nil {
-		h.answered = map[uint32]*actor.Latch{}
 	}
 	answered := &actor.Latch{}
 	h.answered[m.Shard] = answered
@@ -57,7 +55,7 @@ func (h *Host) sendBacklog(at actor.PID, backlog []Message, answer func()) {
 // opens when all have been sent.
 func (h *Host) transfer(inbox actor.PID, messages []Message) (sent *actor.Latch) {
 	h.transfers = slices.DeleteFunc(h.transfers, func(q *forward.Queue[Message]) bool { return q.Len() == 0 })
-	queue := forward.New(forward.Config[Message]{System: h.sys, Capacity: h.NewRoom(), Drop: h.drop, Gauges: &h.gauges})
+	queue := forward.New(forward.Config[Message]{System: h.sys, Capacity: h.NewRoom(), Drop: h.Drop, Gauges: &h.gauges})
 	h.transfers = append(h.transfers, queue)
 	queue.Prepend(messages...)
 	queue.Open(h.towards(inbox))

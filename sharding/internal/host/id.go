@@ -15,7 +15,7 @@ const maxID = 170
 const (
 	// RefRoot begins the paths of all refs to entities.
 	RefRoot = "/sharding/"
-	// InboxRoot begins the paths at which nodes take messages from other nodes.
+	// InboxRoot begins the paths at which nodes receive messages from other nodes.
 	InboxRoot = "/sharding-inbox/"
 )
 
@@ -33,7 +33,7 @@ func CheckID(id string) error {
 }
 
 // Escape turns an id into the name of an actor. Characters that a path can't hold become
-// %XX, so different ids have different names. PathUnescape reverses it.
+// %XX, so different ids have different names. url.PathUnescape reverses it.
 func Escape(id string) string {
 	if id == "." || id == ".." { // these have a special meaning in paths
 		return strings.ReplaceAll(id, ".", "%2E")

@@ -1,14 +1,15 @@
 package host
 
-// quarter numbers the quarters of PassivateAfter since a shard has started. The number wraps around.
+// quarter counts the quarters of PassivateAfter since a shard has started. The number wraps around.
 type quarter uint16
 
-// idleClock tells idle entities from others, without a look at the system's clock for each message. The shard's checks for idle
-// entities advance it: regular checks at even quarters, and early checks at some odd quarters. An entity's record has the quarter
-// from which the entity counts as unused.
+// idleClock measures how long entities have been idle, without reading the system's clock for each
+// message. The shard's checks for idle entities advance it: regular checks to even quarters, and
+// early checks to odd ones. Each message stores the quarter of the next check in its entity's
+// record.
 type idleClock struct {
-	now  quarter // of the latest check
-	next quarter // of the next check
+	now  quarter // the quarter of the latest check
+	next quarter // the quarter of the next check
 }
 
 // isIdle reports whether PassivateAfter has passed since a quarter.
@@ -20,10 +21,10 @@ func (c *idleClock) checkRegularly() {
 	c.next = c.now + 2
 }
 
-// planEarlyCheck announces a check in the middle between two regular checks. Call it before that time.
+// planEarlyCheck records that there will be a check halfway to the next regular one.
 func (c *idleClock) planEarlyCheck() { c.next = c.now + 1 }
 
-// checkEarly advances the clock to the announced check.
+// checkEarly advances the clock to the planned early check.
 func (c *idleClock) checkEarly() {
 	c.now |= 1
 	c.next = c.now + 1

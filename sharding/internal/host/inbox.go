@@ -58,12 +58,12 @@ func (t *Table) InboxAt(n membership.Node) actor.PID {
 func (t *Table) deliverToLingerGroup(m Message) error {
 	shard, err := t.ShardOf(m.ID)
 	if err != nil {
-		return t.drop(m, actor.DropRefused)
+		return t.Drop(m, actor.DropRefused)
 	}
 	if found, err := t.routes[shard].offerToLingerGroup(m); found {
 		return err
 	}
-	return t.drop(m, actor.DropStopped)
+	return t.Drop(m, actor.DropStopped)
 }
 
 // flush answers a [Flush] when the messages that the routes buffer now have arrived at their hosts.
@@ -134,7 +134,7 @@ func (t *Table) inherit(m Message) error {
 		t.routes[shard].withHosted(func(s *entitySet) { reason, fits = s.inherit(m) })
 	}
 	if !fits {
-		return t.drop(m, reason)
+		return t.Drop(m, reason)
 	}
 	return nil
 }

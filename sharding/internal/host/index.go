@@ -6,24 +6,25 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// index finds something by the id of its entity. It is a map whose keys are hashes of the
-// ids. These take less memory than the ids, and the map grows without reading them again.
+// index finds a record or a ref by the id of its entity. It is a map whose keys are hashes of the
+// ids. Hashes take less memory than the ids, and the map grows without reading them again.
 type index[E entry[V], V any] struct {
 	hashed map[uint64]E
-	others map[string]E // those whose hash is taken; there are next to none
+	others map[string]E // the very rare entries whose hash collides with that of another
 }
 
-// entry is what an index contains for one entity. The zero entry has no value.
+// entry is the element of an index for one entity. The zero entry has no value.
 type entry[V any] interface {
 	// of returns the value, or nil if it belongs to another entity or is gone.
 	of(id string) *V
+	// gone reports whether the entry is zero, or its value has been garbage collected.
 	gone() bool
 }
 
 // get returns the value of an entity, or nil if there is none.
 func (x *index[E, V]) get(id string) *V { return x.getHashed(id, xxhash.Sum64String(id)) }
 
-// getHashed is get for a caller that has the hash of the id.
+// getHashed is like get, for a caller that already has the hash of the id.
 func (x *index[E, V]) getHashed(id string, hash uint64) *V {
 	if v := x.hashed[hash].of(id); v != nil || len(x.others) == 0 {
 		return v
@@ -57,8 +58,8 @@ func (x *index[E, V]) remove(id string) {
 	}
 }
 
-// sweep removes the entries whose values are gone. A map doesn't shrink, so the others move
-// to a new one.
+// sweep removes the entries whose values are gone. A map doesn't shrink, so the remaining entries
+// move to a new one.
 func (x *index[E, V]) sweep() {
 	if !x.needsSweep() {
 		return
@@ -77,8 +78,8 @@ func (x *index[E, V]) sweep() {
 	*x = kept
 }
 
-// needsSweep reports whether any value in a small sample is gone. Between two garbage
-// collections, none is.
+// needsSweep reports whether any value in a small sample is gone. That avoids useless
+// sweeps between two garbage collections.
 func (x *index[E, V]) needsSweep() bool {
 	left := 16
 	for _, e := range x.hashed { //det:ok it only decides when memory is freed
@@ -92,7 +93,7 @@ func (x *index[E, V]) needsSweep() bool {
 
 func (x *index[E, V]) len() int { return len(x.hashed) + len(x.others) }
 
-// all yields the entries in no particular order: callers have to sort what can be seen.
+// all yields the entries in no particular order. Callers must sort them if the order has any effect.
 func (x *index[E, V]) all() iter.Seq[E] {
 	return func(yield func(E) bool) {
 		for _, e := range x.hashed { //det:ok see above

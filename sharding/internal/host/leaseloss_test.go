@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAForfeitedShardForwardsOnlyTheMessagesOfItsNode(t *testing.T) {
+func TestAShardThatLostItsLeaseForwardsOnlyTheMessagesOfItsNode(t *testing.T) {
 	for _, c := range []struct {
 		what   string
 		script func(tab *Table, sh *entitySet, open func())

@@ -101,7 +101,7 @@ func (v *mover) deliver(m Message, r *record) error {
 	}
 	m.exempt = true
 	if reason, fits := v.buffer.reserve(&m, r.buffered, false); !fits {
-		return v.buffer.drop(m, reason)
+		return v.buffer.Drop(m, reason)
 	}
 	if passes {
 		r.serveLate(&v.buffer, []Message{m})
@@ -111,23 +111,13 @@ func (v *mover) deliver(m Message, r *record) error {
 		state.unexamined = true
 	}
 	if needs == move.ServeAll && state.Service() == move.ServeReads && m.isAsk() {
-		v.buffer.explainHeldAsk(m)
+		v.explainHeldAsk(m)
 	}
 	r.buffered = append(r.buffered, m)
 	if state.State() == move.Working {
 		v.serve(r)
 	}
 	return nil
-}
-
-// explainHeldAsk logs, once for a type of entities, why an ask waits during a forced move.
-func (b *buffer) explainHeldAsk(m Message) {
-	if b.explainedHeldAsk.Swap(true) {
-		return
-	}
-	request, _ := wire.Untrace(m.Msg)
-	b.sys.Log().Info().Str("sharding", b.name).Str("entity", m.ID).Type("request", request).
-		Msg("a request waits for the next host of its busy entity; if the request only reads, declare that with actor.RequestTraits.ReadOnly")
 }
 
 // isNext reports whether a message may enter the mailbox ahead of the buffered messages.
@@ -146,14 +136,15 @@ func (r *record) holdsFrom(source move.Source) bool {
 
 // isCallback reports whether the entity may be waiting for the actor that has sent a message.
 func (v *mover) isCallback(m Message, r *record) bool {
-	sender, here := v.buffer.senderOf(m), move.SourceOf(v.buffer.sys.UID())
-	// Another node may have the same Source, so sender.Node doesn't prove that the asker is on this node.
+	sender, here := v.stoppingShards.senderOf(m), move.SourceOf(v.sys.UID())
+	// Another node may have the same Source, so sender.Node doesn't prove that the asker is on this
+	// node.
 	return sender.Caller == here && (m.From.IsLocal() || v.visitor.AsksRemotely(r.pid))
 }
 
 // describe returns the properties of a message that package move needs.
 func (v *mover) describe(m Message) move.Request {
-	sender := v.buffer.senderOf(m)
+	sender := v.stoppingShards.senderOf(m)
 	r := move.Request{Source: sender.Node, Needs: move.ServeAll, Outside: sender.Outside}
 	switch {
 	case sender.Dependent || m.callsBack:
@@ -186,4 +177,14 @@ func (v *mover) serve(r *record) {
 	}
 	r.buffered = held
 	r.serveLate(&v.buffer, admitted)
+}
+
+// explainHeldAsk logs, once for a type of entities, why an ask waits during a forced move.
+func (v *mover) explainHeldAsk(m Message) {
+	if v.explainedHeldAsk.Swap(true) {
+		return
+	}
+	request, _ := wire.Untrace(m.Msg)
+	v.sys.Log().Info().Str("sharding", v.name).Str("entity", m.ID).Type("request", request).
+		Msg("a request waits for the next host of its busy entity; if the request only reads, declare that with actor.RequestTraits.ReadOnly")
 }

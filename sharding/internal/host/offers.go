@@ -10,15 +10,16 @@ import (
 	"github.com/troupe-go/troupe/internal/warm"
 )
 
-// offers has the states and backlogs of shards that have left this node, until their next hosts fetch them or
-// offerKept is over. It belongs to the region's turn.
+// offers holds the warm states and backlogs of shards that have left this node, until their next
+// hosts fetch them or offerKept has passed. Only the region's actor uses it.
 type offers struct{ byShard map[uint32]offer }
 
-// offerKept is how long a node that stays keeps states. A host that has just joined ignores its
-// first grant, and fetches the states only when the coordinator has repeated the grant.
+// offerKept is how long a node that isn't leaving keeps an offer. A host that has just joined
+// ignores its first grant, and fetches the states only when the coordinator has repeated the grant.
 const offerKept = 5 * warm.Timeout
 
-// fetchTimeout returns how long the former and the next host of a shard wait for each other while nothing arrives.
+// fetchTimeout returns how long the former and the next host of a shard wait for each other while
+// nothing arrives.
 func fetchTimeout(sys *actor.System) time.Duration {
 	return max(warm.Timeout, transit.Silence(sys, actor.PhaseClusterShardingRegion))
 }
@@ -29,10 +30,11 @@ type offer struct {
 	backlog []Message
 	since   time.Time
 	timeout time.Duration // see fetchTimeout
-	overdue bool          // a leaving node doesn't wait for the next host any longer
+	overdue bool          // set once a leaving node should no longer wait for the next host
 }
 
-// add takes the states and the backlog of a shard that has stopped. It returns the backlog of the offer that it replaces.
+// add offers the states and the backlog of a shard that has stopped. It returns the backlog of the
+// offer that it replaces.
 func (o *offers) add(ctx *actor.Context, name string, shard uint32, epoch actor.Epoch, s *states, backlog []Message) (lost []Message) {
 	all, skipped, cause := s.take()
 	if skipped > 0 {
@@ -58,18 +60,12 @@ func (o *offers) Offers(shard uint32, epoch actor.Epoch) bool {
 
 // OffersAny reports whether any states have waited for their next host for less than fetchTimeout.
 func (o *offers) OffersAny() bool {
-	for _, found := range o.byShard { //det:ok any one decides
+	for _, found := range o.byShard { //det:ok the order doesn't affect the result
 		if !found.overdue {
 			return true
 		}
 	}
 	return false
-}
-
-// takeOffer removes and returns what the next host asks for.
-func (o *offers) takeOffer(m GetStates) offer {
-	defer delete(o.byShard, m.Shard)
-	return o.byShard[m.Shard]
 }
 
 // expireOffers drops the states that haven't been fetched in time, and returns their backlogs.

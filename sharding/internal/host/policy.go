@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
-// policy runs the eviction policy of one shard, which chooses the entities to stop for EntitiesMax. If
-// a user's policy panics or ends its goroutine, LRU replaces it. The route's lock guards it.
+// policy runs the eviction policy of one shard, which chooses the entities to stop for EntitiesMax.
+// If a user's policy panics or ends its goroutine, LRU replaces it. The route's lock guards it.
 type policy struct {
 	passivation.Policy
 	*shared

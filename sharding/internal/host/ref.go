@@ -17,7 +17,7 @@ import (
 // the refs alive. It is divided by a hash of the ids, so that callers rarely wait for each other.
 type refs struct {
 	table  *Table
-	asks   *askstats.Stats // the same as table.asks, which saves each ask a memory load
+	asks   *askstats.Stats // a copy of table.asks, which saves each ask a memory load
 	prefix string
 	parts  [128]refsPart
 }

@@ -31,7 +31,8 @@ type relief struct {
 }
 
 const (
-	// reliefChange is the change of the heap, as a fraction of its limit, that justifies another round.
+	// reliefChange is the change of the heap, as a fraction of its limit, that justifies another
+	// round.
 	reliefChange = 1.0 / 64
 	// reliefSamples is how many entities are sampled to estimate which are the least recently used.
 	reliefSamples = 4096

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/crashloop"
 )
 
-// remembered keeps the store up to date about the entities of one shard. It is owned by the
-// shard's turn.
+// remembered keeps the store up to date about the entities of one shard. Only the shard's
+// actor uses it.
 type remembered struct {
 	settings *Settings
 	store    Store
@@ -23,10 +23,10 @@ type remembered struct {
 	// onFlushed is called when all changes have been written.
 	onFlushed func(ctx *actor.Context)
 
-	stored  map[string]bool // as running; nil until the store has been read
-	pending map[string]bool // changes to write: whether the entity runs
-	writing bool
-	closed  bool // another host owns the shard
+	stored  map[string]bool // the entities that the store lists; nil until the store has been read
+	pending map[string]bool // changes to write: true adds an entity, and false removes it
+	writing bool            // set while a call to the store, or the wait for its retry, is in progress
+	closed  bool            // set once the shard has moved to another host
 }
 
 // Messages that repeat a call to the store.
@@ -67,7 +67,9 @@ func (m *remembered) failed(ctx *actor.Context, err error, retry any) bool {
 		ctx.Log().Warn().Str("sharding", m.settings.Name).Uint32("shard", m.number).Err(err).Msg("the shard stops")
 		if m.stored != nil {
 			ctx.Stop(ctx.Self())
-		} else { // no entity runs. If another cluster uses the store, the next grant is refused too
+		} else {
+			// No entity runs yet, so the shard can wait. If another cluster uses the store, the
+			// next grant is refused too, and stopping at once would make a tight loop.
 			ctx.After(m.settings.RetryEvery, replaced{})
 		}
 	default:
@@ -77,7 +79,7 @@ func (m *remembered) failed(ctx *actor.Context, err error, retry any) bool {
 }
 
 // remember reports whether an entity may start. If not, the entity is stored first, and
-// onStored is called afterwards.
+// onStored is called afterwards. m may be nil.
 func (m *remembered) remember(ctx *actor.Context, id string) bool {
 	if m == nil || m.stored[id] {
 		return true
@@ -99,7 +101,7 @@ func (m *remembered) forget(ctx *actor.Context, ids ...string) {
 // flushed reports whether the store has all changes. m may be nil.
 func (m *remembered) flushed() bool { return m == nil || !m.writing && len(m.pending) == 0 }
 
-// close ends all writes. m may be nil.
+// close prevents further writes. m may be nil.
 func (m *remembered) close() {
 	if m != nil {
 		m.closed = true
@@ -135,7 +137,7 @@ func (m *remembered) write(ctx *actor.Context) {
 		}
 		m.writing = false
 		if len(m.stored) == 0 {
-			m.stored = map[string]bool{} // an emptied map keeps the memory of a burst
+			m.stored = map[string]bool{} // an emptied map would keep its memory
 		}
 		for _, id := range started {
 			if runs, changed := m.pending[id]; !changed || runs {
@@ -147,11 +149,12 @@ func (m *remembered) write(ctx *actor.Context) {
 	})
 }
 
-// trial is the announced start of a remembered entity. It ends when the entity is idle.
+// trial is a start of a remembered entity that is announced to the other nodes, so that they can
+// blame the entity if this node crashes. It ends when the entity is idle.
 type trial struct {
 	id       string
 	attempt  *crashloop.Attempt
-	begun    bool      // the announcement is over, and the shard has started the entity
+	begun    bool      // set once the shard has started the entity
 	earliest time.Time // the trial lasts until then even if the entity is idle
 	latest   time.Time // the trial ends then even if the entity is busy
 }

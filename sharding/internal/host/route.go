@@ -73,7 +73,7 @@ func (r *route) newQueue(limits forward.Capacity[Message]) (queue *forward.Queue
 		defer r.mu.Unlock()
 		queue.Flush()
 	}
-	return forward.New(forward.Config[Message]{System: r.sys, Capacity: limits, Drop: r.drop, Stall: r.stall, Gauges: &r.gauges, Resume: resume})
+	return forward.New(forward.Config[Message]{System: r.sys, Capacity: limits, Drop: r.Drop, Stall: r.stall, Gauges: &r.gauges, Resume: resume})
 }
 
 // pauseLocked makes new messages wait in the queue, unless the route is closed.
@@ -127,4 +127,25 @@ func (r *route) status() routeStatus {
 		state: r.state, target: r.target, delivered: r.delivered,
 		wantsHome: r.queue.Len() > 0 || r.kept.IsWaiting(), holding: r.limits.held > 0,
 	}
+}
+
+// leaseLoss records that this node stopped hosting a shard because its lease expired. The zero value
+// means that this hasn't happened.
+//
+// Such a shard moves without a hand-off, so other nodes send to its new host while their earlier
+// messages are still on the way to this node. Forwarding those would reorder them, so they are
+// dropped, as if this node had crashed. This node's own messages keep their order, and follow the
+// shard unless they had already reached it.
+type leaseLoss struct {
+	at       time.Time
+	homeless bool // set until the route opens to another node
+}
+
+// leaseLossWindow is how long after the loss of a lease outdated messages may still arrive. A node
+// that is cut off for longer is downed.
+const leaseLossWindow = 15 * time.Second
+
+// isRecent reports whether messages from other nodes must still be dropped instead of forwarded.
+func (l leaseLoss) isRecent(clock actor.Clock) bool {
+	return !l.at.IsZero() && clock.Now().Sub(l.at) < leaseLossWindow
 }

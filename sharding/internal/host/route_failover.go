@@ -118,7 +118,7 @@ func (r *route) towardsHost(peer *failover.Peer, inbox actor.PID) forward.Target
 func (r *route) mayLeaveQueue(m Message) bool {
 	passes := m.ticket().Pass()
 	if !passes {
-		_ = r.drop(m, actor.DropUnreachable) // the drop is counted
+		_ = r.Drop(m, actor.DropUnreachable) // the drop is counted
 	}
 	return passes
 }

@@ -58,7 +58,8 @@ type routeLimits struct {
 	repeats   bool                // set if some queued messages may be commands that were sent before
 }
 
-// Reserve refuses a message that exceeds the allowance of a suspected host, as a full connection would.
+// Reserve refuses a message that exceeds the allowance of a suspected host, as a full connection
+// would.
 func (r *routeLimits) Reserve(m *Message, length int) (reason actor.DropReason, fits bool) {
 	switch {
 	case r.takeAllowance(m):

@@ -16,7 +16,7 @@ func (r *route) send(m Message, cached **record) error {
 	switch {
 	case r.state == routeClosed:
 		r.mu.Unlock()
-		return r.drop(m, actor.DropStopped)
+		return r.Drop(m, actor.DropStopped)
 	case r.isLocalLocked(m.hops):
 		if !r.local.contains(*cached) {
 			*cached = r.local.records.get(m.ID)
@@ -24,8 +24,9 @@ func (r *route) send(m Message, cached **record) error {
 		if mailbox := (*cached).blockingMailbox(); mailbox != nil && m.waitsForMailbox() && mailbox.IsFull() {
 			return r.awaitMailboxAndUnlock(m, cached, mailbox)
 		}
-		// The lock is held until the message is in the mailbox, so that the entity can't stop or move
-		// in between. The unlock is deferred, because a user's passivation policy may end the goroutine.
+		// The lock is held until the message is in the mailbox, so that the entity can't stop or
+		// move in between. The unlock is deferred, because a user's passivation policy may end the
+		// goroutine.
 		defer r.mu.Unlock()
 		return r.deliverLocked(m, cached)
 	case r.state == routeOpen && r.local == nil:
@@ -97,7 +98,7 @@ func (r *route) awaitHomeAndUnlock(m Message) error {
 	case retry != nil:
 		return retryError{retry}
 	case !fits:
-		return r.drop(m, reason)
+		return r.Drop(m, reason)
 	case first:
 		r.region.WantHome(r.shard)
 	}
@@ -109,7 +110,7 @@ func (r *route) forwardAndUnlock(m Message, cached **record) error {
 	switch {
 	case m.hops > 0 && r.leaseLoss.isRecent(r.sys.Clock()):
 		r.mu.Unlock()
-		return r.drop(m, actor.DropStopped)
+		return r.Drop(m, actor.DropStopped)
 	case r.queue.Len() > 0 || r.limits.holding:
 		return r.forwardLaterAndUnlock(m, cached)
 	case m.hops == 0:
@@ -190,9 +191,9 @@ func (r *route) enqueueAndUnlock(m Message) error {
 	case exceedsAllowance:
 		// The allowance stands in for the connection's buffer, so a sender that pauses for a full
 		// connection has to recognise this error too.
-		return fmt.Errorf("%w; the entity's host has been silent, and its %w", r.drop(m, reason), actor.ErrBackpressure)
+		return fmt.Errorf("%w; the entity's host has been silent, and its %w", r.Drop(m, reason), actor.ErrBackpressure)
 	case !fits:
-		return r.drop(m, reason)
+		return r.Drop(m, reason)
 	}
 	return nil
 }

@@ -106,13 +106,13 @@ func (r *route) shardActor() (pid actor.PID) {
 func (r *route) newFormerHost(at Former, inbox actor.PID) *formerHost {
 	h := &formerHost{Former: at, inbox: inbox, queue: r.newQueue(r.NewRoom()), target: r.towards(inbox)}
 	if at.Region.IsLocal() {
-		// The shard has returned to this node. The target runs under the route's lock, which the inbox
-		// would try to take again.
+		// The shard has returned to this node. The target runs under the route's lock, which the
+		// inbox would try to take again.
 		h.target = func(m Message, _ bool) (*actor.Latch, error) {
 			if found, err := r.offerToLingerGroupLocked(m); found {
 				return nil, err
 			}
-			return nil, r.drop(m, actor.DropStopped)
+			return nil, r.Drop(m, actor.DropStopped)
 		}
 	}
 	return h

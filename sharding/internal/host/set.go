@@ -1,10 +1,8 @@
 package host
 
 import (
-	"cmp"
 	"net/url"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -175,12 +173,7 @@ func (s *entitySet) sorted(match func(r *record) bool) []*record {
 			some = append(some, r)
 		}
 	}
-	slices.SortFunc(some, func(a, b *record) int {
-		if a.since != b.since {
-			return cmp.Compare(a.since, b.since)
-		}
-		return strings.Compare(a.id, b.id)
-	})
+	slices.SortFunc(some, func(a, b *record) int { return byStart(startedRecord{a.since, a}, startedRecord{b.since, b}) })
 	return some
 }
 

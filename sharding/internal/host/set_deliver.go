@@ -10,7 +10,8 @@ import (
 )
 
 // deliver puts a message into the mailbox of its entity, or buffers it until the entity is active.
-// cached points to the entity's record. If that is nil, deliver creates the record, and stores it there.
+// cached points to the entity's record. If that is nil, deliver creates the record, and stores it
+// there.
 func (s *entitySet) deliver(m Message, cached **record) error {
 	r := *cached
 	if s.lingerGroup != nil {
@@ -47,14 +48,15 @@ func (s *entitySet) enqueue(m Message, cached **record) error {
 	var queue []Message
 	switch {
 	case r == nil && !s.hasMemoryFor(m):
-		return s.buffer.drop(m, actor.DropOverBudget)
+		return s.buffer.Drop(m, actor.DropOverBudget)
 	case r == nil:
 	case r.life.RefusesAsks() && m.isAsk():
 		return s.buffer.Refuse(m, r.rare.failure)
 	default:
 		queue = r.buffered
 	}
-	// Senders on other nodes can't be made to wait for a former host, so BufferMax doesn't apply then.
+	// Senders on other nodes can't be made to wait for a former host, so BufferMax doesn't apply
+	// then.
 	m.exempt = s.inheriting || s.mayBeHeld(m.ID) || m.sender.Held
 	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
 		if m.MayBlock && len(queue) > 0 && !r.life.HasBackoffTimer() {
@@ -62,7 +64,7 @@ func (s *entitySet) enqueue(m Message, cached **record) error {
 				return retryError{retry}
 			}
 		}
-		return s.buffer.drop(m, reason)
+		return s.buffer.Drop(m, reason)
 	}
 	if r == nil {
 		r = s.add(m.ID)

@@ -90,7 +90,7 @@ func (s *entitySet) serveDependents(fromRoute []Message) (stopped []*record) {
 // forceMoves gives all entities a deadline of HandOffTimeout from now, unless they have one.
 func (s *entitySet) forceMoves() {
 	s.mover.forced = true
-	s.buffer.stoppingShards.set(s.pid, limitedStop)
+	s.stoppingShards.set(s.pid, limitedStop)
 	now := s.now()
 	for r := range s.records.all() {
 		if hasActor(r) {

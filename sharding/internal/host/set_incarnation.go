@@ -91,7 +91,8 @@ func (s *entitySet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
 	orderly := end.Failure == nil
 	var kept []Message
 	for i, left := range end.Messages {
-		// Only a move continues what the entity has told itself. A daemon's worker starts its own loop.
+		// Only a move continues what the entity has told itself. A daemon's worker starts its own
+		// loop.
 		if left.Own && !(s.stopping && !s.settings.Daemon && orderly && !end.Done && s.buffer.travels(left)) {
 			continue
 		}

@@ -13,7 +13,8 @@ const (
 	// orphanedAfter is how long a linger group must have received no request before it assumes that
 	// its shard has no host.
 	orphanedAfter = 2 * askFormerHostsEvery
-	// maxUncollected is how long a linger group without a deadline keeps messages that no host collects.
+	// maxUncollected is how long a linger group without a deadline keeps messages that no host
+	// collects.
 	maxUncollected = time.Minute
 	// maxIDBytes limits the total size of a linger group's ids, which have to fit into one message.
 	maxIDBytes = 1 << 20
@@ -90,8 +91,9 @@ func (s *entitySet) collect(m Collect, collector actor.PID, now time.Time) (answ
 	return answer, backlog, true
 }
 
-// review reports whether the collector should be told of a change, and whether the linger group should
-// give up waiting for a collector. closed indicates that the node no longer routes any messages.
+// review reports whether the collector should be told of a change, and whether the linger group
+// should give up waiting for a collector. closed indicates that the node no longer routes any
+// messages.
 func (s *entitySet) review(now time.Time, closed bool) (hasNews, uncollected bool) {
 	running := s.any(hasActor)
 	if running || s.lingerGroup.answering {

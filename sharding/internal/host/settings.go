@@ -2,13 +2,11 @@ package host
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/sharding/internal/move"
@@ -20,38 +18,38 @@ import (
 type Settings struct {
 	Name      string
 	Shards    int
-	ShardOf   func(id string) int // nil: a hash of the id
+	ShardOf   func(id string) int // if nil, a hash of the id is used
 	BufferMax int
 
 	Options       []actor.SpawnOption
 	Backoff       actor.Backoff
-	BackoffChosen bool // by the program
+	BackoffChosen bool // set if the program has configured Backoff
 	// MinBackoffForAsks is taken from the actor.Supervise among the program's options.
 	MinBackoffForAsks bool
 	WorkMax           time.Duration
-	PassivateAfter    time.Duration // not positive: never
+	PassivateAfter    time.Duration // if not positive, idle entities keep running
 	EntitiesMax       int
-	Passivation       passivation.Strategy // nil: any number of entities may run
+	Passivation       passivation.Strategy // nil if EntitiesMax isn't set
 	HandOffTimeout    time.Duration
-	LingerTimeout     time.Duration // 0: no limit
-	WholeShards       bool          // also with LeasePerShard
+	LingerTimeout     time.Duration // 0 means no limit
+	WholeShards       bool          // also set by LeasePerShard
 	SplitShards       bool
-	Daemon            bool // the entities are the workers of a daemon
+	Daemon            bool // set if the entities are the workers of a daemon
 	MeasuresBusyTime  bool
 	RetryEvery        time.Duration
-	Store             Store // nil: entities aren't remembered
-	// ShardCounts has, as the entities of its shard 0, the numbers of shards for which Store may have entities.
-	// It is nil if Store is that of a daemon, which needs no time limits either.
+	Store             Store // nil if entities aren't remembered
+	// ShardCounts stores the values of Shards under which Store may have entities, as if they were
+	// the entity ids of shard 0. It is nil if Store is nil or belongs to a daemon.
 	ShardCounts Store
 
-	// Self is this node, and Connection has the settings of remoting that are in force.
+	// Self is this node, and Connection holds its effective remoting settings.
 	Self       membership.Node
 	Connection remote.Config
-	// Commands says which commands are sent again after the failure of their host.
+	// Commands specifies which commands are sent again after the failure of their host.
 	Commands failover.Commands
 }
 
-// moveLimits returns the limits for shards that move entity by entity.
+// moveLimits returns the time limits for entities that may linger.
 func (s *Settings) moveLimits() move.Limits {
 	limits := move.Limits{HandOff: s.HandOffTimeout, Linger: s.LingerTimeout, Loops: s.Daemon}
 	if s.PassivateAfter > 0 {
@@ -60,40 +58,42 @@ func (s *Settings) moveLimits() move.Limits {
 	return limits
 }
 
-// stashTimeout returns how long an entity that is passivated, or whose shard moves whole, may wait for its stash to empty, if it has no
-// other work. The stash then goes to its next incarnation.
+// stashTimeout returns how long a stash alone may delay the stop of an entity that is passivated,
+// or whose shard moves as a whole. The stash then goes to the entity's next incarnation.
 func (s *Settings) stashTimeout() time.Duration { return s.HandOffTimeout / 4 }
 
-// busyTimeout returns how long the idle entities of a shard wait for the busy ones in a hand-off that nothing
-// forces. It is longer than stashTimeout.
+// busyTimeout returns how long a hand-off waits for busy entities before the region may cancel it.
+// It is longer than stashTimeout.
 func (s *Settings) busyTimeout() time.Duration { return s.HandOffTimeout * 3 / 10 }
 
-// Region is what a host needs from the region of its node. No method blocks.
+// Region is the interface through which a host calls the region of its node. No method blocks.
 type Region interface {
-	// Ref returns the region's actor, which dead letters name if they have no entity.
+	// Ref returns the region's actor, which is the recipient of dead letters that name no entity.
 	Ref() actor.PID
-	// WantHome says that messages wait for the home of a shard.
+	// WantHome reports that messages wait for the home of a shard.
 	WantHome(shard uint32)
 	// WhyNoHome returns why the homes of shards can't be found at present, or nil.
 	WhyNoHome() error
-	// ShardStuck says that a shard should stop, but these entities don't return from Receive.
+	// ShardStuck reports that a shard should stop, but these entities don't return from Receive.
 	ShardStuck(shard uint32, epoch actor.Epoch, entities []string)
-	// ShardBusy says that a shard should stop, but its entities still have work.
+	// ShardBusy reports that a shard should stop, but its entities still have work.
 	// blocked are those that haven't returned from Receive since the hand-off began.
 	ShardBusy(shard uint32, epoch actor.Epoch, blocked []string)
-	// ShardLingers says that the actor of a shard has become a remnant. The region answers with [Host.ShardLingers].
+	// ShardLingers reports that the actor of a shard has become a linger group. The region answers
+	// with [Host.ShardLingers].
 	ShardLingers(shard actor.PID)
 	// LingerGroupChanged asks the region to call [Host.LingerGroupChanged].
 	LingerGroupChanged(lingerGroup actor.PID)
-	// LingerGroupCollected says that a hosted shard no longer waits for a remnant.
+	// LingerGroupCollected reports that a hosted shard no longer waits for a linger group.
 	LingerGroupCollected(shard uint32, lingerGroup Former)
 	// IsDead reports whether the node of a former host has been declared dead.
 	IsDead(Former) bool
-	// LeaseStoreFailed says that the store of leases may not answer this node.
+	// LeaseStoreFailed reports that this node may be unable to reach the lease store.
 	LeaseStoreFailed()
 }
 
-// Former is a former host of a shard that has states of the entities for the next grant, or a remnant.
+// Former identifies an earlier grant of a shard, whose host still has warm states, a backlog or
+// lingering entities.
 type Former struct {
 	Region actor.PID
 	Epoch  actor.Epoch
@@ -105,22 +105,5 @@ type Store interface {
 	Update(ctx context.Context, shard uint32, epoch actor.Epoch, started, stopped []string) error
 }
 
-// ErrReplaced is what a [Store] returns to the former host of a shard.
+// ErrReplaced is the error that a [Store] returns to the former host of a shard.
 var ErrReplaced = codec.NewError("troupe.sharding.Replaced", "another node hosts the shard under a newer epoch")
-
-type counters struct {
-	hosted        atomic.Int64 // shards, now
-	running       atomic.Int64 // entities, as of the latest turns of their shards
-	manyAnnounced atomic.Bool  // the shards know that many entities run
-	// era advances with each start of an entity and each tick. It orders the uses of entities without a clock.
-	era         atomic.Uint32
-	recoverable atomic.Bool // an entity that recovers its state has started
-
-	activated, passivated, failed             atomic.Uint64
-	shardsStarted, shardsStopped, shardsStuck atomic.Uint64
-	homes, handOffs                           atomic.Uint64
-	findingHomes, handingOff                  atomic.Int64 // in ns
-}
-
-// hasMany reports whether the node runs so many entities of the type that work on all of them needs pacing.
-func (c *counters) hasMany() bool { return c.running.Load() > pace.Few }

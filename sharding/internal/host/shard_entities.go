@@ -75,8 +75,8 @@ func (sh *shard) startOnce(ctx *actor.Context, entities []*record) {
 func (sh *shard) obtainPermit(r *record) (granted bool) {
 	var position int
 	sh.with(func(s *entitySet) { granted, position = s.requestPermit(r) })
-	// Entities further back in the queue need no eviction: while any wait, new entities stop as soon as
-	// they have handled their first messages.
+	// Entities further back in the queue need no eviction: while any wait, new entities stop as
+	// soon as they have handled their first messages.
 	if position > 0 && position <= sh.capacity.max && sh.capacity.overcommitted() {
 		sh.table.evictAny()
 	}
@@ -87,8 +87,8 @@ func (sh *shard) spawn(ctx *actor.Context, r *record) {
 	if sh.capacity != nil && !sh.obtainPermit(r) {
 		return
 	}
-	// A hand-off counts an actor as stopped shortly before its name is free. If the name is still taken,
-	// the entity starts after that actor's Terminated.
+	// A hand-off counts an actor as stopped shortly before its name is free. If the name is still
+	// taken, the entity starts after that actor's Terminated.
 	var pid actor.PID
 	if sh.cancelled != nil {
 		pid = ctx.Child(Escape(r.id))
@@ -126,8 +126,8 @@ func (sh *shard) watch(ctx *actor.Context, entity actor.PID) {
 	sh.running++
 }
 
-// terminated handles the end of a watched actor, and reports whether it belonged to an entity.
-func (sh *shard) terminated(ctx *actor.Context, m actor.Terminated) (known bool) {
+// terminated handles the end of a watched actor.
+func (sh *shard) terminated(ctx *actor.Context, m actor.Terminated) {
 	sh.running--
 	var r *record
 	var effects life.Effects
@@ -144,7 +144,6 @@ func (sh *shard) terminated(ctx *actor.Context, m actor.Terminated) (known bool)
 	if effects.Has(life.CountFailure) {
 		ctx.After(backoff, backoffOver{id: r.id})
 	}
-	return r != nil
 }
 
 func (sh *shard) endBackoff(ctx *actor.Context, id string) {

@@ -56,7 +56,8 @@ func (sh *shard) forwarded(ctx *actor.Context, h *formerHost) {
 	}
 }
 
-// isSettledWithFormerHosts reports whether no message is in transit between the shard and a former host.
+// isSettledWithFormerHosts reports whether no message is in transit between the shard and a former
+// host.
 func (sh *shard) isSettledWithFormerHosts() bool {
 	return sh.unflushed == 0 && !slices.ContainsFunc(sh.formerHosts(), func(h *formerHost) bool { return len(h.taken) > 0 })
 }

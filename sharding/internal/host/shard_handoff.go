@@ -143,7 +143,8 @@ func (sh *shard) serveDependents(ctx *actor.Context) {
 	}
 }
 
-// resume cancels the hand-off. Entities that have already stopped start again with their next message.
+// resume cancels the hand-off. Entities that have already stopped start again with their next
+// message.
 func (sh *shard) resume(ctx *actor.Context) {
 	sh.handOff = serving
 	sh.stoppingShards.remove(ctx.Self())
@@ -174,8 +175,8 @@ func (sh *shard) reportBusy(ctx *actor.Context, before turns) {
 	if !sh.isDraining() && sh.handOff != lingering || len(ctx.Children()) == 0 {
 		return
 	}
-	// The region may now resume the shard, so it must not become a linger group. If the region doesn't,
-	// the entities need a deadline.
+	// The region may now resume the shard, so it must not become a linger group. If the region
+	// doesn't, the entities need a deadline.
 	sh.maySplit = false
 	sh.with(func(s *entitySet) {
 		if s.mover != nil && s.lingerGroup == nil {

@@ -48,8 +48,8 @@ func (sh *shard) checkIdle(ctx *actor.Context) {
 	sh.passivateIdle(ctx)
 }
 
-// planEarlyCheck schedules a check before the next regular one, as soon as the node has many entities.
-// The shard calls it after each of its messages.
+// planEarlyCheck schedules a check before the next regular one, as soon as the node has many
+// entities. The shard calls it after each of its messages.
 func (sh *shard) planEarlyCheck(ctx *actor.Context) {
 	if sh.earlyCheckAt.IsZero() || sh.running == 0 || !sh.counters.hasMany() {
 		return
@@ -77,7 +77,8 @@ func (sh *shard) checkIdleEarly(ctx *actor.Context) {
 }
 
 // passivateIdle passivates the entities that have received no message for PassivateAfter, and have
-// neither an open stream nor work. If the previous sweep hasn't ended, they stay until the next check.
+// neither an open stream nor work. If the previous sweep hasn't ended, they stay until the next
+// check.
 func (sh *shard) passivateIdle(ctx *actor.Context) {
 	if sh.running == 0 || !sh.sweepsIdle.CompareAndSwap(false, true) {
 		return

@@ -34,9 +34,8 @@ func (sh *shard) PostStop(ctx *actor.Context) {
 func (sh *shard) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case actor.Terminated:
-		if sh.terminated(ctx, m) {
-			sh.stopIfDrained(ctx)
-		}
+		sh.terminated(ctx, m)
+		sh.stopIfDrained(ctx)
 	case passivateMe:
 		entity := ctx.Sender()
 		sh.with(func(s *entitySet) { s.passivate(entity) })

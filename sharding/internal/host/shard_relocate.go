@@ -12,10 +12,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Remembered entities belong to other shards after a change of ShardOf or of the number of shards. Each
-// is woken in its new shard, which stores it, and only then removed from the list of its former shard.
+// Remembered entities may belong to other shards after a change of ShardOf or of the number of
+// shards. Each is woken in its new shard, which stores it, and only then removed from the list of
+// its former shard.
 
-// Messages that continue a relocation after the given number of failures in a row.
+// Messages that continue a relocation after the given number of consecutive failures.
 type (
 	retryRelocate struct{ failures int }
 	retryAdopt    struct{ failures int }
@@ -29,15 +30,15 @@ const (
 	// maxRelocateRetry is the longest time between two attempts.
 	maxRelocateRetry = 5 * time.Minute
 
-	// A store that doesn't know its numbers of shards is searched up to minSearch, the default number,
-	// and until searchGap shards in a row have no entities.
+	// If the earlier values of Shards weren't recorded, the store is searched at least up to
+	// minSearch, the default value, and until searchGap consecutive shards have no entities.
 	minSearch = 128
 	searchGap = 32
 	maxShards = 1 << 16
 )
 
-// wake starts entities wherever they belong, and waits for that. It returns those that run, and the
-// others with the error of one of them.
+// wake starts entities in their current shards, and waits for that. It returns the entities that
+// run, those that don't, and the error of one of the latter.
 func (t *Table) wake(ctx context.Context, ids []string) (woken, failed []string, err error) {
 	errs, answered := make([]error, len(ids)), make([]actor.Latch, len(ids))
 	for i, id := range ids {
@@ -46,8 +47,7 @@ func (t *Table) wake(ctx context.Context, ids []string) (woken, failed []string,
 			errs[i] = cmp.Or(invalid, err)
 			answered[i].Open()
 		})
-		var none *record
-		_ = t.deliverTo(shard, invalid, Message{ID: id, Msg: Wake{}, From: promise.PID()}, &none) // a drop fails the promise
+		_ = t.deliverTo(shard, invalid, Message{ID: id, Msg: Wake{}, From: promise.PID()}, new(*record)) // a drop fails the promise
 	}
 	for i, id := range ids {
 		if ended := t.sys.Wait(ctx, &answered[i]); ended != nil {
@@ -90,52 +90,56 @@ func (sh *shard) relocate(ctx *actor.Context, failures int) {
 
 // adoptFormerShards moves the entities of shards that no longer exist. It is the job of shard 0.
 func (sh *shard) adoptFormerShards(ctx *actor.Context, failures int) {
-	a := &adoption{table: sh.table, settings: &sh.settings, epoch: sh.epoch, limit: storeTimeout << min(failures, storeTimeoutDoublings)}
+	limited := func(ctx context.Context, _ uint32, call func(context.Context) error) error {
+		return callStore(ctx, sh.sys.Clock(), storeTimeout<<min(failures, storeTimeoutDoublings), nil, call)
+	}
+
+	a := &adoption{table: sh.table, entities: wrappedStore{sh.settings.Store, limited}, counts: wrappedStore{sh.settings.ShardCounts, limited}, epoch: sh.epoch}
+
 	actor.Go(ctx, a.run, func(moved int, err error) {
+
 		if moved > 0 {
+
 			sh.log(ctx, zerolog.InfoLevel).Int("entities", moved).Msg("remembered entities of shards that no longer exist have moved to their new shards")
+
 		}
+
 		if err == nil {
+
 			return
+
 		}
+
 		if sh.store.errOf(sh.number) == nil && failures > 0 {
+
 			sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("remembered entities stored under a higher Shards setting, if there are any, have not all started yet")
+
 		}
+
 		ctx.After(sh.relocateDelay(failures), retryAdopt{failures + 1})
+
 	})
+
 }
 
 // adoption is one attempt to empty the shards that no longer exist. Its methods block.
 type adoption struct {
 	table    *Table
-	settings *Settings
+	entities Store
+	counts   Store // see Settings.ShardCounts
 	epoch    actor.Epoch
-	limit    time.Duration // of a call to the store
 	moved    int
 }
 
-func (a *adoption) open(ctx context.Context, s Store, shard int) (ids []string, err error) {
-	err = callStore(ctx, a.table.sys.Clock(), a.limit, nil, func(ctx context.Context) (err error) {
-		ids, err = s.Open(ctx, uint32(shard), a.epoch)
-		return err
-	})
-	return ids, err
-}
-
-func (a *adoption) update(ctx context.Context, s Store, shard int, add, remove []string) error {
-	return callStore(ctx, a.table.sys.Clock(), a.limit, nil, func(ctx context.Context) error {
-		return s.Update(ctx, uint32(shard), a.epoch, add, remove)
-	})
-}
-
-// searchPending stands among the numbers of shards while the search of a store that had none isn't over.
+// searchPending is stored in ShardCounts in place of the unknown earlier values, until the search
+// has finished.
 const searchPending = "unknown"
 
 // run records the current number of shards, empties the shards above it, and then removes the former
 // numbers. It returns how many entities it has moved.
 func (a *adoption) run(ctx context.Context) (moved int, _ error) {
-	present := strconv.Itoa(a.settings.Shards)
-	counts, err := a.open(ctx, a.settings.ShardCounts, 0)
+	present := strconv.Itoa(a.table.settings.Shards)
+	counts, err := a.counts.Open(ctx, 0, a.epoch)
 	if err != nil {
 		return 0, err
 	}
@@ -143,7 +147,7 @@ func (a *adoption) run(ctx context.Context) (moved int, _ error) {
 		counts = []string{searchPending}
 	}
 	if !slices.Contains(counts, present) {
-		if err := a.update(ctx, a.settings.ShardCounts, 0, append(slices.Clone(counts), present), nil); err != nil {
+		if err := a.counts.Update(ctx, 0, a.epoch, append(slices.Clone(counts), present), nil); err != nil {
 			return 0, err
 		}
 	}
@@ -154,29 +158,29 @@ func (a *adoption) run(ctx context.Context) (moved int, _ error) {
 	if err := a.emptyAll(ctx, former); err != nil {
 		return a.moved, err
 	}
-	return a.moved, a.update(ctx, a.settings.ShardCounts, 0, nil, former)
+	return a.moved, a.counts.Update(ctx, 0, a.epoch, nil, former)
 }
 
-// emptyAll empties the shards between the current number and the largest of the former ones. An entity
-// that doesn't start holds up no others.
+// emptyAll empties the shards between the current number and the largest of the former ones. An
+// entity that doesn't start doesn't delay the others.
 func (a *adoption) emptyAll(ctx context.Context, former []string) (unfinished error) {
 	end, searching := 0, slices.Contains(former, searchPending)
 	if searching {
-		end = max(minSearch, a.settings.Shards+searchGap)
+		end = max(minSearch, a.table.settings.Shards+searchGap)
 	}
 	for _, count := range former {
-		n, _ := strconv.Atoi(count) // 0 if it is no number
+		n, _ := strconv.Atoi(count) // 0 for searchPending
 		end = max(end, n)
 	}
-	for shard := a.settings.Shards; shard < min(end, maxShards); shard++ {
-		ids, err := a.open(ctx, a.settings.Store, shard)
+	for shard := a.table.settings.Shards; shard < min(end, maxShards); shard++ {
+		ids, err := a.entities.Open(ctx, uint32(shard), a.epoch)
 		if err != nil {
 			return err
 		}
 		if searching && len(ids) > 0 {
 			end = max(end, shard+1+searchGap)
 			// The next attempt must get here too, although the shards before are empty then.
-			if err := a.update(ctx, a.settings.ShardCounts, 0, []string{strconv.Itoa(end)}, nil); err != nil {
+			if err := a.counts.Update(ctx, 0, a.epoch, []string{strconv.Itoa(end)}, nil); err != nil {
 				return err
 			}
 		}
@@ -184,7 +188,7 @@ func (a *adoption) emptyAll(ctx context.Context, former []string) (unfinished er
 		for batch := range slices.Chunk(ids, wakeBatch) {
 			woken, _, err := a.table.wake(ctx, batch)
 			unfinished = cmp.Or(unfinished, err)
-			if err := a.update(ctx, a.settings.Store, shard, nil, woken); err != nil {
+			if err := a.entities.Update(ctx, uint32(shard), a.epoch, nil, woken); err != nil {
 				return err
 			}
 			a.moved += len(woken)

@@ -12,9 +12,9 @@ type restoreNext struct{}
 const (
 	// restoreEvery is the time between the starts of two batches of remembered entities.
 	restoreEvery = 10 * time.Millisecond
-	// restoreRate is the maximum number of remembered entities that a node starts per second. It leaves
-	// processor time for entities that receive messages. Slow starts lower the rate further, because
-	// each batch of a shard waits for the one before.
+	// restoreRate is the maximum number of remembered entities that a node starts per second. It
+	// leaves processor time for entities that receive messages. Slow starts lower the rate further,
+	// because each batch of a shard waits for the one before.
 	restoreRate = 50_000
 	// restoreWait is the longest time that a batch waits for the one before.
 	restoreWait = time.Second

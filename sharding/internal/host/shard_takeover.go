@@ -62,8 +62,8 @@ func (sh *shard) endFetch() {
 }
 
 // fetchExpired gives up on the states, unless data still arrives from the previous host's address.
-// That data may be unrelated, so the request is repeated. The repetition fails if the host has exited;
-// otherwise its answer follows the first answer, or replaces a lost one.
+// That data may be unrelated, so the request is repeated. The repetition fails if the host has
+// exited; otherwise its answer follows the first answer, or replaces a lost one.
 func (sh *shard) fetchExpired(ctx *actor.Context, m fetchExpired) {
 	if arrivals := actor.Arrivals(sh.former.Region); !sh.former.Region.IsZero() && arrivals != m.arrivals {
 		ctx.After(fetchTimeout(ctx.System()), fetchExpired{arrivals})

@@ -21,7 +21,7 @@ type Remembered struct {
 // verify asks a shard for a [Remembered].
 type verify struct {
 	rebuild bool
-	asker   actor.PID // set when the shard has postponed it
+	asker   actor.PID // set if the shard has postponed the request
 	tries   int
 }
 
@@ -32,7 +32,7 @@ const (
 
 var errStoreBusy = errors.New("the store hasn't been read yet, or a write to it doesn't end: see the log, and try again")
 
-// refuse answers for a shard that has moved.
+// refuse fails the request, because the shard has moved.
 func (v verify) refuse(ctx *actor.Context) {
 	cmp.Or(v.asker, ctx.Sender()).Tell(actor.Failure{Err: fmt.Errorf("the shard has just moved; try again: %w", actor.ErrStopped)})
 }

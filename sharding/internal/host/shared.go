@@ -30,15 +30,17 @@ type shared struct {
 	capacity *capacity       // nil if EntitiesMax isn't set
 	store    *checkedStore   // nil unless the program has configured a store of remembered entities
 
-	loopLogged atomic.Int64          // when a forwarding loop was last logged, in Unix nanoseconds
-	excluded   atomic.Pointer[error] // the result of Excluded
+	stoppingShards   *stoppingShards
+	explainedHeldAsk atomic.Bool           // set once mover.explainHeldAsk has logged its advice
+	loopLogged       atomic.Int64          // when a forwarding loop was last logged, in Unix nanoseconds
+	excluded         atomic.Pointer[error] // the result of Excluded
 }
 
 func newShared(sys *actor.System, s Settings, region Region) *shared {
 	internals, clock := access.System(sys), sys.Clock()
 	n := &shared{
-		buffer:   buffer{sys: sys, name: s.Name, max: int64(s.BufferMax), account: internals.Account, gates: internals.Gates, stoppingShards: stoppingShardsOf(sys)},
-		settings: s, region: region, source: move.SourceOf(sys.UID()), starts: starts{clock: clock},
+		buffer:   buffer{sys: sys, name: s.Name, max: int64(s.BufferMax), account: internals.Account, gates: internals.Gates},
+		settings: s, region: region, source: move.SourceOf(sys.UID()), starts: starts{clock: clock}, stoppingShards: stoppingShardsOf(sys),
 		visitor: internals.Visitor, pacer: pace.New(clock), peers: failover.NewPeers(sys, s.Connection),
 	}
 	n.stall = backpressure.NewStall(clock, forward.StallAfter, n.moved.Load)
@@ -47,7 +49,8 @@ func newShared(sys *actor.System, s Settings, region Region) *shared {
 		n.capacity = &capacity{max: s.EntitiesMax, counters: &n.counters, shards: map[*home]*shardPermits{}}
 	}
 	if s.ShardCounts != nil {
-		n.store = &checkedStore{sys: sys, name: s.Name, store: s.Store, failing: map[uint32]storeFailure{}}
+		n.store = &checkedStore{sys: sys, name: s.Name, failing: map[uint32]storeFailure{}}
+		n.store.wrappedStore = wrappedStore{s.Store, n.store.call}
 	}
 	return n
 }

@@ -23,32 +23,33 @@ type (
 	GetStates struct {
 		Shard uint32
 		Epoch actor.Epoch
-		// TakesBacklog says that the asker knows hopsBacklog. Release 0.3 neither sends nor reads the field.
+		// TakesBacklog indicates that the asker understands hopsBacklog. Release 0.3 neither sends
+		// nor reads the field.
 		TakesBacklog bool
 	}
 	// States answers GetStates.
 	States struct {
 		// Token is the token of the shard's own lease; 0 if it has none.
 		Token lease.Token
-		// ByID has the encoded state of each entity.
+		// ByID holds the encoded state of each entity.
 		ByID map[string][]byte
 	}
 )
 
-// states has the warm states of one shard's entities under one grant. An encoded state is removed
-// when its entity starts, so it is always the newest. All methods are safe for concurrent use.
+// states holds the warm states of one shard's entities under one grant. An encoded state is removed
+// when its entity starts, so it is never outdated. All methods are safe for concurrent use.
 type states struct {
 	sys    *actor.System
-	used   atomic.Bool // a map has had an entry; other shards never take the lock
-	saving atomic.Bool // the shard hands off in an orderly way
+	used   atomic.Bool // set at the first state, so that other shards never take the lock
+	saving atomic.Bool // set during an orderly hand-off
 
 	mu        sync.Mutex
 	token     lease.Token
-	variables map[string]warm.State // of the entities that run
-	encoded   map[string][]byte     // of the entities that don't
-	size      int                   // of encoded, with the ids
-	skipped   int                   // states that couldn't be encoded, or didn't fit
-	skipErr   error                 // the first cause
+	variables map[string]warm.State // the state variables of running entities
+	encoded   map[string][]byte     // the states of stopped entities
+	size      int                   // the bytes in encoded, including the ids
+	skipped   int                   // the number of states that couldn't be encoded, or didn't fit
+	skipErr   error                 // why the first of those was skipped
 }
 
 // restore gives a new entity the state of its predecessor, if there is one.
@@ -58,11 +59,7 @@ func (s *states) restore(id string, variable warm.State) {
 	}
 	s.mu.Lock()
 	s.used.Store(true)
-	encoded, ok := s.encoded[id]
-	if ok {
-		delete(s.encoded, id)
-		s.size -= len(id) + len(encoded)
-	}
+	encoded, _ := s.removeLocked(id)
 	if s.variables == nil {
 		s.variables = map[string]warm.State{}
 	}
@@ -87,7 +84,8 @@ func (s *states) release(id string) warm.State {
 	return variable
 }
 
-// save keeps the state of an entity that has stopped without a failure, if the shard hands off.
+// save keeps the state of an entity that has stopped without a failure, if the shard is being
+// handed off.
 func (s *states) save(id string, variable warm.State) {
 	if variable == (warm.State{}) || !s.saving.Load() {
 		return
@@ -102,11 +100,19 @@ func (s *states) save(id string, variable warm.State) {
 		s.skipped, s.skipErr = s.skipped+1, cmp.Or(s.skipErr, err)
 		return
 	}
-	s.add(id, encoded)
+	s.addLocked(id, encoded)
 }
 
-// add adds an encoded state. The caller holds the lock.
-func (s *states) add(id string, encoded []byte) {
+func (s *states) removeLocked(id string) (encoded []byte, found bool) {
+	encoded, found = s.encoded[id]
+	if found {
+		delete(s.encoded, id)
+		s.size -= len(id) + len(encoded)
+	}
+	return encoded, found
+}
+
+func (s *states) addLocked(id string, encoded []byte) {
 	if s.encoded == nil {
 		s.encoded = map[string][]byte{}
 	}
@@ -121,20 +127,22 @@ func (s *states) leased(token lease.Token) {
 	s.token = token
 }
 
-// inherit takes states from a former host, before their entities have started.
+// inherit adds the states from a former host, before their entities have started.
 func (s *states) inherit(former States) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// A gap between the lease tokens means that another cluster has hosted the shard in between.
 	if len(former.ByID) == 0 || s.token != 0 && s.token != former.Token+1 {
-		return // in the second case, another cluster has hosted the shard in between
+		return
 	}
 	s.used.Store(true)
 	for id, encoded := range former.ByID { //det:ok it fills a map
-		s.add(id, encoded)
+		s.addLocked(id, encoded)
 	}
 }
 
-// take removes and returns the encoded states, and how many were left out for what cause.
+// take removes and returns the encoded states, the number of skipped ones, and why the first was
+// skipped.
 func (s *states) take() (all States, skipped int, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,10 +157,8 @@ func (s *states) takeOf(ids []string) States {
 	defer s.mu.Unlock()
 	some := States{ByID: map[string][]byte{}}
 	for _, id := range ids {
-		if encoded, ok := s.encoded[id]; ok {
+		if encoded, ok := s.removeLocked(id); ok {
 			some.ByID[id] = encoded
-			s.size -= len(id) + len(encoded)
-			delete(s.encoded, id)
 		}
 	}
 	return some

@@ -8,26 +8,28 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
-// stoppingShards is the extension of a system that knows its shards that hand off, of all shardings.
+// stoppingShards is the system extension that lists a node's shards that are being handed off, for
+// all entity types. It identifies the asks of dependents; see route_dependents.go.
 type stoppingShards struct {
-	stops opaque.Map   // the shardStop for the path of each shard
-	count atomic.Int32 // of the entries
+	stops opaque.Map   // maps the path of a shard's actor to its shardStop
+	count atomic.Int32 // the number of entries in stops
 }
 
-// shardStop says whether the entities of a shard have to stop.
+// shardStop specifies whether the entities of a shard have to stop.
 type shardStop uint8
 
 const (
 	noStop        shardStop = iota
 	voluntaryStop           // the entities linger without a deadline
-	limitedStop             // the entities have HandOffTimeout
+	limitedStop             // the entities must stop within HandOffTimeout
 )
 
 func stoppingShardsOf(sys *actor.System) *stoppingShards {
 	s, err := actor.Extension(sys, func(*actor.System) (*stoppingShards, error) { return &stoppingShards{}, nil })
-	if err != nil { // the system has ended
+	if err != nil { // the system has stopped
 		return &stoppingShards{}
 	}
 	return s
@@ -45,7 +47,8 @@ func (s *stoppingShards) remove(shard actor.PID) {
 	}
 }
 
-// stopOf returns the stop of the shard whose entity, or whose entity's child, has asked with a context. origin may be nil.
+// stopOf finds the entity, or the child of an entity, that has made an ask with the context origin,
+// and returns the shardStop of its shard. origin may be nil.
 func (s *stoppingShards) stopOf(origin context.Context) shardStop {
 	if origin == nil || s.count.Load() == 0 {
 		return noStop
@@ -58,7 +61,24 @@ func (s *stoppingShards) stopOf(origin context.Context) shardStop {
 	return noStop
 }
 
-// isFromOutside reports whether no actor has asked with a context. It looks only while shards hand off. origin may be nil.
-func (s *stoppingShards) isFromOutside(origin context.Context) bool {
-	return origin != nil && s.count.Load() > 0 && access.AskerOf(origin).IsZero()
+// hasAsked reports whether a message is an ask from an entity of this node that is being handed off,
+// or from a child of such an entity.
+func (s *stoppingShards) hasAsked(m Message) bool { return s.stopOf(m.Origin) != noStop }
+
+// waitsFor is like hasAsked, but includes the entities of other nodes.
+func (s *stoppingShards) waitsFor(m Message) bool { return m.hops == hopsDependent || s.hasAsked(m) }
+
+// senderOf describes the sender of a message. For an ask of this node, it finds out only while shards
+// are being handed off whether the asker is an actor, because nobody needs to know otherwise.
+func (s *stoppingShards) senderOf(m Message) Sender {
+	sender := m.sender
+	if m.Origin == nil {
+		return sender
+	}
+	sender.Dependent = s.stopOf(m.Origin) == limitedStop
+	sender.Outside = s.count.Load() > 0 && access.AskerOf(m.Origin).IsZero()
+	if uid := access.CallerOf(m.Origin); uid != 0 {
+		sender.Caller = move.SourceOf(uid)
+	}
+	return sender
 }

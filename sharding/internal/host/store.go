@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	// storeTimeout limits a call to the store. It doubles with each call in a row that takes too long,
+	// storeTimeout limits a call to the store. It doubles with each consecutive timeout, up to
 	// storeTimeoutDoublings times, so that a very large shard can still be read.
 	storeTimeout          = 10 * time.Second
 	storeTimeoutDoublings = 5
-	// storeFailingMax is how long the store may fail before the node counts as not ready.
-	storeFailingMax = 30 * time.Second
+	// maxStoreFailing is how long the store may fail before the node counts as not ready.
+	maxStoreFailing = 30 * time.Second
 	// storeLogEvery is the time between two warnings about the store.
 	storeLogEvery = time.Minute
 )
 
-// callStore calls the user's store with a context that ends after the limit, and returns only when the
-// call has. late, if not nil, is called at the limit, even if the store ignores its context.
+// callStore calls the user's store with a context that is cancelled after limit, and waits for the
+// call to return. late, if not nil, is called at the limit, even if the store ignores its context.
 func callStore(ctx context.Context, clock actor.Clock, limit time.Duration, late func(error), call func(context.Context) error) (err error) {
 	during := ending.New()
 	defer during.End(context.Canceled)
@@ -49,35 +49,23 @@ func callStore(ctx context.Context, clock actor.Clock, limit time.Duration, late
 	return err
 }
 
-// checkedStore is the store of remembered entities with time limits. It knows which shards of this node
-// it fails for, and logs that for all of them together. It is safe for concurrent use.
+// checkedStore adds timeouts to the store of remembered entities. It records for which of this node's
+// shards the store is failing, and logs that once for all of them. It is safe for concurrent use.
 type checkedStore struct {
-	sys   *actor.System
-	name  string
-	store Store
+	wrappedStore
+	sys  *actor.System
+	name string
 
 	mu       sync.Mutex
-	failing  map[uint32]storeFailure // by shard
-	since    time.Time               // of the first failure in a row
-	latest   time.Time               // of the latest failure
+	failing  map[uint32]storeFailure // the latest failure of each affected shard
+	since    time.Time               // when the current series of failures began
+	latest   time.Time               // when the latest failure occurred
 	loggedAt time.Time
 }
 
 type storeFailure struct {
 	err      error
-	timeouts int // in a row
-}
-
-func (s *checkedStore) Open(ctx context.Context, shard uint32, epoch actor.Epoch) (ids []string, err error) {
-	err = s.call(ctx, shard, func(ctx context.Context) (err error) {
-		ids, err = s.store.Open(ctx, shard, epoch)
-		return err
-	})
-	return ids, err
-}
-
-func (s *checkedStore) Update(ctx context.Context, shard uint32, epoch actor.Epoch, started, stopped []string) error {
-	return s.call(ctx, shard, func(ctx context.Context) error { return s.store.Update(ctx, shard, epoch, started, stopped) })
+	timeouts int // the number of consecutive timeouts
 }
 
 func (s *checkedStore) call(ctx context.Context, shard uint32, f func(context.Context) error) error {
@@ -85,7 +73,7 @@ func (s *checkedStore) call(ctx context.Context, shard uint32, f func(context.Co
 	timeouts := s.failing[shard].timeouts
 	s.mu.Unlock()
 	var late atomic.Bool
-	err := errors.New("the store calls runtime.Goexit")
+	err := errors.New("the store calls runtime.Goexit") // replaced below if the call returns
 	defer func() {
 		if err == nil || !late.Load() {
 			s.record(ctx, shard, storeFailure{err, timeouts})
@@ -101,7 +89,7 @@ func (s *checkedStore) call(ctx context.Context, shard uint32, f func(context.Co
 	return err
 }
 
-// record takes the outcome of a call, unless its shard has stopped.
+// record notes the outcome of a call, unless its shard has stopped.
 func (s *checkedStore) record(ctx context.Context, shard uint32, f storeFailure) {
 	now := s.sys.Clock().Now()
 	s.mu.Lock()
@@ -115,7 +103,7 @@ func (s *checkedStore) record(ctx context.Context, shard uint32, f storeFailure)
 			s.sys.Log().Info().Str("sharding", s.name).Msg("the store of remembered entities works again")
 		}
 	default:
-		if len(s.failing) == 0 && (s.since.IsZero() || now.Sub(s.latest) > storeFailingMax) {
+		if len(s.failing) == 0 && (s.since.IsZero() || now.Sub(s.latest) > maxStoreFailing) {
 			s.since = now
 		}
 		s.failing[shard], s.latest = f, now
@@ -144,21 +132,41 @@ func (s *checkedStore) errOf(shard uint32) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f, ok := s.failing[shard]; ok {
-		return fmt.Errorf("the store of remembered entities fails: %v", f.err) // as text: it is not the outcome of a request
+		// The error isn't wrapped, because an asker must not mistake it for the outcome of its own
+		// request.
+		return fmt.Errorf("the store of remembered entities fails: %v", f.err)
 	}
 	return nil
 }
 
-// lastingErr returns an error if the store has been failing for storeFailingMax. s may be nil.
+// lastingErr returns an error if the store has been failing for maxStoreFailing. s may be nil.
 func (s *checkedStore) lastingErr() error {
 	if s == nil {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.failing) == 0 || s.sys.Clock().Now().Sub(s.since) < storeFailingMax {
+	if len(s.failing) == 0 || s.sys.Clock().Now().Sub(s.since) < maxStoreFailing {
 		return nil
 	}
 	first := slices.Min(slices.Collect(maps.Keys(s.failing))) //det:ok the minimum has no order
 	return fmt.Errorf("the store of remembered entities fails for %d shards, in which no new entity can start: %v", len(s.failing), s.failing[first].err)
+}
+
+// wrappedStore is a [Store] whose calls all pass through the function around.
+type wrappedStore struct {
+	store  Store
+	around func(ctx context.Context, shard uint32, call func(context.Context) error) error
+}
+
+func (s wrappedStore) Open(ctx context.Context, shard uint32, epoch actor.Epoch) (ids []string, err error) {
+	err = s.around(ctx, shard, func(ctx context.Context) (err error) {
+		ids, err = s.store.Open(ctx, shard, epoch)
+		return err
+	})
+	return ids, err
+}
+
+func (s wrappedStore) Update(ctx context.Context, shard uint32, epoch actor.Epoch, started, stopped []string) error {
+	return s.around(ctx, shard, func(ctx context.Context) error { return s.store.Update(ctx, shard, epoch, started, stopped) })
 }

@@ -1,9 +1,7 @@
 package host
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/pace"
@@ -43,7 +41,7 @@ func (w sweep) run() {
 	}})
 }
 
-func (w sweep) queueStops(chosen []candidate) {
+func (w sweep) queueStops(chosen []startedRecord) {
 	if len(chosen) == 0 {
 		w.ended()
 		return
@@ -58,30 +56,19 @@ func (w sweep) queueStops(chosen []candidate) {
 	}})
 }
 
-// candidate is a record with a copy of its start time, so that it can be sorted without the lock.
-type candidate struct {
-	since int64
-	r     *record
-}
-
 // choose returns the entities that match, in the order of their starts.
-func (w sweep) choose() (chosen []candidate) {
+func (w sweep) choose() (chosen []startedRecord) {
 	w.route.scan(w.set, func(s *entitySet, r *record) {
 		if w.matches(s, r) {
-			chosen = append(chosen, candidate{r.since, r})
+			chosen = append(chosen, startedRecord{r.since, r})
 		}
 	})
-	slices.SortFunc(chosen, func(a, b candidate) int {
-		if a.since != b.since {
-			return cmp.Compare(a.since, b.since)
-		}
-		return strings.Compare(a.r.id, b.r.id)
-	})
+	slices.SortFunc(chosen, byStart)
 	return chosen
 }
 
 // stopChosen stops those of the entities that still match, and returns how many the step waits for.
-func (w sweep) stopChosen(chosen []candidate, step pace.Step) (pending int) {
+func (w sweep) stopChosen(chosen []startedRecord, step pace.Step) (pending int) {
 	w.with(func(s *entitySet) {
 		for _, c := range chosen {
 			if s.mayPassivate(c.r) && w.matches(s, c.r) {

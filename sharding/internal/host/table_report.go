@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/askstats"
+	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
 // Route returns the state of a shard's route.
@@ -96,7 +97,7 @@ func (t *Table) AskStats() *askstats.Stats { return t.asks }
 func (t *Table) StoreErr() error { return t.store.lastingErr() }
 
 // TakeStarts describes the starts of entities since the last call.
-func (t *Table) TakeStarts() Starts { return t.starts.take(int(t.counters.running.Load())) }
+func (t *Table) TakeStarts() core.Starts { return t.starts.take(int(t.counters.running.Load())) }
 
 // Usage describes the load that a hosted shard puts on its node.
 type Usage struct {

@@ -17,47 +17,55 @@ type (
 		Sender Sender
 		Msg    any
 	}
-	// Wake starts an entity without a message for it. Its sender gets a Woken when the
+	// Wake starts an entity without a message for it. Its sender receives a Woken when the
 	// entity runs.
 	Wake struct{}
 	// Woken answers a Wake.
 	Woken struct{ ID string }
-	// Halt stops an entity permanently. Later messages go to whatever the factory makes in its place.
+	// Halt stops an entity permanently. Later messages go to whatever the factory creates in its
+	// place.
 	Halt struct{}
 	// Halted answers a Halt once the entity no longer runs.
 	Halted struct{ ID string }
-	// Flush asks an inbox to answer true when the messages before the Flush have reached the hosts of their entities.
+	// Flush asks an inbox to answer true when the messages before the Flush have reached the hosts
+	// of their entities.
 	Flush struct{}
 )
 
 // maxHops is how often a message may be forwarded by regions that don't host its shard.
-// More than two hops mean that regions are wrong about each other.
+// More than two hops mean that regions disagree about the shard's home.
 const maxHops = 8
 
 // Values of Envelope.Hops that mark a message.
 const (
-	// hopsDependent marks an ask for which an entity waits that hands off. Messages only make so many hops if they loop.
-	// Release 0.3 takes the mark for a count, and has hops left to forward the ask.
+	// hopsDependent marks an ask from an entity that is being handed off. Other messages make this
+	// many hops only if they loop. The value is below maxHops, because release 0.3 reads the mark
+	// as a count, and must still forward the ask.
 	hopsDependent = maxHops - 3
-	// hopsLingering marks a message for an entity of a remnant. Only the nodes of remnants get it.
+	// hopsLingering marks a message for a lingering entity. Only former hosts receive it.
 	hopsLingering = 254
-	// hopsBacklog marks a message of a shard's backlog. Only hosts that have set GetStates.TakesBacklog get it.
+	// hopsBacklog marks a message of a shard's backlog. Only hosts that have set
+	// GetStates.TakesBacklog receive it.
 	hopsBacklog = 255
 )
 
-// Sender is what a host needs to know of a message's sender, mostly for an entity in a forced move.
+// Sender describes the sender of a message. A host needs that mainly to decide which messages an
+// entity may still receive while it has a deadline for moving.
 type Sender struct {
 	// Node is the node that has sent the message.
 	Node move.Source
-	// Caller is the node whose ask the sender was handling when it asked; 0: none.
+	// Caller is the node whose ask the sender was handling when it asked, or 0.
 	Caller move.Source
-	// Dependent marks the ask of an entity in a forced move, and Outside an ask that is known to come from no actor.
+	// Dependent marks an ask from an entity that has such a deadline itself. Outside marks an ask
+	// that is known not to come from an actor.
 	Dependent, Outside bool
-	// Held says that the sender's node has held the message for a suspected host, and has bounded such messages.
+	// Held indicates that the sender's node has held the message for a suspected host. That node
+	// has already limited such messages, so BufferMax doesn't apply.
 	Held bool
 }
 
-// On the wire, a Sender is a 1 and two bytes. Each byte has a source, and a flag in flagBit. Another 1 follows for Held.
+// On the wire, a Sender is a 1 and two bytes. Each byte has a source, and a flag in flagBit.
+// Another 1 follows for Held.
 const flagBit = move.SourceMax + 1
 
 func flagged(source move.Source, flag bool) byte {

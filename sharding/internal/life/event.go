@@ -37,12 +37,17 @@ type Facts struct {
 	ShardStopping bool // the shard is being handed off
 	OnFormerHost  bool // the entity still runs on a former host of the shard
 
-	Forced        bool // for StopWithdrawn: the hand-off is already stopping the actor by force
-	Deliverable   bool // for StopWithdrawn: all buffered messages can go directly into the mailbox
-	Finished      bool // for MailboxClosed: the actor called Passivate, and had no work left
-	LeftStash     bool // for MailboxClosed: the unhandled messages begin with a stash
-	Failed        bool // for Terminated: the actor was stopped because of a failure
-	FailedToStart bool // for Terminated: that failure occurred during its start
+	// Only the event StopWithdrawn reads these facts.
+	Forced      bool // the hand-off is already stopping the actor by force
+	Deliverable bool // all buffered messages can go directly into the mailbox
+
+	// Only MailboxClosed reads these facts.
+	Finished  bool // the actor called Passivate, and had no work left
+	LeftStash bool // the unhandled messages begin with a stash
+
+	// Only Terminated reads these facts.
+	Failed        bool // the actor was stopped because of a failure
+	FailedToStart bool // that failure occurred during its start
 }
 
 // Effects is a set of actions that the host must perform after a step.

@@ -129,7 +129,8 @@ func (s *State) terminate(f Facts) (effects Effects) {
 		s.ending = failedToStart
 	}
 	mustRun := f.Remembered && !s.IsFinished()
-	// A remembered entity that stops itself would restart in a tight loop, so that counts as a failure.
+	// A remembered entity that stops itself would restart in a tight loop, so that counts as a
+	// failure.
 	if f.Failed || mustRun && !s.WasAskedToStop() {
 		effects = CountFailure
 	}
