@@ -1,7 +1,6 @@
 package bank_test
 
 import (
-	"context"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -30,40 +29,34 @@ func TestRepeatedMessagesCountOnce(t *testing.T) {
 func TestNoMoneyIsLostWithANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, accounts := memnet.New(), persistence.NewMemory()
-		start := func(addr string, s store, roles ...string) *node {
+		start := func(addr string, s store) *node {
 			n, err := open(cluster.Config{
-				Listen: addr, Seeds: []string{"front:1"}, Roles: roles, Remote: remote.Config{Transport: network.Node(addr)},
+				Listen: addr, Seeds: []string{"front:1"}, Remote: remote.Config{Transport: network.Node(addr)},
 			}, s, testkit.Slog(t))
 			require.NoError(t, err)
 			return n
 		}
 		nodes := []*node{start("front:1", nil)}
 		for _, addr := range []string{"a:1", "b:1", "c:1"} {
-			nodes = append(nodes, start(addr, accounts, roleAccounts))
+			nodes = append(nodes, start(addr, accounts))
 		}
 		defer func() {
 			var ended sync.WaitGroup
 			for _, n := range nodes {
-				ended.Go(func() { _ = n.sys.Stop(context.Background()) })
+				ended.Go(func() { _ = n.Stop() })
 			}
 			ended.Wait()
 		}()
 
-		bank := newTellers(nodes[0].accounts, 10, 100*time.Millisecond)
-		ctx, stop := context.WithCancel(t.Context())
-		done := make(chan error, 1)
-		go func() { done <- bank.work(ctx, 4) }()
-		time.Sleep(5 * time.Second)
-		for _, other := range []string{"front:1", "a:1", "c:1"} {
-			network.Cut("b:1", other)
-		}
-		before := bank.transfers.Load()
-		time.Sleep(30 * time.Second)
-		require.Greater(t, bank.transfers.Load(), before+100, "the others go on")
-		stop()
-		require.NoError(t, <-done)
-		sum, err := bank.audit()
-		require.NoError(t, err)
-		require.Zero(t, sum)
+		bank := newTellers(nodes[0].Accounts, 10, 100*time.Millisecond)
+		bank.workDuring(t, 4, func() {
+			time.Sleep(5 * time.Second)
+			for _, other := range []string{"front:1", "a:1", "c:1"} {
+				network.Cut("b:1", other)
+			}
+			before := bank.transfers.Load()
+			time.Sleep(30 * time.Second)
+			require.Greater(t, bank.transfers.Load(), before+100, "the others go on")
+		})
 	})
 }

@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,7 +44,7 @@ const (
 func runProcess(program string, args []string) error {
 	switch program {
 	case programKeeper:
-		return keep(cluster.Config{Listen: "127.0.0.1:0", Seeds: args[:1]}, args[1], func(*node) {})
+		return keep(cluster.Config{Seeds: args[:1]}, args[1], func(*node) {})
 	case programSecureKeeper:
 		return keepSecurely(args[0])
 	case programProxy:
@@ -65,14 +64,13 @@ func keep(c cluster.Config, data string, beside func(*node)) (err error) {
 	if err != nil {
 		return err
 	}
-	c.Roles = []string{roleAccounts}
 	n, err := open(c, s, slog.Default())
 	if err != nil {
 		return err
 	}
 	go beside(n)
-	<-n.cl.Done()
-	return errors.Join(n.cl.Err(), n.sys.Stop(context.Background()))
+	<-n.Done()
+	return errors.Join(n.Err(), n.Stop())
 }
 
 func TestKillsOnSQLite(t *testing.T) {
@@ -84,55 +82,13 @@ func TestKillsOnSQLite(t *testing.T) {
 
 func TestKillsOnPostgreSQL(t *testing.T) { runDrill(t, pgtest.Database(t)) }
 
-// bank is the test's own node, which has no accounts, and the processes that keep the accounts.
-type bank struct {
-	*drill.Supervisor
-	front *node
-}
-
 func runDrill(t *testing.T, data string) {
-	front, err := open(cluster.Config{Listen: "127.0.0.1:0"}, nil, testkit.Slog(t))
+	front, err := open(cluster.Config{}, nil, testkit.Slog(t))
 	require.NoError(t, err)
-	b := bank{front: front, Supervisor: &drill.Supervisor{
-		T: t, Kit: multinode.New(t, multinode.Config{}), Patience: patience, Poll: 10 * time.Millisecond,
-		Program: func(string) multinode.Program { return multinode.Self(programKeeper, front.cl.Self().Addr, data) },
-	}}
-	for _, keeper := range []string{"a", "b", "c"} {
-		b.Start(keeper)
-	}
-	defer func() { require.NoError(t, front.sys.Stop(context.Background())) }() // while the keepers run
-	b.complete()
-
-	staff := newTellers(front.accounts, 100, 0)
-	transfer := func() { b.awaitTransfers(staff, betweenKills) }
-	kill := drill.Fault{Name: "kill", Times: *kills, Inject: func(e *drill.Episode) func() {
-		b.Kit.Kill(e.Victim)
-		return b.complete
-	}}
-	b.underLoad(staff, 8, func() {
-		drill.Schedule{Nodes: b.ByAge(), Faults: []drill.Fault{kill}, Before: transfer}.Run(t)
-		transfer()
+	defer func() { require.NoError(t, front.Stop()) }() // while the keepers run
+	keepers := drill.StartHosts(t, front.Cluster, patience, multinode.Self(programKeeper, front.Self().Addr, data))
+	staff := newTellers(front.Accounts, 100, 0)
+	staff.workDuring(t, 8, func() {
+		keepers.KillRepeatedly(front.Cluster, *kills, func() { keepers.AwaitAnswers(&staff.transfers, betweenKills) })
 	})
 }
-
-// underLoad has a number of tellers work while faults runs, and then audits the accounts.
-func (b bank) underLoad(staff *tellers, number int, faults func()) {
-	working, stop := context.WithCancel(b.T.Context())
-	defer stop()
-	done := make(chan error, 1)
-	go func() { done <- staff.work(working, number) }()
-	faults()
-	stop()
-	require.NoError(b.T, <-done)
-	sum, err := staff.audit()
-	require.NoError(b.T, err)
-	require.Zero(b.T, sum)
-	b.T.Logf("%d transfers: each account has what it should", staff.transfers.Load())
-}
-
-func (b bank) awaitTransfers(staff *tellers, more int64) {
-	want := staff.transfers.Load() + more
-	b.Await("more transfers are answered", func() bool { return staff.transfers.Load() >= want })
-}
-
-func (b bank) complete() { b.CompleteCluster(b.front.cl) }

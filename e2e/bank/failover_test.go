@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/testing/logbuffer"
 	"github.com/troupe-go/troupe/internal/testing/measured"
@@ -57,7 +58,8 @@ func planOfFailover() failoverPlan {
 
 // secureBank is a bank with mutual TLS and proof of death. The other nodes reach the front through a proxy.
 type secureBank struct {
-	bank
+	*drill.Supervisor
+	front     *node // the test's own node, which has no accounts
 	plan      failoverPlan
 	settings  map[string]secureSettings // by node, including the front
 	authority *testca.Authority
@@ -75,8 +77,8 @@ func TestProofOfDeath(t *testing.T) {
 		t.Log("the faults of a firewall are left out, because they need nft and a network namespace: ", err)
 	}
 	b := newSecureBank(t, planOfFailover())
-	defer func() { require.NoError(t, b.front.sys.Stop(context.Background())) }() // while the keepers run
-	b.underLoad(b.staff, 16, func() {
+	defer func() { require.NoError(t, b.front.Stop()) }() // while the keepers run
+	b.staff.workDuring(t, 16, func() {
 		b.settle()
 		drill.Schedule{Faults: b.faults(), Recover: func(*drill.Episode) { b.settle() }}.Run(t)
 	})
@@ -115,7 +117,7 @@ func newSecureBank(t *testing.T, plan failoverPlan) *secureBank {
 		}
 	})
 	b.complete()
-	b.staff = newTellers(b.front.accounts, 100, 50*time.Millisecond)
+	b.staff = newTellers(b.front.Accounts, 100, 50*time.Millisecond)
 	return b
 }
 
@@ -124,6 +126,8 @@ func (b *secureBank) keeperProgram(keeper string) multinode.Program {
 	require.NoError(b.T, err)
 	return multinode.Self(programSecureKeeper, string(settings))
 }
+
+func (b *secureBank) complete() { b.CompleteCluster(b.front.Cluster) }
 
 func (b *secureBank) startProxy() {
 	front := b.settings[frontName]
@@ -188,14 +192,14 @@ func (b *secureBank) replaceAuthority() {
 			require.NoError(b.T, step(b.settings[name].Keys))
 			require.Equal(b.T, "<nil>", b.instruct(name, renewKeys))
 		}
-		b.awaitTransfers(b.staff, betweenFaults)
+		b.AwaitAnswers(&b.staff.transfers, betweenFaults)
 	}
 }
 
 // kill kills a keeper, and measures the time until all of its accounts have answered. Every second victim is the oldest keeper,
 // which has the coordinator.
 func (b *secureBank) kill(e *drill.Episode) (repair func()) {
-	byAge := slices.DeleteFunc(slices.Clone(b.front.cl.Members()), func(m membership.Member) bool { return !m.HasRole(roleAccounts) })
+	byAge := slices.DeleteFunc(slices.Clone(b.front.Members()), func(m membership.Member) bool { return !m.HasRole(account.Role) })
 	slices.SortFunc(byAge, func(x, y membership.Member) int { return cmp.Compare(x.UpNumber, y.UpNumber) })
 	rank := 0
 	if e.N%2 == 1 {
@@ -206,7 +210,7 @@ func (b *secureBank) kill(e *drill.Episode) (repair func()) {
 	keeper := keepers[slices.IndexFunc(keepers, func(name string) bool { return b.settings[name].Advertise == victim.Addr })]
 	var accounts []string
 	b.Await("the victim has accounts", func() bool {
-		accounts = slices.DeleteFunc(slices.Clone(b.staff.ids), func(id string) bool { return b.front.accounts.Locate(id).Node != victim })
+		accounts = slices.DeleteFunc(slices.Clone(b.staff.ids), func(id string) bool { return b.front.Accounts.Locate(id).Node != victim })
 		return len(accounts) >= len(b.staff.ids)/10
 	})
 
@@ -230,7 +234,7 @@ func (b *secureBank) awaitAnswers(accounts []string) error {
 		asking.Go(func() {
 			for again := time.Tick(askEvery); unanswered.Err() == nil; {
 				go func() {
-					if _, err := actor.Ask(unanswered, b.front.accounts.Ref(id), Read{}); err == nil {
+					if _, err := actor.Ask(unanswered, b.front.Accounts.Ref(id), Read{}); err == nil {
 						answered()
 					}
 				}()
@@ -247,14 +251,14 @@ func (b *secureBank) awaitAnswers(accounts []string) error {
 
 // settle waits until the cluster is complete and works, and every node has a lifeline to every other node.
 func (b *secureBank) settle() {
-	b.awaitTransfers(b.staff, betweenFaults)
+	b.AwaitAnswers(&b.staff.transfers, betweenFaults)
 	b.complete()
 	for _, name := range append(b.ByAge(), frontName) {
 		drill.Until(b.T, patience, name+" has its lifelines", func() error {
 			report := b.instruct(name, reportLifelines)
 			for _, peer := range b.members() {
 				want := lifeline.Direct
-				if peer == b.front.cl.Self() {
+				if peer == b.front.Self() {
 					want = lifeline.Indirect
 				}
 				if peer.Addr != b.settings[name].Advertise && !strings.Contains(report, describeLifeline(peer, want)) {
@@ -277,7 +281,7 @@ func (b *secureBank) instruct(name string, i instruction) (answer string) {
 }
 
 func (b *secureBank) members() (nodes []membership.Node) {
-	for _, m := range b.front.cl.Members() {
+	for _, m := range b.front.Members() {
 		nodes = append(nodes, m.Node)
 	}
 	return nodes

@@ -73,12 +73,12 @@ const (
 
 func (n *node) follow(i instruction) string {
 	if i == renewKeys {
-		err := n.cl.Config().Remote.Keys.Reload()
-		n.cl.Remote().RevalidateCertificates()
-		n.cl.Remote().RotateConnections(0)
+		err := n.Config().Remote.Keys.Reload()
+		n.Remote().RevalidateCertificates()
+		n.Remote().RotateConnections(0)
 		return fmt.Sprint(err)
 	}
-	keeper, err := actor.Extension(n.sys, func(*actor.System) (lifeline.Keeper, error) { return nil, errors.ErrUnsupported })
+	keeper, err := actor.Extension(n.System(), func(*actor.System) (lifeline.Keeper, error) { return nil, errors.ErrUnsupported })
 	if err != nil {
 		return err.Error()
 	}

@@ -9,9 +9,13 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -47,39 +51,30 @@ func newTellers(accounts *sharding.Sharding[Command], number int, pause time.Dur
 	return t
 }
 
-// work gives orders until ctx ends, and returns when all are answered.
-func (t *tellers) work(ctx context.Context, number int) error {
-	errs := make(chan error, number)
-	for i := range number {
-		go func() { errs <- t.teller(ctx, fmt.Sprintf("teller-%d", i+1)) }()
-	}
-	var first error
-	for range number {
-		err := <-errs
-		if first == nil {
-			first = err
-		}
-	}
-	return first
+// workDuring runs a number of tellers while it calls faults, and then audits the accounts.
+func (t *tellers) workDuring(test *testing.T, number int, faults func()) {
+	load.Clients{Count: number, Request: t.order}.During(test, faults)
+	t.audit(test)
+	test.Logf("%d transfers: each account has what it should", t.transfers.Load())
 }
 
-func (t *tellers) teller(ctx context.Context, name string) error {
-	for number := uint64(1); ctx.Err() == nil; number++ {
-		from, to := t.ids[rand.IntN(len(t.ids))], t.ids[rand.IntN(len(t.ids))]
-		order := Order{Teller: name, Number: number, To: to, Amount: 1 + rand.IntN(maxAmount)}
-		asked := time.Now()
-		got, err := insist(t.accounts.Ref(from), order)
-		if err != nil || got.Order != number {
-			return fmt.Errorf("%s has no answer to order %d: %w", name, number, errors.Join(err, fmt.Errorf("got %+v", got)))
-		}
-		t.transfers.Add(1)
-		t.mu.Lock()
-		t.wants[from] -= order.Amount
-		t.wants[to] += order.Amount
-		t.receipts[from] = append(t.receipts[from], receipt{got, asked, time.Now()})
-		t.mu.Unlock()
-		time.Sleep(t.pause)
+// order repeats a teller's n-th order until it is answered.
+func (t *tellers) order(teller, n int) error {
+	name, number := fmt.Sprintf("teller-%d", teller+1), uint64(n+1)
+	from, to := t.ids[rand.IntN(len(t.ids))], t.ids[rand.IntN(len(t.ids))]
+	order := Order{Teller: name, Number: number, To: to, Amount: 1 + rand.IntN(maxAmount)}
+	asked := time.Now()
+	got, err := insist(t.accounts.Ref(from), order)
+	if err != nil || got.Order != number {
+		return fmt.Errorf("%s has no answer to order %d: %w", name, number, errors.Join(err, fmt.Errorf("got %+v", got)))
 	}
+	t.transfers.Add(1)
+	t.mu.Lock()
+	t.wants[from] -= order.Amount
+	t.wants[to] += order.Amount
+	t.receipts[from] = append(t.receipts[from], receipt{got, asked, time.Now()})
+	t.mu.Unlock()
+	time.Sleep(t.pause)
 	return nil
 }
 
@@ -115,28 +110,20 @@ func history(all []receipt) error {
 	return nil
 }
 
-// audit checks the history of each account, and waits until all payments have arrived. It
-// returns the sum of all accounts, and an error if an account doesn't have what it should.
-func (t *tellers) audit() (sum int, err error) {
-	until := time.Now().Add(patience)
+// audit checks the history of each account, and waits until each has the balance that it should.
+func (t *tellers) audit(test *testing.T) {
+	sum, until := 0, time.Now().Add(patience)
 	for _, id := range t.ids {
-		if err := history(t.receipts[id]); err != nil {
-			return sum, fmt.Errorf("history of %s: %w", id, err)
-		}
-		for {
+		require.NoError(test, history(t.receipts[id]), "history of %s", id)
+		for ; ; time.Sleep(100 * time.Millisecond) {
 			s, err := insist(t.accounts.Ref(id), Read{})
-			if err != nil {
-				return sum, fmt.Errorf("%s doesn't answer: %w", id, err)
-			}
+			require.NoError(test, err, "%s doesn't answer", id)
 			if s.Open == 0 && s.Balance == t.wants[id] {
 				sum += s.Balance
 				break
 			}
-			if time.Now().After(until) {
-				return sum, fmt.Errorf("%s has %d and should have %d, with %d payments still open", id, s.Balance, t.wants[id], s.Open)
-			}
-			time.Sleep(100 * time.Millisecond)
+			require.False(test, time.Now().After(until), "%s has %d and should have %d, with %d payments still open", id, s.Balance, t.wants[id], s.Open)
 		}
 	}
-	return sum, nil
+	require.Zero(test, sum)
 }

@@ -12,26 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/e2e/internal/account"
+	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/persistence"
 )
-
-// outcome is what a client knows about its write.
-type outcome int
-
-const (
-	inDoubt outcome = iota
-	acknowledged
-	refused
-)
-
-// attempt is one write of a client. Its key is unique.
-type attempt struct {
-	diary, key   string
-	began, ended time.Time
-	outcome      outcome
-	number       uint64 // of an acknowledged write
-	cause        string // of a failure
-}
 
 // place identifies an entry.
 type place struct {
@@ -47,9 +31,10 @@ type sighting struct {
 
 // evidence is all that is known after a run.
 type evidence struct {
-	attempts []attempt
+	// attempts has the result of each write. Their keys are unique.
+	attempts []load.Result
 	// histories has the replayed entries of each diary.
-	histories map[string][]entry
+	histories map[string][]account.Entry
 	// projected is what the projection has seen during the faults, and reread what a new reader has seen afterwards.
 	projected, reread []sighting
 }
@@ -88,14 +73,14 @@ func (e evidence) audit() findings {
 	found := findings{}
 	writes, notes := e.byKey()
 	for _, a := range e.attempts {
-		stored := writes[a.key]
+		stored := writes[a.Key]
 		switch {
 		case len(stored) > 1:
-			found.add(repeatedWrite, "%s at %v", a.key, stored)
-		case a.outcome == acknowledged && !slices.Contains(stored, place{a.diary, a.number}):
-			found.add(lostWrite, "%s, acknowledged at %s as %d, is at %v", a.key, a.ended.Format(time.StampMilli), a.number, stored)
-		case a.outcome == refused && len(stored) > 0:
-			found.add(storedRefusal, "%s at %v, refused at %s with %q", a.key, stored, a.ended.Format(time.StampMilli), a.cause)
+			found.add(repeatedWrite, "%s at %v", a.Key, stored)
+		case a.OK() && !slices.Contains(stored, place{a.Account, a.Number}):
+			found.add(lostWrite, "%s, acknowledged at %s as %d, is at %v", a.Key, a.Ended.Format(time.StampMilli), a.Number, stored)
+		case a.Outcome == load.Refused && len(stored) > 0:
+			found.add(storedRefusal, "%s at %v, refused at %s with %q", a.Key, stored, a.Ended.Format(time.StampMilli), a.Text)
 		}
 	}
 	e.auditMessages(found, writes, notes)
@@ -172,10 +157,14 @@ func soundEvidence() evidence {
 		order[i].offset.Commit = uint64(i + 1)
 	}
 	return evidence{
-		attempts: []attempt{
-			{diary: a, key: "w", outcome: acknowledged, number: 1}, {diary: a, key: "x"}, {diary: a, key: "y"}, {diary: a, key: "z", outcome: refused},
+		attempts: []load.Result{
+			{Account: a, Key: "w", Outcome: load.Acknowledged, Number: 1}, {Account: a, Key: "x"},
+			{Account: a, Key: "y"}, {Account: a, Key: "z", Outcome: load.Refused},
 		},
-		histories: map[string][]entry{a: {{1, "w", "1"}, {2, "x", "1"}}, b: {{1, "w", ""}, {2, "x", ""}}},
+		histories: map[string][]account.Entry{
+			a: {{Number: 1, Key: "w", To: "1"}, {Number: 2, Key: "x", To: "1"}},
+			b: {{Number: 1, Key: "w"}, {Number: 2, Key: "x"}},
+		},
 		projected: slices.Concat(order[:2], order),
 		reread:    order,
 	}
@@ -184,9 +173,9 @@ func soundEvidence() evidence {
 func TestTheAuditNamesEachProblem(t *testing.T) {
 	require.Empty(t, soundEvidence().audit())
 	for want, spoil := range map[problem]func(e *evidence){
-		lostWrite:       func(e *evidence) { e.attempts[2].outcome, e.attempts[2].number = acknowledged, 2 },
+		lostWrite:       func(e *evidence) { e.attempts[2].Outcome, e.attempts[2].Number = load.Acknowledged, 2 },
 		repeatedWrite:   func(e *evidence) { e.histories[diaryID(0)][1].Key = "w" },
-		storedRefusal:   func(e *evidence) { e.attempts[1].outcome = refused },
+		storedRefusal:   func(e *evidence) { e.attempts[1].Outcome = load.Refused },
 		missedEvent:     func(e *evidence) { e.projected = e.projected[:len(e.projected)-1] },
 		disorder:        func(e *evidence) { slices.Reverse(e.projected) },
 		phantomEvent:    func(e *evidence) { e.projected = append(e.projected, sighting{place: place{diaryID(0), 3}}) },

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/internal/testing/cassandraserver"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
@@ -46,7 +47,7 @@ func TestDrill(t *testing.T) {
 	var table strings.Builder
 	defer func() { t.Logf("the writes during each fault:\n%s", &table) }()
 	report := func(title string, from, to time.Time) {
-		s := w.load.scoreBetween(from, to)
+		s := w.scoreBetween(from, to)
 		fmt.Fprintf(&table, "%-28s %3.0f s %v\n", title, to.Sub(from).Seconds(), s)
 		if s.cause != "" {
 			t.Logf("    %s: the last failure: %.200q", strings.TrimSpace(title), s.cause)
@@ -66,9 +67,9 @@ func TestDrill(t *testing.T) {
 		t.Fatal(found)
 	}
 	writes, notes := e.byKey()
-	s := w.load.score(w.began)
+	s := w.score(w.began)
 	t.Logf("%d writes were acknowledged, %d refused and %d in doubt; the journal has %d, and %d effects of their messages; the projection saw %d events %d times",
-		s.counts[acknowledged], s.counts[refused], s.counts[inDoubt], len(writes), len(notes), len(e.reread), len(e.projected))
+		s.counts[load.Acknowledged], s.counts[load.Refused], s.counts[load.InDoubt], len(writes), len(notes), len(e.reread), len(e.projected))
 }
 
 // serverFaults leave a majority of three servers, except for "outage".

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra"
 )
@@ -24,7 +25,7 @@ func (w *world) gather() (e evidence) {
 	require.NoError(w.T, err)
 	defer func() { require.NoError(w.T, store.Close()) }()
 	r := reader{store, codec.NewRegistry()}
-	require.NoError(w.T, codec.RegisterAll(r.registry, messages...))
+	require.NoError(w.T, account.Register(r.registry))
 	limit := patience
 	if w.flawed {
 		limit = 20 * time.Second // a flawed projection never catches up
@@ -32,7 +33,7 @@ func (w *world) gather() (e evidence) {
 	for began := time.Now(); ; time.Sleep(time.Second) {
 		w.RestartEnded()
 		// The histories come last, so that they have every event that a reader has seen.
-		e = evidence{attempts: w.load.since(w.began), projected: w.projected()}
+		e = evidence{attempts: w.writes.Since(w.began), projected: w.projected()}
 		if e.reread, err = r.reread(w.T.Context()); err == nil {
 			e.histories, err = r.replay(w.T.Context())
 		}
@@ -66,12 +67,12 @@ type reader struct {
 	registry *codec.Registry
 }
 
-func (r reader) decode(e persistence.Event) (entry, error) {
+func (r reader) decode(e persistence.Event) (account.Entry, error) {
 	value, err := r.registry.Decode(codec.Scope{Registry: r.registry}, e.Name, e.Payload)
 	if err != nil {
-		return entry{}, fmt.Errorf("the event %d of %s: %w", e.Seq, e.PersistenceID, err)
+		return account.Entry{}, fmt.Errorf("the event %d of %s: %w", e.Seq, e.PersistenceID, err)
 	}
-	return value.(entry), nil
+	return value.(account.Entry), nil
 }
 
 // reread reads from the start of the journal, as a new projection does.
@@ -87,7 +88,7 @@ func (r reader) reread(ctx context.Context) (all []sighting, _ error) {
 			return nil, fmt.Errorf("the offset %v follows %v", e.Offset, last)
 		}
 		last = e.Offset
-		if e.Name != entryName {
+		if e.Name != account.EntryName {
 			continue
 		}
 		stored, err := r.decode(e.Event)
@@ -100,17 +101,17 @@ func (r reader) reread(ctx context.Context) (all []sighting, _ error) {
 }
 
 // replay reads the history of each diary, as a recovery does.
-func (r reader) replay(ctx context.Context) (map[string][]entry, error) {
+func (r reader) replay(ctx context.Context) (map[string][]account.Entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	histories := map[string][]entry{}
+	histories := map[string][]account.Entry{}
 	for i := range diaryCount {
 		id := diaryID(i)
 		for e, err := range r.store.Replay(ctx, id, 1, math.MaxInt64) {
 			if err != nil {
 				return nil, err
 			}
-			if e.Name != entryName {
+			if e.Name != account.EntryName {
 				continue
 			}
 			stored, err := r.decode(e)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -46,7 +47,7 @@ type skippingReader struct{ persistence.ReadJournal }
 func (r skippingReader) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return func(yield func(persistence.Envelope, error) bool) {
 		for e, err := range r.ReadJournal.Events(ctx, f, after) {
-			if err == nil && e.Name == entryName && e.Seq%flawEvery < 2 {
+			if err == nil && e.Name == account.EntryName && e.Seq%flawEvery < 2 {
 				continue
 			}
 			if !yield(e, err) {
@@ -63,7 +64,7 @@ func TestTheAuditFindsPlantedFlaws(t *testing.T) {
 	}
 	w := newWorld(t, plan{servers: 1, flawed: true, seed: drill.Seed(t)})
 	w.underLoad(func() {
-		w.Await("each flaw has had many chances", func() bool { return len(w.load.since(w.began)) >= 40*flawEvery })
+		w.Await("each flaw has had many chances", func() bool { return len(w.writes.Since(w.began)) >= 40*flawEvery })
 	})
 	found := w.gather().audit()
 	t.Log(found)

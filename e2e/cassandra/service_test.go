@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/persistence"
@@ -28,54 +28,26 @@ import (
 
 const (
 	entityType = "diary"
-	entryName  = "diary.Entry.v1"
 	askTimeout = 3 * time.Second
 )
 
-type (
-	command interface{ isCommand() }
-	// write stores an entry and sends a note about it to another diary. The answer is the entry's number.
-	write struct {
-		actor.Returns[uint64]
-		Key, To string
-	}
-	note struct{ Key string }
-
-	// entry is the event of both commands. To is empty for a note. The entries of a diary are numbered from 1. The journal's
-	// sequence numbers differ, because they also count the records of durable messages.
-	entry struct {
-		Number  uint64
-		Key, To string
-	}
-)
-
-func (write) isCommand() {}
-func (note) isCommand()  {}
-
-var messages = []codec.Registration{troupe.Named[write]("diary.Write.v1"), troupe.Named[note]("diary.Note.v1"), troupe.Named[entry](entryName)}
-
-// diary is an entity whose state is the number of its events. It doesn't deduplicate, so its history shows every repetition.
+// diary is an account that sends a durable note to another diary for each write.
 type diary struct {
-	persistence.Effects[uint64, entry]
-	others persistence.Outbox[command]
+	account.Account
+	others persistence.Outbox[account.Command]
 	flawed bool
 }
 
-func (diary) Evolve(events uint64, _ entry) uint64 { return events + 1 }
-
-func (d diary) Decide(events uint64, cmd command) persistence.Effect[uint64, entry] {
-	switch c := cmd.(type) {
-	case write:
-		message := d.others.To(c.To, note{c.Key})
-		effect := d.Persist(entry{events + 1, c.Key, c.To}).Send(message)
-		if d.flawed && events%flawEvery == 0 {
-			effect = effect.Send(message)
+func (d diary) Decide(s account.State, c account.Command) account.Effect {
+	effect := d.Account.Decide(s, c)
+	if write, ok := c.(account.Write); ok {
+		note := d.others.To(write.To, account.Note{Key: write.Key})
+		effect = effect.Send(note)
+		if d.flawed && s.Entries%flawEvery == 0 {
+			effect = effect.Send(note)
 		}
-		return persistence.Reply(effect, c, events+1)
-	case note:
-		return d.Persist(entry{Number: events + 1, Key: c.Key})
 	}
-	return d.Unhandled()
+	return effect
 }
 
 // service is the program of a node.
@@ -105,12 +77,12 @@ func (s *service) defineFlags(flags *flag.FlagSet) {
 }
 
 func (s *service) setup(n *troupe.Node) error {
-	registered := n.Register(messages...)
-	others, err := troupe.Outbox[command](n, entityType, entityType)
+	registered := n.Register(account.Register)
+	others, err := troupe.Outbox[account.Command](n, entityType, entityType)
 	if err := errors.Join(registered, err); err != nil {
 		return err
 	}
-	var entities troupe.EntityConfig[uint64, command]
+	var entities troupe.EntityConfig[account.State, account.Command]
 	var reader troupe.ProjectionConfig
 	entities.Sharding.Shards = 12
 	if s.flawed {
@@ -119,7 +91,7 @@ func (s *service) setup(n *troupe.Node) error {
 	} else {
 		entities.Persistence.SnapshotEvery = 50 // a snapshot of a lost event would prevent a recovery
 	}
-	diaries, err := troupe.EventSourced[uint64, command, entry](n, entityType, diary{others: others, flawed: s.flawed}, entities)
+	diaries, err := troupe.EventSourced(n, entityType, diary{others: others, flawed: s.flawed}, entities)
 	if err != nil {
 		return err
 	}
@@ -133,7 +105,7 @@ func (s *service) setup(n *troupe.Node) error {
 func (s *service) record(_ context.Context, events []projection.Event) error {
 	var lines []byte
 	for _, e := range events {
-		lines = fmt.Appendln(lines, e.PersistenceID, e.Value.(entry).Number, e.Offset.Commit, e.Offset.Index)
+		lines = fmt.Appendln(lines, e.PersistenceID, e.Value.(account.Entry).Number, e.Offset.Commit, e.Offset.Index)
 	}
 	file, err := os.OpenFile(s.sightings, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
@@ -143,20 +115,18 @@ func (s *service) record(_ context.Context, events []projection.Event) error {
 	return errors.Join(err, file.Close())
 }
 
-// statusRefused says that a write certainly had no effect.
-const statusRefused = http.StatusConflict
-
-func routes(n *troupe.Node, diaries *troupe.Entities[command]) http.Handler {
+func routes(n *troupe.Node, diaries *troupe.Entities[account.Command]) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /diaries/{id}", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), askTimeout)
 		defer cancel()
-		number, err := actor.Ask(ctx, diaries.Ref(r.PathValue("id")), write{Key: r.FormValue("key"), To: r.FormValue("to")})
+		number, err := actor.Ask(ctx, diaries.Ref(r.PathValue("id")), account.Write{Key: r.FormValue("key"), To: r.FormValue("to")})
 		switch {
 		case err == nil:
 			fmt.Fprint(w, number)
 		case clusterclass.Of(err) == errclass.NotDone:
-			http.Error(w, err.Error(), statusRefused)
+			w.Header().Set("Troupe-Outcome", "not-done")
+			http.Error(w, err.Error(), http.StatusConflict)
 		default:
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}

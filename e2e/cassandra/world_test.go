@@ -3,7 +3,6 @@
 package cassandra_test
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/internal/testing/cassandraserver"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
@@ -45,7 +45,9 @@ type world struct {
 	plan
 	*drill.Supervisor
 	cassandra *cassandraserver.Cluster
-	load      *load
+	httpAddrs map[string]string // by node
+	client    http.Client
+	writes    load.History
 	random    *rand.Rand
 	url       string
 	sightings string // the name of the projection's file
@@ -74,7 +76,7 @@ func newWorld(t *testing.T, p plan) *world {
 	w.Supervisor = &drill.Supervisor{
 		T: t, Kit: multinode.New(t, multinode.Config{Roles: nodes}), Program: w.program, Patience: patience, Poll: 200 * time.Millisecond,
 		State: func() string {
-			s := w.load.score(time.Now().Add(-10 * time.Second))
+			s := w.score(time.Now().Add(-10 * time.Second))
 			return fmt.Sprintf("the last 10 s: %v; the last failure: %s", s, s.cause)
 		},
 	}
@@ -83,10 +85,11 @@ func newWorld(t *testing.T, p plan) *world {
 			w.keepLog(i)
 		}
 	})
-	w.load = &load{client: http.Client{Timeout: askTimeout + time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: diaryCount}}}
-	t.Cleanup(w.load.client.CloseIdleConnections)
+	w.client = http.Client{Timeout: askTimeout + time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: diaryCount}}
+	t.Cleanup(w.client.CloseIdleConnections)
+	w.httpAddrs = map[string]string{}
 	for _, node := range nodes { // all create the keyspace at once, as at the first start of a service
-		w.load.nodes = append(w.load.nodes, w.Kit.Port(node, "http"))
+		w.httpAddrs[node] = w.Kit.Port(node, "http")
 		w.Start(node)
 	}
 	drill.Until(t, patience, "the nodes form a cluster", func() error {
@@ -116,26 +119,10 @@ func (w *world) keepLog(index int) {
 	require.NoError(w.T, os.WriteFile(filepath.Join(w.T.ArtifactDir(), fmt.Sprintf("server%d-%d.log", index+1, s.PID())), text, 0o644))
 }
 
-// underLoad writes to the diaries while faults runs.
-func (w *world) underLoad(faults func()) {
-	working, stop := context.WithCancel(w.T.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		w.load.run(working, w.seed)
-	}()
-	defer func() {
-		stop()
-		<-done
-	}()
-	faults()
-}
-
 // formCluster reports whether each of some nodes sees as many members, all up.
 func (w *world) formCluster(some []string) bool {
 	for _, node := range some {
-		status, count, err := w.load.call(http.MethodGet, "http://"+w.Kit.Port(node, "http")+"/members")
-		if err != nil || status != http.StatusOK || count != strconv.Itoa(len(some)) {
+		if r := w.call(http.MethodGet, node, "/members"); !r.OK() || r.Text != strconv.Itoa(len(some)) {
 			return false
 		}
 	}
@@ -148,12 +135,12 @@ func (w *world) awaitCluster() {
 
 // stalled returns an error unless each diary has acknowledged a write that began after a time, and the projection has seen those writes.
 func (w *world) stalled(since time.Time) error {
-	writes := w.load.firstSuccesses(since)
+	writes := w.firstSuccesses(since)
 	if len(writes) < diaryCount {
-		return fmt.Errorf("only %d of %d entities have stored a write; the last failure: %s", len(writes), diaryCount, w.load.score(since).cause)
+		return fmt.Errorf("only %d of %d entities have stored a write; the last failure: %s", len(writes), diaryCount, w.score(since).cause)
 	}
 	for _, s := range w.projected() {
-		if s.number >= writes[s.diary].number {
+		if s.number >= writes[s.diary].Number {
 			delete(writes, s.diary)
 		}
 	}

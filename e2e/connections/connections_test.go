@@ -24,6 +24,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/persistence"
@@ -109,7 +110,7 @@ func (s server) requireCarries(t *testing.T, url string, size, connections int) 
 	end := time.Now().Add(*duration)
 	for _, n := range nodes {
 		commands.repeat(&callers, commanders, end, func() error {
-			_, err := actor.Ask(ctx, n.counters.Ref(fmt.Sprint(rand.N(entities))), add{})
+			_, err := actor.Ask(ctx, n.accounts.Ref(fmt.Sprint(rand.N(entities))), account.Write{})
 			return err
 		})
 		queries.repeat(&callers, queriers, end, func() error {
@@ -146,7 +147,7 @@ func (s server) requireCarries(t *testing.T, url string, size, connections int) 
 func placeShards(t *testing.T, nodes []*node) {
 	ids := map[int]string{}
 	for id := range entities {
-		ids[nodes[0].counters.ShardOf(fmt.Sprint(id))] = fmt.Sprint(id)
+		ids[nodes[0].accounts.ShardOf(fmt.Sprint(id))] = fmt.Sprint(id)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -154,7 +155,7 @@ func placeShards(t *testing.T, nodes []*node) {
 		var asks sync.WaitGroup
 		for _, id := range ids {
 			asks.Go(func() {
-				_, err := actor.Ask(ctx, n.counters.Ref(id), get{})
+				_, err := actor.Ask(ctx, n.accounts.Ref(id), account.Read{})
 				assert.NoError(t, err)
 			})
 		}
@@ -208,43 +209,25 @@ func (c *calls) String() string {
 	return fmt.Sprintf("%.0f/s, p99 %v, %d failed", float64(len(c.took))/duration.Seconds(), c.took[len(c.took)*99/100].Round(time.Millisecond), c.failed)
 }
 
-// add is the command and the event of a counter.
-type add struct{ actor.Returns[int] }
-
-type get struct{ actor.Returns[int] }
-
-type counter struct{ persistence.Effects[int, add] }
-
-func (c counter) Decide(sum int, command any) persistence.Effect[int, add] {
-	switch m := command.(type) {
-	case add:
-		return persistence.Reply(c.Persist(m), m, sum+1)
-	case get:
-		return persistence.Reply(c.None(), m, sum)
-	}
-	return c.Unhandled()
-}
-
-func (counter) Evolve(sum int, _ add) int { return sum + 1 }
-
-// node has counters, their reminders, and a projection of their events into a table.
+// node has accounts, their reminders, and a projection of their events into a table.
 type node struct {
 	*troupe.Node
-	counters  *troupe.Entities[any]
-	reminders *reminder.Service[any]
+	accounts  *troupe.Entities[account.Command]
+	reminders *reminder.Service[account.Command]
 }
 
 func (n *node) setup() (err error) {
-	if err := n.Register(troupe.Named[add]("test.Add.v1"), troupe.Named[get]("test.Get.v1")); err != nil {
+	if err := n.Register(account.Register); err != nil {
 		return err
 	}
-	if n.reminders, err = troupe.Reminders[any](n.Node, "counter", nil); err != nil {
+	due := func(reminder.Delivery) account.Command { return account.Read{} } // no reminder is due during the test
+	if n.reminders, err = troupe.Reminders(n.Node, "account", due); err != nil {
 		return err
 	}
-	if n.counters, err = troupe.EventSourced(n.Node, "counter", counter{}); err != nil {
+	if n.accounts, err = troupe.EventSourced(n.Node, "account", account.Account{}); err != nil {
 		return err
 	}
-	_, err = troupe.SQLProjection(n.Node, "added", n.counters, func(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
+	_, err = troupe.SQLProjection(n.Node, "added", n.accounts, func(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
 		_, err := tx.ExecContext(ctx, "INSERT INTO added VALUES ($1)", len(events))
 		return err
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
 	"github.com/troupe-go/troupe/testkit"
@@ -50,11 +51,7 @@ func (exporter) Receive(ctx *actor.Context, m export) {
 
 // openNode starts a node on a real socket, and returns the refs of its exporters by kind.
 func openNode(log *slog.Logger, roles ...string) (*troupe.Node, map[string]actor.Ref[export], error) {
-	sys, err := actor.NewSystem("exports", actor.Config{Logger: log})
-	if err != nil {
-		return nil, nil, err
-	}
-	cl, err := cluster.Open(sys, cluster.Config{Listen: "127.0.0.1:0", Roles: roles, JoinLater: true, ProofOfDeath: true})
+	cl, err := account.Open(cluster.Config{Roles: roles, JoinLater: true, ProofOfDeath: true}, log)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,6 +37,20 @@ type Supervisor struct {
 
 	byAge   []string
 	started int
+}
+
+// StartHosts runs program as the nodes a, b and c, and waits until they have joined the cluster of
+// own, the test's own member.
+func StartHosts(t *testing.T, own *cluster.Cluster, patience time.Duration, program multinode.Program) *Supervisor {
+	s := &Supervisor{
+		T: t, Kit: multinode.New(t, multinode.Config{}), Patience: patience, Poll: 10 * time.Millisecond,
+		Program: func(string) multinode.Program { return program },
+	}
+	for _, node := range []string{"a", "b", "c"} {
+		s.Start(node)
+	}
+	s.CompleteCluster(own)
+	return s
 }
 
 // Start starts a process of a node. With go test -artifacts, its output is kept in a file.
@@ -104,6 +119,23 @@ func (s *Supervisor) AwaitFor(limit time.Duration, what string, holds func() boo
 		held = holds()
 		return Unless(held, "the condition never held")
 	})
+}
+
+// AwaitAnswers waits until a count of answered requests has grown by more.
+func (s *Supervisor) AwaitAnswers(count *atomic.Int64, more int64) {
+	want := count.Load() + more
+	s.Await("more requests are answered", func() bool { return count.Load() >= want })
+}
+
+// KillRepeatedly kills a random node the given number of times, and completes the cluster of own
+// after each kill. It calls between before each kill and after the last.
+func (s *Supervisor) KillRepeatedly(own *cluster.Cluster, times int, between func()) {
+	kill := Fault{Name: "kill", Times: times, Inject: func(e *Episode) func() {
+		s.Kit.Kill(e.Victim)
+		return func() { s.CompleteCluster(own) }
+	}}
+	Schedule{Nodes: s.ByAge(), Faults: []Fault{kill}, Before: between}.Run(s.T)
+	between()
 }
 
 // CompleteCluster restores the cluster to its full size, so that the next kill can't cost it its

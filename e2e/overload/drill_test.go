@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
@@ -75,16 +76,16 @@ const (
 // row is one kind of overload.
 type row struct {
 	name     string
-	load     load
+	load     traffic
 	capacity float64 // for the load, in commands a second
 	least    float64 // share of the capacity, or of a smaller load, that must be answered
-	beside   load    // of other entities meanwhile; may be zero
+	beside   traffic // of other entities meanwhile; may be zero
 	longer   bool    // the load lasts three times as long, and the recovery may take twice as long
 	stalls   bool    // the disks stall for the form's time
 }
 
-func (d *drill) usual(share float64) load {
-	return load{route: "/add/", n: d.entities, perSecond: share * capacity}
+func (d *drill) usual(share float64) traffic {
+	return traffic{route: "/add/", n: d.entities, perSecond: share * capacity}
 }
 
 func (d *drill) rows() (rows []row) {
@@ -92,15 +93,15 @@ func (d *drill) rows() (rows []row) {
 		rows = append(rows, row{name: fmt.Sprint(multiple, " times the capacity"), load: d.usual(multiple), capacity: capacity, least: d.goodput})
 	}
 	if d.manyGoodput > 0 {
-		many := load{route: "/add/", first: firstOfMany, n: manyEntities, perSecond: 3 * capacity}
+		many := traffic{route: "/add/", first: firstOfMany, n: manyEntities, perSecond: 3 * capacity}
 		rows = append(rows, row{name: "3 times the capacity, 10,000 entities", load: many, capacity: capacity, least: d.manyGoodput, longer: true})
 	}
 	retrying := d.usual(0.8)
 	retrying.retries = true
-	hot := load{route: "/add/", first: hotID, n: 1, perSecond: 10 * entityCapacity}
-	flood := load{route: "/tell/", first: floodedID, n: 1, perSecond: 10 * entityCapacity}
-	orders := load{route: "/order/", first: orderedID, n: 1, perSecond: portFlood, onePort: true, numbered: true}
-	otherOrders := load{route: "/order/", first: orderedID + 1, n: d.entities, perSecond: 0.2 * capacity, onePort: true, numbered: true}
+	hot := traffic{route: "/add/", first: hotID, n: 1, perSecond: 10 * entityCapacity}
+	flood := traffic{route: "/tell/", first: floodedID, n: 1, perSecond: 10 * entityCapacity}
+	orders := traffic{route: "/order/", first: orderedID, n: 1, perSecond: portFlood, onePort: true, numbered: true}
+	otherOrders := traffic{route: "/order/", first: orderedID + 1, n: d.entities, perSecond: 0.2 * capacity, onePort: true, numbered: true}
 	return append(rows,
 		row{name: "a hot entity", load: hot, capacity: entityCapacity, least: d.goodput, beside: d.usual(0.1)},
 		row{name: "a hot entity behind one port", load: orders, capacity: entityCapacity, beside: otherOrders},
@@ -117,7 +118,7 @@ func (d *drill) processorRow() row {
 	for id := range 3 * len(roles) {
 		clients.Go(func() {
 			for time.Since(began) < d.load/4 {
-				if d.call("POST", fmt.Sprint("/compute/", id)).answered {
+				if d.call("POST", fmt.Sprint("/compute/", id)).OK() {
 					answered.Add(1)
 				}
 			}
@@ -126,7 +127,7 @@ func (d *drill) processorRow() row {
 	clients.Wait()
 	measured := float64(answered.Load()) / time.Since(began).Seconds()
 	require.Positive(d.t, measured)
-	computing := load{route: "/compute/", n: shards, perSecond: 3 * measured}
+	computing := traffic{route: "/compute/", n: shards, perSecond: 3 * measured}
 	return row{name: "an overloaded processor", load: computing, capacity: measured, least: d.cpuGoodput}
 }
 
@@ -134,7 +135,7 @@ func (d *drill) processorRow() row {
 func (d *drill) recover(since time.Time, patience time.Duration) time.Duration {
 	for {
 		waited := time.Since(since)
-		late := func(r result) bool { return !r.answered || r.took > d.timeout/2 }
+		late := func(r load.Result) bool { return !r.OK() || r.Took() > d.timeout/2 }
 		if !slices.ContainsFunc(d.offer(d.usual(0.5), time.Second), late) || waited > patience {
 			return waited
 		}
@@ -152,10 +153,10 @@ func (d *drill) run(r row) {
 		patience *= 2
 		duration = d.stall + d.timeout/2
 		for range roles {
-			require.True(d.t, d.call("POST", fmt.Sprint("/stall/", d.stall)).answered)
+			require.True(d.t, d.call("POST", fmt.Sprint("/stall/", d.stall)).OK())
 		}
 	}
-	var results, others []result
+	var results, others []load.Result
 	var loads sync.WaitGroup
 	loads.Go(func() { results = d.offer(r.load, duration) })
 	if r.beside.n > 0 {
@@ -171,8 +172,8 @@ func (d *drill) run(r row) {
 	alarms, peak := stop()
 
 	answered := goodput(results, began.Add(duration/2), duration/2)
-	served, memory := share(others, func(r result) bool { return r.answered }), float64(peak)/memoryLimit
-	unknown := 100 - 100*share(results, func(r result) bool { return r.answered || r.notDone })
+	served, memory := share(others, load.Result.OK), float64(peak)/memoryLimit
+	unknown := 100 - 100*share(results, func(r load.Result) bool { return r.Outcome != load.InDoubt })
 	fmt.Printf("| %s | %.0f | %.0f | %.0f | %.1f %% | %v | %.1f %% | %.2f | %v |\n", r.name, r.capacity, r.load.perSecond, answered,
 		unknown, refusalTime(results).Round(time.Millisecond), 100*served, memory, normalAfter.Round(100*time.Millisecond))
 	// Arrivals are random, so a period may have a tenth less than the mean.
@@ -184,13 +185,13 @@ func (d *drill) run(r row) {
 }
 
 // goodput returns the answers a second that arrived in a period.
-func goodput(results []result, from time.Time, period time.Duration) float64 {
-	inPeriod := func(r result) bool { return r.answered && !r.ended.Before(from) && r.ended.Before(from.Add(period)) }
+func goodput(results []load.Result, from time.Time, period time.Duration) float64 {
+	inPeriod := func(r load.Result) bool { return r.OK() && !r.Ended.Before(from) && r.Ended.Before(from.Add(period)) }
 	return share(results, inPeriod) * float64(len(results)) / period.Seconds()
 }
 
 // share returns the share of the results with a property, or 1 if there are no results.
-func share(results []result, has func(result) bool) float64 {
+func share(results []load.Result, has func(load.Result) bool) float64 {
 	if len(results) == 0 {
 		return 1
 	}
@@ -199,11 +200,11 @@ func share(results []result, has func(result) bool) float64 {
 }
 
 // refusalTime returns the median time that a failed request took.
-func refusalTime(results []result) time.Duration {
+func refusalTime(results []load.Result) time.Duration {
 	var times []time.Duration
 	for _, r := range results {
-		if !r.answered {
-			times = append(times, r.took)
+		if !r.OK() {
+			times = append(times, r.Took())
 		}
 	}
 	slices.Sort(times)

@@ -2,7 +2,6 @@ package overload_test
 
 import (
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
@@ -31,15 +31,15 @@ type drill struct {
 	cluster *multinode.Cluster
 	client  http.Client
 	turn    atomic.Uint64
+	writes  load.History // requests to POST /add/, with the path as the account
 
-	mu              sync.Mutex
-	done, uncertain map[string]int // writes, by path
-	alarms          []string       // failed probes and unreachable members
-	peak            int            // bytes of the largest process
+	mu     sync.Mutex
+	alarms []string // failed probes and unreachable members
+	peak   int      // bytes of the largest process
 }
 
 func start(t *testing.T, f form) *drill {
-	d := &drill{form: f, t: t, cluster: multinode.New(t, multinode.Config{Roles: roles}), done: map[string]int{}, uncertain: map[string]int{}}
+	d := &drill{form: f, t: t, cluster: multinode.New(t, multinode.Config{Roles: roles})}
 	d.client = http.Client{Timeout: f.timeout + 10*time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 256}}
 	t.Cleanup(d.client.CloseIdleConnections)
 	for _, role := range roles {
@@ -49,71 +49,35 @@ func start(t *testing.T, f form) *drill {
 	}
 	for _, role := range roles {
 		require.Eventually(t, func() bool {
-			_, metrics := d.manage(role, "/metrics")
-			status, _ := d.manage(role, "/ready")
-			return status == http.StatusOK && strings.Contains(metrics, `troupe_cluster_members{status="Up"} 3`)
+			return strings.Contains(d.manage(role, "/metrics").Text, `troupe_cluster_members{status="Up"} 3`) && d.manage(role, "/ready").OK()
 		}, time.Minute, 100*time.Millisecond)
 	}
 	for id := range shards { // places the shards in turn
 		require.Eventually(t, func() bool {
-			return d.call("GET", fmt.Sprint("/add/", id)).answered && d.call("POST", fmt.Sprint("/compute/", id)).answered
+			return d.call("GET", fmt.Sprint("/add/", id)).OK() && d.call("POST", fmt.Sprint("/compute/", id)).OK()
 		}, time.Minute, time.Millisecond)
 	}
 	return d
 }
 
-func (d *drill) manage(role, path string) (status int, body string) {
-	status, _, body = d.fetch("GET", "http://"+d.cluster.Port(role, "management")+path)
-	return status, body
-}
-
-// fetch returns the status 0 if there is no response.
-func (d *drill) fetch(method, url string) (status int, header http.Header, body string) {
-	request, err := http.NewRequest(method, url, nil)
-	if err != nil {
-		return 0, nil, err.Error()
-	}
-	response, err := d.client.Do(request)
-	if err != nil {
-		return 0, nil, err.Error()
-	}
-	defer response.Body.Close()
-	text, _ := io.ReadAll(response.Body) // the status is known
-	return response.StatusCode, response.Header, string(text)
-}
-
-// result is the outcome of a request.
-type result struct {
-	ended             time.Time
-	took, retryAfter  time.Duration
-	answered, notDone bool
-	body              string
+func (d *drill) manage(role, path string) load.Result {
+	return load.Fetch(&d.client, "GET", "http://"+d.cluster.Port(role, "management")+path)
 }
 
 // call sends a request to the next node.
-func (d *drill) call(method, path string) result { return d.callOneOf(roles, method, path) }
+func (d *drill) call(method, path string) load.Result { return d.callOneOf(roles, method, path) }
 
 // callOneOf sends a request to the next of some nodes.
-func (d *drill) callOneOf(nodes []string, method, path string) result {
-	began := time.Now()
-	status, header, body := d.fetch(method, "http://"+d.cluster.Port(nodes[d.turn.Add(1)%uint64(len(nodes))], "http")+path)
-	seconds, _ := strconv.Atoi(header.Get("Retry-After")) // 0 without the header
-	r := result{ended: time.Now(), took: time.Since(began), retryAfter: time.Duration(seconds) * time.Second, body: body}
-	r.answered, r.notDone = status == http.StatusOK, header.Get("Troupe-Outcome") == "not-done"
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	switch {
-	case method != "POST" || r.notDone:
-	case r.answered:
-		d.done[path]++
-	default:
-		d.uncertain[path]++
+func (d *drill) callOneOf(nodes []string, method, path string) load.Result {
+	r := load.Fetch(&d.client, method, "http://"+d.cluster.Port(nodes[d.turn.Add(1)%uint64(len(nodes))], "http")+path)
+	if method == "POST" && strings.HasPrefix(path, "/add/") {
+		d.writes.Add(load.Result{Account: path, Outcome: r.Outcome})
 	}
 	return r
 }
 
-// load is requests at random times, which don't wait for each other.
-type load struct {
+// traffic describes requests at random times, which don't wait for each other.
+type traffic struct {
 	route     string
 	first, n  int     // ids
 	perSecond float64 // requests
@@ -123,36 +87,36 @@ type load struct {
 }
 
 // offer sends a load for a time, and returns when all requests have ended.
-func (d *drill) offer(l load, duration time.Duration) []result {
-	var mu sync.Mutex
-	var results []result
-	var open sync.WaitGroup
+func (d *drill) offer(l traffic, duration time.Duration) []load.Result {
+	var results load.History
 	nodes := roles
 	if l.onePort {
 		nodes = roles[:1]
 	}
-	random, began := rand.New(rand.NewPCG(uint64(l.first), uint64(l.perSecond))), time.Now()
-	for at := time.Duration(0); at < duration; at += time.Duration(random.ExpFloat64() / l.perSecond * float64(time.Second)) {
-		time.Sleep(time.Until(began.Add(at)))
+	rate := func(at time.Duration) float64 {
+		if at >= duration {
+			return 0
+		}
+		return l.perSecond
+	}
+	random := rand.New(rand.NewPCG(uint64(l.first), uint64(l.perSecond)))
+	load.Poisson(random, rate, func(at time.Duration) func() {
 		path := fmt.Sprint(l.route, l.first+random.IntN(l.n))
 		if l.numbered {
 			path = fmt.Sprint(path, "/", int64(at))
 		}
-		open.Go(func() {
+		return func() {
 			r := d.callOneOf(nodes, "POST", path)
-			if l.retries && r.retryAfter > 0 {
-				time.Sleep(r.retryAfter)
-				first := r.took + r.retryAfter
+			if l.retries && r.RetryAfter > 0 {
+				time.Sleep(r.RetryAfter)
+				began := r.Began
 				r = d.callOneOf(nodes, "POST", path)
-				r.took += first
+				r.Began = began
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			results = append(results, r)
-		})
-	}
-	open.Wait()
-	return results
+			results.Add(r)
+		}
+	})
+	return results.All()
 }
 
 var (
@@ -181,13 +145,12 @@ func (d *drill) watch() (stop func() (alarms []string, peak int)) {
 }
 
 func (d *drill) inspect(role string, pid int) {
-	alive, why := d.manage(role, "/alive")
-	_, metrics := d.manage(role, "/metrics")
+	alive, metrics := d.manage(role, "/alive"), d.manage(role, "/metrics").Text
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // other systems than Linux have no figure
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if alive != http.StatusOK {
-		d.alarms = append(d.alarms, fmt.Sprintf("/alive of %s: %d %s", role, alive, why))
+	if !alive.OK() {
+		d.alarms = append(d.alarms, fmt.Sprintf("/alive of %s: %s", role, alive.Text))
 	}
 	if unreachable.MatchString(metrics) {
 		d.alarms = append(d.alarms, role+" can't reach a member")
@@ -198,16 +161,21 @@ func (d *drill) inspect(role string, pid int) {
 	}
 }
 
-// audit requires that each counter has all acknowledged writes, and none that was refused as not done.
+// audit requires that each account has all acknowledged writes, and none that was refused as not done.
 func (d *drill) audit() {
-	for path, done := range d.done {
-		if !strings.HasPrefix(path, "/add/") {
-			continue
+	acknowledged, inDoubt := map[string]int{}, map[string]int{}
+	for _, r := range d.writes.All() {
+		if r.OK() {
+			acknowledged[r.Account]++
+		} else if r.Outcome == load.InDoubt {
+			inDoubt[r.Account]++
 		}
+	}
+	for path, done := range acknowledged {
 		r := d.call("GET", path)
-		value, err := strconv.Atoi(strings.TrimSpace(r.body))
-		require.NoError(d.t, err, "%s: %s", path, r.body)
+		value, err := strconv.Atoi(r.Text)
+		require.NoError(d.t, err, "%s: %s", path, r.Text)
 		require.GreaterOrEqual(d.t, value, done, "%s has lost acknowledged writes", path)
-		require.LessOrEqual(d.t, value, done+d.uncertain[path], "%s has writes that were refused as not done", path)
+		require.LessOrEqual(d.t, value, done+inDoubt[path], "%s has writes that were refused as not done", path)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -23,30 +24,10 @@ func shardOf(id string) int {
 }
 
 type (
-	// add asks a counter for its value, and first increases the value unless ReadOnly is set.
-	add struct {
-		actor.Returns[int]
-		ReadOnly bool
-		Payload  []byte
-	}
-	added   struct{}
-	counter struct {
-		persistence.Effects[int, added]
-	}
-
 	// compute keeps a processor busy for some milliseconds.
 	compute  struct{ actor.Returns[int] }
 	computer struct{}
 )
-
-func (c counter) Decide(value int, a add) persistence.Effect[int, added] {
-	if a.ReadOnly {
-		return persistence.Reply(c.None(), a, value)
-	}
-	return persistence.ReplyWith(c.Persist(added{}), a, func(value int) int { return value })
-}
-
-func (counter) Evolve(value int, _ added) int { return value + 1 }
 
 func (computer) Receive(ctx *actor.Context, m compute) {
 	var sum [sha256.Size]byte
@@ -65,31 +46,35 @@ const orderTimeout = 5 * time.Second
 func main() { troupe.Main("drill", troupe.Options{}, setup) }
 
 func setup(n *troupe.Node) error {
-	err := n.Register(troupe.Named[add]("drill.Add.v1"), troupe.Named[added]("drill.Added.v1"), troupe.Named[compute]("drill.Compute.v1"))
+	err := n.Register(account.Register, troupe.Named[compute]("drill.Compute.v1"))
 	if err != nil {
 		return err
 	}
 	store := &disk{Journal: persistence.NewMemory()}
-	counters, errCounters := troupe.EventSourced(n, "counter", counter{}, troupe.EntityConfig[int, add]{
-		Sharding:    sharding.Config[add]{Shards: shards, ShardOf: shardOf},
-		Persistence: persistence.Config[int]{Journal: store},
+	accounts, errAccounts := troupe.EventSourced(n, "account", account.Account{}, troupe.EntityConfig[account.State, account.Command]{
+		Sharding:    sharding.Config[account.Command]{Shards: shards, ShardOf: shardOf},
+		Persistence: persistence.Config[account.State]{Journal: store},
 	})
 	computers, err := troupe.Sharded(n, "computer", func(*troupe.Entity) actor.Receiver[compute] { return computer{} },
 		sharding.Config[compute]{Shards: shards, ShardOf: shardOf})
-	if err := errors.Join(errCounters, err); err != nil {
+	if err := errors.Join(errAccounts, err); err != nil {
 		return err
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("/add/{id}", func(w http.ResponseWriter, r *http.Request) {
-		value, err := actor.Ask(r.Context(), counters.Ref(r.PathValue("id")), add{ReadOnly: r.Method == http.MethodGet})
+	mux.HandleFunc("GET /add/{id}", func(w http.ResponseWriter, r *http.Request) {
+		state, err := actor.Ask(r.Context(), accounts.Ref(r.PathValue("id")), account.Read{})
+		troupe.Statuses{}.Respond(w, r, state.Entries, err)
+	})
+	mux.HandleFunc("POST /add/{id}", func(w http.ResponseWriter, r *http.Request) {
+		value, err := actor.Ask(r.Context(), accounts.Ref(r.PathValue("id")), account.Write{})
 		troupe.Statuses{}.Respond(w, r, value, err)
 	})
 	mux.HandleFunc("POST /order/{id}/{number}", func(w http.ResponseWriter, r *http.Request) {
-		value, err := actor.Ask(actor.WithAskTimeout(r.Context(), orderTimeout), counters.Ref(r.PathValue("id")), add{})
+		value, err := actor.Ask(actor.WithAskTimeout(r.Context(), orderTimeout), accounts.Ref(r.PathValue("id")), account.Write{})
 		troupe.Statuses{}.Respond(w, r, value, err)
 	})
 	mux.HandleFunc("POST /tell/{id}", func(w http.ResponseWriter, r *http.Request) {
-		troupe.Statuses{}.Respond(w, r, 0, counters.Ref(r.PathValue("id")).TryTell(add{Payload: bytes.Repeat([]byte{1}, floodBytes)}))
+		troupe.Statuses{}.Respond(w, r, 0, accounts.Ref(r.PathValue("id")).TryTell(account.Write{Padding: bytes.Repeat([]byte{1}, floodBytes)}))
 	})
 	mux.HandleFunc("POST /compute/{id}", func(w http.ResponseWriter, r *http.Request) {
 		value, err := actor.Ask(r.Context(), computers.Ref(r.PathValue("id")), compute{})

@@ -35,7 +35,7 @@ func (s *service) chart() []byte {
 	}
 	var offered, answered, capacity string
 	for at := from; !at.Add(chartStep).After(to); at = at.Add(chartStep) {
-		sent, good := s.load.between(at, at.Add(chartStep))
+		sent, good := s.between(at, at.Add(chartStep))
 		offered += fmt.Sprintf("%.0f,%.0f ", x(at.Add(chartStep/2)), y(float64(len(sent))/chartStep.Seconds()))
 		answered += fmt.Sprintf("%.0f,%.0f ", x(at.Add(chartStep/2)), y(float64(good)/chartStep.Seconds()))
 	}

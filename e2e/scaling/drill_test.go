@@ -6,12 +6,13 @@
 package scaling_test
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"log"
 	"os"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -21,6 +22,8 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/e2e/internal/account"
+	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/multinode"
@@ -68,24 +71,26 @@ type change struct {
 
 type service struct {
 	form
-	t        *testing.T
-	kit      *multinode.Cluster
-	database string
-	load     *load
-	hosts    []*multinode.Process // oldest first
-	started  int
-	phases   []phase
-	changes  []change
+	t         *testing.T
+	kit       *multinode.Cluster
+	database  string
+	front     account.Node[account.Command] // the test's own node, which sends the writes
+	perSecond atomic.Int64
+	writes    load.History
+	hosts     []*multinode.Process // oldest first
+	started   int
+	phases    []phase
+	changes   []change
 }
 
 // shares returns the numbers of shards of the hosts, or nil while the coordinator doesn't know all hosts.
 func (s *service) shares() (all []int) {
-	state, err := s.load.front.lists.State(s.t.Context())
+	state, err := s.front.Accounts.State(s.t.Context())
 	if err != nil || len(state.Regions) != len(s.hosts)+1 {
 		return nil
 	}
 	for _, r := range state.Regions {
-		if r.Node != s.load.front.Self() {
+		if r.Node != s.front.Self() {
 			all = append(all, len(r.Shards))
 		}
 	}
@@ -96,7 +101,7 @@ func (s *service) shares() (all []int) {
 func (s *service) settle() {
 	s.changes = append(s.changes, change{time.Now(), len(s.hosts)})
 	drill.Until(s.t, patience, "all hosts are Up and registered", func() error {
-		shares, members := s.shares(), s.load.front.Members()
+		shares, members := s.shares(), s.front.Members()
 		if shares == nil || len(members) != len(s.hosts)+1 || !members[len(members)-1].Status.IsUp() {
 			return fmt.Errorf("the members are %v", members)
 		}
@@ -110,7 +115,7 @@ func (s *service) settle() {
 func (s *service) add(count int, version string) {
 	for range count {
 		s.started++
-		program := multinode.Self(s.load.front.Self().Addr, s.database, version)
+		program := multinode.Self(s.front.Self().Addr, s.database, version)
 		s.hosts = append(s.hosts, s.kit.Start(fmt.Sprint("host-", s.started), program))
 	}
 	s.settle()
@@ -136,14 +141,14 @@ func (s *service) awaitRelief() {
 		return drill.Unless(shares != nil && slices.Max(shares)-slices.Min(shares) <= 1, fmt.Sprint(shares))
 	})
 	drill.Until(s.t, patience, "the backlog is gone", func() error {
-		sent, answered := s.load.between(time.Now().Add(-2*time.Second), time.Now().Add(-time.Second))
-		return drill.Unless(answered == len(sent) && answered > int(s.load.perSecond.Load())*3/4, fmt.Sprint(answered, " answers a second"))
+		sent, answered := s.between(time.Now().Add(-2*time.Second), time.Now().Add(-time.Second))
+		return drill.Unless(answered == len(sent) && answered > int(s.perSecond.Load())*3/4, fmt.Sprint(answered, " answers a second"))
 	})
 }
 
 // run runs a phase under a load that is so many times the capacity of a host.
 func (s *service) run(p phase, hosts float64, steps func()) {
-	s.load.perSecond.Store(int64(hosts * hostCapacity))
+	s.perSecond.Store(int64(hosts * hostCapacity))
 	p.from = time.Now()
 	s.phases = append(s.phases, p)
 	steps()
@@ -153,11 +158,11 @@ func (s *service) run(p phase, hosts float64, steps func()) {
 func (s *service) report() {
 	fmt.Println("| Phase | Seconds | Writes | Answered | Slowest answer |\n|---|--:|--:|--:|--:|")
 	for _, p := range s.phases[1:] {
-		sent, answered := s.load.between(p.from, p.to)
+		sent, answered := s.between(p.from, p.to)
 		var slowest time.Duration
 		for _, r := range sent {
-			if r.err == nil {
-				slowest = max(slowest, r.ended.Sub(r.sent))
+			if r.OK() {
+				slowest = max(slowest, r.Took())
 			}
 		}
 		share := float64(answered) / float64(len(sent))
@@ -179,16 +184,17 @@ func TestABusyServiceGrowsAndShrinks(t *testing.T) {
 	require.True(t, known, "-scaling %s: want short or full", *formName)
 	front, err := open(cluster.Config{}, nil, testkit.Slog(t))
 	require.NoError(t, err)
-	s := &service{form: f, t: t, database: pgtest.Database(t), kit: multinode.New(t, multinode.Config{Timeout: patience}), load: &load{front: front}}
-	defer func() { require.NoError(t, front.System().Stop(context.Background())) }() // while the hosts run
+	s := &service{form: f, t: t, database: pgtest.Database(t), kit: multinode.New(t, multinode.Config{Timeout: patience}), front: front}
+	defer func() { require.NoError(t, front.Stop()) }() // while the hosts run
+	var writing sync.WaitGroup
 	endLoad := func() {
-		s.load.perSecond.Store(0)
-		s.load.open.Wait()
+		s.perSecond.Store(0)
+		writing.Wait()
 	}
 	defer endLoad()
 
 	s.run(phase{name: "start"}, 1, func() { s.add(2, "1.0") })
-	s.load.open.Go(s.load.run)
+	writing.Go(s.write)
 	s.run(phase{name: "calm"}, 1, func() { time.Sleep(3 * f.rest) })
 	s.run(phase{name: "overload", overloaded: true}, 2.6, func() { time.Sleep(f.overload) })
 	s.run(phase{name: "grow", overloaded: true}, 2.6, func() {
@@ -202,7 +208,7 @@ func TestABusyServiceGrowsAndShrinks(t *testing.T) {
 		s.removeOldest()
 	})
 	endLoad()
-	s.load.audit(t)
+	s.audit()
 	s.report()
 	if *chartFile != "" {
 		require.NoError(t, os.WriteFile(*chartFile, s.chart(), 0o644))

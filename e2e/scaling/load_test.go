@@ -5,67 +5,41 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/e2e/internal/account"
+	"github.com/troupe-go/troupe/e2e/internal/load"
 )
 
 const entities = 1000
 
-// request is a write and its outcome.
-type request struct {
-	number, entity int
-	sent, ended    time.Time
-	err            error
-}
-
-// load sends writes at random times, whether or not earlier writes were answered.
-type load struct {
-	front     *node
-	perSecond atomic.Int64
-	open      sync.WaitGroup
-
-	mu       sync.Mutex
-	requests []request
-}
-
-// run sends writes until the rate is 0.
-func (l *load) run() {
-	due := time.Now()
-	for number := 1; ; number++ {
-		rate := l.perSecond.Load()
-		if rate == 0 {
-			return
+// write sends writes to random accounts until s.perSecond is 0, and waits for their results.
+func (s *service) write() {
+	random, count := rand.New(rand.NewPCG(rand.Uint64(), 0)), 0
+	load.Poisson(random, func(time.Duration) float64 { return float64(s.perSecond.Load()) }, func(time.Duration) func() {
+		count++
+		r := load.Result{Account: strconv.Itoa(random.IntN(entities)), Key: strconv.Itoa(count)}
+		return func() {
+			r.Began = time.Now()
+			if _, err := actor.Ask(context.Background(), s.front.Accounts.Ref(r.Account), account.Write{Key: r.Key}); err == nil {
+				r.Outcome = load.Acknowledged
+			}
+			s.writes.Add(r)
 		}
-		due = due.Add(time.Duration(rand.ExpFloat64() * float64(time.Second) / float64(rate)))
-		time.Sleep(time.Until(due))
-		l.open.Go(func() { l.send(request{number: number, entity: rand.IntN(entities), sent: time.Now()}) })
-	}
-}
-
-func (l *load) send(r request) {
-	_, r.err = actor.Ask(context.Background(), l.front.lists.Ref(strconv.Itoa(r.entity)), write{Number: r.number})
-	r.ended = time.Now()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.requests = append(l.requests, r)
+	})
 }
 
 // between returns the writes that were sent in a period and have ended, and how many of them were answered.
-func (l *load) between(from, to time.Time) (sent []request, answered int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, r := range l.requests {
-		if r.sent.Before(from) || !r.sent.Before(to) {
+func (s *service) between(from, to time.Time) (sent []load.Result, answered int) {
+	for _, r := range s.writes.Since(from) {
+		if r.Began.Before(from) || !r.Began.Before(to) {
 			continue
 		}
 		sent = append(sent, r)
-		if r.err == nil {
+		if r.OK() {
 			answered++
 		}
 	}
@@ -73,20 +47,20 @@ func (l *load) between(from, to time.Time) (sent []request, answered int) {
 }
 
 // audit checks that each acknowledged write is stored once, and no other write twice. The load has ended.
-func (l *load) audit(t *testing.T) {
-	stored := make([][]int, entities)
-	for entity := range stored {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		numbers, err := actor.Ask(ctx, l.front.lists.Ref(strconv.Itoa(entity)), write{})
+func (s *service) audit() {
+	stored := map[string][]string{}
+	for i := range entities {
+		id := strconv.Itoa(i)
+		ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+		state, err := actor.Ask(ctx, s.front.Accounts.Ref(id), account.Read{})
 		cancel()
-		require.NoError(t, err)
-		slices.Sort(numbers)
-		stored[entity] = slices.Compact(slices.Clone(numbers))
-		require.Len(t, stored[entity], len(numbers), "entity %d has a write twice", entity)
+		require.NoError(s.t, err)
+		stored[id] = slices.Compact(slices.Sorted(slices.Values(state.Keys)))
+		require.Len(s.t, stored[id], len(state.Keys), "entity %s has a write twice", id)
 	}
-	for _, r := range l.requests {
-		if r.err == nil {
-			require.Contains(t, stored[r.entity], r.number, "entity %d has lost an acknowledged write", r.entity)
+	for _, r := range s.writes.All() {
+		if r.OK() {
+			require.Contains(s.t, stored[r.Account], r.Key, "entity %s has lost an acknowledged write", r.Account)
 		}
 	}
 }

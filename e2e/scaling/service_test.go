@@ -2,7 +2,6 @@ package scaling_test
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"os/signal"
 	"syscall"
@@ -10,7 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/sharding"
@@ -21,66 +20,31 @@ const (
 	slots        = 2
 	slotTime     = 40 * time.Millisecond
 	hostCapacity = float64(slots*time.Second) / float64(slotTime)
-	roleHost     = "host"
 )
 
-type (
-	// write appends a number to a list, unless the number is 0. The answer is the list.
-	write struct {
-		actor.Returns[[]int]
-		Number int
-	}
-	written struct{ Number int }
-	list    struct {
-		persistence.Effects[[]int, written]
-		slots chan struct{}
-	}
-)
-
-func (l list) Decide(numbers []int, w write) persistence.Effect[[]int, written] {
-	if w.Number == 0 {
-		return persistence.Reply(l.None(), w, numbers)
-	}
-	l.slots <- struct{}{}
-	time.Sleep(slotTime)
-	<-l.slots
-	return persistence.Reply(l.Persist(written{w.Number}), w, nil)
+// slowAccount is an account that occupies a slot before each write.
+type slowAccount struct {
+	account.Account
+	slots chan struct{}
 }
 
-func (list) Evolve(numbers []int, w written) []int { return append(numbers, w.Number) }
-
-type node struct {
-	*cluster.Cluster
-	lists *sharding.Sharding[write]
+func (a slowAccount) Decide(s account.State, c account.Command) account.Effect {
+	if _, ok := c.(account.Write); ok {
+		a.slots <- struct{}{}
+		time.Sleep(slotTime)
+		<-a.slots
+	}
+	return a.Account.Decide(s, c)
 }
 
-// open starts a node. Without a journal it only sends.
-func open(cfg cluster.Config, journal persistence.Journal, log *slog.Logger) (*node, error) {
-	registry := codec.NewRegistry()
-	err := errors.Join(
-		codec.Register[write](registry, "drill.Write.v1"), codec.Register[written](registry, "drill.Written.v1"),
-		codec.Register[[]int](registry, "drill.Numbers.v1"),
-	)
-	if err != nil {
-		return nil, err
-	}
-	sys, err := actor.NewSystem("scaling", actor.Config{Registry: registry, Logger: log})
-	if err != nil {
-		return nil, err
-	}
-	cfg.Listen = "127.0.0.1:0"
-	n, behaviour := &node{}, list{slots: make(chan struct{}, slots)}
-	n.Cluster, err = cluster.Open(sys, cfg)
-	if err != nil {
-		return nil, err
-	}
-	n.lists, err = sharding.Start(n.Cluster, sharding.Config[write]{
-		Name: "list", Role: roleHost, ProxyOnly: journal == nil,
-		New: func(e *sharding.Entity) actor.Receiver[write] {
-			return persistence.New(behaviour, persistence.Config[[]int]{ID: "list/" + e.ID(), Journal: journal, Epoch: e.Epoch()})
+// open starts a node. Only a host needs a journal.
+func open(cfg cluster.Config, journal persistence.Journal, log *slog.Logger) (account.Node[account.Command], error) {
+	behaviour := slowAccount{account.Account{KeepKeys: true}, make(chan struct{}, slots)}
+	return account.Start(cfg, log, account.Register, sharding.Config[account.Command]{
+		New: func(e *sharding.Entity) actor.Receiver[account.Command] {
+			return persistence.New(behaviour, persistence.Config[account.State]{ID: "account/" + e.ID(), Journal: journal, Epoch: e.Epoch()})
 		},
 	})
-	return n, err
 }
 
 // host runs a host until it gets SIGTERM.
@@ -91,7 +55,7 @@ func host(seed, database, version string) error {
 	if err != nil {
 		return err
 	}
-	n, err := open(cluster.Config{Seeds: []string{seed}, Roles: []string{roleHost}, AppVersion: version}, journal, slog.Default())
+	n, err := open(cluster.Config{Seeds: []string{seed}, Roles: []string{account.Role}, AppVersion: version}, journal, slog.Default())
 	if err != nil {
 		return err
 	}
@@ -99,6 +63,6 @@ func host(seed, database, version string) error {
 	case <-n.Done():
 		return n.Err()
 	case <-stopped.Done():
-		return n.System().Stop(context.Background())
+		return n.Stop()
 	}
 }

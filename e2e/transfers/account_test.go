@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/e2e/internal/account"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -33,7 +34,7 @@ type (
 	}
 	// repair ends the stuck account's fault.
 	repair  struct{ actor.Returns[struct{}] }
-	inspect struct{ actor.Returns[account] }
+	inspect struct{ actor.Returns[state] }
 )
 
 func (transfer) isCommand() {}
@@ -42,8 +43,8 @@ func (refund) isCommand()   {}
 func (repair) isCommand()   {}
 func (inspect) isCommand()  {}
 
-// account is both the state and the event.
-type account struct {
+// state is the state of an account, and also its only event.
+type state struct {
 	Cents    int
 	Partners map[string]dealings
 	// Disorder counts the credits that have come after a later credit, or twice.
@@ -55,7 +56,7 @@ type account struct {
 type dealings struct{ Sent, Refunded, Credited, LastCredit int }
 
 // with returns the account after a change of its dealings with a partner.
-func (a account) with(partner address, cents int, change func(*dealings)) account {
+func (a state) with(partner address, cents int, change func(*dealings)) state {
 	d, partners := a.Partners[partner.String()], map[string]dealings{}
 	change(&d)
 	maps.Copy(partners, a.Partners)
@@ -67,14 +68,14 @@ func (a account) with(partner address, cents int, change func(*dealings)) accoun
 var stuck = address{"checking", "stuck"}
 
 type behaviour struct {
-	persistence.Effects[account, account]
+	persistence.Effects[state, state]
 	self     address
 	outboxes map[string]persistence.Outbox[command]
 }
 
-func (behaviour) Evolve(_, next account) account { return next }
+func (behaviour) Evolve(_, next state) state { return next }
 
-func (b behaviour) Decide(a account, cmd command) persistence.Effect[account, account] {
+func (b behaviour) Decide(a state, cmd command) persistence.Effect[state, state] {
 	switch c := cmd.(type) {
 	case transfer:
 		a = a.with(c.To, -c.Cents, func(d *dealings) { d.Sent++ })
@@ -91,7 +92,7 @@ func (b behaviour) Decide(a account, cmd command) persistence.Effect[account, ac
 	return persistence.Reply(b.None(), cmd.(inspect), a)
 }
 
-func (b behaviour) decideCredit(a account, c credit) persistence.Effect[account, account] {
+func (b behaviour) decideCredit(a state, c credit) persistence.Effect[state, state] {
 	switch {
 	case b.self == stuck && !a.Repaired:
 		return b.Stash()
@@ -103,9 +104,6 @@ func (b behaviour) decideCredit(a account, c credit) persistence.Effect[account,
 	return b.Persist(a.with(c.From, c.Cents, func(d *dealings) { d.Credited, d.LastCredit = d.Credited+1, c.Number }))
 }
 
-// roleAccounts is the role of the nodes that host accounts.
-const roleAccounts = "accounts"
-
 var accountTypes = []string{"checking", "savings"}
 
 // accounts are the two types of entities: checking accounts are event sourced and delete their events early, and savings accounts
@@ -116,7 +114,7 @@ func (all accounts) ref(a address) actor.Ref[command] { return all[a.Type].Ref(a
 
 func (all accounts) setup(n *troupe.Node) error {
 	errs := []error{n.Register(troupe.Named[transfer]("bank.Transfer.v1"), troupe.Named[credit]("bank.Credit.v1"), troupe.Named[refund]("bank.Refund.v1"),
-		troupe.Named[repair]("bank.Repair.v1"), troupe.Named[inspect]("bank.Inspect.v1"), troupe.Named[account]("bank.Account.v1"))}
+		troupe.Named[repair]("bank.Repair.v1"), troupe.Named[inspect]("bank.Inspect.v1"), troupe.Named[state]("bank.Account.v1"))}
 	behaviourOf := func(from string) func(*troupe.Entity) behaviour {
 		outboxes := map[string]persistence.Outbox[command]{}
 		for _, to := range accountTypes {
@@ -125,12 +123,12 @@ func (all accounts) setup(n *troupe.Node) error {
 		}
 		return func(e *troupe.Entity) behaviour { return behaviour{self: address{from, e.ID()}, outboxes: outboxes} }
 	}
-	var cfg troupe.EntityConfig[account, command]
-	cfg.Sharding.Role, cfg.Sharding.Shards = roleAccounts, 12
-	savings, err := troupe.DurableStateFunc[account, command](n, "savings", behaviourOf("savings"), cfg)
+	var cfg troupe.EntityConfig[state, command]
+	cfg.Sharding.Role, cfg.Sharding.Shards = account.Role, 12
+	savings, err := troupe.DurableStateFunc[state, command](n, "savings", behaviourOf("savings"), cfg)
 	errs = append(errs, err)
-	cfg.Persistence = persistence.Config[account]{SnapshotEvery: 20, SnapshotsKept: 1, DeleteEvents: true}
-	checking, err := troupe.EventSourcedFunc[account, command, account](n, "checking", behaviourOf("checking"), cfg)
+	cfg.Persistence = persistence.Config[state]{SnapshotEvery: 20, SnapshotsKept: 1, DeleteEvents: true}
+	checking, err := troupe.EventSourcedFunc[state, command, state](n, "checking", behaviourOf("checking"), cfg)
 	all["checking"], all["savings"] = checking, savings
 	return errors.Join(append(errs, err)...)
 }

@@ -12,7 +12,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -23,6 +22,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/e2e/internal/account"
+	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/testkit"
@@ -42,13 +43,9 @@ func TestMain(m *testing.M) {
 
 // open starts a node. Proof of death keeps the drill short.
 func open(c cluster.Config, backend troupe.Backend, log *slog.Logger) (*troupe.Node, accounts, error) {
-	sys, err := actor.NewSystem("bank", actor.Config{Logger: log})
-	if err != nil {
-		return nil, nil, err
-	}
 	seeds := c.Seeds
-	c.Listen, c.Seeds, c.JoinLater, c.ProofOfDeath = "127.0.0.1:0", nil, true, true
-	cl, err := cluster.Open(sys, c)
+	c.Seeds, c.JoinLater, c.ProofOfDeath = nil, true, true
+	cl, err := account.Open(c, log)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -69,7 +66,7 @@ func keep(seed, database string) error {
 	if err != nil {
 		return err
 	}
-	n, _, err := open(cluster.Config{Seeds: []string{seed}, Roles: []string{roleAccounts}}, troupe.Backend{Store: store}, slog.Default())
+	n, _, err := open(cluster.Config{Seeds: []string{seed}, Roles: []string{account.Role}}, troupe.Backend{Store: store}, slog.Default())
 	if err != nil {
 		return err
 	}
@@ -89,28 +86,16 @@ func TestTransfersKeepTheSumOfMoney(t *testing.T) {
 	database := pgtest.Database(t)
 	front, all, err := open(cluster.Config{}, troupe.Backend{}, testkit.Slog(t))
 	require.NoError(t, err)
-	b := &bank{accounts: all, Supervisor: &drill.Supervisor{
-		T: t, Kit: multinode.New(t, multinode.Config{}), Patience: patience, Poll: 10 * time.Millisecond,
-		Program: func(string) multinode.Program { return multinode.Self(front.Cluster().Self().Addr, database) },
-	}}
+	defer func() { require.NoError(t, front.Stop(context.Background())) }() // while the keepers run
+	own := front.Cluster()
+	b := &bank{accounts: all, Supervisor: drill.StartHosts(t, own, patience, multinode.Self(own.Self().Addr, database))}
 	for i := range 20 {
 		b.payers = append(b.payers, address{accountTypes[i%2], fmt.Sprint(i)})
 	}
 	b.payees = append(slices.Clone(b.payers), stuck)
-	for _, keeper := range []string{"a", "b", "c"} {
-		b.Start(keeper)
-	}
-	defer func() { require.NoError(t, front.Stop(context.Background())) }() // while the keepers run
-	complete := func() { b.CompleteCluster(front.Cluster()) }
-	complete()
 
-	b.underLoad(func() {
-		kill := drill.Fault{Name: "kill", Times: *kills, Inject: func(e *drill.Episode) func() {
-			b.Kit.Kill(e.Victim)
-			return complete
-		}}
-		drill.Schedule{Nodes: b.ByAge(), Faults: []drill.Fault{kill}, Before: b.awaitTransfers}.Run(t)
-		b.awaitTransfers()
+	load.Clients{Count: 4, Interval: 10 * time.Millisecond, Request: b.transferAtRandom}.During(t, func() {
+		b.KillRepeatedly(own, *kills, func() { b.AwaitAnswers(&b.answered, betweenKills) })
 	})
 	b.settle("the transfers between healthy accounts are settled", b.payers)
 	drill.Until(t, patience, "the stuck account is repaired", func() error {
@@ -121,35 +106,18 @@ func TestTransfersKeepTheSumOfMoney(t *testing.T) {
 	b.requireRetention(database)
 }
 
-// underLoad makes transfers while faults runs. A transfer without an answer may or may not have happened.
-func (b *bank) underLoad(faults func()) {
-	working, stop := context.WithCancel(b.T.Context())
-	var tellers sync.WaitGroup
-	defer tellers.Wait()
-	defer stop()
-	for range 4 {
-		tellers.Go(func() {
-			pace := time.NewTicker(10 * time.Millisecond)
-			defer pace.Stop()
-			for ; working.Err() == nil; <-pace.C {
-				t := transfer{To: b.payees[rand.IntN(len(b.payees))], Cents: 1 + rand.IntN(100)}
-				if _, err := actor.Ask(b.T.Context(), b.ref(b.payers[rand.IntN(len(b.payers))]), t); err == nil {
-					b.answered.Add(1)
-				}
-			}
-		})
+// transferAtRandom requests one transfer. Without an answer, it may or may not have happened.
+func (b *bank) transferAtRandom(_, _ int) error {
+	t := transfer{To: b.payees[rand.IntN(len(b.payees))], Cents: 1 + rand.IntN(100)}
+	if _, err := actor.Ask(b.T.Context(), b.ref(b.payers[rand.IntN(len(b.payers))]), t); err == nil {
+		b.answered.Add(1)
 	}
-	faults()
-}
-
-func (b *bank) awaitTransfers() {
-	want := b.answered.Load() + betweenKills
-	b.Await("more transfers are answered", func() bool { return b.answered.Load() >= want })
+	return nil
 }
 
 // settle waits until each transfer to some accounts has one outcome, and returns all accounts.
-func (b *bank) settle(what string, payees []address) map[address]account {
-	read := map[address]account{}
+func (b *bank) settle(what string, payees []address) map[address]state {
+	read := map[address]state{}
 	drill.Until(b.T, patience, what, func() (err error) {
 		for _, a := range b.payees {
 			if read[a], err = actor.Ask(b.T.Context(), b.ref(a), inspect{}); err != nil {
@@ -169,12 +137,12 @@ func (b *bank) settle(what string, payees []address) map[address]account {
 	return read
 }
 
-func (b *bank) audit(all map[address]account) {
+func (b *bank) audit(all map[address]state) {
 	var sum, sent, refunded, delayed int
-	for a, state := range all {
-		require.Zero(b.T, state.Disorder, "credits to %v out of order", a)
-		sum, delayed = sum+state.Cents, delayed+state.Partners[stuck.String()].Sent
-		for _, d := range state.Partners {
+	for a, s := range all {
+		require.Zero(b.T, s.Disorder, "credits to %v out of order", a)
+		sum, delayed = sum+s.Cents, delayed+s.Partners[stuck.String()].Sent
+		for _, d := range s.Partners {
 			sent, refunded = sent+d.Sent, refunded+d.Refunded
 		}
 	}
