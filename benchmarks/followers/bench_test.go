@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -96,12 +95,7 @@ func (a *audience) follow(ctx context.Context, s *service, id string) {
 	}
 }
 
-func liveBytes() float64 {
-	runtime.GC()
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return float64(stats.HeapAlloc + stats.StackInuse)
-}
+func liveBytes() float64 { return float64(compare.MemoryAfterGC(1).Live) }
 
 // BenchmarkFollowers reports the time from sending a command until all followers of its entity have the state.
 func BenchmarkFollowers(b *testing.B) {

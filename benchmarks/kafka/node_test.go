@@ -3,20 +3,18 @@ package kafka_test
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+	"github.com/troupe-go/troupe/benchmarks/internal/system"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/feed"
@@ -85,25 +83,14 @@ func (s *sensor) Receive(ctx *actor.Context, msg any) {
 
 // startNode starts a node and its feed, and waits until the node is Up.
 func startNode(w workload, broker, group string, seeds []string, colocate bool) (*node, error) {
-	reg := codec.NewRegistry()
-	err := errors.Join(
-		codec.Register[reading](reg, "bench.reading.v1"), codec.Register[confirmed](reg, "bench.confirmed.v1"),
-		codec.Register[begin](reg, "bench.begin.v1"), codec.Register[poll](reg, "bench.poll.v1"), codec.Register[tally](reg, "bench.tally.v1"),
+	cl, err := system.Member(cluster.Config{Seeds: seeds},
+		codec.Named[reading]("bench.reading.v1"), codec.Named[confirmed]("bench.confirmed.v1"),
+		codec.Named[begin]("bench.begin.v1"), codec.Named[poll]("bench.poll.v1"), codec.Named[tally]("bench.tally.v1"),
 	)
 	if err != nil {
 		return nil, err
 	}
-	log := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
-	sys, err := actor.NewSystem("bench", actor.Config{Logger: &log, Registry: reg})
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), compare.RunTime)
-	defer cancel()
-	n := &node{w: w, colocate: colocate, gate: make(chan struct{})}
-	if n.cluster, err = cluster.Start(ctx, sys, cluster.Config{Listen: "127.0.0.1:0", Seeds: seeds}); err != nil {
-		return nil, err
-	}
+	n := &node{w: w, cluster: cl, colocate: colocate, gate: make(chan struct{})}
 	sensors := sharding.Config[any]{Name: "sensor", Shards: shards, New: func(*sharding.Entity) actor.Receiver[any] { return &sensor{node: n} }}
 	cfg := feed.Config[any]{Name: "readings", Decode: n.decode, LagMax: -1}
 	if colocate {
@@ -122,7 +109,7 @@ func startNode(w workload, broker, group string, seeds []string, colocate bool) 
 	if n.feed, err = feed.Start(n.cluster, n.entities, cfg); err != nil {
 		return nil, err
 	}
-	_, err = sys.Spawn("control", func() actor.Actor { return actor.Func(n.control) })
+	_, err = cl.System().Spawn("control", func() actor.Actor { return actor.Func(n.control) })
 	return n, err
 }
 

@@ -2,13 +2,14 @@ package main
 
 import (
 	"context"
-	"runtime"
 	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+	"github.com/troupe-go/troupe/benchmarks/internal/counter"
 )
 
 type troupe struct{ sys *actor.System }
@@ -65,20 +66,10 @@ func (p troupe) oneWay(senders, pairs, n int) time.Duration {
 func echo(ctx *actor.Context) { ctx.Reply(ctx.Message()) }
 
 func (p troupe) pingPong(n int) time.Duration {
-	var done sync.WaitGroup
 	begun := time.Now()
-	done.Add(1)
-	pong := p.spawnFunc(echo)
-	left := n
-	p.spawnFunc(func(ctx *actor.Context) {
-		left--
-		if left < 0 {
-			done.Done()
-			return
-		}
-		ctx.Tell(pong, tick{left})
-	}).Tell(tick{})
-	done.Wait()
+	if err := counter.PingPong(p.sys, n); err != nil {
+		panic(err)
+	}
 	return time.Since(begun)
 }
 
@@ -121,10 +112,4 @@ func (p troupe) idleBytes(n int) float64 {
 }
 
 // heapAndStacks returns the bytes in use by live objects and stacks.
-func heapAndStacks() uint64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapAlloc + m.StackInuse
-}
+func heapAndStacks() uint64 { return compare.MemoryAfterGC(2).Live }

@@ -1,22 +1,12 @@
 package main
 
 import (
-	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
 type figures = compare.Figures
-
-// workload is one benchmark, which is run on each of several implementations (the contenders).
-type workload struct {
-	id, what, unit string
-	higher         bool    // higher figures are better
-	target         float64 // goal for Troupe's result divided by the baseline's; 0 for none
-	contenders     []string
-	run            func(contender string) figures
-}
 
 // These are the names of the implementations that are compared.
 const (
@@ -27,12 +17,6 @@ const (
 	protoActor = "protoactor"
 )
 
-// family returns the first word of the id, by which -only selects workloads.
-func (w workload) family() string {
-	first, _, _ := strings.Cut(w.id, " ")
-	return first
-}
-
 // messaging has one method for each kind of workload. It is implemented for the plain-goroutine
 // baselines, for Troupe, and for the other actor runtimes.
 type messaging interface {
@@ -42,20 +26,21 @@ type messaging interface {
 	idleBytes(n int) float64
 }
 
-func common(w workload, run func(m messaging) figures) workload {
-	w.contenders = append([]string{channels, queue, product}, otherRuntimes()...)
-	w.run = func(contender string) figures {
+// common returns a workload that calls run with the messaging of each contender.
+func common(row compare.Row, run func(m messaging) figures) compare.Workload {
+	w := compare.Workload{ID: row.ID, Rows: []compare.Row{row}, Contenders: append([]string{channels, queue, product}, otherRuntimes()...)}
+	w.Run = func(contender, _ string) (figures, error) {
 		switch contender {
 		case channels:
-			return run(baseline{newChanBox})
+			return run(baseline{newChanBox}), nil
 		case queue:
-			return run(baseline{newQueueBox})
+			return run(baseline{newQueueBox}), nil
 		case protoActor:
-			return run(newProtoActor())
+			return run(newProtoActor()), nil
 		}
 		p := newTroupe()
 		defer p.stop()
-		return run(p)
+		return run(p), nil
 	}
 	return w
 }
@@ -74,27 +59,27 @@ func sized(full, scale int) int { return max(full/scale, 1000) }
 
 // workloads returns the benchmarks of local tells, asks and memory use (ids L1 to L6), with their
 // sizes divided by scale. Only those with "tuned" in their id use code that is optimised for speed.
-func workloads(scale int) []workload {
+func workloads(scale int) []compare.Workload {
 	million, ten := sized(1_000_000, scale), sized(10_000_000, scale)
-	oneWay := func(id, what string, target float64, senders, pairs, n int) workload {
-		return common(workload{id: id, what: what, unit: "M/s", higher: true, target: target},
+	oneWay := func(id, what string, target float64, senders, pairs, n int) compare.Workload {
+		return common(compare.Row{ID: id, What: what, Unit: "M/s", Higher: true, Target: target},
 			func(m messaging) figures { return rate(senders*pairs*n, m.oneWay(senders, pairs, n)) })
 	}
-	ask := func(id, what string, target float64, s style) workload {
-		return common(workload{id: id, what: what, unit: "ns", target: target},
+	ask := func(id, what string, target float64, s style) compare.Workload {
+		return common(compare.Row{ID: id, What: what, Unit: "ns", Target: target},
 			func(m messaging) figures { return each(million/2, m.ask(s, 1, million/2)) })
 	}
-	return []workload{
+	return []compare.Workload{
 		oneWay("L1", "1 sender → 1 actor", 0.75, 1, 1, ten),
 		oneWay("L2", "8 senders → 1 actor", 0.75, 8, 1, million),
 		oneWay("L3", "8 pairs, one way", 0.9, 1, 8, million),
-		common(workload{id: "L4", what: "ping-pong of one pair", unit: "ns", target: 0.4},
+		common(compare.Row{ID: "L4", What: "ping-pong of one pair", Unit: "ns", Target: 0.4},
 			func(m messaging) figures { return each(million, m.pingPong(million)) }),
 		ask("L5", "ask with a timeout", 1.5, ordinary),
 		ask("L5 tuned", "the same, context.Background", 1.5, tuned),
-		common(workload{id: "L5c", what: "64 concurrent askers", unit: "M/s", higher: true, target: 0.65},
+		common(compare.Row{ID: "L5c", What: "64 concurrent askers", Unit: "M/s", Higher: true, Target: 0.65},
 			func(m messaging) figures { return rate(million, m.ask(ordinary, 64, million)) }),
-		common(workload{id: "L6", what: "heap and stack of an idle actor", unit: "B"},
+		common(compare.Row{ID: "L6", What: "heap and stack of an idle actor", Unit: "B"},
 			func(m messaging) figures { return figures{"": m.idleBytes(million)} }),
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -206,10 +205,4 @@ func BenchmarkBacklog(b *testing.B) {
 	b.ReportMetric(after, "after-ms")
 }
 
-func liveMB() float64 {
-	runtime.GC()
-	runtime.GC() // the first collection keeps the contents of each sync.Pool
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc+m.StackInuse) / 1e6
-}
+func liveMB() float64 { return float64(compare.MemoryAfterGC(2).Live) / 1e6 }

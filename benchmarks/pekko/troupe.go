@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+	"github.com/troupe-go/troupe/benchmarks/internal/counter"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/sharding"
@@ -27,21 +28,9 @@ const (
 )
 
 type (
-	tick struct{ N int }
-	note struct {
-		N    int
-		Text string
-	}
-	count struct {
-		actor.MessageOf[any]
-		actor.Returns[total]
-		N int
-	}
-	total   struct{ N int }
-	ball    struct{ Left int }
 	deposit struct {
 		actor.MessageOf[deposit]
-		actor.Returns[total]
+		actor.Returns[counter.Answer]
 		Amount int
 		Text   string
 	}
@@ -51,24 +40,12 @@ type (
 	}
 )
 
-type counter struct{ told int }
-
-func (c *counter) Receive(ctx *actor.Context, msg any) {
-	if request, ok := msg.(count); ok {
-		actor.Reply(ctx, request, total{c.told})
-	} else {
-		c.told++
-	}
-}
-
-func newCounter() actor.Receiver[any] { return &counter{} }
-
 type account struct {
 	persistence.Effects[int, deposited]
 }
 
 func (a account) Decide(_ int, d deposit) persistence.Effect[int, deposited] {
-	return persistence.ReplyWith(a.Persist(deposited{d.Amount, d.Text}), d, func(balance int) total { return total{balance} })
+	return persistence.ReplyWith(a.Persist(deposited{d.Amount, d.Text}), d, func(balance int) counter.Answer { return counter.Answer{N: balance} })
 }
 
 func (account) Evolve(balance int, e deposited) int { return balance + e.Amount }
@@ -163,18 +140,17 @@ func withNode(g group, role, where string, use func(*node) error) error {
 }
 
 func (n *node) declare(g group) error {
-	err := n.Register(troupe.Named[note]("note"), troupe.Named[count]("count"), troupe.Named[total]("total"),
-		troupe.Named[deposit]("deposit"), troupe.Named[deposited]("deposited"))
+	err := n.Register(counter.Register, troupe.Named[deposit]("deposit"), troupe.Named[deposited]("deposited"))
 	switch {
 	case err != nil:
 	case g.isStored():
 		config := troupe.EntityConfig[int, deposit]{Sharding: sharding.Config[deposit]{Role: "host"}}
 		n.accounts, err = troupe.EventSourced(n.Node, "account", account{}, config)
 	case g == "C2" || g == gapGroup:
-		create := func(*troupe.Entity) actor.Receiver[any] { return newCounter() }
+		create := func(*troupe.Entity) actor.Receiver[any] { return counter.New() }
 		n.counters, err = troupe.Sharded(n.Node, "counter", create, sharding.Config[any]{Role: "host"})
 	default:
-		n.counter, err = actor.SpawnTyped(n.System(), "counter", newCounter)
+		n.counter, err = actor.SpawnTyped(n.System(), "counter", counter.New)
 	}
 	return err
 }
@@ -184,12 +160,12 @@ func (n *node) declare(g group) error {
 func (n *node) operations(g group, host string) func(id string, operations int) error {
 	switch g {
 	case "L1":
-		return n.tells(n.counter.PID(), func(i int) any { return tick{i} })
+		return n.tells(n.counter.PID(), func(i int) any { return counter.Tick{N: i} })
 	case "R1":
 		text := strings.Repeat("x", 16)
-		return n.tells(n.System().RefAt(host, "/user/counter"), func(i int) any { return note{i, text} })
+		return n.tells(n.System().RefAt(host, "/user/counter"), func(i int) any { return counter.Note{N: int64(i), Text: text} })
 	case "L4":
-		return func(_ string, rounds int) error { return n.pingPong(rounds) }
+		return func(_ string, rounds int) error { return counter.PingPong(n.System(), rounds) }
 	}
 	atOnce := 1
 	if g.isStored() {
@@ -207,9 +183,9 @@ func (n *node) call(id string, i int) (err error) {
 	defer cancel()
 	switch id {
 	case "L5":
-		_, err = actor.Call(ctx, n.counter, count{N: i})
+		_, err = actor.Call(ctx, n.counter, counter.Question{N: i})
 	case "C2", "C2o":
-		_, err = actor.Call(ctx, n.counters.Ref("e"+strconv.Itoa(i%entities)), count{N: i})
+		_, err = actor.Call(ctx, n.counters.Ref("e"+strconv.Itoa(i%entities)), counter.Question{N: i})
 	case "Pc":
 		_, err = actor.Call(ctx, n.accounts.Ref("n"+strconv.FormatInt(n.started.Add(1), 10)), deposit{Amount: 1, Text: n.memo})
 	default:
@@ -225,35 +201,19 @@ func (n *node) rollCall(entities int) (compare.Figures, error) {
 	var started atomic.Int64
 	_, err := compare.Each(entities, entities, func(i int) error {
 		entity := n.counters.Ref("e" + strconv.Itoa(i))
-		if firstAnswer(entity).N == 0 {
+		ctx, cancel := askContext()
+		defer cancel()
+		answer, err := counter.FirstAnswer(ctx, entity, askEvery)
+		if err != nil {
+			return err
+		}
+		if answer.N == 0 {
 			started.Add(1)
 		}
-		entity.Tell(note{})
+		entity.Tell(counter.Note{})
 		return nil
 	})
 	return compare.Figures{startedFigure: float64(started.Load())}, err
-}
-
-// firstAnswer sends entity a new ask every askEvery, and returns the first reply that arrives.
-func firstAnswer(entity actor.Ref[any]) total {
-	ctx, cancel := askContext()
-	defer cancel()
-	answers := make(chan total)
-	for again := time.Tick(askEvery); ; {
-		go func() {
-			if answer, err := actor.Ask(ctx, entity, count{}); err == nil {
-				select {
-				case answers <- answer:
-				case <-ctx.Done():
-				}
-			}
-		}()
-		select {
-		case answer := <-answers:
-			return answer
-		case <-again:
-		}
-	}
 }
 
 // askContext returns the context of one ask. It is an ordinary context with a timer, which the
@@ -268,44 +228,23 @@ func (n *node) spawn(receive actor.Func) (actor.PID, error) {
 }
 
 // tells returns a workload function in which one actor sends the requested number of messages to
-// counter. The function returns an error unless all of them arrive.
-func (n *node) tells(counter actor.PID, message func(i int) any) func(string, int) error {
+// receiver. The function returns an error unless all of them arrive.
+func (n *node) tells(receiver actor.PID, message func(i int) any) func(string, int) error {
 	sender, spawnErr := n.spawn(func(ctx *actor.Context) {
-		for i := range ctx.Message().(count).N {
-			ctx.Tell(counter, message(i))
+		for i := range ctx.Message().(counter.Question).N {
+			ctx.Tell(receiver, message(i))
 		}
-		ctx.Forward(counter)
+		ctx.Forward(receiver)
 	})
 	told := 0
 	return func(_ string, operations int) error {
 		ctx, cancel := askContext()
 		defer cancel()
-		got, err := actor.Ask(ctx, sender, count{N: operations})
+		got, err := actor.Ask(ctx, sender, counter.Question{N: operations})
 		told += operations
 		if err == nil && got.N != told {
 			err = fmt.Errorf("%d of %d messages have arrived", got.N, told)
 		}
 		return errors.Join(spawnErr, err)
 	}
-}
-
-func (n *node) pingPong(rounds int) error {
-	done := make(chan struct{})
-	pong, err := n.spawn(func(ctx *actor.Context) { ctx.Reply(ctx.Message()) })
-	if err != nil {
-		return err
-	}
-	ping, err := n.spawn(func(ctx *actor.Context) {
-		if b := ctx.Message().(ball); b.Left == 0 {
-			close(done)
-		} else {
-			ctx.Tell(pong, ball{b.Left - 1})
-		}
-	})
-	if err != nil {
-		return err
-	}
-	ping.Tell(ball{rounds})
-	<-done
-	return nil
 }

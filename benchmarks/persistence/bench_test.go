@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"iter"
-	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/accounts"
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence"
@@ -61,10 +61,4 @@ func (nowhere) Replay(context.Context, string, uint64, uint64) iter.Seq2[persist
 	return func(func(persistence.Event, error) bool) {}
 }
 
-func heapAndStacks() float64 {
-	runtime.GC()
-	runtime.GC() // the first collection keeps the contents of each sync.Pool
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapInuse + m.StackInuse)
-}
+func heapAndStacks() float64 { return float64(compare.MemoryAfterGC(2).InUse) }

@@ -6,62 +6,25 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
-	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/remote"
+	"github.com/troupe-go/troupe/benchmarks/internal/counter"
+	"github.com/troupe-go/troupe/benchmarks/internal/system"
 )
 
 const askTimeout = 10 * time.Second
 
-type (
-	// note is the one-way message whose throughput is measured.
-	note struct {
-		N    int64
-		Text string
-	}
-	// question asks the server how many note messages it has received.
-	question struct {
-		actor.Returns[answer]
-		N int64
-	}
-	answer struct{ N int64 }
-	begin  struct{ actor.Returns[answer] }
-)
-
-// newSystem starts a system with remoting. Compression is off, because the baseline doesn't compress.
-func newSystem() (*actor.System, *remote.Remote, error) {
-	reg := codec.NewRegistry()
-	err := codec.RegisterAll(reg, codec.Named[note]("note"), codec.Named[question]("question"), codec.Named[answer]("answer"))
-	if err != nil {
-		return nil, nil, err
-	}
-	quiet := zerolog.Nop()
-	sys, err := actor.NewSystem("bench", actor.Config{Logger: &quiet, Registry: reg})
-	if err != nil {
-		return nil, nil, err
-	}
-	rem, err := remote.Start(sys, remote.Config{CompressFrom: -1})
-	return sys, rem, err
-}
+// begin starts the actor that pipelines round trips.
+type begin struct{ actor.Returns[counter.Answer] }
 
 func serveTroupe() (string, error) {
-	sys, rem, err := newSystem()
+	sys, rem, err := system.Remote(actor.Config{}, counter.Register)
 	if err != nil {
 		return "", err
 	}
 	_, err = sys.Spawn("there", func() actor.Actor {
-		got := int64(0)
-		return actor.Func(func(ctx *actor.Context) {
-			switch m := ctx.Message().(type) {
-			case note:
-				got++
-			case question:
-				actor.Reply(ctx, m, answer{got})
-			}
-		})
+		var c counter.Counter
+		return actor.Func(func(ctx *actor.Context) { c.Receive(ctx, ctx.Message()) })
 	})
 	return rem.Addr(), err
 }
@@ -73,7 +36,7 @@ type troupe struct {
 }
 
 func dialTroupe(addr string) (*troupe, error) {
-	sys, _, err := newSystem()
+	sys, _, err := system.Remote(actor.Config{}, counter.Register)
 	if err != nil {
 		return nil, err
 	}
@@ -82,10 +45,10 @@ func dialTroupe(addr string) (*troupe, error) {
 	return t, err
 }
 
-func (t *troupe) ask() (answer, error) {
+func (t *troupe) ask() (counter.Answer, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
-	return actor.Ask(ctx, t.there, question{})
+	return actor.Ask(ctx, t.there, counter.Question{})
 }
 
 // confirm asks the server for its count of one-way messages, and returns an error unless all have
@@ -97,7 +60,7 @@ func (t *troupe) confirm() error {
 			time.Sleep(time.Millisecond)
 			continue
 		}
-		if err == nil && a.N != int64(t.notes) {
+		if err == nil && a.N != t.notes {
 			err = fmt.Errorf("%d of %d messages have arrived", a.N, t.notes)
 		}
 		return err
@@ -107,7 +70,7 @@ func (t *troupe) confirm() error {
 func (t *troupe) oneWay(n int) (time.Duration, error) {
 	begun := time.Now()
 	for i := 1; i <= n; i++ {
-		t.there.Tell(note{int64(i), text})
+		t.there.Tell(counter.Note{N: int64(i), Text: text})
 	}
 	t.notes += n
 	err := t.confirm()
@@ -118,7 +81,7 @@ func (t *troupe) rounds(n, atOnce int, askers bool) (time.Duration, error) {
 	if askers {
 		return compare.Each(n, atOnce, func(int) error { _, err := t.ask(); return err })
 	}
-	var ping any = question{}
+	var ping any = counter.Question{}
 	pinger, err := t.sys.Spawn("pinger", func() actor.Actor {
 		var owner actor.PID
 		sent, got := 0, 0
@@ -130,10 +93,10 @@ func (t *troupe) rounds(n, atOnce int, askers bool) (time.Duration, error) {
 					ctx.Tell(t.there, ping)
 				}
 				sent = atOnce
-			case answer:
+			case counter.Answer:
 				got++
 				if got == n {
-					ctx.Tell(owner, answer{int64(got)})
+					ctx.Tell(owner, counter.Answer{N: got})
 				} else if sent < n {
 					sent++
 					ctx.Tell(t.there, ping)

@@ -1,6 +1,10 @@
 package main
 
-import "time"
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+)
 
 // These are the names of the implementations that are compared.
 const (
@@ -15,15 +19,6 @@ const warmUp = 1000
 
 // text is the 16-byte string that each one-way message carries in addition to an 8-byte number.
 var text = string(make([]byte, 16))
-
-// workload describes one benchmark, which produces one row of the results table.
-type workload struct {
-	id, what, unit string
-	higher         bool    // higher figures are better
-	target         float64 // goal for Troupe's result divided by the baseline's
-	base           string  // name of the implementation that Troupe is compared with
-	measure        func(c exchanger) (float64, error)
-}
 
 // exchanger is the client side of one of the compared implementations, connected to its server
 // process.
@@ -56,16 +51,20 @@ func dial(contender, addr string) (exchanger, error) {
 	return dialTroupe(addr)
 }
 
-// run measures w with the implementation named contender, whose server listens at addr.
-func (w workload) run(contender, addr string) (float64, error) {
-	c, err := dial(contender, addr)
-	if err != nil {
-		return 0, err
+// versus returns a workload that compares Troupe with the implementation named base.
+func versus(base string, row compare.Row, measure func(exchanger) (float64, error)) compare.Workload {
+	run := func(contender, addr string) (compare.Figures, error) {
+		c, err := dial(contender, addr)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := c.oneWay(warmUp); err != nil {
+			return nil, err
+		}
+		figure, err := measure(c)
+		return compare.Figures{"": figure}, err
 	}
-	if _, err := c.oneWay(warmUp); err != nil {
-		return 0, err
-	}
-	return w.measure(c)
+	return compare.Workload{ID: row.ID, Contenders: []string{base, product}, Rows: []compare.Row{row}, Remote: true, Run: run}
 }
 
 // sizes is the divisor, from the flag -scale, by which workloads are shortened.
@@ -92,17 +91,18 @@ func (s sizes) rounds(full, atOnce int, askers bool) func(exchanger) (float64, e
 	}
 }
 
-func workloads(s sizes) []workload {
-	all := []workload{
-		{id: "R1", what: "one way, 24 bytes", unit: "M/s", higher: true, target: 0.18, base: bare, measure: s.oneWay(6_000_000)},
-		{id: "R2", what: "round trip", unit: "µs", target: 1.6, base: bare, measure: s.rounds(20_000, 1, false)},
-		{id: "R3", what: "asks, 64 askers", unit: "k/s", higher: true, target: 0.28, base: bare, measure: s.rounds(300_000, 64, true)},
+func workloads(scale int) []compare.Workload {
+	s := sizes(scale)
+	all := []compare.Workload{
+		versus(bare, compare.Row{ID: "R1", What: "one way, 24 bytes", Unit: "M/s", Higher: true, Target: 0.18}, s.oneWay(6_000_000)),
+		versus(bare, compare.Row{ID: "R2", What: "round trip", Unit: "µs", Target: 1.6}, s.rounds(20_000, 1, false)),
+		versus(bare, compare.Row{ID: "R3", What: "asks, 64 askers", Unit: "k/s", Higher: true, Target: 0.28}, s.rounds(300_000, 64, true)),
 	}
 	for _, other := range otherRuntimes() {
 		all = append(all,
-			workload{id: "X1", what: "one way, 24 bytes", unit: "M/s", higher: true, base: other, measure: s.oneWay(3_000_000)},
-			workload{id: "X2", what: "one ask at a time", unit: "µs", base: other, measure: s.rounds(20_000, 1, true)},
-			workload{id: "X3", what: "asks, 64 askers", unit: "k/s", higher: true, base: other, measure: s.rounds(300_000, 64, true)})
+			versus(other, compare.Row{ID: "X1", What: "one way, 24 bytes", Unit: "M/s", Higher: true}, s.oneWay(3_000_000)),
+			versus(other, compare.Row{ID: "X2", What: "one ask at a time", Unit: "µs"}, s.rounds(20_000, 1, true)),
+			versus(other, compare.Row{ID: "X3", What: "asks, 64 askers", Unit: "k/s", Higher: true}, s.rounds(300_000, 64, true)))
 	}
 	return all
 }

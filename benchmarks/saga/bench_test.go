@@ -9,17 +9,15 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-	"runtime"
 	"strconv"
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/nodes"
+	"github.com/troupe-go/troupe/benchmarks/internal/system"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/postgres"
@@ -51,12 +49,9 @@ func startSagas(b *testing.B, steps ...saga.Step[order]) *saga.Sagas[order] {
 	tables, err := postgres.Driver{}.OpenDB(persistence.Location{URL: database})
 	require.NoError(b, err)
 	b.Cleanup(func() { require.NoError(b, tables.Close()) })
-	log := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
-	sys, err := actor.NewSystem("shop", actor.Config{Logger: &log})
+	cl, err := system.Member(cluster.Config{})
 	require.NoError(b, err)
-	b.Cleanup(func() { require.NoError(b, sys.Stop(context.Background())) })
-	cl, err := cluster.Start(b.Context(), sys, cluster.Config{Listen: "127.0.0.1:0"})
-	require.NoError(b, err)
+	b.Cleanup(func() { require.NoError(b, cl.System().Stop(context.Background())) })
 	sagas, err := saga.Start(cl, saga.Config[order]{Name: "checkout", Steps: steps, Journal: journal, Reminders: &reminder.SQL{DB: tables}})
 	require.NoError(b, err)
 	return sagas
@@ -121,10 +116,4 @@ func BenchmarkSleeping(b *testing.B) {
 	require.NotEmpty(b, page.Sagas)
 }
 
-func liveMB() float64 {
-	runtime.GC()
-	runtime.GC() // the first collection keeps the contents of each sync.Pool
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc+m.StackInuse) / 1e6
-}
+func liveMB() float64 { return float64(compare.MemoryAfterGC(2).Live) / 1e6 }

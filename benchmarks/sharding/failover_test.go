@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+	"github.com/troupe-go/troupe/benchmarks/internal/counter"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
@@ -21,7 +22,10 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-const leaseTTL = 5 * time.Second
+const (
+	leaseTTL = 5 * time.Second
+	askEvery = 50 * time.Millisecond
+)
 
 // TestMain runs a host if the arguments are: host, workload, folder for leases, seeds.
 func TestMain(m *testing.M) {
@@ -91,26 +95,13 @@ func failover(b *testing.B, id string, victim int) {
 
 	b.ResetTimer()
 	stops[victim]()
-	answered := make(chan struct{}, 1)
-	for every, limit := time.Tick(50*time.Millisecond), time.After(time.Minute); ; {
-		select {
-		case <-answered:
-			b.StopTimer()
-			b.ReportMetric(b.Elapsed().Seconds(), "s")
-			return
-		case <-limit:
-			b.Fatal("no answer within a minute")
-		case <-every:
-			go func() { // an ask on its way to the dead host only fails at its timeout
-				if _, err := actor.Ask(b.Context(), target, question{}); err == nil {
-					select {
-					case answered <- struct{}{}:
-					default:
-					}
-				}
-			}()
-		}
-	}
+	ctx, cancel := context.WithCancel(b.Context())
+	defer time.AfterFunc(time.Minute, cancel).Stop() // a deadline would replace the asks' default timeout
+	time.Sleep(askEvery)
+	_, err = counter.FirstAnswer(ctx, target, askEvery)
+	b.StopTimer()
+	require.NoError(b, err, "no answer within a minute")
+	b.ReportMetric(b.Elapsed().Seconds(), "s")
 }
 
 // entityOn waits until a host has its share of the shards, and returns one of its entities.

@@ -10,20 +10,20 @@ import (
 // process: the figures mean nothing.
 func TestWorkloads(t *testing.T) {
 	for _, w := range workloads(5000) {
-		for _, c := range []string{actors, entities} {
-			t.Run(w.id+", "+c, func(t *testing.T) {
+		for _, c := range w.Contenders {
+			t.Run(w.ID+", "+c, func(t *testing.T) {
 				t.Parallel()
-				set := setting{contender: c}
-				for range w.hosts {
-					addr, err := startHost()
+				var host string
+				if w.Remote {
+					addr, err := startHost(c)
 					require.NoError(t, err)
-					set.hosts = append(set.hosts, addr)
+					host = addr
 				}
-				got, err := w.run(set)
+				got, err := w.Run(c, host)
 				require.NoError(t, err)
-				require.Len(t, got, len(w.figures))
-				for _, f := range w.figures {
-					require.Contains(t, got, f.name)
+				require.Len(t, got, len(w.Rows))
+				for _, f := range w.Rows {
+					require.Contains(t, got, f.Figure)
 				}
 			})
 		}

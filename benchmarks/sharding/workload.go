@@ -21,53 +21,31 @@ const (
 // figures are the results of one run of a workload, by name.
 type figures = compare.Figures
 
-type setting struct {
-	contender string
-	hosts     []string // addresses of the remote hosts; empty for a local workload
-}
-
-// workload describes one benchmark, which produces one or more rows of the results table.
-type workload struct {
-	id      string
-	figures []figure
-	hosts   int // number of host processes; with 0, the measuring process hosts the entities
-	run     func(s setting) (figures, error)
-}
-
-// figure describes one quantity that a workload measures.
-type figure struct {
-	name, what, unit string
-	higher           bool // higher figures are better
-	// target is the goal for the entities' result divided by the plain actors', or for the
-	// entities' result itself if absolute is set. It is 0 if there is no goal.
-	target   float64
-	absolute bool
-}
-
 // sizes is the divisor, from the flag -scale, by which workloads are shortened.
 type sizes int
 
 func (s sizes) of(full int) int { return max(full/int(s), 200) }
 
-func workloads(s sizes) []workload {
-	return []workload{
-		{id: "A1", hosts: 1, run: s.asks(30_000, 1, time.Microsecond),
-			figures: []figure{{what: "ask one of 1000 on another node", unit: "µs", target: 1.1}}},
-		{id: "A64", hosts: 1, run: s.asks(500_000, 64, 0),
-			figures: []figure{{what: "64 askers of 1000 on another node", unit: "k/s", higher: true, target: 0.85}}},
-		{id: "A0", run: s.asks(1_000_000, 1, time.Nanosecond),
-			figures: []figure{{what: "ask one of 1000 on the same node", unit: "ns", target: 1.1}}},
-		{id: "S", run: s.start(500_000), figures: []figure{
-			{name: "started", what: "start with the first message", unit: "k/s", higher: true, target: 300, absolute: true},
-			{name: "bytes", what: "memory of an idle one", unit: "B", target: 600, absolute: true},
+func workloads(scale int) []compare.Workload {
+	s, both := sizes(scale), []string{actors, entities}
+	return []compare.Workload{
+		{ID: "A1", Contenders: both, Remote: true, Run: s.asks(30_000, 1, time.Microsecond),
+			Rows: []compare.Row{{What: "ask one of 1000 on another node", Unit: "µs", Target: 1.1}}},
+		{ID: "A64", Contenders: both, Remote: true, Run: s.asks(500_000, 64, 0),
+			Rows: []compare.Row{{What: "64 askers of 1000 on another node", Unit: "k/s", Higher: true, Target: 0.85}}},
+		{ID: "A0", Contenders: both, Run: s.asks(1_000_000, 1, time.Nanosecond),
+			Rows: []compare.Row{{What: "ask one of 1000 on the same node", Unit: "ns", Target: 1.1}}},
+		{ID: "S", Contenders: both, Run: s.start(500_000), Rows: []compare.Row{
+			{Figure: "started", What: "start with the first message", Unit: "k/s", Higher: true, Target: 300, Absolute: true},
+			{Figure: "bytes", What: "memory of an idle one", Unit: "B", Target: 600, Absolute: true},
 		}},
 	}
 }
 
-// refs starts a node and returns refs to n actors or entities, after warming them up with asks.
-// They run on the remote host in s.hosts, or on the new node if there is no such host.
-func (s setting) refs(n int) ([]actor.Ref[any], error) {
-	here, err := startNode(cluster.Config{Seeds: s.hosts}, sharding.Config[any]{ProxyOnly: len(s.hosts) > 0})
+// warmRefs starts a node and returns refs to n actors or entities, after warming them up with asks.
+// They run on the node at the address host, or on the new node if host is empty.
+func warmRefs(contender, host string, n int) ([]actor.Ref[any], error) {
+	here, err := startNode(cluster.Config{Seeds: compare.Addrs(host)}, sharding.Config[any]{ProxyOnly: host != ""})
 	if err != nil {
 		return nil, err
 	}
@@ -75,10 +53,10 @@ func (s setting) refs(n int) ([]actor.Ref[any], error) {
 	for i := range n {
 		name := fmt.Sprintf("counter-%d", i)
 		switch {
-		case s.contender != actors:
+		case contender != actors:
 			refs = append(refs, here.sharding.Ref(name))
-		case len(s.hosts) > 0:
-			refs = append(refs, actor.Narrow[any](here.sys.RefAt(s.hosts[0], "/user/"+name)))
+		case host != "":
+			refs = append(refs, actor.Narrow[any](here.sys.RefAt(host, "/user/"+name)))
 		default:
 			ref, err := here.spawn(name)
 			if err != nil {
@@ -98,10 +76,10 @@ func askAll(refs []actor.Ref[any], n, askers int) error {
 // asks returns a benchmark that spreads asks over 1,000 receivers. full is the number of asks
 // before scaling. The result is the time per ask in multiples of unit or, if unit is 0, thousands
 // of asks per second.
-func (s sizes) asks(full, askers int, unit time.Duration) func(setting) (figures, error) {
+func (s sizes) asks(full, askers int, unit time.Duration) func(contender, host string) (figures, error) {
 	n := s.of(full)
-	return func(set setting) (figures, error) {
-		refs, err := set.refs(1000)
+	return func(contender, host string) (figures, error) {
+		refs, err := warmRefs(contender, host, 1000)
 		if err != nil {
 			return nil, err
 		}
@@ -120,15 +98,15 @@ const atOnce = 10_000
 
 // start returns a benchmark that measures how fast local actors or entities start, and how much
 // memory each uses once it is idle. full is their number before scaling.
-func (s sizes) start(full int) func(setting) (figures, error) {
+func (s sizes) start(full int) func(contender, host string) (figures, error) {
 	n := s.of(full)
-	return func(set setting) (figures, error) {
+	return func(contender, _ string) (figures, error) {
 		node, err := startNode(cluster.Config{}, sharding.Config[any]{})
 		if err != nil {
 			return nil, err
 		}
 		first := func(i int) (actor.Ref[any], error) { return node.sharding.Ref(fmt.Sprintf("counter-%d", i)), nil }
-		if set.contender == actors {
+		if contender == actors {
 			first = func(i int) (actor.Ref[any], error) { return node.spawn(fmt.Sprintf("counter-%d", i)) }
 		}
 		if err := startRange(first, -atOnce, 0); err != nil { // warm up, so that all shards are allocated
@@ -165,11 +143,4 @@ func startRange(ref func(i int) (actor.Ref[any], error), from, to int) error {
 }
 
 // inUse returns the memory of the heap and of stacks in bytes.
-func inUse() float64 {
-	var m runtime.MemStats
-	for range 3 { // pools release their memory at the second collection
-		runtime.GC()
-	}
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapInuse + m.StackInuse)
-}
+func inUse() float64 { return float64(compare.MemoryAfterGC(3).InUse) }

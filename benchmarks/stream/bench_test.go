@@ -5,7 +5,6 @@ package stream_test
 import (
 	"flag"
 	"log"
-	"runtime"
 	"testing"
 	"time"
 
@@ -90,9 +89,4 @@ func BenchmarkSlowConsumer(b *testing.B) {
 }
 
 // liveKiB returns the memory of live objects and of stacks.
-func liveKiB() float64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc+m.StackInuse) / 1024
-}
+func liveKiB() float64 { return float64(compare.MemoryAfterGC(1).Live) / 1024 }

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/benchmarks/internal/system"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/stream"
@@ -37,19 +36,8 @@ type (
 )
 
 func newSystem() (*actor.System, *remote.Remote, error) {
-	reg := codec.NewRegistry()
-	err := errors.Join(codec.Register[note](reg, "note"), codec.Register[notes](reg, "notes"),
-		codec.Register[inquiry](reg, "inquiry"), codec.Register[state](reg, "state"))
-	if err != nil {
-		return nil, nil, err
-	}
-	quiet := zerolog.Nop()
-	sys, err := actor.NewSystem("bench", actor.Config{Logger: &quiet, Registry: reg, AskTimeout: time.Minute})
-	if err != nil {
-		return nil, nil, err
-	}
-	rem, err := remote.Start(sys, remote.Config{CompressFrom: -1})
-	return sys, rem, err
+	return system.Remote(actor.Config{AskTimeout: time.Minute},
+		codec.Named[note]("note"), codec.Named[notes]("notes"), codec.Named[inquiry]("inquiry"), codec.Named[state]("state"))
 }
 
 // peer is the actor in the other process.

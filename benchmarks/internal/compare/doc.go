@@ -6,4 +6,4 @@ package compare
 // heap or goroutines. The child process prints its results as JSON. Runs alternate between the
 // contenders, so that changes in the machine's speed affect them equally.
 //
-// Start reading with program.go, then process.go and compare.go.
+// Start reading with suite.go, then process.go and compare.go.

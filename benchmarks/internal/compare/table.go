@@ -11,6 +11,8 @@ import (
 type Row struct {
 	// ID and What are the workload's id and description. Unit is the unit of the measured values.
 	ID, What, Unit string
+	// Figure is the key in [Figures] of the values that a [Suite] puts into this row.
+	Figure string
 	// Higher is true if higher values are better.
 	Higher bool
 	// Target is the performance goal, or 0 for none. It applies to [Row.Ratio], or to the measured

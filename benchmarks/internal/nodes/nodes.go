@@ -2,13 +2,13 @@ package nodes
 
 import (
 	"context"
-	"os"
 	"testing"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/benchmarks/internal/system"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence/postgres"
@@ -34,8 +34,7 @@ func Start(b *testing.B, count int, setup func(*troupe.Node) error) (all []*trou
 		store, err := postgres.Open(b.Context(), url, postgres.Config{})
 		check(b, err)
 		b.Cleanup(func() { check(b, store.Close()) })
-		log := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
-		sys, err := actor.NewSystem("bench", actor.Config{Logger: &log})
+		sys, err := system.New(actor.Config{}, zerolog.ErrorLevel)
 		check(b, err)
 		b.Cleanup(func() { check(b, sys.Stop(context.Background())) })
 		cl, err := cluster.Open(sys, cluster.Config{Listen: "127.0.0.1:0", JoinLater: true})
