@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/troupe-go/troupe/internal/base/unwrap"
 	"github.com/troupe-go/troupe/internal/ops/setting"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -74,12 +74,12 @@ func (n *Node) includeInBackups() error {
 	if !ok {
 		return nil
 	}
-	journals, snapshots := map[string]persistence.Journal{}, map[string]persistence.SnapshotStore{}
+	unwrapped, snapshots := map[string]persistence.Journal{}, map[string]persistence.SnapshotStore{}
 	for _, t := range n.hosted {
-		journals[t.kind], snapshots[t.kind] = unwrap.Breakers(t.journal), t.snapshots
+		unwrapped[t.kind], snapshots[t.kind] = journals.UnwrapBreakers(t.journal), t.snapshots
 	}
 	roles := slices.Sorted(slices.Values(n.cluster.Config().Roles))
 	// Don't use the node's context: a stop during setup would then be reported as a failure. The
 	// store has its own timeouts.
-	return store.IncludeInBackups(context.Background(), "roles="+strings.Join(roles, ","), journals, snapshots)
+	return store.IncludeInBackups(context.Background(), "roles="+strings.Join(roles, ","), unwrapped, snapshots)
 }

@@ -129,7 +129,7 @@ func TestNamingAHandleCompilesFewFunctions(t *testing.T) {
 			t.Logf("%d functions", count)
 			require.Positive(t, count)
 			require.LessOrEqual(t, count, c.most, "a field or a method's signature reaches a generic type; hide that type behind an interface or "+
-				"in internal/base/opaque. To find the type, run go tool nm on the object file of: %s", source)
+				"in internal/base/concurrent. To find the type, run go tool nm on the object file of: %s", source)
 		})
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/config"
-	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/clustered/redact"
-	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/storage/erasures"
+	"github.com/troupe-go/troupe/internal/storage/reading"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -345,7 +345,7 @@ func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 		s.reminders = t.reminders
 	}
 	if !s.eventSourced {
-		return redact.Declare(n.System(), s.name, redact.Kind{State: s.state, Adapters: s.config.Adapters})
+		return reading.DeclareRedactor(n.System(), s.name, reading.Redactor{State: s.state, Adapters: s.config.Adapters})
 	}
 	return nil
 }
@@ -423,7 +423,7 @@ type unstorable[C any] struct{ cause error }
 func (u unstorable[C]) Receive(ctx *actor.Context, msg C) { refuseUnstorable(ctx, msg, u.cause) }
 
 func refuseUnstorable(ctx *actor.Context, msg any, cause error) {
-	if asker.Peek(ctx).IsZero() {
+	if ref.PeekSender(ctx).IsZero() {
 		ctx.System().Drop(ctx.Self(), msg, actor.PID{}, actor.DropNoRecipient)
 	} else {
 		ctx.Reply(actor.Failure{Err: cause})

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
@@ -29,7 +29,7 @@ type web struct {
 	// Guards the lazy creation of web.port, the request limiter that the node's HTTP servers share.
 	portMu    sync.Mutex
 	configure []func(*http.Server)
-	server    opaque.Pointer[httpserver.Server] // the node's own HTTP server; nil unless it has started
+	server    concurrent.Pointer[httpserver.Server] // the node's own HTTP server; nil unless it has started
 }
 
 // Serve sets handler as the node's HTTP API. The port opens when the setup function has returned.
@@ -98,7 +98,7 @@ func (n *Node) sharedPort() (*httpserver.Port, error) {
 	if n.web.port == nil {
 		n.web.port = n.newPort()
 	}
-	return n.web.port, started.Put(n.System(), portName, n.web.port)
+	return n.web.port, component.Put(n.System(), portName, n.web.port)
 }
 
 const portName = "service"
@@ -173,7 +173,7 @@ func (n *Node) Handler() http.Handler {
 // HTTPAddr returns the address on which the node serves HTTP, or "" if it has no such port. The
 // address is known once the node is Up.
 func (n *Node) HTTPAddr() string {
-	if server := opaque.Load(&n.web.server); server != nil {
+	if server := concurrent.Load(&n.web.server); server != nil {
 		return server.Addr().String()
 	}
 	return ""
@@ -202,7 +202,7 @@ func (n *Node) listenHTTP() error {
 	if err != nil {
 		return fmt.Errorf("serve HTTP: %w; choose another address with -http", err)
 	}
-	opaque.Store(&n.web.server, server)
+	concurrent.Store(&n.web.server, server)
 	n.System().Log().Info().Str("url", scheme+server.Addr().String()).Msg("HTTP is served")
 	return n.drainAtStop(server)
 }
@@ -223,7 +223,7 @@ func (n *Node) drainAtStop(server *httpserver.Server) error {
 // closeHTTP closes the node's HTTP server at once. It is needed if the start has failed, or if the
 // shutdown has skipped the phase that drains the server.
 func (n *Node) closeHTTP() {
-	if server := opaque.Load(&n.web.server); server != nil {
+	if server := concurrent.Load(&n.web.server); server != nil {
 		server.Close()
 	}
 }

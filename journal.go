@@ -10,10 +10,9 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/unwrap"
-	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
-	"github.com/troupe-go/troupe/internal/clustered/storestats"
-	"github.com/troupe-go/troupe/internal/local/journalid"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
@@ -29,7 +28,7 @@ type hostedType struct {
 // journalID returns the unique id of the journal that t uses, or "" if that journal doesn't provide
 // an id.
 func (n *Node) journalID(t hostedType) string {
-	journal := unwrap.Breakers(t.journal)
+	journal := journals.UnwrapBreakers(t.journal)
 	if journal == nil {
 		journal = n.backend.Store
 	}
@@ -55,7 +54,7 @@ func (n *Node) reportJournal(t hostedType) error {
 	// The check at the join isn't enough: it compares the new node with a single member, which may
 	// not host the type. Give the id to sharding too, which compares all hosts.
 	if n.cluster.Config().Membership.Compatibility == membership.Enforce {
-		journalid.Set(n.System(), t.kind, id)
+		component.SetJournalID(n.System(), t.kind, id)
 	}
 	if t.journal == nil {
 		return nil // reportMainJournal adds the join setting after setup
@@ -83,16 +82,16 @@ func declareShared(cl *cluster.Cluster, d cluster.Declaration, s membership.Sett
 func (n *Node) watchStores() error {
 	var watched []persistence.Journal
 	watch := func(name, kind string, journal persistence.Journal) (err error) {
-		journal = unwrap.Breakers(journal)
+		journal = journals.UnwrapBreakers(journal)
 		if journal == nil || reflect.ValueOf(journal).Comparable() && slices.Contains(watched, journal) {
 			return nil
 		}
 		watched = append(watched, journal)
 		if store, ok := journal.(storekit.StatsProvider); ok {
-			err = storestats.Add(n.System(), kind, store)
+			err = storehealth.AddStats(n.System(), kind, store)
 		}
 		if store, ok := journal.(persistence.Diagnoser); ok {
-			err = errors.Join(err, diagnoses.Watch(n.life, n.System(), name, store, n.settings.Management.Accepted))
+			err = errors.Join(err, storehealth.WatchSettings(n.life, n.System(), name, store, n.settings.Management.Accepted))
 		}
 		return err
 	}
@@ -128,7 +127,7 @@ func (n *Node) reportMainJournal() {
 // journalToProject returns the journal that the named projection should read. own is the journal in
 // its entities' config, if any. A nil result means that the projection reads the node's store.
 func (n *Node) journalToProject(name string, own persistence.Journal) persistence.ReadJournal {
-	own = unwrap.Breakers(own)
+	own = journals.UnwrapBreakers(own)
 	readable, ok := own.(persistence.ReadJournal)
 	switch {
 	case isNil(own): // may be a nil pointer on a node that isn't a host

@@ -14,8 +14,8 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/local/contain"
-	"github.com/troupe-go/troupe/internal/local/dbusage"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -81,7 +81,7 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	}); err != nil {
 		return nil, err
 	}
-	dbusage.Watch(n.life, sys, b.Store)
+	storehealth.WatchConnections(n.life, sys, b.Store)
 	if err := receptionist.Start(cl); err != nil {
 		return nil, err
 	}

@@ -10,11 +10,10 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/unwrap"
-	"github.com/troupe-go/troupe/internal/clustered/courier"
-	"github.com/troupe-go/troupe/internal/local/outbox"
-	"github.com/troupe-go/troupe/internal/local/spread"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -99,8 +98,8 @@ func (n *Node) journalsWithMessages() (all []courier.Journal) {
 	for _, t := range n.hosted {
 		if t.journal == nil {
 			main.Types = append(main.Types, t.kind)
-		} else if reader, ok := unwrap.Breakers(t.journal).(persistence.ReadJournal); ok {
-			all = append(all, courier.Journal{Journal: unwrap.Breakers(t.journal), Reader: reader, Types: []string{t.kind}})
+		} else if reader, ok := journals.UnwrapBreakers(t.journal).(persistence.ReadJournal); ok {
+			all = append(all, courier.Journal{Journal: journals.UnwrapBreakers(t.journal), Reader: reader, Types: []string{t.kind}})
 		}
 	}
 	if n.backend.Store != nil {
@@ -143,8 +142,8 @@ func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) 
 			return err
 		}
 	}
-	spread.Of(n.System()).Add(courier.Name(name))
-	started.MarkBuiltIn(n.System(), courier.Name(name))
+	component.TallyOf(n.System()).Add(courier.Name(name))
+	component.MarkBuiltIn(n.System(), courier.Name(name))
 	running, err := courier.Start(n.System(), cfg, func(newInstance func(actor.Epoch) actor.Receiver[any]) (actor.Ref[any], error) {
 		return singleton.Start(n.cluster, singleton.Config[any]{Name: courier.Name(name), Role: role, NewWithEpoch: newInstance})
 	})
@@ -165,7 +164,7 @@ func (n *Node) journalOfSenders(t *entityType) (persistence.Journal, persistence
 	if t.journal == nil {
 		return n.backend.Store, n.backend.Store, nil
 	}
-	reader, ok := unwrap.Breakers(t.journal).(persistence.ReadJournal)
+	reader, ok := journals.UnwrapBreakers(t.journal).(persistence.ReadJournal)
 	if !ok {
 		return nil, nil, errUnreadableJournal
 	}

@@ -8,8 +8,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/spread"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -87,8 +86,8 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", name, err)
 	}
 	singletonName := "projection-" + name
-	spread.Of(n.System()).Add(singletonName)
-	started.MarkBuiltIn(n.System(), singletonName)
+	component.TallyOf(n.System()).Add(singletonName)
+	component.MarkBuiltIn(n.System(), singletonName)
 	ref, err := singleton.Start(n.cluster, singleton.Config[projection.Command]{
 		Name: singletonName, Role: cfg.Role,
 		NewWithEpoch: func(epoch actor.Epoch) actor.Receiver[projection.Command] {

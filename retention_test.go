@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/local/retention"
+	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/testkit/memnet"

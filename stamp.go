@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/fencing"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -52,7 +52,7 @@ func (st *storage) watch(n *Node) error {
 	if st.exclusive {
 		n.cluster.Subscribe(pid)
 	}
-	return errors.Join(actor.Subscribe[persistence.Failed](sys, pid), actor.Subscribe[condition.Refusal](sys, pid),
+	return errors.Join(actor.Subscribe[persistence.Failed](sys, pid), actor.Subscribe[component.Refusal](sys, pid),
 		actor.Subscribe[fencing.Refused](sys, pid))
 }
 
@@ -93,7 +93,7 @@ func (w *storeWatcher) Receive(ctx *actor.Context) {
 		if errors.Is(m.Err, persistence.ErrFenced) {
 			w.refused(m.Err, actor.Epoch{})
 		}
-	case condition.Refusal:
+	case component.Refusal:
 		w.refused(m.Err, m.Newest)
 	case fencing.Refused:
 		// Pass no epoch, because the epochs in a fencing guard may belong to another service.

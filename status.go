@@ -8,8 +8,8 @@ import (
 	"net/http"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/errclass"
-	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"

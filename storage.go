@@ -16,7 +16,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -187,7 +187,7 @@ func (st *storage) logChange(err error) {
 	case err == nil:
 		sys.Log().Info().Msg("the store accepts writes again")
 	case persistence.IsOwned(err):
-		sys.Publish(condition.Refusal{Err: err})
+		sys.Publish(component.Refusal{Err: err})
 	default:
 		sys.Log().Error().Err(err).Msg("the store refuses writes; the node isn't ready until it accepts them again")
 	}

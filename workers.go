@@ -8,11 +8,11 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
-	"github.com/troupe-go/troupe/internal/base/restart"
-	"github.com/troupe-go/troupe/internal/clustered/fitness"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/workpool"
+	"github.com/troupe-go/troupe/internal/load/workpool"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -145,7 +145,7 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	nodes.Suspicion = suspicion.Of(n.System())
 	if n.HasRole(role) {
 		stop := &workersStop{cluster: n.cluster, sys: n.System(), name: name}
-		pools.WasReady = fitness.Latch(n.cluster)
+		pools.WasReady = owner.WasReady(n.cluster)
 		pools.Attach = func(p workpool.Pool) { stop.pool = p }
 		options := append([]router.Option{workersOption{workerDefaults(n.System()), pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
@@ -166,7 +166,7 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 // workerDefaults returns the default spawn options of a worker: restarts with backoff, and load
 // shedding. [WorkersConfig].Options may override them.
 func workerDefaults(sys *actor.System) router.RouteeOptions {
-	supervise := access.System(sys).Supervision.DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second})
+	supervise := access.System(sys).Supervision.DefaultSupervision(lifecycle.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second})
 	return router.RouteeOptions{supervise.(actor.SpawnOption), actor.ShedAsks(true)}
 }
 

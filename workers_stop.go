@@ -10,10 +10,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/transit"
-	"github.com/troupe-go/troupe/internal/local/workpool"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/load/workpool"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/router"
 )
 

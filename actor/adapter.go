@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/base/askstate"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -86,7 +86,7 @@ func (m *adapted) due(c *cell, env envelope) (envelope, bool) {
 	c.observeHandling(env, false)
 	if a := askScopeOf(env.from); a != nil { // if the conversion panics, the ask must fail too
 		c.from = env.from
-		a.askRecord.Apply(askstate.Convert, c.asHandler())
+		a.askRecord.Apply(asks.Convert, c.asHandler())
 	}
 	msg, ok := m.by.convert(m.msg)
 	env.msg = msg

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/askstate"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -38,7 +38,7 @@ const maxHookWait = 500 * time.Millisecond
 // orphan is an ask whose handler has failed without an answer.
 type orphan struct {
 	ask     *process
-	handler askstate.Handler
+	handler asks.Handler
 	err     *abandonedError
 	timer   Timer
 }
@@ -65,7 +65,7 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 	o.err = &abandonedError{cause: "its handler has failed"}
 	c.sys.contain("describing a failure", func() { o.err.describe(failure) }) // the methods of failure are user code
 	s := a.askRecord.Load()
-	staysOpen := !s.EndsWith(o.handler) || s.Location() == askstate.Lent && !inCallback
+	staysOpen := !s.EndsWith(o.handler) || s.Location() == asks.Lent && !inCallback
 	waitsForSupervisor := c.accepted > 0 || hasEndHook(c.actor)
 	if staysOpen || waitsForSupervisor || s.Forwarders() > 0 {
 		reportCause(o.ask, o.err.cause)
@@ -117,7 +117,7 @@ func (x *extras) settleOrphan(mayAnswer bool) {
 func (o *orphan) fail() {
 	a := askScopeOf(o.ask)
 	a.update(func(s *scopeState) { s.orphan = o })
-	_, after := a.askRecord.Apply(askstate.Fail, askstate.Nobody)
+	_, after := a.askRecord.Apply(asks.Fail, asks.Nobody)
 	if after.IsFailureDue() {
 		o.end()
 	}
@@ -131,7 +131,7 @@ func (c *cell) endForward() {
 		return
 	}
 	c.response &^= forwarded
-	before, after := track(c.from, askstate.EndForward, askstate.Nobody)
+	before, after := track(c.from, asks.EndForward, asks.Nobody)
 	// If before equals after, this ask had no running forwarder: the flag forwarded was set by a
 	// hook that called Forward for another ask.
 	if after.IsFailureDue() && before != after {
@@ -143,7 +143,7 @@ func (c *cell) endForward() {
 // request has moved on from the failed handler.
 func (o *orphan) end() {
 	a := askScopeOf(o.ask)
-	before, _ := a.askRecord.Apply(askstate.Abandon, o.handler)
+	before, _ := a.askRecord.Apply(asks.Abandon, o.handler)
 	if !before.EndsWith(o.handler) || before.IsAnswered() || !o.ask.sys.clock.Now().Before(a.deadline) {
 		return
 	}
@@ -167,8 +167,8 @@ func (k *continuation) abandonAsk() {
 	c := k.ctx.cell
 	restarted := c.phase != stopped && c.incarnation != k.incarnation
 	stoppedByFailure := c.phase == stopped && c.x != nil && c.x.cause != nil
-	o := &orphan{ask: k.from, handler: askstate.HandlerOf(c.id, k.incarnation)}
-	if s := a.askRecord.Load(); (restarted || stoppedByFailure) && s.EndsWith(o.handler) && s.Location() == askstate.Held {
+	o := &orphan{ask: k.from, handler: asks.HandlerOf(c.id, k.incarnation)}
+	if s := a.askRecord.Load(); (restarted || stoppedByFailure) && s.EndsWith(o.handler) && s.Location() == asks.Held {
 		o.err = &abandonedError{cause: "the actor has failed on another message, which has cancelled the work for the request"}
 		o.fail()
 	}
@@ -187,7 +187,7 @@ func (s *System) abandonAsks(node nodeKey, end wire.NodeEnd) {
 			continue
 		}
 		at := r.askRecord.at.Load()
-		tracked := at != nil && r.askRecord.requestLocation() != askstate.Untracked
+		tracked := at != nil && r.askRecord.requestLocation() != asks.Untracked
 		isThere := tracked && at.loc.Addr == node.addr && (at.loc.UID == node.uid || at.loc.UID == 0 && end.NothingWaits)
 		unmoved := at != nil && at.link != nil || !end.ReportsMoves
 		switch {

@@ -3,9 +3,8 @@ package actor
 import (
 	"errors"
 
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/askstate"
-	"github.com/troupe-go/troupe/internal/base/handle"
+	"github.com/troupe-go/troupe/internal/actors/handle"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 )
 
 // Components such as sharding buffer the requests for an unresponsive node, and resend some
@@ -25,16 +24,16 @@ func localAsk(asker PID) *reply {
 // Withhold implements handle.Asks. It returns a ticket for a request that enters a buffer, with
 // which the asker can withdraw the request at its timeout. It returns nil if the ask isn't local,
 // or if the request may have reached a receiver or is already buffered.
-func (runtimeOf) Withhold(asker PID) *askstate.Ticket {
+func (runtimeOf) Withhold(asker PID) *asks.Ticket {
 	r := localAsk(asker)
 	if r == nil || !r.askRecord.Load().IsUntouched() {
 		return nil
 	}
 	if s := r.state.Load(); s != nil && s.ticket.IsWaiting() { // another copy of the request waits too
-		r.askRecord.note(askstate.Untrack)
+		r.askRecord.note(asks.Untrack)
 		return nil
 	}
-	ticket := &askstate.Ticket{}
+	ticket := &asks.Ticket{}
 	r.update(func(s *scopeState) { s.ticket = ticket })
 	return ticket
 }
@@ -55,9 +54,9 @@ func (r *reply) withOutcome(err error) error {
 	switch {
 	case s == nil:
 	case s.repeated && looksRefused(err):
-		return askoutcome.Handled(err)
+		return asks.MarkHandled(err)
 	case !s.repeated && errors.Is(err, ErrTimeout) && r.askRecord.Load().IsUntouched() && s.ticket.Withdraw():
-		return askoutcome.Unsent(err)
+		return asks.MarkUnsent(err)
 	}
 	return r.askRecord.withOutcome(err)
 }
@@ -92,10 +91,10 @@ func (runtimeOf) NewAttempt(asker PID, repeats func(failure error, lost bool) bo
 	a.state.Store(&scopeState{onFailure: ask.noteFailure})
 	before := ask.askRecord.Load()
 	if before.IsHandled() {
-		a.askRecord.note(askstate.HandleRemotely)
+		a.askRecord.note(asks.HandleRemotely)
 	}
-	if before.Location() == askstate.Untracked {
-		a.askRecord.note(askstate.Untrack)
+	if before.Location() == asks.Untracked {
+		a.askRecord.note(asks.Untrack)
 	}
 	if p := ask.permit(); p != nil {
 		p.EndWait() // OpenMax stops counting a request that leaves this node
@@ -120,7 +119,7 @@ func (a *attempt) ended(w *worker) {
 	}
 	a.ask.noteAnswer(a.sys, answer)
 	if err == nil {
-		a.ask.askRecord.note(askstate.Answer)
+		a.ask.askRecord.note(asks.Answer)
 	}
 	a.ask.decideBy(w, value, err)
 }

@@ -3,7 +3,7 @@ package actor
 import (
 	"context"
 
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 const errPortShare shedError = "the requests that wait for this receiver hold their share of the HTTP port; " +

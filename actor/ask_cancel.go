@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // These errors are the cancellation causes of work that was started with WorkOptions.FollowCaller.
@@ -17,10 +17,10 @@ var (
 // cancellation returns a context that is cancelled if the asker gives up before its deadline. The
 // first call creates the context.
 func (c *askRecord) cancellation() *ending.Context {
-	if opaque.Load(&c.cancelled) == nil {
-		opaque.CompareAndSwap(&c.cancelled, nil, ending.New())
+	if concurrent.Load(&c.cancelled) == nil {
+		concurrent.CompareAndSwap(&c.cancelled, nil, ending.New())
 	}
-	return opaque.Load(&c.cancelled)
+	return concurrent.Load(&c.cancelled)
 }
 
 // giveUp fails the ask with err because the asker has stopped waiting. Unless err is a timeout, it

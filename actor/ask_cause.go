@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // explained annotates err, the error of a failed wait for p, with any reason for the delay that
@@ -83,7 +83,7 @@ func (s *causeSearch) at(p *process) error {
 			return fmt.Errorf("the actor has failed and hasn't been restarted yet: %v", cause)
 		}
 		if proxy, ok := p.sys.proxies.Load(&t.process); ok {
-			return s.behind(proxy.(contract.Explainer[PID]))
+			return s.behind(proxy.(handle.Explainer[PID]))
 		}
 	case *virtualTarget:
 		return s.behind(t.ref)
@@ -96,11 +96,11 @@ func (s *causeSearch) at(p *process) error {
 }
 
 // AddProxy implements handle.Asks.
-func (r runtimeOf) AddProxy(proxy PID, e contract.Explainer[PID]) { r.sys.proxies.Store(proxy.p, e) }
+func (r runtimeOf) AddProxy(proxy PID, e handle.Explainer[PID]) { r.sys.proxies.Store(proxy.p, e) }
 
 // behind returns the reason why messages through a forwarding ref, such as a router, are delayed,
 // or nil. It consults ref first, and then the refs to which ref may have forwarded the request.
-func (s *causeSearch) behind(ref contract.Explainer[PID]) error {
+func (s *causeSearch) behind(ref handle.Explainer[PID]) error {
 	e := ref.Explain(s.msg)
 	if e.Cause != nil {
 		return e.Cause

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // WithAskTimeout returns a context with which each [Ask] or [Call] waits for at most d, in place of
@@ -55,7 +55,7 @@ func turnOf(ctx context.Context) (own *Context, inTurn bool) {
 			return c, true
 		case *askTimeoutContext:
 			ctx = c.Context
-		case *carry.Context:
+		case *handle.CarryingContext:
 			ctx = c.Context
 		default:
 			return nil, false

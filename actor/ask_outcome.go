@@ -4,14 +4,13 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/askstate"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // releaseRequest records that the actor's handling of the current request has had no effect.
 func (c *cell) releaseRequest() {
-	track(c.from, askstate.Release, c.asHandler())
+	track(c.from, asks.Release, c.asHandler())
 }
 
 // withOutcome marks err as in doubt if it looks like a refusal although a handler has already
@@ -19,7 +18,7 @@ func (c *cell) releaseRequest() {
 // returned unchanged.
 func (c *askRecord) withOutcome(err error) error {
 	if c.Load().IsHandled() && looksRefused(err) {
-		return askoutcome.Handled(err)
+		return asks.MarkHandled(err)
 	}
 	return err
 }
@@ -43,8 +42,8 @@ func looksRefused(err error) bool {
 		return !letter.Answer && !letter.Reason.isFinal()
 	}
 	is := func(target error) bool { return errors.Is(err, target) }
-	return is(ErrOverloaded) || is(ErrMailboxFull) || is(ErrStashFull) || is(ErrBackpressure) || is(askoutcome.ErrUnsent) ||
-		slices.ContainsFunc(askoutcome.Refusals, is) || slices.ContainsFunc(askoutcome.LeaseRefusals, is)
+	return is(ErrOverloaded) || is(ErrMailboxFull) || is(ErrStashFull) || is(ErrBackpressure) || is(asks.ErrUnsent) ||
+		slices.ContainsFunc(asks.Refusals, is) || slices.ContainsFunc(asks.LeaseRefusals, is)
 }
 
 // AskHandled reports whether asker is an ask whose request has already reached a handler. Remoting
@@ -54,10 +53,10 @@ func (p *Port) AskHandled(asker PID) bool { return askRecordOf(asker.p).state().
 
 // SetAskHandled records that an actor of another node has handled the request of an ask. It does
 // nothing for other refs.
-func (p *Port) SetAskHandled(asker PID) { askRecordOf(asker.p).note(askstate.HandleRemotely) }
+func (p *Port) SetAskHandled(asker PID) { askRecordOf(asker.p).note(asks.HandleRemotely) }
 
 // IsHandled implements handle.Asks.
 func (runtimeOf) IsHandled(asker PID) bool { return askRecordOf(asker.p).state().IsHandled() }
 
 // SetForwarded implements handle.Asks.
-func (runtimeOf) SetForwarded(promise PID) { askRecordOf(promise.p).note(askstate.HandleRemotely) }
+func (runtimeOf) SetForwarded(promise PID) { askRecordOf(promise.p).note(asks.HandleRemotely) }

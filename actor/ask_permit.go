@@ -5,13 +5,13 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
-	"github.com/troupe-go/troupe/internal/base/permit"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 )
 
 // permit returns the permit that counts the ask against RequestTraits.OpenMax, or nil if the ask
 // has none.
-func (a *askScope) permit() *permit.Permit {
+func (a *askScope) permit() *asks.Permit {
 	if state := a.state.Load(); state != nil {
 		return state.permit
 	}
@@ -21,8 +21,8 @@ func (a *askScope) permit() *permit.Permit {
 // takePermit counts the ask in env against the limit traits.OpenMax, and returns its permit. It
 // returns an error if the limit has been reached. After a success, the caller must call the
 // permit's EndWork.
-func (s *System) takePermit(g *loadshed.Gate, env envelope, traits RequestTraits) (*permit.Permit, error) {
-	class := permit.Class{Name: loadshed.BoundedName(traits.Class)}
+func (s *System) takePermit(g *loadshed.Gate, env envelope, traits RequestTraits) (*asks.Permit, error) {
+	class := asks.PermitClass{Name: loadshed.BoundedName(traits.Class)}
 	if class.Name == "" {
 		class.Request = reflect.TypeOf(untraced(env.msg))
 	}
@@ -43,9 +43,9 @@ func (s *System) takePermit(g *loadshed.Gate, env envelope, traits RequestTraits
 
 // bindPermit attaches p to the ask asker, so that the permit is notified when the ask is answered,
 // expires or is cancelled.
-func (s *System) bindPermit(asker *process, p *permit.Permit) {
+func (s *System) bindPermit(asker *process, p *asks.Permit) {
 	a := askScopeOf(asker)
-	var replaced *permit.Permit
+	var replaced *asks.Permit
 	a.update(func(state *scopeState) { replaced, state.permit = state.permit, p })
 	if replaced != nil {
 		replaced.EndWait()

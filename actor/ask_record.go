@@ -3,21 +3,21 @@ package actor
 import (
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/base/askstate"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 )
 
 // askRecord is this node's record of where the request of an ask is, and whether a handler has
-// received it. Package askstate defines the state machine, and the functions in this file feed it
+// received it. Package asks defines the state machine, and the functions in this file feed it
 // with events.
 type askRecord struct {
-	askstate.Record
+	asks.Record
 	// at is the remote ref to which the request was last sent, or nil while the request is on this
 	// node. It is updated when another node reports that it has forwarded the request.
 	at atomic.Pointer[remoteTarget]
 	// cancelled is a context that is cancelled when the asker gives up. It is created on first use.
-	cancelled opaque.Pointer[ending.Context]
+	cancelled concurrent.Pointer[ending.Context]
 }
 
 // askRecordOf returns the record of the ask that p refers to, or nil if p is nil or isn't an ask.
@@ -39,32 +39,32 @@ func askRecordOf(p *process) *askRecord {
 
 // note records the event e, which isn't attributed to a particular handler. It does nothing if c is
 // nil.
-func (c *askRecord) note(e askstate.Event) {
+func (c *askRecord) note(e asks.Event) {
 	if c != nil {
-		c.Apply(e, askstate.Nobody)
+		c.Apply(e, asks.Nobody)
 	}
 }
 
 // state returns the state of the ask, or the zero state if c is nil.
-func (c *askRecord) state() askstate.State {
+func (c *askRecord) state() asks.State {
 	if c == nil {
 		return 0
 	}
 	return c.Load()
 }
 
-func (c *askRecord) requestLocation() askstate.Location { return c.Load().Location() }
+func (c *askRecord) requestLocation() asks.Location { return c.Load().Location() }
 
 // track applies the event e, caused by the handler by, to the record of ask, and returns the old
 // and new states. If the request's location becomes unknown, it notifies the asker's node. It does
 // nothing if ask is nil or isn't an ask.
-func track(ask *process, e askstate.Event, by askstate.Handler) (before, after askstate.State) {
+func track(ask *process, e asks.Event, by asks.Handler) (before, after asks.State) {
 	a := askScopeOf(ask)
 	if a == nil {
 		return 0, 0
 	}
 	before, after = a.askRecord.Apply(e, by)
-	if after.Location() == askstate.Untracked && before.Location() != askstate.Untracked {
+	if after.Location() == asks.Untracked && before.Location() != asks.Untracked {
 		reportMove(ask, nil)
 	}
 	return before, after
@@ -83,7 +83,7 @@ const (
 func (r response) has(flag response) bool { return r&flag != 0 }
 
 // asHandler returns the value that identifies the actor's current incarnation in ask records.
-func (c *cell) asHandler() askstate.Handler { return askstate.HandlerOf(c.id, c.incarnation) }
+func (c *cell) asHandler() asks.Handler { return asks.HandlerOf(c.id, c.incarnation) }
 
 // mayBeAsk cheaply rules out the most common senders that aren't asks. It returns false if from is
 // nil or a local actor.
@@ -99,21 +99,21 @@ func mayBeAsk(from *process) bool {
 // be nil.
 func noteQueued(from *process) {
 	if from != nil {
-		track(from, askstate.Enqueue, askstate.Nobody)
+		track(from, asks.Enqueue, asks.Nobody)
 	}
 }
 
 // noteUnqueued records that a request has left a mailbox unhandled, if its sender from is an ask.
 // from may be nil.
-func noteUnqueued(from *process) { track(from, askstate.Dequeue, askstate.Nobody) }
+func noteUnqueued(from *process) { track(from, asks.Dequeue, asks.Nobody) }
 
 // notePassedOn records that a request has gone to a stash, or to a virtual ref that may buffer it.
 // It does nothing if the sender from is nil or isn't an ask.
-func notePassedOn(from *process) { track(from, askstate.Buffer, askstate.Nobody) }
+func notePassedOn(from *process) { track(from, asks.Buffer, asks.Nobody) }
 
 // untrack records that several actors may answer the ask p, so that one handler's failure no longer
 // fails the ask. It does nothing if p is nil or isn't an ask.
-func untrack(p *process) { track(p, askstate.Untrack, askstate.Nobody) }
+func untrack(p *process) { track(p, asks.Untrack, asks.Nobody) }
 
 // noteLaterAnswer records that the current request may be answered after its handler has returned.
 // responder is true if the handler has obtained a [Responder] or the sender's ref, and false if it
@@ -123,9 +123,9 @@ func (c *cell) noteLaterAnswer(responder bool) {
 	case askScopeOf(c.from) == nil:
 	case responder:
 		c.noteOwed(c.from)
-		track(c.from, askstate.Lend, c.asHandler())
+		track(c.from, asks.Lend, c.asHandler())
 	case c.x == nil || c.x.stashedAt == notStashed:
-		track(c.from, askstate.Postpone, c.asHandler())
+		track(c.from, asks.Postpone, c.asHandler())
 	}
 }
 
@@ -142,7 +142,7 @@ func (c *cell) noteForward(from *process) {
 	if from == c.from && c.response.has(responded) {
 		untrack(from)
 	} else {
-		track(from, askstate.Resend, c.asHandler())
+		track(from, asks.Resend, c.asHandler())
 	}
 }
 
@@ -152,7 +152,7 @@ func (c *cell) beginForward() {
 	if c.response.has(forwarded) {
 		return
 	}
-	before, after := track(c.from, askstate.BeginForward, askstate.Nobody)
+	before, after := track(c.from, asks.BeginForward, asks.Nobody)
 	if after.Forwarders() > before.Forwarders() {
 		c.response |= forwarded
 	}
@@ -163,7 +163,7 @@ func (c *cell) beginForward() {
 func (c *askRecord) noteReturn() {
 	if c.at.Load() != nil {
 		c.at.Store(nil)
-		c.note(askstate.Dequeue)
+		c.note(asks.Dequeue)
 	}
 }
 
@@ -178,18 +178,18 @@ func (t *remoteTarget) send(msg any, from *process, mayBlock bool) (retry *Latch
 		p.EndWait() // the answer may not pass through this node
 	}
 	a.askRecord.at.Store(t) // before sending, because the other node may react at once
-	before, after := a.askRecord.Apply(askstate.Enqueue, askstate.Nobody)
+	before, after := a.askRecord.Apply(asks.Enqueue, asks.Nobody)
 	retry, err = t.link.Send(msg, PID{p: from}, mayBlock)
 	switch {
-	case before.Location() == askstate.Untracked:
-	case after.Location() == askstate.Untracked:
+	case before.Location() == asks.Untracked:
+	case after.Location() == asks.Untracked:
 		reportMove(from, nil)
 	case retry != nil: // the sender still has the request
 		a.askRecord.noteReturn()
 	default:
 		reportMove(from, t)
 	}
-	if cancelled := opaque.Load(&a.askRecord.cancelled); retry == nil && cancelled != nil && cancelled.Err() != nil {
+	if cancelled := concurrent.Load(&a.askRecord.cancelled); retry == nil && cancelled != nil && cancelled.Err() != nil {
 		sendNotice(t, askCancelled{ask: from.t.location()}) // the asker has given up while the request waited here
 	}
 	return retry, err

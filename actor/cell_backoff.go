@@ -3,7 +3,7 @@ package actor
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
 // noteHandled is called when a handler or a continuation has returned. It resets the restart
@@ -35,7 +35,7 @@ func (c *cell) noteRestart() {
 			l.restarts = 0
 		}
 		l.restarts++
-		if l.restarts >= restart.BacksOffAfter && l.shedder != nil && !l.shedder.IsOverloaded(c.sys.clock.Now()) {
+		if l.restarts >= lifecycle.BacksOffAfter && l.shedder != nil && !l.shedder.IsOverloaded(c.sys.clock.Now()) {
 			l.shedder = nil
 		}
 	}
@@ -50,7 +50,7 @@ func (c *cell) notePanic(failure error) {
 	if !panicked || p == nil || p.pc == 0 || p.circumstances != nil {
 		return
 	}
-	found := restart.Panic{AfterAnswer: c.status.hasServed()}
+	found := lifecycle.Panic{AfterAnswer: c.status.hasServed()}
 	if a := askScopeOf(c.from); a != nil && !c.isOwnAsk(c.from) {
 		found.InAsk, found.Remaining = true, a.deadline.Sub(c.sys.clock.Now())
 		found.Timeout = a.timeLimit
@@ -61,14 +61,14 @@ func (c *cell) notePanic(failure error) {
 
 // noteWaitingAsks adds to p the remaining time and queue position of the asks that wait for the
 // actor in its stash, its mailbox and its shared queue.
-func (c *cell) noteWaitingAsks(p *restart.Panic) {
+func (c *cell) noteWaitingAsks(p *lifecycle.Panic) {
 	now, position := c.sys.clock.Now(), 0
 	note := func(env envelope) (more bool) {
 		if a := askScopeOf(env.from); a != nil {
 			p.NoteWaiting(a.deadline.Sub(now), position)
 		}
 		position++
-		return position < restart.LookAhead
+		return position < lifecycle.BackoffLookAhead
 	}
 	if visitAll(note, c.extras().stash) {
 		c.mailbox.visit(note)
@@ -78,18 +78,18 @@ func (c *cell) noteWaitingAsks(p *restart.Panic) {
 	}
 }
 
-func panicOf(failure error) restart.Panic {
+func panicOf(failure error) lifecycle.Panic {
 	if p, panicked := failure.(*PanicError); panicked && p != nil && p.circumstances != nil {
 		return *p.circumstances
 	}
-	return restart.Panic{}
+	return lifecycle.Panic{}
 }
 
 // PanicOf implements handle.Supervision.
-func (runtimeOf) PanicOf(failure error) restart.Panic { return panicOf(failure) }
+func (runtimeOf) PanicOf(failure error) lifecycle.Panic { return panicOf(failure) }
 
 // DefaultSupervision implements handle.Supervision.
-func (runtimeOf) DefaultSupervision(b restart.Backoff) any {
+func (runtimeOf) DefaultSupervision(b lifecycle.Backoff) any {
 	return Supervise{Backoff: Backoff(b), isDefault: true}
 }
 

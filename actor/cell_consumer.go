@@ -1,16 +1,16 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/base/contract"
+import "github.com/troupe-go/troupe/internal/actors/handle"
 
 // consumerOption is the spawn option of an actor that takes its work from a shared queue.
-type consumerOption struct{ consumer contract.Consumer }
+type consumerOption struct{ consumer handle.Consumer }
 
 func (c consumerOption) applySpawn(o *options) { o.consumer = c.consumer }
 
-func (runtimeOf) ConsumerOption(c contract.Consumer) any { return consumerOption{c} }
+func (runtimeOf) ConsumerOption(c handle.Consumer) any { return consumerOption{c} }
 
 // reportIdle is called at the end of a turn of an actor that consumes a shared queue. If the actor
-// can handle messages but has none, it notifies the queue through contract.Consumer.
+// can handle messages but has none, it notifies the queue through handle.Consumer.
 func (c *cell) reportIdle() {
 	if !c.receptive() || c.signalled() || c.mailbox.any() {
 		return
@@ -30,7 +30,7 @@ func (c *cell) sharedBacklog() int {
 	return c.spec.consumer.Backlog()
 }
 
-// reportAnswer notifies the actor's shared queue, through contract.Consumer, if the actor's answer
+// reportAnswer notifies the actor's shared queue, through handle.Consumer, if the actor's answer
 // to the asker to is a [Failure]. It may be called from any goroutine.
 func (c *cell) reportAnswer(to *process, answer any) {
 	if a := askScopeOf(to); a == nil || a.consumer() != c.spec.consumer { // otherwise the ask reports its answer
@@ -47,16 +47,16 @@ func (c *cell) followAnswer(asker *process) {
 	}
 }
 
-// consumer returns the contract.Consumer through which a worker pool is told if this ask is
+// consumer returns the handle.Consumer through which a worker pool is told if this ask is
 // answered with a [Failure], or nil if there is none.
-func (a *askScope) consumer() contract.Consumer {
+func (a *askScope) consumer() handle.Consumer {
 	if state := a.state.Load(); state != nil {
 		return state.consumer
 	}
 	return nil
 }
 
-func reportFailure(to contract.Consumer, answer any) {
+func reportFailure(to handle.Consumer, answer any) {
 	if _, failed := untraced(answer).(Failure); failed {
 		to.Failed()
 	}

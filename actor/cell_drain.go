@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/logging"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 // draining is the state of an actor that has received a lifecycle.Drain, a request to stop once its

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/testkit"
 )
 

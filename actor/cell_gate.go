@@ -3,18 +3,18 @@ package actor
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/loadshed"
-	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/base/permit"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 )
 
 // systemGates holds a system's load-shedding state for actors with [ShedAsks]. Each gate limits the
 // open asks of one entity type or one Go type of actors.
 type systemGates struct {
 	loadshed.Node
-	permits permit.Table
-	byType  [maxTypes + 1]opaque.Pointer[loadshed.Gate]
+	permits asks.PermitTable
+	byType  [maxTypes + 1]concurrent.Pointer[loadshed.Gate]
 }
 
 func (s *System) provideGates(tenantKey string) {
@@ -32,10 +32,10 @@ func (c *cell) gate() *loadshed.Gate {
 		}
 	}
 	number := c.status.typeNumber()
-	g := opaque.Load(&c.sys.gates.byType[number])
+	g := concurrent.Load(&c.sys.gates.byType[number])
 	if g == nil {
 		g = c.sys.gates.Gate(c.sys.clock.Now(), c.sys.types.name(number), false)
-		opaque.Store(&c.sys.gates.byType[number], g)
+		concurrent.Store(&c.sys.gates.byType[number], g)
 	}
 	return g
 }

@@ -3,7 +3,7 @@ package actor
 import (
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
 // This file supports moving an entity to another node. A move begins with a marker, which is a

@@ -3,8 +3,8 @@ package actor
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // Offer is like [Ref.TellFrom], but never blocks: a full [Mailbox] with BlockSender refuses the

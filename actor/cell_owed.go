@@ -3,8 +3,8 @@ package actor
 import (
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/base/askstate"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 )
 
 // A persistent entity may be passivated to free memory, but recovery doesn't restore its
@@ -65,10 +65,10 @@ func isOwed(p *process) bool {
 	if r, local := p.t.(*reply); local && r.gate.won.Load() {
 		return false
 	}
-	if cancelled := opaque.Load(&a.askRecord.cancelled); cancelled != nil && cancelled.Err() != nil {
+	if cancelled := concurrent.Load(&a.askRecord.cancelled); cancelled != nil && cancelled.Err() != nil {
 		return false
 	}
-	isElsewhere := a.askRecord.at.Load() != nil && a.askRecord.requestLocation() == askstate.Queued
+	isElsewhere := a.askRecord.at.Load() != nil && a.askRecord.requestLocation() == asks.Queued
 	return !isElsewhere && p.sys.clock.Now().Before(a.deadline)
 }
 

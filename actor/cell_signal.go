@@ -3,7 +3,7 @@ package actor
 import (
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/base/permit"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 )
 
 type signalKind uint8
@@ -58,7 +58,7 @@ type continuation struct {
 	span    *activeSpan
 	// permit is the ask's slot under OpenMax, the limit on asks in progress. It is nil unless this
 	// pending callback holds that slot.
-	permit *permit.Permit
+	permit *asks.Permit
 	queued waitingSignal // preallocated queue entry for the signal that runs the callback
 }
 

@@ -1,9 +1,9 @@
 package actor
 
 import (
-	"github.com/troupe-go/troupe/internal/base/askstate"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -247,7 +247,7 @@ func (c *cell) consumesOwn(env envelope) bool {
 // handleAsk passes the request of an ask to the actor, and records whether the handler has left the
 // ask unanswered.
 func (c *cell) handleAsk(a *askScope, env envelope) {
-	a.askRecord.Apply(askstate.Handle, c.asHandler())
+	a.askRecord.Apply(asks.Handle, c.asHandler())
 	ctx := c.contextOf(a, env.from)
 	c.response = 0
 	if c.x == nil {

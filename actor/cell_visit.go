@@ -3,7 +3,7 @@ package actor
 import (
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
 // hostOf returns the first lifecycle.Host among a and the actors that a wraps, or nil. Components

@@ -1,9 +1,9 @@
 package actor
 
 import (
-	"github.com/troupe-go/troupe/internal/base/handle"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
+	"github.com/troupe-go/troupe/internal/actors/handle"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"runtime"
 
-	"github.com/troupe-go/troupe/internal/base/mistake"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

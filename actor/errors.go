@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
 // Errors of this package, for errors.Is.
@@ -68,8 +68,8 @@ type PanicError struct {
 	// Stack is the stack of the panic.
 	Stack []byte
 
-	pc            uintptr        // program counter of the panic; 0 if unknown
-	circumstances *restart.Panic // inputs for choosing the backoff; set when the actor fails
+	pc            uintptr          // program counter of the panic; 0 if unknown
+	circumstances *lifecycle.Panic // inputs for choosing the backoff; set when the actor fails
 }
 
 // Error describes the panic, without the stack.

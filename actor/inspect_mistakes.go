@@ -4,8 +4,7 @@ import (
 	"reflect"
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/base/mistake"
-	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
 )
 
 // mistakes logs warnings about programming mistakes that the runtime detects in actors, such as a
@@ -82,11 +81,11 @@ func (c *cell) checkTimer(protocol reflect.Type) {
 // the request. Troupe's own components are left out, because they keep senders in their buffers.
 func (c *cell) noteUnanswered(a *askScope, env envelope) {
 	request := reflect.TypeOf(env.msg)
-	if request == nil || sendable.IsOwn(request) || c.sys.mistakes.Seen(mistake.NoAnswer, request) {
+	if request == nil || mistake.IsOwnType(request) || c.sys.mistakes.Seen(mistake.NoAnswer, request) {
 		return
 	}
 	handler := innermost(c.actor)
-	if _, isFunc := handler.(Func); handler == nil || !isFunc && sendable.IsOwn(reflect.TypeOf(handler)) {
+	if _, isFunc := handler.(Func); handler == nil || !isFunc && mistake.IsOwnType(reflect.TypeOf(handler)) {
 		return
 	}
 	a.update(func(s *scopeState) { s.unanswered = request })

@@ -3,7 +3,7 @@ package actor
 import (
 	"reflect"
 
-	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
 )
 
 // checkSendable enables the check that messages can be encoded, if Observer.Unsendable is set.
@@ -14,7 +14,7 @@ func (s *System) checkSendable() {
 	report := func(typ reflect.Type, err error) {
 		s.isolate("Observer.Unsendable", func() { s.observer.Unsendable(typ, err) })
 	}
-	s.sendable = sendable.NewChecker(sendable.Config{Scope: s.Scope(), MessageTypeOf: messageTypeOf, Report: report})
+	s.sendable = mistake.NewSendChecker(mistake.SendConfig{Scope: s.Scope(), MessageTypeOf: messageTypeOf, Report: report})
 }
 
 func (Ref[M]) messageType() reflect.Type { return reflect.TypeFor[M]() }
@@ -27,7 +27,7 @@ func messageTypeOf(value any) reflect.Type {
 }
 
 // checkSent checks that msg, a message to a cluster component, can be encoded, and arranges for the
-// reply to sender to be checked too. It implements sendable.Check.
+// reply to sender to be checked too. It implements mistake.SendCheck.
 func (s *System) checkSent(component string, msg, sender any) {
 	msg = untraced(msg)
 	if !s.sendable.Request(component, msg) {

@@ -6,8 +6,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe-go/troupe/internal/base/logging"
-	"github.com/troupe-go/troupe/internal/base/slogbridge"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 // Log returns the system's logger. Don't keep it: [System.SetLogLevel] replaces it.
@@ -29,7 +28,7 @@ func (c *Context) Slog() *slog.Logger {
 // LevelFromSlog converts a level of log/slog for [System.SetLogLevel], [System.FollowLog] and
 // Config.LogLevels. A level between two named levels becomes the lower one, and a level below
 // debug becomes trace.
-func LevelFromSlog(level slog.Level) zerolog.Level { return slogbridge.Level(level) }
+func LevelFromSlog(level slog.Level) zerolog.Level { return logging.ZerologLevel(level) }
 
 // SetLogLevel changes the log level immediately. If path is empty, the level applies to the whole
 // system. Otherwise it applies to the [Context.Log] of the actor with that path, such as

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/logging"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 // logSource returns the key under which the actor's log lines of the given kind are rate-limited.

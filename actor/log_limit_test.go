@@ -10,7 +10,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/base/logging"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 func TestARestartFloodIsLoggedAtALimitedRate(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/base/logging"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 // panicker panics at the place that the message names.

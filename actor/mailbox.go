@@ -3,7 +3,7 @@ package actor
 import (
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // envelope is a message in transit with its sender. It is passed by value.

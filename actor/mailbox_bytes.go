@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // Sizer is implemented by messages that report their own size in bytes, for Config.MailboxBytes.

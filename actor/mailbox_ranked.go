@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // Overflow specifies what happens when a message arrives at a full mailbox.

@@ -4,8 +4,7 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/base/memory"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // Memory reports the memory limit and the memory usage, from which a system decides how much work
@@ -27,11 +26,11 @@ var _ overload.ProcessMemory = (*processMemory)(nil)
 
 type processMemory struct {
 	mu        sync.Mutex
-	meter     *memory.Meter
+	meter     *overload.MemoryMeter
 	collected uint64 // number of collections at the last call of Collect
 }
 
-func (m *processMemory) Limit() int64 { return memory.Limit() }
+func (m *processMemory) Limit() int64 { return overload.MemoryLimit() }
 
 func (m *processMemory) Live() int64 {
 	needed, _ := m.read()
@@ -44,11 +43,11 @@ func (m *processMemory) InUse() int64 {
 	return m.ownMeter().InUse()
 }
 
-func (m *processMemory) AfterCollections(f func() bool) { memory.AfterCollections(f) }
+func (m *processMemory) AfterCollections(f func() bool) { overload.AfterCollections(f) }
 
-func (m *processMemory) ReserveHeadroom() { memory.ReserveHeadroom() }
+func (m *processMemory) ReserveHeadroom() { overload.ReserveHeadroom() }
 
-func (m *processMemory) ReleaseHeadroom() { memory.ReleaseHeadroom() }
+func (m *processMemory) ReleaseHeadroom() { overload.ReleaseHeadroom() }
 
 func (m *processMemory) read() (needed int64, collections uint64) {
 	m.mu.Lock()
@@ -57,9 +56,9 @@ func (m *processMemory) read() (needed int64, collections uint64) {
 }
 
 // ownMeter returns the meter, and creates it if necessary. The caller holds the lock.
-func (m *processMemory) ownMeter() *memory.Meter {
+func (m *processMemory) ownMeter() *overload.MemoryMeter {
 	if m.meter == nil {
-		m.meter = memory.NewMeter()
+		m.meter = overload.NewMemoryMeter()
 	}
 	return m.meter
 }

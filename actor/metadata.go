@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -27,18 +27,18 @@ type Metadata struct{ text wire.Metadata }
 // invalid, or the encoded metadata would exceed 512 bytes, WithMetadata returns parent and an
 // error.
 func WithMetadata(parent context.Context, key, value string) (context.Context, error) {
-	carried := carry.In(parent)
+	carried := handle.CarriedIn(parent)
 	metadata, err := carried.Metadata.With(key, value)
 	if err != nil {
 		return parent, err
 	}
 	carried.Metadata, carried.Timers = metadata, wire.TimerCounts{} // a new value marks a new request
-	return &carry.Context{Context: parent, Carried: carried}, nil
+	return &handle.CarryingContext{Context: parent, Carried: carried}, nil
 }
 
 // MetadataOf returns the metadata of a context: of a handler's [Context], of the context of its
 // work, or of a result of [WithMetadata]. It is safe on every goroutine.
-func MetadataOf(ctx context.Context) Metadata { return Metadata{carry.In(ctx).Metadata} }
+func MetadataOf(ctx context.Context) Metadata { return Metadata{handle.CarriedIn(ctx).Metadata} }
 
 // Get returns the value of a key, or "" if there is none.
 func (m Metadata) Get(key string) string { return m.text.Get(key) }

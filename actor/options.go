@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // SpawnOption is an option for spawning an actor: [Bounded], [Mailbox], [StashMax], [ShedAsks],
@@ -30,7 +30,7 @@ type options struct {
 	mailbox    *Mailbox
 	stashMax   int
 	group      *group
-	consumer   contract.Consumer
+	consumer   handle.Consumer
 	intercept  []Intercept
 	lifetime   time.Duration
 	dedicated  *Dedicated

@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/failure/callback"
 )
 
 // failWith is the value with which Abort panics.

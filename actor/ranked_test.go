@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // TestRankedHeapIsASortedList compares the heap with a sorted list on random operations.

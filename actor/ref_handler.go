@@ -4,19 +4,19 @@ import (
 	"context"
 	"reflect"
 
-	"github.com/troupe-go/troupe/internal/base/askstate"
-	"github.com/troupe-go/troupe/internal/base/contract"
-	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/actors/handle"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// handlerAdapter adapts a program's [Handler] to contract.Ref, the interface of all virtual refs.
+// handlerAdapter adapts a program's [Handler] to handle.Ref, the interface of all virtual refs.
 // It is the only code that looks for a handler's optional methods. It is a single pointer, so
 // converting it to an interface doesn't allocate.
 type handlerAdapter struct{ t *virtualTarget }
 
 // These interfaces are the optional methods of a [Handler], in addition to those in
-// contract.Traits. The trace argument may be empty, except in DeliverTraced.
+// handle.Traits. The trace argument may be empty, except in DeliverTraced.
 type (
 	// traceHandler is a Handler with a separate method for messages that have a trace. It must
 	// attach the trace to the messages that it forwards.
@@ -41,7 +41,7 @@ type (
 	// standInHandler is a Handler that represents a single actor, and passes every message to that
 	// actor.
 	standInHandler interface {
-		contract.Front[PID]
+		handle.Front[PID]
 		StandsIn()
 	}
 	// delayReporter is a Handler that can report why its messages are delayed.
@@ -84,19 +84,19 @@ func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 // an ask and the [Handler] is user code. The request may then have an effect, so a later error must
 // not report it as not done.
 func (a handlerAdapter) noteRequest(from *process) {
-	if c := askRecordOf(from); c != nil && !sendable.IsOwn(reflect.TypeOf(a.t.handler)) {
-		c.note(askstate.HandleInRef)
+	if c := askRecordOf(from); c != nil && !mistake.IsOwnType(reflect.TypeOf(a.t.handler)) {
+		c.note(asks.HandleInRef)
 	}
 }
 
 func (a handlerAdapter) Traits() (t refTraits) {
 	handler := a.t.handler
-	t.Front, _ = handler.(contract.Front[PID])
+	t.Front, _ = handler.(handle.Front[PID])
 	_, t.StandsIn = handler.(standInHandler)
-	t.Named, _ = handler.(contract.Named)
-	t.Watchable, _ = handler.(contract.Watchable)
-	t.Picker, _ = handler.(contract.Picker[PID])
-	t.Locator, _ = handler.(contract.Locator[PID])
+	t.Named, _ = handler.(handle.NamedRef)
+	t.Watchable, _ = handler.(handle.Watchable)
+	t.Picker, _ = handler.(handle.Picker[PID])
+	t.Locator, _ = handler.(handle.Locator[PID])
 	_, offers := handler.(offerHandler)
 	t.Isolated = !offers
 	return t

@@ -1,17 +1,17 @@
 package actor
 
 import (
-	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// These aliases instantiate the generic types of package contract, which defines the interface of
+// These aliases instantiate the generic types of package handle, which defines the interface of
 // virtual refs.
 type (
-	refContract    = contract.Ref[PID, Latch]
-	refEnvelope    = contract.Envelope[PID]
-	refTraits      = contract.Traits[PID]
-	refExplanation = contract.Explanation[PID]
+	refContract    = handle.Ref[PID, Latch]
+	refEnvelope    = handle.Envelope[PID]
+	refTraits      = handle.Traits[PID]
+	refExplanation = handle.Explanation[PID]
 )
 
 // Handler receives the messages that are sent to a ref made by [System.NewRef].
@@ -30,9 +30,9 @@ type virtualTarget struct {
 	// implementation, if there is one.
 	path     string
 	handler  Handler
-	ref      refContract          // implementation: one of Troupe's own refs, or a handlerAdapter
-	picker   contract.Picker[PID] // chooses the receiver of each message, as in a router; may be nil
-	watches  *watches             // watchers of the ref; nil unless it has the Watchable trait
+	ref      refContract        // implementation: one of Troupe's own refs, or a handlerAdapter
+	picker   handle.Picker[PID] // chooses the receiver of each message, as in a router; may be nil
+	watches  *watches           // watchers of the ref; nil unless it has the Watchable trait
 	isolated bool
 }
 
@@ -126,7 +126,7 @@ type VirtualRef struct{ target virtualTarget }
 // method Path() string, that method supplies the ref's path. In other respects the ref behaves like
 // one from [System.NewRef].
 func (v *VirtualRef) Init(s *System, h Handler) {
-	if own, ok := h.(contract.Own[PID, Latch]); ok {
+	if own, ok := h.(handle.OwnRef[PID, Latch]); ok {
 		v.target.bind(s, h, own.Contract())
 	} else {
 		v.target.bind(s, h, handlerAdapter{&v.target})

@@ -3,8 +3,7 @@ package actor
 import (
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/base/intern"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 const (
@@ -14,14 +13,14 @@ const (
 	asksNearby = 8   // number of consecutive slots that are probed for an ask
 )
 
-// processTable holds an intern.Map from locations to refs. It hides the map's generic type, so that
-// packages that use [System] don't have to compile that type again.
-type processTable struct{ lazy opaque.Lazy }
+// processTable holds an concurrent.WeakMap from locations to refs. It hides the map's generic type,
+// so that packages that use [System] don't have to compile that type again.
+type processTable struct{ lazy concurrent.Lazy }
 
 // interned returns the map in t. It is a function because a method's signature would expose the
 // generic type that processTable hides.
-func interned(t *processTable) *intern.Map[Location, process] {
-	return opaque.Get[intern.Map[Location, process]](&t.lazy)
+func interned(t *processTable) *concurrent.WeakMap[Location, process] {
+	return concurrent.Get[concurrent.WeakMap[Location, process]](&t.lazy)
 }
 
 // askStripe is one stripe of the table that interns the refs to asks on other nodes. These refs are

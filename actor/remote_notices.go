@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/askstate"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -100,7 +100,7 @@ const noticePath = tempPrefix + "0"
 // messages to that actor, so it can't overtake the request.
 func sendNotice(at *remoteTarget, notice askCancelled) {
 	node := Location{System: at.loc.System, Addr: at.loc.Addr, UID: at.loc.UID, Path: noticePath}
-	if link := opaque.Load(&at.sys.wire).link(node); takesNotices(link) {
+	if link := concurrent.Load(&at.sys.wire).link(node); takesNotices(link) {
 		_, _ = link.Send(wire.Behind{Msg: notice, Path: at.loc.Path}, PID{}, false)
 	}
 }
@@ -147,7 +147,7 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 // isTracked reports whether the request is known to be in exactly one place.
 func (c *askRecord) isTracked() bool {
 	at := c.at.Load()
-	return c.requestLocation() != askstate.Untracked && (at == nil || !lacksNotices(at.link))
+	return c.requestLocation() != asks.Untracked && (at == nil || !lacksNotices(at.link))
 }
 
 // askNumbered returns the open local ask that other nodes know by number, or nil.
@@ -166,7 +166,7 @@ func (s *System) askNumbered(number uint64) *reply {
 func (r *reply) follow(m askMoved) {
 	at := r.askRecord.at.Load()
 	if at == nil { // the request has returned to this node
-		r.askRecord.note(askstate.Untrack)
+		r.askRecord.note(asks.Untrack)
 		return
 	}
 	// This target only records a location. It has no link, so nothing can be sent through it.
@@ -174,7 +174,7 @@ func (r *reply) follow(m askMoved) {
 	if at.loc.Addr == m.from.addr && m.to.addr != "" {
 		next.loc.Addr, next.loc.UID = m.to.addr, m.to.uid
 	} else {
-		r.askRecord.note(askstate.Untrack)
+		r.askRecord.note(asks.Untrack)
 	}
 	r.askRecord.at.Store(next)
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -43,7 +43,7 @@ type Port struct {
 //
 // Attach is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) Attach(addr string, link func(to Location) Link) (Port, error) {
-	if !opaque.CompareAndSwap(&s.wire, nil, &wiring{link: link, addr: addr}) {
+	if !concurrent.CompareAndSwap(&s.wire, nil, &wiring{link: link, addr: addr}) {
 		return Port{}, ErrAttached
 	}
 	return Port{sys: s}, nil

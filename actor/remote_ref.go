@@ -11,8 +11,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/askstate"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -91,7 +91,7 @@ func (t *remoteTarget) outgoing(env envelope) any {
 func (t *remoteTarget) answer(msg any) {
 	if t.ask != nil {
 		t.ask.noteAnswer(t.sys, msg)
-		t.ask.askRecord.note(askstate.Answer)
+		t.ask.askRecord.note(asks.Answer)
 		t.sys.remoteRefs.stripeOf(&t.loc).answered(&t.loc)
 	}
 }
@@ -167,7 +167,7 @@ func (s *System) RefOf(loc Location) PID {
 	if loc == (Location{}) {
 		return PID{}
 	}
-	wiring := opaque.Load(&s.wire)
+	wiring := concurrent.Load(&s.wire)
 	switch {
 	case loc.Addr == "" && loc.UID == 0 && loc.ID == 0:
 		if pid, ok := s.resolve(loc.Path); ok {

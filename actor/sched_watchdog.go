@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/logging"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 // SlowTurn is published when an actor takes longer than Config.SlowTurn for one message,

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
 // Directive is a supervisor's decision about a failed actor.
@@ -125,7 +125,7 @@ func (b Backoff) Delay(n int, random *rand.Rand) time.Duration {
 func (s Supervise) withDefaultBackoff(defaults Backoff) Supervise {
 	switch {
 	case s.Backoff.Min == 0 && s.Backoff.Max > 0:
-		s.Backoff = Backoff(restart.Backoff(s.Backoff).WithDefaults(restart.Backoff(defaults)))
+		s.Backoff = Backoff(lifecycle.Backoff(s.Backoff).WithDefaults(lifecycle.Backoff(defaults)))
 	case s.Backoff == Backoff{} && s.MinBackoffForAsks:
 		s.Backoff, s.isDefault = defaults, true
 	}
@@ -135,10 +135,10 @@ func (s Supervise) withDefaultBackoff(defaults Backoff) Supervise {
 // history records an actor's earlier restarts, from which its supervisor computes the backoff and
 // enforces MaxRestarts.
 type history struct {
-	restarts []time.Time    // times of the restarts within Supervise.Within, oldest first
-	streak   restart.Streak // restarts since the backoff started over
-	last     time.Time      // time of the last restart
-	cause    error          // the failure after which the actor was stopped
+	restarts []time.Time             // times of the restarts within Supervise.Within, oldest first
+	streak   lifecycle.FailureStreak // restarts since the backoff started over
+	last     time.Time               // time of the last restart
+	cause    error                   // the failure after which the actor was stopped
 }
 
 // StartError is the failure of an actor whose factory or PreStart failed. A parent that
@@ -183,9 +183,9 @@ func decide(s Supervise, h history, now time.Time, err error, random *rand.Rand)
 		h.restarts = append(h.restarts, now)
 	}
 	if !h.last.IsZero() && now.Sub(h.last) > max(s.Backoff.Max, s.Backoff.Min) {
-		h.streak = restart.Streak{}
+		h.streak = lifecycle.FailureStreak{}
 	}
-	policy := restart.Policy{Backoff: restart.Backoff(s.Backoff), IsDefault: s.isDefault, MinForAsks: s.MinBackoffForAsks}
+	policy := lifecycle.RestartPolicy{Backoff: lifecycle.Backoff(s.Backoff), IsDefault: s.isDefault, MinForAsks: s.MinBackoffForAsks}
 	backoff, attempt := h.streak.Add(panicOf(err), policy)
 	delay := Backoff(backoff).Delay(attempt, random)
 	if policy.Counts(panicOf(err)) {

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
 func TestDecide(t *testing.T) {
@@ -44,15 +44,15 @@ func TestDecide(t *testing.T) {
 		{"budget used up in the window", Supervise{MaxRestarts: 2, Within: time.Minute}, ago(time.Second, 59*time.Second), boom, Stop, 0},
 		{"old restarts don't count", Supervise{MaxRestarts: 2, Within: time.Minute}, ago(time.Second, 60*time.Second), boom, Restart, 0},
 		{"without a window all restarts count", Supervise{MaxRestarts: 2}, ago(time.Hour, 2*time.Hour), boom, Stop, 0},
-		{"third restart in a row", Supervise{Backoff: backoff}, history{streak: restart.Streak{Failures: 2}, last: now}, boom, Restart, 400 * time.Millisecond},
+		{"third restart in a row", Supervise{Backoff: backoff}, history{streak: lifecycle.FailureStreak{Failures: 2}, last: now}, boom, Restart, 400 * time.Millisecond},
 		{"without a limit, the window says nothing", Supervise{Within: time.Second}, ago(0, 0, 0, 0, 0), boom, Restart, 0},
 		{"a limit without end", Supervise{MaxRestarts: 1, Within: 1 << 62}, ago(1000 * time.Hour), boom, Stop, 0},
 		{"never, whatever the window", Supervise{MaxRestarts: -1, Within: time.Second}, history{}, boom, Stop, 0},
 		{"a death pact that may be recovered from", Supervise{Decide: func(error) Directive { return Restart }}, history{}, ErrDeathPact, Restart, 0},
 		{"a death pact", Supervise{}, history{}, ErrDeathPact, Stop, 0},
-		{"delay has an upper bound", Supervise{Backoff: backoff}, history{streak: restart.Streak{Failures: 60}, last: now}, boom, Restart, time.Second},
-		{"goes on after a run that was as long as the longest delay", Supervise{Backoff: backoff}, history{streak: restart.Streak{Failures: 2}, last: now.Add(-time.Second)}, boom, Restart, 400 * time.Millisecond},
-		{"starts over after a long run", Supervise{Backoff: backoff}, history{streak: restart.Streak{Failures: 5}, last: now.Add(-2 * time.Second)}, boom, Restart, 100 * time.Millisecond},
+		{"delay has an upper bound", Supervise{Backoff: backoff}, history{streak: lifecycle.FailureStreak{Failures: 60}, last: now}, boom, Restart, time.Second},
+		{"goes on after a run that was as long as the longest delay", Supervise{Backoff: backoff}, history{streak: lifecycle.FailureStreak{Failures: 2}, last: now.Add(-time.Second)}, boom, Restart, 400 * time.Millisecond},
+		{"starts over after a long run", Supervise{Backoff: backoff}, history{streak: lifecycle.FailureStreak{Failures: 5}, last: now.Add(-2 * time.Second)}, boom, Restart, 100 * time.Millisecond},
 	} {
 		t.Run(c.title, func(t *testing.T) {
 			d, delay, _ := decide(c.s, c.h, now, c.err, rand.New(rand.NewPCG(1, 2)))

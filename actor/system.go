@@ -15,13 +15,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/logging"
-	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/base/pace"
-	"github.com/troupe-go/troupe/internal/base/sendable"
-	"github.com/troupe-go/troupe/internal/base/shutdown"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/ops/logging"
+	"github.com/troupe-go/troupe/internal/stopping/shutdown"
 )
 
 // System is a tree of actors with everything they share. Make one with [NewSystem]; a
@@ -55,7 +54,7 @@ type System struct {
 	nextID atomic.Uint64
 	ended  atomic.Uint64 // number of actors that have stopped
 
-	wire          opaque.Pointer[wiring]
+	wire          concurrent.Pointer[wiring]
 	remoteRefs    remoteRefs
 	remoteWatches remoteWatches
 	temps         temps
@@ -81,14 +80,14 @@ type System struct {
 	types    actorTypes
 	backlogs backlogs
 	notices  notices
-	sendable *sendable.Checker // checks that messages can be encoded; nil without Observer.Unsendable
+	sendable *mistake.SendChecker // checks that messages can be encoded; nil without Observer.Unsendable
 	mistakes mistakes
-	// proxies maps the *process of a proxy actor to a contract.Explainer, which reports why the
+	// proxies maps the *process of a proxy actor to a handle.Explainer, which reports why the
 	// proxy's messages are delayed.
-	proxies opaque.Map
+	proxies concurrent.Map
 	// standIns maps the *process of an actor to that of its stand-in, the virtual ref through which
 	// programs address the actor.
-	standIns opaque.Map
+	standIns concurrent.Map
 }
 
 // wiring holds the network address and the link factory that remoting has passed to
@@ -125,7 +124,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	s.life = ending.New()
 	s.provideGates(cfg.TenantKey)
 	s.openAccount(cfg.MailboxBytes)
-	s.remoteWatches.clock, s.remoteWatches.pacer = s.clock, pace.New(s.clock)
+	s.remoteWatches.clock, s.remoteWatches.pacer = s.clock, overload.NewPacer(s.clock)
 	if s.exec == nil {
 		s.own = newWorkers(cfg.SlowTurn)
 		s.exec = s.own
@@ -241,7 +240,7 @@ func (s *System) UID() uint64 { return s.uid }
 // Addr returns the "host:port" at which other nodes reach the system. It is empty without
 // remoting.
 func (s *System) Addr() string {
-	if w := opaque.Load(&s.wire); w != nil {
+	if w := concurrent.Load(&s.wire); w != nil {
 		return w.addr
 	}
 	return ""

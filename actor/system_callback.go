@@ -1,6 +1,6 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/base/logging"
+import "github.com/troupe-go/troupe/internal/ops/logging"
 
 // contain calls f, which is user code without a supervisor, such as a tracer. A panic is recovered
 // and logged, with what as the name of the callback.

@@ -8,7 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/logging"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

@@ -6,14 +6,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/failure/callback"
 )
 
 // extensions holds the values that [Extension] has created for a system, one per type. Reading
 // takes no lock, because some extensions are looked up for each request.
 type extensions struct {
-	byType opaque.Map // maps each extension's reflect.Type to its *extension
+	byType concurrent.Map // maps each extension's reflect.Type to its *extension
 }
 
 type extension struct {

@@ -1,6 +1,6 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/base/handle"
+import "github.com/troupe-go/troupe/internal/actors/handle"
 
 // runtimeOf implements the interfaces in handle.System, through which Troupe's other packages use
 // unexported features of the runtime. Each method is defined next to the feature that it exposes.

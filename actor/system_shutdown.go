@@ -11,7 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe-go/troupe/internal/base/shutdown"
+	"github.com/troupe-go/troupe/internal/stopping/shutdown"
 )
 
 // Phase is a step of the coordinated shutdown. The phases run in the order in which they

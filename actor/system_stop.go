@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/shutdown"
+	"github.com/troupe-go/troupe/internal/stopping/shutdown"
 )
 
 // Stop stops the system in order: it runs the phases of the coordinated shutdown, stops the actors

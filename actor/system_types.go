@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // maxTypes limits the number of actor types with separate statistics. All further types share the
@@ -17,7 +17,7 @@ const maxTypes = 200
 // actorTypes counts the actors of each Go type. Types are numbered from 1 in the order of their
 // first use, so that a cell can store its type as a small integer.
 type actorTypes struct {
-	numbers opaque.Map // maps each actor's reflect.Type to its uint32 type number
+	numbers concurrent.Map // maps each actor's reflect.Type to its uint32 type number
 	mu      sync.Mutex
 	names   []string // names[i] is the name of type number i+1
 

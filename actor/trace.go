@@ -3,7 +3,7 @@ package actor
 import (
 	"context"
 
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -116,7 +116,7 @@ func (s *System) carriedBy(ctx context.Context) wire.Carried {
 	if ctx == context.Context(own) {
 		return carried
 	}
-	if derived := carry.In(ctx); derived.Metadata != "" {
+	if derived := handle.CarriedIn(ctx); derived.Metadata != "" {
 		carried.Metadata, carried.Timers.Metadata = derived.Metadata, derived.Timers.Metadata
 		// SetTrace resets the trace's timer count in the actor, and WithMetadata resets it in the
 		// context. The minimum honours both.
@@ -128,7 +128,7 @@ func (s *System) carriedBy(ctx context.Context) wire.Carried {
 // carriedIn returns the trace and metadata that are stored in ctx. Unlike carriedBy, it reads no
 // actor's state, so it is safe on any goroutine.
 func (s *System) carriedIn(ctx context.Context) wire.Carried {
-	carried := carry.In(ctx)
+	carried := handle.CarriedIn(ctx)
 	if tracer, ok := s.tracer.(contextTracer); ok {
 		s.contain("Tracer.TraceOf", func() {
 			if t := tracer.TraceOf(ctx).bounded(); t != "" && t != carried.Trace { // the program has started a span
@@ -145,7 +145,7 @@ func carriedByAsk(ctx context.Context, request any) any {
 	if _, own := ctx.(*Context); own {
 		return request
 	}
-	carried := carry.In(ctx)
+	carried := handle.CarriedIn(ctx)
 	if carried.IsZero() {
 		return request
 	}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // nodeKey identifies one incarnation of another node.
@@ -23,7 +23,7 @@ type pair struct{ watcher, watched *process }
 // watched from there, so that all of them can be told when a node is gone.
 type remoteWatches struct {
 	clock Clock
-	pacer *pace.Pacer
+	pacer *overload.Pacer
 
 	mu       sync.Mutex
 	outbound map[nodeKey]map[pair]struct{}
@@ -112,7 +112,7 @@ func (r *remoteWatches) endAll(sets []map[pair]struct{}, end func(pair)) {
 	for _, set := range sets {
 		count += len(set)
 	}
-	if count <= pace.Few {
+	if count <= overload.FewUnits {
 		var all []pair
 		for _, set := range sets {
 			all = slices.AppendSeq(all, maps.Keys(set)) //det:ok sorted below
@@ -123,10 +123,10 @@ func (r *remoteWatches) endAll(sets []map[pair]struct{}, end func(pair)) {
 		}
 		return
 	}
-	r.pacer.Add(pace.Job{Units: 1, Start: func(int, int, pace.Step) int {
+	r.pacer.Add(overload.Job{Units: 1, Start: func(int, int, overload.Step) int {
 		all := oldestFirst(sets, count)
 		due := r.clock.Now().Add(time.Duration(count) * time.Second / watchEndsPerSecond)
-		r.pacer.Add(pace.Job{Due: due, Units: count, Start: func(from, to int, _ pace.Step) int {
+		r.pacer.Add(overload.Job{Due: due, Units: count, Start: func(from, to int, _ overload.Step) int {
 			for _, p := range all[from:to] {
 				end(p.pair)
 			}

@@ -3,7 +3,7 @@ package actor
 import (
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/actors/handle"
 )
 
 // IsWatchable reports whether watching r is meaningful, so that [Terminated] arrives only when an
@@ -20,7 +20,7 @@ func (r Ref[M]) IsWatchable() bool {
 
 // watches holds the watchers of a virtual ref whose handler supports watching.
 type watches struct {
-	handler contract.Watchable
+	handler handle.Watchable
 
 	mu  sync.Mutex
 	all watcherSet

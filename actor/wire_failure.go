@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/outage"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -97,7 +97,7 @@ func appendOutcome(b []byte, err error, text string) []byte {
 	switch {
 	case !looksRefused(err):
 		return b
-	case errors.Is(err, askoutcome.ErrHandled):
+	case errors.Is(err, asks.ErrHandled):
 		return wire.AppendHandled(b)
 	case isBareDeadLetter(err, text):
 		return b
@@ -147,7 +147,7 @@ func (f *Failure) DecodeWire(s codec.Scope, b []byte) error {
 	}
 	// Releases before 0.5 don't say whether a handler has passed the error on.
 	if outcome.Handled || !outcome.Refused && looksRefused(e) && !isBareDeadLetter(e, e.Text) {
-		e.causes = append(e.causes, askoutcome.ErrHandled)
+		e.causes = append(e.causes, asks.ErrHandled)
 	}
 	f.Err = e
 	return nil

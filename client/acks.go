@@ -8,9 +8,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
-	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 )
 
 // unacked tracks the tells that were written to one connection and that the gateway hasn't
@@ -80,7 +80,7 @@ func (o *sendQueue) acknowledged(conn *framing.Conn, refused uint64, reason stri
 		for i := range n {
 			u.bytes -= u.messages[i].sent
 		}
-		defer backpressure.Open(o.senders.Release())
+		defer forward.OpenLatches(o.senders.Release())
 		clear(u.messages[:n])
 		u.messages, u.requests, u.covered = u.messages[n:], u.requests[1:], u.covered-n
 		if refused > 0 {

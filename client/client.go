@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/pubsub"
 )

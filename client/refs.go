@@ -3,8 +3,8 @@ package client
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/base/intern"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // refs resolves the refs in messages from the cluster. It interns them while they are in use, so
@@ -13,7 +13,7 @@ type refs struct {
 	sys       *actor.System
 	connector actor.PID
 	out       *sendQueue
-	all       intern.Map[actor.Location, actorRef]
+	all       concurrent.WeakMap[actor.Location, actorRef]
 }
 
 // RefOf returns a ref through which the client can reach the actor at the cluster location at.

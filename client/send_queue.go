@@ -13,9 +13,8 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/unregistered"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -33,7 +32,7 @@ type sendQueue struct {
 	offline  error         // why the client is disconnected; nil while it is connected
 	queue    queue
 	unacked  map[*framing.Conn]*unacked
-	senders  backpressure.Waiters // senders blocked by a full send window or a missing connection
+	senders  forward.Waiters // senders blocked by a full send window or a missing connection
 	lost     losses
 	flushing *actor.Latch // opens when no tells are pending; nil if no caller is waiting
 	asks     map[uint64]pendingAsk
@@ -108,9 +107,9 @@ func (o *sendQueue) capacityLatch() *actor.Latch {
 	switch u := o.unacked[o.conn]; {
 	case o.closed || o.closing:
 	case o.conn == nil && o.queue.size > o.max/2:
-		return o.senders.Wait(&o.mu, backpressure.Idle(o.sys.Clock(), maxOfflineWait, nil))
+		return o.senders.Wait(&o.mu, forward.AfterIdle(o.sys.Clock(), maxOfflineWait, nil))
 	case u != nil && u.bytes > min(o.max/2, core.WindowMax):
-		return o.senders.Wait(&o.mu, backpressure.Idle(o.sys.Clock(), maxStall, o.conn.Sent))
+		return o.senders.Wait(&o.mu, forward.AfterIdle(o.sys.Clock(), maxStall, o.conn.Sent))
 	}
 	return nil
 }
@@ -210,7 +209,7 @@ func (o *sendQueue) setOffline(cause error) {
 // drop discards q and returns cause. An ask fails with cause, and any other message becomes a dead
 // letter.
 func (o *sendQueue) drop(q queued, reason actor.DropReason, cause error) error {
-	warned := reason == actor.DropEncode && unregistered.Report(o.sys, cause)
+	warned := reason == actor.DropEncode && access.System(o.sys).Mistakes.ReportUnregistered(cause)
 	if q.frame.Kind == core.Ask {
 		_ = q.from.TryTell(actor.Failure{Err: cause}) // the asker may have given up
 		return cause
@@ -244,7 +243,7 @@ func (o *sendQueue) open(l *framing.Conn) {
 		}
 	}
 	o.conn, o.offline = l, nil
-	defer backpressure.Open(o.senders.Release())
+	defer forward.OpenLatches(o.senders.Release())
 	o.mu.Unlock()
 	l.Flush()
 }
@@ -257,7 +256,7 @@ func (o *sendQueue) disconnect() {
 		u.request(o.conn) // last chance: the client sends nothing after its Goodbye
 	}
 	o.conn = nil
-	defer backpressure.Open(o.senders.Release())
+	defer forward.OpenLatches(o.senders.Release())
 	o.mu.Unlock()
 }
 
@@ -265,7 +264,7 @@ func (o *sendQueue) disconnect() {
 func (o *sendQueue) beginClose() {
 	o.mu.Lock()
 	o.closing = true
-	defer backpressure.Open(o.senders.Release())
+	defer forward.OpenLatches(o.senders.Release())
 	o.mu.Unlock()
 	o.failWaitingAsks(ErrClosed)
 }
@@ -282,7 +281,7 @@ func (o *sendQueue) isOpen(l *framing.Conn) bool {
 func (o *sendQueue) close() {
 	o.mu.Lock()
 	o.conn, o.closed = nil, true
-	defer backpressure.Open(o.senders.Release())
+	defer forward.OpenLatches(o.senders.Release())
 	waiting := o.queue.take()
 	o.mu.Unlock()
 	o.dropQueued(waiting, actor.DropStopped, ErrClosed)

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // actorRef is a remoteRef that also supports watches. It implements a client's ref to an actor in

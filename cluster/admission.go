@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // admitter runs the admission protocol, both for this node while it joins and for other nodes that
@@ -41,7 +41,9 @@ func (a *admitter) receive(ctx *actor.Context, m any) bool {
 	return true
 }
 
-func (a *admitter) isMember() bool { return !a.core.View().IsZero() && opaque.Load(&a.c.last) == nil }
+func (a *admitter) isMember() bool {
+	return !a.core.View().IsZero() && concurrent.Load(&a.c.last) == nil
+}
 
 // screen handles another node's application to join. If the applicant has reached all members, the
 // membership core may admit it. Otherwise the applicant is sent the list of members to probe.
@@ -93,12 +95,12 @@ func (a *admitter) carryOut(ctx *actor.Context, effects []admission.Effect) {
 func (a *admitter) publish(now time.Time) {
 	if a.applicant != nil {
 		obstacle := a.applicant.Obstacle(now)
-		opaque.Store(&a.c.obstacle, &obstacle)
+		concurrent.Store(&a.c.obstacle, &obstacle)
 	}
 }
 
 // endApplication discards the state of this node's attempt to join.
 func (a *admitter) endApplication() {
 	a.applicant = nil
-	opaque.Store(&a.c.obstacle, new(string))
+	concurrent.Store(&a.c.obstacle, new(string))
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -129,16 +129,16 @@ type Cluster struct {
 	view atomic.Value
 	// last is the event that ended this node's membership, or nil until then. It is written once,
 	// before the ended latch opens.
-	last     opaque.Pointer[membership.Ended]
+	last     concurrent.Pointer[membership.Ended]
 	checksMu sync.Mutex
 	checks   []readyCheck // readiness checks added with ReadyWhen; guarded by checksMu
 	// faults describes the settings that differ from other nodes and make this node unready.
-	faults opaque.Pointer[[]string]
+	faults concurrent.Pointer[[]string]
 	// pending is the membership core's explanation of why this node hasn't joined yet.
-	pending opaque.Pointer[string]
+	pending concurrent.Pointer[string]
 	// obstacle describes the members that this node must reach to be admitted, but can't. It is
 	// empty if there are none.
-	obstacle opaque.Pointer[string]
+	obstacle concurrent.Pointer[string]
 	// bootstrapStatus explains why Config.Bootstrap hasn't joined a cluster yet. It is nil if
 	// Config.Bootstrap isn't set.
 	bootstrapStatus func() string
@@ -215,7 +215,7 @@ func (c *Cluster) Done() <-chan struct{} { return c.ended.Done() }
 // [ErrLeft], [ErrDowned], [ErrEvicted], [ErrIncompatible], [ErrNotJoined], [ErrSuperseded] or
 // [ErrFailed].
 func (c *Cluster) Err() error {
-	last := opaque.Load(&c.last)
+	last := concurrent.Load(&c.last)
 	if last == nil {
 		return nil
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // comparer exchanges [Declaration] values with other nodes, and reports the differences in
@@ -66,15 +66,15 @@ func (d comparer) compare(ctx *actor.Context, v membership.View) {
 		if o.absent {
 			finding = errors.New(o.text)
 		}
-		condition.Of(d.c.sys).Set(condition.ComponentAbsent, o.about, finding)
+		component.FaultsOf(d.c.sys).Set(component.Absent, o.about, finding)
 	}
 	for _, o := range agrees {
-		condition.Of(d.c.sys).Set(condition.ComponentAbsent, o.about, nil)
+		component.FaultsOf(d.c.sys).Set(component.Absent, o.about, nil)
 		ctx.Log().Info().Str("was", o.text).Msg("nodes agree again")
 	}
 	if len(differs)+len(agrees) > 0 {
 		faults := d.comparison.faults()
-		opaque.Store(&d.c.faults, &faults)
+		concurrent.Store(&d.c.faults, &faults)
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // contacts records when this node last exchanged heartbeats with each peer. A recent contact shows
@@ -23,10 +23,10 @@ type contacts struct {
 	deadAfter time.Duration
 	// at maps each monitored membership.Node to the time.Time at which this node sent the last
 	// heartbeat that it answered.
-	at opaque.Map
+	at concurrent.Map
 	// heartbeats maps each member's membership.Node to the time.Time at which this node last
 	// answered a heartbeat from that member.
-	heartbeats opaque.Map
+	heartbeats concurrent.Map
 
 	// last is a ring buffer with the send times of recent heartbeats, indexed by sequence number.
 	// Only the heartbeat actor uses it.

@@ -12,10 +12,10 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
-	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
-	"github.com/troupe-go/troupe/internal/local/ended"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -314,7 +314,7 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 	effects := d.core.Step(ctx.Now(), in)
 	if pending := d.core.JoinPending(); pending != d.pending {
 		d.pending = pending
-		opaque.Store(&d.c.pending, &pending)
+		concurrent.Store(&d.c.pending, &pending)
 	}
 	d.admitter.publish(ctx.Now())
 	for _, e := range effects {
@@ -461,11 +461,11 @@ func (d *daemon) replaced(n membership.Node) {
 func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail string) {
 	d.over = true
 	if reason == membership.NotJoined {
-		detail = cmp.Or(*opaque.Load(&d.c.obstacle), detail)
+		detail = cmp.Or(*concurrent.Load(&d.c.obstacle), detail)
 	}
 	d.admitter.endApplication()
 	event := membership.Ended{Reason: reason, Detail: detail}
-	opaque.Store(&d.c.last, &event) // from here on, the heartbeat actor neither sends nor answers
+	concurrent.Store(&d.c.last, &event) // from here on, the heartbeat actor neither sends nor answers
 	d.heartbeats.Tell(actor.PoisonPill{})
 	// Don't release the downing lease. The nodes that this node has downed may not have made their
 	// own decision yet, and must not be able to acquire it.

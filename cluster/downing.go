@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
@@ -134,7 +134,7 @@ func (d *downer) acquireLease(ctx *actor.Context, nodes []membership.Node) {
 // answered passes the outcome of a lease request to the resolver, and carries out the resulting
 // decision. err is nil if the lease was granted.
 func (d *downer) answered(ctx *actor.Context, err error) {
-	if opaque.Load(&d.c.last) != nil {
+	if concurrent.Load(&d.c.last) != nil {
 		return // this node's membership has ended
 	}
 	answer := downing.Granted

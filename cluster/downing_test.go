@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
@@ -25,7 +25,7 @@ func TestALeaseThatIsAskedForAgainStaysHeld(t *testing.T) {
 		l, err := owner.NewClient(sys, lease.NewMemory(), lease.Settings{Name: "downing", Owner: "a"})
 		require.NoError(t, err)
 		d := &downer{c: &Cluster{sys: sys}, lease: l}
-		opaque.Store(&d.c.last, &membership.Ended{}) // the outcome of an attempt leads to no decision
+		concurrent.Store(&d.c.last, &membership.Ended{}) // the outcome of an attempt leads to no decision
 		pid, err := sys.Spawn("daemon", func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
 				if _, ok := ctx.Message().(tick); ok {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // Change is the message that subscribed actors receive for every change of the view. It holds the
@@ -47,7 +47,7 @@ func (c *Cluster) Unsubscribe(who actor.Addressable) { c.daemon.Tell(unsubscribe
 // membership has ended.
 func (c *Cluster) lastChange(from subscribeOptions) Change {
 	ended := membership.Ended{Reason: membership.Failed}
-	if last := opaque.Load(&c.last); last != nil {
+	if last := concurrent.Load(&c.last); last != nil {
 		ended = *last
 	}
 	return Change{View: c.State(), Events: append(from.of(c.State()), ended)}
@@ -88,7 +88,7 @@ func (c *Cluster) follow(f *eventQueue) {
 	c.eventsMu.Lock()
 	defer c.eventsMu.Unlock()
 	f.queue = f.from.of(c.State())
-	if last := opaque.Load(&c.last); last != nil {
+	if last := concurrent.Load(&c.last); last != nil {
 		f.queue = append(f.queue, *last)
 		return
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // heartbeatActor sends and answers heartbeats, and reports silent nodes to the daemon. It
@@ -46,7 +46,7 @@ func (h *heartbeatActor) PreStart(ctx *actor.Context) error {
 }
 
 func (h *heartbeatActor) Receive(ctx *actor.Context) {
-	if opaque.Load(&h.c.last) != nil {
+	if concurrent.Load(&h.c.last) != nil {
 		return // a node whose membership has ended must not appear to be alive
 	}
 	now := ctx.Now()
@@ -81,7 +81,7 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 			h.daemon.Tell(o)
 		}
 		suspicions := h.state.suspicions(now)
-		opaque.Store(&h.c.counters.suspicions, &suspicions)
+		concurrent.Store(&h.c.counters.suspicions, &suspicions)
 	default:
 		ctx.Unhandled()
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/phi"
+	"github.com/troupe-go/troupe/internal/clustered/phi"
 )
 
 // heartbeatState decides which nodes to send heartbeats to, and which of them have been silent for

@@ -8,9 +8,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/started"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // Leave hands over this node's shards and singletons, takes the node out of the cluster, and stops
@@ -54,7 +54,7 @@ func (c *Cluster) addLeaveTasks() error {
 			return nil
 		}},
 		{actor.PhaseClusterExitingDone, "be removed from the cluster", func(ctx context.Context) error {
-			for _, hold := range started.All[started.ExitHold](c.sys) {
+			for _, hold := range component.All[component.ExitHold](c.sys) {
 				_ = c.sys.Wait(ctx, hold.Over) // the node leaves even if the wait times out
 			}
 			c.flush()

@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
-	"github.com/troupe-go/troupe/internal/local/ended"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 )
 
 // prover collects proof of death. It keeps lifelines to the members that this node monitors, and

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // ErrNotReady is wrapped by all errors of [Cluster.Ready]. It means that the node can't do its work
@@ -32,7 +32,7 @@ func (c *Cluster) Ready() error {
 	if !c.State().SelfMember().Status.IsUp() {
 		return fmt.Errorf("%w: %w", ErrNotReady, c.notUp())
 	}
-	if faults := opaque.Load(&c.faults); faults != nil && len(*faults) > 0 {
+	if faults := concurrent.Load(&c.faults); faults != nil && len(*faults) > 0 {
 		return fmt.Errorf("%w: node %v: %s", ErrNotReady, c.self, strings.Join(*faults, "; "))
 	}
 	c.checksMu.Lock()
@@ -57,16 +57,16 @@ func (c *Cluster) ReadyWhen(name string, check func() error) {
 // notUp returns an error that explains why this node isn't Up. It assumes that the node's
 // membership hasn't ended.
 func (c *Cluster) notUp() error {
-	obstacle := *opaque.Load(&c.obstacle)
+	obstacle := *concurrent.Load(&c.obstacle)
 	switch status := c.State().SelfMember().Status; {
 	case status == membership.Removed && obstacle != "":
 		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, obstacle)
 	case status == membership.Removed && c.bootstrapStatus != nil:
 		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, c.bootstrapStatus())
-	case status == membership.Removed && *opaque.Load(&c.pending) == "":
+	case status == membership.Removed && *concurrent.Load(&c.pending) == "":
 		return fmt.Errorf("node %v is in no cluster yet: it waits to be told which to join", c.self)
 	case status == membership.Removed:
-		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, *opaque.Load(&c.pending))
+		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, *concurrent.Load(&c.pending))
 	case status.IsUp():
 		return fmt.Errorf("node %v is %v", c.self, status)
 	default:

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -238,12 +238,12 @@ func TestWhatIsMissingElsewhereLeavesNodesReady(t *testing.T) {
 		for _, n := range nodes {
 			require.NoError(t, n.Ready())
 		}
-		board := condition.Of(nodes[0].System())
-		require.Len(t, board.Faults(condition.ComponentAbsent), 1)
-		require.Contains(t, board.Faults(condition.ComponentAbsent)[0].Reason, `"added" was started on b:1, c:1 and not on this node`)
+		board := component.FaultsOf(nodes[0].System())
+		require.Len(t, board.Faults(component.Absent), 1)
+		require.Contains(t, board.Faults(component.Absent)[0].Reason, `"added" was started on b:1, c:1 and not on this node`)
 		require.NoError(t, nodes[0].Declare(added))
 		<-time.After(2 * time.Second)
-		require.Empty(t, board.Faults(condition.ComponentAbsent))
+		require.Empty(t, board.Faults(component.Absent))
 	})
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // remover drives a [removal.Guard], which delays the removal of downed members that may still be

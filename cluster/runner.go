@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // Runner runs a node until it has left its cluster, and can restart it in the same
@@ -125,7 +125,7 @@ func (r Runner) live(ctx context.Context, sys *actor.System) (wasUp, asked bool,
 	cl.Ended().Notify(func() {
 		// When the membership ends, the daemon stops the system with the Ended event as the reason.
 		// Any other reason shows that a stop had been requested before.
-		stoppedFirst.Store(sys.Stopping() && sys.StopReason() != opaque.Load(&cl.last).String())
+		stoppedFirst.Store(sys.Stopping() && sys.StopReason() != concurrent.Load(&cl.last).String())
 		cancel(cl.Err())
 		stopping.Open()
 	})

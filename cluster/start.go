@@ -7,11 +7,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
-	"github.com/troupe-go/troupe/internal/local/directory"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -63,8 +63,8 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 	c := &Cluster{sys: sys, remote: wire, name: name, cfg: cfg, self: membership.Node{Addr: wire.Addr(), UID: sys.UID()}, contacts: newContacts(sys.Clock(), cfg)}
 	none := c.emptyView()
 	c.view.Store(&none)
-	opaque.Store(&c.pending, new(string))
-	opaque.Store(&c.obstacle, new(string))
+	concurrent.Store(&c.pending, new(string))
+	concurrent.Store(&c.obstacle, new(string))
 	mcfg := cfg.membership(name, c.self)
 	mcfg.Rand = random
 	core, err := membership.New(mcfg)
@@ -117,7 +117,7 @@ func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 	never := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 	c.daemon, err = c.sys.Internal().Spawn(daemonName, func() actor.Actor { return d }, never)
 	if err != nil {
-		opaque.Store(&c.last, &membership.Ended{Reason: membership.Failed, Detail: err.Error()})
+		concurrent.Store(&c.last, &membership.Ended{Reason: membership.Failed, Detail: err.Error()})
 		c.ended.Open()
 		c.silent.Open()
 		c.stopped.Open()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // Stats holds this node's statistics on gossip, downing and failure detection. The counters cover
@@ -41,7 +41,7 @@ type counters struct {
 	sent, received, convergences atomic.Uint64
 	converging                   atomic.Int64
 	decisions                    [downing.AskLease - downing.DownOthers + 1]atomic.Uint64
-	suspicions                   opaque.Pointer[[]Suspicion]
+	suspicions                   concurrent.Pointer[[]Suspicion]
 }
 
 // decided counts a downing decision. v must be DownOthers, DownOwn, DownAll or AskLease.
@@ -55,7 +55,7 @@ func (f *counters) snapshot() Stats {
 	for i := range f.decisions {
 		s.Decisions[downing.DownOthers+downing.Verdict(i)] = f.decisions[i].Load()
 	}
-	if now := opaque.Load(&f.suspicions); now != nil {
+	if now := concurrent.Load(&f.suspicions); now != nil {
 		s.Suspicions = slices.Clone(*now)
 	}
 	return s

@@ -5,9 +5,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/remote"
 )
 

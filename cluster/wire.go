@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

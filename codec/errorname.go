@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // Limits for registered errors.
@@ -31,7 +31,7 @@ func RegisterError(reg *Registry, name string, err error) error {
 	}
 	reg.registerMu.Lock()
 	defer reg.registerMu.Unlock()
-	old := opaque.Load(&reg.errors)
+	old := concurrent.Load(&reg.errors)
 	next := map[string]error{}
 	if old != nil {
 		for known, e := range *old { //det:ok at most one has the error
@@ -48,7 +48,7 @@ func RegisterError(reg *Registry, name string, err error) error {
 	if len(next) > maxErrors {
 		return fmt.Errorf("register error %q: the limit of %d errors is reached", name, maxErrors)
 	}
-	opaque.Store(&reg.errors, &next)
+	concurrent.Store(&reg.errors, &next)
 	return nil
 }
 
@@ -78,7 +78,7 @@ func (e *namedError) Is(target error) bool {
 // or registered with [RegisterError].
 func (r *Registry) ErrorNames(err error) []string {
 	names := ownNames(err, nil)
-	if known := opaque.Load(&r.errors); known != nil {
+	if known := concurrent.Load(&r.errors); known != nil {
 		for name, e := range *known { //det:ok sorted below
 			if errors.Is(err, e) {
 				names = append(names, name)
@@ -107,7 +107,7 @@ func ownNames(err error, names []string) []string {
 // ErrorNamed returns the error that is registered under the name. If there is none, it
 // returns one that errors.Is matches with the [NewError] error of that name.
 func (r *Registry) ErrorNamed(name string) error {
-	if known := opaque.Load(&r.errors); known != nil {
+	if known := concurrent.Load(&r.errors); known != nil {
 		if err, ok := (*known)[name]; ok {
 			return err
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // MaxDepth is how deep a message may nest, counting maps, arrays and messages.
@@ -46,11 +46,11 @@ func (s Scope) dialect() Dialect { return Dialect(s.nesting >> 8) }
 // use.
 type Registry struct {
 	registerMu  sync.Mutex
-	table       opaque.Pointer[table]
+	table       concurrent.Pointer[table]
 	serializers map[uint32]Serializer // all serializers in use, by encoding id
 	used        []Serializer          // serializers passed to Use, in the order in which they are tried
 	msgpack     packers
-	errors      opaque.Pointer[map[string]error] // registered errors by name; the map is copied on write
+	errors      concurrent.Pointer[map[string]error] // registered errors by name; the map is copied on write
 }
 
 // table indexes the registered types by Go type and by wire name. It is immutable once published,
@@ -279,7 +279,7 @@ func (r *Registry) types() []*Type {
 // tables returns the current look-up table of registered types. The first call creates it, with the
 // basic types.
 func (r *Registry) tables() *table {
-	if tab := opaque.Load(&r.table); tab != nil {
+	if tab := concurrent.Load(&r.table); tab != nil {
 		return tab
 	}
 	r.registerMu.Lock()
@@ -288,10 +288,10 @@ func (r *Registry) tables() *table {
 }
 
 func (r *Registry) tablesLocked() *table {
-	tab := opaque.Load(&r.table)
+	tab := concurrent.Load(&r.table)
 	if tab == nil {
 		tab = basics()
-		opaque.Store(&r.table, tab)
+		concurrent.Store(&r.table, tab)
 	}
 	return tab
 }
@@ -332,6 +332,6 @@ func (r *Registry) add(t *Type) error {
 	for _, name := range names {
 		next.byName[name] = t
 	}
-	opaque.Store(&r.table, next)
+	concurrent.Store(&r.table, next)
 	return nil
 }

@@ -9,9 +9,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
-	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/started"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // planLeave registers the shutdown tasks that transfer this node's data to a remaining node and
@@ -42,7 +42,7 @@ func (d *Data) planLeave() error {
 	if err != nil {
 		return err
 	}
-	return started.Put(d.sys, title, started.ExitHold{Over: &transferred})
+	return component.Put(d.sys, title, component.ExitHold{Over: &transferred})
 }
 
 // seal makes this leaving node refuse further changes, before it transfers its data to another node

@@ -8,8 +8,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
-	"github.com/troupe-go/troupe/internal/local/condition"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 )
 
 // Timeouts for Store.Load and Store.Save.
@@ -94,7 +94,7 @@ func (s *saver) save(ctx *actor.Context, batch []Replacement) {
 
 // report publishes the store's failure for the doctor. A nil failure means that the store works.
 func (s *saver) report(failure error) {
-	condition.Of(s.d.sys).Set(condition.DataStoreDown, s.d.cfg.name(), failure)
+	component.FaultsOf(s.d.sys).Set(component.DataStoreDown, s.d.cfg.name(), failure)
 }
 
 // checkStore logs an error, and informs the doctor, if a call of Store.Save is still running after

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // Start starts distributed data on this node. It blocks until the durable keys are read from the
@@ -44,7 +44,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	}
 	cl.Ended().Notify(d.end)
 	cl.ReadyWhen("distributed data "+cfg.name(), r.check)
-	if err := errors.Join(d.planLeave(), started.Put(d.sys, cfg.name(), d)); err != nil {
+	if err := errors.Join(d.planLeave(), component.Put(d.sys, cfg.name(), d)); err != nil {
 		return nil, err
 	}
 	return d, cl.Declare(cluster.Declaration{

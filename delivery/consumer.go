@@ -10,9 +10,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )

@@ -11,10 +11,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/base/handle"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/base/sendable"
-	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // Register registers the messages of this package. [NewProducer], [NewEntityProducer],
@@ -58,7 +58,7 @@ type controller struct {
 	entities      entities // resolves entity ids; nil unless this is an EntityProducer
 	// sendable checks, in tests, that a message for a local entity could also be sent to another
 	// node. It is nil outside tests, and for producers without entities.
-	sendable sendable.Check
+	sendable mistake.SendCheck
 	stall    stall
 	resends  resends
 

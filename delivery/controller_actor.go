@@ -8,11 +8,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
-	"github.com/troupe-go/troupe/internal/local/unregistered"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -347,7 +346,7 @@ var errEncoderExited = errors.New("the encoder of the message has ended its goro
 // skip drops the message i, whose encoding failed with err. It logs the error, reports a dead
 // letter, and fails the message's confirmation callback.
 func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, err error) {
-	if !unregistered.Report(c.sys, err) {
+	if !access.System(c.sys).Mistakes.ReportUnregistered(err) {
 		ctx.Log().Error().Err(err).Str("consumer", to.String()).Msg("a message can't be encoded, and is left out")
 	}
 	ctx.System().Drop(to, i.Msg, ctx.Self(), actor.DropEncode)

@@ -2,7 +2,7 @@ package delivery
 
 import (
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // unconfirmed charges the bytes of a producer's unconfirmed messages to the node's memory budget

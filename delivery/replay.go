@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
 )
 
 // producerKey identifies a producer's messages for package crashloop. The successor of a durable

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // A producer checks its oldest outstanding message every stallCheckEvery. If that has been the same
@@ -63,5 +63,5 @@ func (c controllerActor) checkStall(ctx *actor.Context) {
 }
 
 func reportStall(ctx *actor.Context, fault error) {
-	condition.Of(ctx.System()).Set(condition.DeliveryStalled, ctx.Self().Path(), fault)
+	component.FaultsOf(ctx.System()).Set(component.DeliveryStalled, ctx.Self().Path(), fault)
 }

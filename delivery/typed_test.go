@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -62,9 +62,9 @@ func TestAStalledProducerIsReportedUntilItMakesProgressOrEnds(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		cl := w.Start("a:1")[0]
 		sys, probe := cl.System(), testkit.NewProbe(t, cl.System())
-		faultsAfter := func(d time.Duration) []condition.Fault {
+		faultsAfter := func(d time.Duration) []component.Fault {
 			time.Sleep(d)
-			return condition.Of(sys).Faults(condition.DeliveryStalled)
+			return component.FaultsOf(sys).Faults(component.DeliveryStalled)
 		}
 		holders := testkit.Must(sharding.Start(cl, sharding.Config[any]{
 			Name: "holder", PassivateAfter: time.Hour, Options: []actor.SpawnOption{testkit.Must(delivery.Accept[int](sys, delivery.ConsumerConfig{}))},

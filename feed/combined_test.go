@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/replicated"
 	"github.com/troupe-go/troupe/sharding"
@@ -128,7 +128,7 @@ func TestAnEventTypeThatIsNotRegisteredRejectsNoRecord(t *testing.T) {
 			return persistence.New[int, Note, any](counter{}, persistence.Config[int]{ID: "counter/" + e.ID(), Epoch: e.Epoch(), Journal: w.store})
 		}, func(n Note) Note { return n })
 		w.append(0, "a", "1")
-		w.awaitFault(n, condition.FeedLagging, "Noted")
+		w.awaitFault(n, component.FeedLagging, "Noted")
 		require.NoError(t, codec.Register[Noted](n.System().Registry(), "test.Noted"))
 		w.catchUp()
 		require.Empty(t, w.deadLetters())

@@ -9,12 +9,11 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/condition"
-	"github.com/troupe-go/troupe/internal/local/started"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -53,13 +52,13 @@ func start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Confi
 		return nil, fmt.Errorf("the entities have %d shards: for Config.Colocate, choose a multiple of the %d partitions", shards, n)
 	}
 	sys := cl.System()
-	feeds, err := started.On[*Feed](sys)
+	feeds, err := component.RegistryOf[*Feed](sys)
 	if err != nil {
 		return nil, err
 	}
 	account := access.System(sys).Account
 	f := &Feed{m: newMember(&shared{settings: cfg.settings(), sys: sys, account: account}, newDestination(entities, cfg))}
-	first, err := feeds.Start(cfg.Name, started.Settings{}, func() (_ *Feed, err error) {
+	first, err := feeds.Start(cfg.Name, component.Settings{}, func() (_ *Feed, err error) {
 		f.removeTask, err = transit.AddStopTask(sys, actor.PhaseServiceRequestsDone, "feed "+cfg.Name, f.stopWithNode)
 		return f, err
 	})
@@ -121,12 +120,12 @@ func (f *Feed) run(up *actor.Latch, background []func()) {
 		m.keepReading()
 	}
 	m.sys.Executor().Wait(&reported)
-	started.Remove[*Feed](m.sys, m.name)
+	component.Remove[*Feed](m.sys, m.name)
 	f.left.Open()
 }
 
 // Running returns the feeds that run on a system, sorted by name.
-func Running(sys *actor.System) []*Feed { return started.All[*Feed](sys) }
+func Running(sys *actor.System) []*Feed { return component.All[*Feed](sys) }
 
 // Stop processes the already fetched records for up to [Config].DrainTimeout, commits, and leaves
 // the consumer group. It returns an error if the commit fails or ctx is done first. Even then no
@@ -249,10 +248,10 @@ func (f *Feed) report(s Stats) {
 			lagging = append(lagging, fmt.Errorf("partition %v is %d records behind", p.Partition, p.Lag))
 		}
 	}
-	board := condition.Of(f.m.sys)
-	board.Set(condition.FeedSourceDown, f.m.name, s.Broker)
-	board.Set(condition.FeedStopped, f.m.name, summary(stopped))
-	board.Set(condition.FeedLagging, f.m.name, summary(lagging))
+	board := component.FaultsOf(f.m.sys)
+	board.Set(component.FeedSourceDown, f.m.name, s.Broker)
+	board.Set(component.FeedStopped, f.m.name, summary(stopped))
+	board.Set(component.FeedLagging, f.m.name, summary(lagging))
 }
 
 // summary condenses the errors of several partitions into the first error and their total number.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -165,8 +165,8 @@ func TestOnlyTheConfirmedPrefixIsCommittedAndASlowPartitionIsBounded(t *testing.
 			w.append(0, "a", numbers(2, 2500)...)
 			w.append(1, "b", numbers(0, 1500)...)
 			n := w.start()
-			w.awaitFault(n, condition.FeedLagging, "partition notes/0 is 2499 records behind")
-			w.awaitFault(n, condition.FeedLagging, `entity "slow" hasn't confirmed it with a reply`)
+			w.awaitFault(n, component.FeedLagging, "partition notes/0 is 2499 records behind")
+			w.awaitFault(n, component.FeedLagging, `entity "slow" hasn't confirmed it with a reply`)
 			require.EqualValues(t, 2, w.topic.Committed("g", 0), name)
 			require.EqualValues(t, 1500, w.topic.Committed("g", 1), name)
 			require.Len(t, w.received("a"), 999, "one fetch")
@@ -211,7 +211,7 @@ func TestRejectedRecordsBecomeDeadLettersBeforeAnythingOvertakesThem(t *testing.
 		w.append(1, "b", "1", "garbage", "panic", "exit", "skip", "2")
 		w.topic.Append(1, nil, []byte("no key"))
 		n, _ := w.remote()
-		w.awaitFault(n, condition.FeedLagging, "dead letters can't be stored: no such topic")
+		w.awaitFault(n, component.FeedLagging, "dead letters can't be stored: no such topic")
 		for p, id := range []string{"a", "b"} {
 			require.EqualValues(t, 1, w.topic.Committed("g", p))
 			require.Equal(t, []string{"1"}, n.notes(t, id))
@@ -263,17 +263,17 @@ func TestAStoppedPartitionWaitsForTheOperator(t *testing.T) {
 		}
 		w.append(0, "a", "1", "garbage", "refuse", "2")
 		n := w.start()
-		w.awaitFault(n, condition.FeedStopped, "topic notes, partition 0, offset 1: can't be decoded: not a note")
+		w.awaitFault(n, component.FeedStopped, "topic notes, partition 0, offset 1: can't be decoded: not a note")
 		w.append(0, "b", "behind the stop")
 		w.append(1, "c", "elsewhere")
 		time.Sleep(time.Minute)
 		require.Equal(t, []int64{1, 1}, []int64{w.topic.Committed("g", 0), w.topic.Committed("g", 1)})
 		require.Empty(t, n.notes(t, "b"))
-		require.Empty(t, n.faults(condition.FeedLagging))
+		require.Empty(t, n.faults(component.FeedLagging))
 
 		fixed.Store(true)
 		require.NoError(t, n.feed.Resume(t.Context(), first))
-		w.awaitFault(n, condition.FeedStopped, "offset 2: refused by entity")
+		w.awaitFault(n, component.FeedStopped, "offset 2: refused by entity")
 		require.ErrorIs(t, n.feed.Stats().Partitions[0].Stopped, errRefused)
 		require.ErrorContains(t, n.feed.Skip(t.Context(), first, 3), "it is stopped at offset 2")
 		require.ErrorContains(t, n.feed.Skip(t.Context(), feed.Partition{Topic: "notes", Number: 1}, 0), "isn't stopped")
@@ -352,7 +352,7 @@ func TestAReplacedEntityDoesNotRefuseARecordFromItsOutdatedState(t *testing.T) {
 			_, err := w.store.Claim(t.Context(), "notebook/a", n.entities.Shards()[0].Epoch.Next())
 			require.NoError(t, err)
 			w.append(0, "a", text)
-			w.awaitFault(n, condition.FeedLagging, "fenced")
+			w.awaitFault(n, component.FeedLagging, "fenced")
 			require.Empty(t, w.deadLetters())
 		})
 	}
@@ -455,7 +455,7 @@ func TestStopCommitsOrSaysWhyNot(t *testing.T) {
 		w.append(0, "a", "2")
 		time.Sleep(time.Second)
 		w.topic.SetDown(true)
-		w.awaitFault(n, condition.FeedSourceDown, "the broker is down")
+		w.awaitFault(n, component.FeedSourceDown, "the broker is down")
 		require.ErrorContains(t, n.feed.Stop(t.Context()), `stop feed "notes": commit: the broker is down`)
 		w.awaitHealth(n)
 	})
@@ -483,7 +483,7 @@ func TestReadingBeginsWhenTheNodeIsUpAndSurvivesItsSource(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		require.Zero(t, source.runs.Load())
 		w.host()
-		w.awaitFault(n, condition.FeedSourceDown, "the source has ended: panic: boom")
+		w.awaitFault(n, component.FeedSourceDown, "the source has ended: panic: boom")
 		w.catchUp()
 		w.awaitHealth(n)
 

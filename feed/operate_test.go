@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor/breaker"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -84,7 +84,7 @@ func TestAStalledRecordCanBeSkipped(t *testing.T) {
 				}
 				w.append(0, "a", "1", text, "2")
 				n := w.start()
-				w.awaitFault(n, condition.FeedLagging, "offset 1 has waited")
+				w.awaitFault(n, component.FeedLagging, "offset 1 has waited")
 				require.EqualValues(t, 1, n.feed.Stats().Partitions[0].Offset)
 				require.ErrorContains(t, n.feed.Skip(t.Context(), first, 2), "it is stalled at offset 1")
 				require.NoError(t, n.feed.Skip(t.Context(), first, 1))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
@@ -48,7 +48,7 @@ func TestARecordThatKeepsCrashingItsEntityCanBeSkipped(t *testing.T) {
 	run(t, 1, func(t *testing.T, w *world) {
 		w.append(0, "a", "1", "panic", "2")
 		n := w.start()
-		w.awaitFault(n, condition.FeedStopped, `offset 1: entity "a" has failed on it 10 times`)
+		w.awaitFault(n, component.FeedStopped, `offset 1: entity "a" has failed on it 10 times`)
 		require.NoError(t, n.feed.Skip(t.Context(), first, 1))
 		w.catchUp()
 		w.awaitHealth(n)

@@ -19,7 +19,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/feed/feedtest"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -221,15 +221,15 @@ func (n *node) notes(t *testing.T, id string) []string {
 	return s.Texts
 }
 
-func (n *node) faults(kind condition.Kind) string {
+func (n *node) faults(kind component.FaultKind) string {
 	var all []string
-	for _, f := range condition.Of(n.System()).Faults(kind) {
+	for _, f := range component.FaultsOf(n.System()).Faults(kind) {
 		all = append(all, f.Name+": "+f.Reason)
 	}
 	return strings.Join(all, "; ")
 }
 
-func (w *world) awaitFault(n *node, kind condition.Kind, text string) {
+func (w *world) awaitFault(n *node, kind component.FaultKind, text string) {
 	w.t.Helper()
 	w.Until("a fault says "+text, 2*time.Minute, func() bool { return strings.Contains(n.faults(kind), text) })
 }
@@ -237,7 +237,7 @@ func (w *world) awaitFault(n *node, kind condition.Kind, text string) {
 func (w *world) awaitHealth(n *node) {
 	w.t.Helper()
 	w.Until("the faults have cleared", time.Minute, func() bool {
-		return n.faults(condition.FeedSourceDown)+n.faults(condition.FeedStopped)+n.faults(condition.FeedLagging) == ""
+		return n.faults(component.FeedSourceDown)+n.faults(component.FeedStopped)+n.faults(component.FeedLagging) == ""
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/messaging/directory"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 

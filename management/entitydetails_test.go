@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/base/systemevent"
-	"github.com/troupe-go/troupe/internal/clustered/reading"
-	"github.com/troupe-go/troupe/internal/clustered/redact"
-	"github.com/troupe-go/troupe/internal/local/reminderlist"
-	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -75,7 +74,7 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 	}
 	body.Seq, body.Deleted = s.Seq, s.Deleted
 	if s.Seq > 0 && !s.Deleted {
-		shown, err := redact.Value(s.Value)
+		shown, err := reading.Redact(s.Value)
 		if err != nil {
 			return body, err
 		}
@@ -118,7 +117,7 @@ func (h detailsHandler) storedPage(ctx context.Context, q entityQuery) (body adm
 		window, err = h.window(ctx, q, from, next)
 		for ; len(window) > 0; window = window[:len(window)-1] {
 			e := window[len(window)-1]
-			if e.Name != persistence.HandledName && !systemevent.Is(e.Name, e.Tags) {
+			if e.Name != persistence.HandledName && !journals.IsSystemEvent(e.Name, e.Tags) {
 				if full() {
 					break
 				}
@@ -178,7 +177,7 @@ func (h detailsHandler) event(q entityQuery, e persistence.Event) adminapi.Store
 
 func (h detailsHandler) reminders(ctx context.Context, q entityQuery) (adminapi.EntityReminders, error) {
 	body := adminapi.EntityReminders{Reminders: []adminapi.EntityReminder{}}
-	list := reminderlist.Of(h.cl.System(), q.typ)
+	list := component.ReminderListerOf(h.cl.System(), q.typ)
 	if list == nil {
 		if region := regionNamed(h.cl.System(), q.typ); region != nil && !h.hosts(region) {
 			return body, fmt.Errorf("%s can't host the type, so it doesn't know the reminders; ask an updated member that can", h.cl.Self().Addr)
@@ -186,7 +185,7 @@ func (h detailsHandler) reminders(ctx context.Context, q entityQuery) (adminapi.
 		return body, nil
 	}
 	all, err := list(ctx, q.id)
-	slices.SortStableFunc(all, func(a, b reminderlist.Entry) int { return a.Attempt.Compare(b.Attempt) })
+	slices.SortStableFunc(all, func(a, b component.Reminder) int { return a.Attempt.Compare(b.Attempt) })
 	body.Total = len(all)
 	for _, e := range all[:min(len(all), pageSize)] {
 		body.Reminders = append(body.Reminders, adminapi.EntityReminder{

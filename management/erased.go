@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/local/errclass"
-	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/internal/health"
 )

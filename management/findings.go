@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/management/internal/health"
 )
@@ -103,7 +103,7 @@ func (h doctorHandler) examineOnce() error {
 				}
 				for _, f := range examine(context.Background(), h.cl, h.accepted).findings {
 					// These two were already logged when they were detected.
-					if f.Rule != diagnoses.RuleLosesData && f.Rule != diagnoses.RuleSettings {
+					if f.Rule != storehealth.RuleLosesData && f.Rule != storehealth.RuleSettings {
 						sys.Log().Warn().Str("rule", f.Rule).Str("cure", f.Cure).Msg(f.Problem)
 					}
 				}

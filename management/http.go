@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 

@@ -6,9 +6,9 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/clustered/redact"
-	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/storage/reading"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/repair"
 )
@@ -171,10 +171,10 @@ func headOf(e persistence.Event) adminapi.StoredEvent {
 }
 
 // contentOf decodes the stored event e of the persistence id, and returns its redacted content; see
-// [redact.Kind.Event]. ok is false on error, and for bookkeeping records that have no content to
-// show.
+// [reading.Redactor.Event]. ok is false on error, and for bookkeeping records that have no content
+// to show.
 func contentOf(sys *actor.System, id string, e persistence.Event) (content any, ok bool, _ error) {
-	kind, err := redact.KindOf(sys, id)
+	kind, err := reading.RedactorOf(sys, id)
 	if err != nil {
 		return nil, false, err
 	}

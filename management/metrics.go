@@ -14,11 +14,11 @@ import (
 	"github.com/troupe-go/troupe/cluster/clustermetrics"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/base/askstats"
-	"github.com/troupe-go/troupe/internal/base/memory"
-	"github.com/troupe-go/troupe/internal/local/directory"
-	"github.com/troupe-go/troupe/internal/local/flow"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
+	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/messaging/flow"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
@@ -85,17 +85,17 @@ func (m *metrics) ofHealth(e examination) {
 
 // askStatsOf returns the statistics of the asks that this node has sent to entities, one snapshot
 // per entity type.
-func askStatsOf(sys *actor.System) (all []askstats.Snapshot) {
-	for _, s := range started.All[*askstats.Stats](sys) {
+func askStatsOf(sys *actor.System) (all []asks.StatsSnapshot) {
+	for _, s := range component.All[*asks.Stats](sys) {
 		all = append(all, s.Snapshot())
 	}
 	return all
 }
 
-func (m *metrics) ofAsks(all []askstats.Snapshot) {
+func (m *metrics) ofAsks(all []asks.StatsSnapshot) {
 	var failed []Sample
 	var latency histogram
-	bounds := append(askstats.Bounds(), 0)
+	bounds := append(asks.LatencyBounds(), 0)
 	for _, s := range all {
 		failed = append(failed, Sample{float64(s.Failed), []string{"type", s.Name}})
 		var times []actor.HandlingTime
@@ -436,7 +436,7 @@ func (m *metrics) ofProcess(of actor.Memory) {
 	}
 	m.gauge("go_goroutines", "Goroutines of the process.", sampleValue(runtime.NumGoroutine()))
 	m.gauge("go_heap_bytes", "Bytes of the heap in use.", sampleValue(now.HeapAlloc))
-	m.gauge("go_heap_live_bytes", "Bytes of the heap that the last garbage collection could not free.", sampleValue(memory.LiveHeap()))
+	m.gauge("go_heap_live_bytes", "Bytes of the heap that the last garbage collection could not free.", sampleValue(overload.LiveHeap()))
 	m.gauge("go_live_bytes", "Live heap after the last garbage collection, plus stacks and the Go runtime's own memory.",
 		sampleValue(of.Live()))
 	m.gauge("go_limit_bytes", "Bytes that the process may use.", limit...)

@@ -2,13 +2,13 @@ package management
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
 func (m *metrics) ofHTTP(sys *actor.System) {
 	var connections, connectionsMax, requests, requestsMax, streams, evicted, refused []Sample
-	for _, port := range started.All[*httpserver.Port](sys) {
+	for _, port := range component.All[*httpserver.Port](sys) {
 		s := port.Stats()
 		add := func(to *[]Sample, n int) {
 			if n != httpserver.Unlimited {

@@ -2,7 +2,7 @@ package management
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // ofLoadShedding adds the metrics that show which actor types are shedding load, and whether more

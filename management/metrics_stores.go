@@ -2,13 +2,13 @@ package management
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/clustered/storestats"
+	"github.com/troupe-go/troupe/internal/storage/storehealth"
 )
 
 // ofStores adds the database metrics of each store that reports statistics.
 func (m *metrics) ofStores(sys *actor.System) {
 	var requests, seconds, retries, failures, connects, servers, appends, writers, trimmed, trims []Sample
-	for _, s := range storestats.Collect(sys) {
+	for _, s := range storehealth.CollectStats(sys) {
 		add := func(to *[]Sample, value float64, labels ...string) {
 			*to = append(*to, Sample{value, append([]string{"database", s.Database, "journal", s.Journal}, labels...)})
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/base/askstats"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -93,15 +93,15 @@ func (h nodesHandler) figuresOf(ctx context.Context, addr string) adminapi.Node[
 	return adminapi.Node[json.RawMessage]{Node: addr, Figures: r.Body}
 }
 
-func typeFiguresOf(name string, s sharding.Stats, asks []askstats.Snapshot) adminapi.TypeFigures {
+func typeFiguresOf(name string, s sharding.Stats, snapshots []asks.StatsSnapshot) adminapi.TypeFigures {
 	t := adminapi.TypeFigures{Type: name, Entities: s.Entities, Delivered: s.Delivered, Failed: s.Failed, Latency: []adminapi.LatencyBucket{}}
-	at := slices.IndexFunc(asks, func(a askstats.Snapshot) bool { return a.Name == name })
+	at := slices.IndexFunc(snapshots, func(a asks.StatsSnapshot) bool { return a.Name == name })
 	if at < 0 {
 		return t
 	}
-	t.AsksFailed = asks[at].Failed
-	bounds := append(askstats.Bounds(), 0)
-	for i, n := range asks[at].Buckets {
+	t.AsksFailed = snapshots[at].Failed
+	bounds := append(asks.LatencyBounds(), 0)
+	for i, n := range snapshots[at].Buckets {
 		if n > 0 {
 			t.Latency = append(t.Latency, adminapi.LatencyBucket{UpToSeconds: bounds[i].Seconds(), Asks: n})
 		}

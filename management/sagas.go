@@ -14,8 +14,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/clustered/redact"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/storage/reading"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 )
@@ -218,7 +218,7 @@ func (h sagasHandler) inspect(ctx context.Context, t *saga.Type, id string) (adm
 // method, if it has one. If Inspect fails, the error text is returned in place of the state, so
 // that the operator still sees the saga's other details.
 func (h sagasHandler) shownState(ctx context.Context, t *saga.Type, stored json.RawMessage) (json.RawMessage, error) {
-	kind, err := redact.KindOf(h.cl.System(), "saga-"+t.Name()+"/")
+	kind, err := reading.RedactorOf(h.cl.System(), "saga-"+t.Name()+"/")
 	if err != nil {
 		return nil, err
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
-	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
@@ -57,11 +57,11 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 		ErrorLog:          slog.NewLogLogger(cl.System().Slog().Handler(), slog.LevelWarn),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 	}}
-	component := "the management at " + s.Addr()
-	certificate.Watch(cl.System(), component, cfg.TLS)
-	s.http.RegisterOnShutdown(func() { certificate.Forget(cl.System(), component) })
+	name := "the management at " + s.Addr()
+	certificate.Watch(cl.System(), name, cfg.TLS)
+	s.http.RegisterOnShutdown(func() { certificate.Forget(cl.System(), name) })
 	gated := port.Guard(s.http).Listener(l)
-	if err := started.Put(cl.System(), portName, port); err != nil {
+	if err := component.Put(cl.System(), portName, port); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	if cfg.Socket != "" {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/systemevent"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // Adapters translate between the events stored in a journal and the program's current event types.
@@ -237,7 +237,7 @@ func (a *Adapters) Decode(s codec.Scope, stored Event) ([]any, error) {
 	if stored.Name == DeletedName {
 		return []any{Deleted{}}, nil
 	}
-	if stored.Name == HandledName || systemevent.IsUntyped(stored.Name) {
+	if stored.Name == HandledName || journals.IsUntypedEvent(stored.Name) {
 		return nil, nil
 	}
 	events, err := a.decode(s, stored.Name, stored.Payload)

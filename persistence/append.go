@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
-	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
 )
 
 // append writes events to the journal asynchronously, and calls then with the result on a turn of

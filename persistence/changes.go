@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/unwrap"
-	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -25,7 +25,7 @@ const (
 // reading every event of a busy entity type.
 func (c *cursor) AwaitChanges(ctx context.Context, after states.Position, eventsMax int) (states.Changes, error) {
 	s, deadline := c.store, c.store.sys.Clock().Now().Add(changesWait)
-	journal, readable := unwrap.Breakers(s.cfg.Journal).(ReadJournal)
+	journal, readable := journals.UnwrapBreakers(s.cfg.Journal).(ReadJournal)
 	if !readable {
 		return states.Changes{All: true}, await.Sleep(ctx, s.sys, PollEvery)
 	}

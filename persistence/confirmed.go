@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/systemevent"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -87,7 +87,7 @@ type confirmed struct {
 // corrupt event as empty, because the corruption must not prevent the entity from deleting its
 // data.
 func (c *settings) loadConfirmed(l *idleTimeout) (last confirmed, err error) {
-	id := systemevent.PositionsID(c.ID)
+	id := journals.PositionsID(c.ID)
 	last.seq, err = c.Journal.HighestSeq(l, id)
 	if err != nil || last.seq == 0 {
 		return last, err
@@ -115,7 +115,7 @@ func (c *settings) saveConfirmed(l *idleTimeout, known *confirmed, p positions) 
 	} else if last, err = c.loadConfirmed(l); err != nil {
 		return last, err
 	}
-	id, next := systemevent.PositionsID(c.ID), confirmed{last.seq + 1, c.trimDeliveries(last.positions.latest(p))}
+	id, next := journals.PositionsID(c.ID), confirmed{last.seq + 1, c.trimDeliveries(last.positions.latest(p))}
 	event := Event{Seq: next.seq, Name: HandledName, Time: l.progress(), Payload: next.positions.record().append(nil)}
 	if err := c.Journal.Append(l, id, actor.Epoch{}, []Event{event}); err != nil || next.seq%staleMax != 0 {
 		return next, err

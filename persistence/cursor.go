@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/errclass"
-	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/storage/states"
 )
 
 // cursor implements [states.Cursor]. It rebuilds an entity's state as a recovery does, but doesn't

@@ -9,9 +9,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/errclass"
-	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -193,7 +193,7 @@ type confirmer interface{ Confirm() }
 
 // answerAgain answers a duplicate of the command with the original replies.
 func (o outcome) answerAgain(ctx *actor.Context) {
-	if asker.Peek(ctx).IsZero() {
+	if ref.PeekSender(ctx).IsZero() {
 		return
 	}
 	for _, stored := range o.answers {
@@ -203,7 +203,7 @@ func (o outcome) answerAgain(ctx *actor.Context) {
 		}
 		ctx.Reply(msg)
 	}
-	if len(o.answers) == 0 && asker.Is(asker.Peek(ctx)) { // only an ask is certain to expect a reply
+	if len(o.answers) == 0 && ref.IsAsker(ref.PeekSender(ctx)) { // only an ask is certain to expect a reply
 		ctx.Reply(actor.Failure{Err: ErrRepeated})
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/unwrap"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/provisional"
 )
 
@@ -52,7 +52,7 @@ type entity struct {
 //go:noinline
 func (e *entity) init(cfg *settings, behaviour typedBehaviour, hooks any, durableState bool) {
 	e.store = storage{cfg: *cfg, behaviour: behaviour, hooks: hooks, durableState: durableState}
-	e.store.checker, _ = unwrap.Breakers(cfg.Journal).(AppendChecker)
+	e.store.checker, _ = journals.UnwrapBreakers(cfg.Journal).(AppendChecker)
 }
 
 // durability returns Recoverable if a recovery restores the entity's whole state, and Volatile

@@ -3,7 +3,7 @@ package persistence
 import (
 	"context"
 
-	"github.com/troupe-go/troupe/internal/local/retention"
+	"github.com/troupe-go/troupe/internal/storage/retention"
 )
 
 // A deletion has two steps. First it appends the event [DeletedName], at which recoveries reset the

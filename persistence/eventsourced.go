@@ -4,9 +4,9 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/mistake"
-	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )

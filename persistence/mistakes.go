@@ -6,11 +6,10 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/mistake"
-	"github.com/troupe-go/troupe/internal/base/sendable"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 func mistakesOf(sys *actor.System) *mistake.Reporter {
@@ -131,7 +130,7 @@ func checkReplies(ctx *actor.Context, p *plan) {
 	if p.answers() || p.verdict != handled || command == nil {
 		return
 	}
-	if _, asked := actor.AskDeadline(asker.Peek(ctx)); asked && !sendable.IsOwn(reflect.TypeOf(command)) {
+	if _, asked := actor.AskDeadline(ref.PeekSender(ctx)); asked && !mistake.IsOwnType(reflect.TypeOf(command)) {
 		mistakesOf(ctx.System()).ReportNoAnswer(reflect.TypeOf(command), "return the effect through persistence.Reply on every path of Decide")
 	}
 }

@@ -7,11 +7,11 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/contain"
-	"github.com/troupe-go/troupe/internal/local/outbox"
-	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 )
 
 // A command passes through six stages, all on the actor's turns:
@@ -218,7 +218,7 @@ var errUnhandled = errors.New("the entity doesn't handle the command")
 
 func (e *entity) unhandled(ctx *actor.Context, c *command) {
 	ctx.Unhandled()
-	if relay.StepOf(asker.Peek(ctx)) != nil { // a feed needs an answer, also for a record that was forwarded
+	if relay.StepOf(ref.PeekSender(ctx)) != nil { // a feed needs an answer, also for a record that was forwarded
 		c.plan, c.delivery = refusal(fmt.Errorf("%w %T", errUnhandled, e.currentCommand().Interface())), false
 		e.carryOut(ctx, c)
 	}
@@ -392,7 +392,7 @@ func (e *entity) reply(ctx *actor.Context, c *command) {
 			e.runThen(ctx, s.value)
 		case s.kind == ownAction:
 			s.value.(func(*actor.Context))(ctx)
-		case asker.Peek(ctx).IsZero():
+		case ref.PeekSender(ctx).IsZero():
 		case s.kind == computedReply:
 			ctx.Reply(e.store.behaviour.compute(s.value, e.state, Position{e.store.cfg.ID, e.seq}))
 		default:
@@ -460,7 +460,7 @@ func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	switch {
 	case c.durable:
 		e.failMessage(ctx, c, err)
-	case asker.Peek(ctx).IsZero():
+	case ref.PeekSender(ctx).IsZero():
 		ctx.Log().Warn().Str("id", err.ID).Err(err).Msg("command refused; nobody waits for its answer")
 	case c.record != nil && errors.Is(cause, codec.ErrUnregistered):
 		c.record.Fail(err) // the program is at fault, not the record
@@ -481,7 +481,7 @@ func (e *entity) abort(ctx *actor.Context, c *command, step string, cause error)
 		_, panicked := errors.AsType[*actor.PanicError](cause)
 		c.record.Blame(panicked || errors.Is(cause, ErrInvalid))
 		c.record.Fail(err)
-	case !asker.Peek(ctx).IsZero():
+	case !ref.PeekSender(ctx).IsZero():
 		access.Turn(ctx).Release() // the store's error determines whether the ask is in doubt
 		ctx.Reply(actor.Failure{Err: err})
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/storage/states"
 )
 
 // recovered is the result of a recovery.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/local/errclass"
-	"github.com/troupe-go/troupe/internal/local/retention"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/storage/retention"
 )
 
 // deletion returns a request to delete the entity's events up to the sequence number to. erases is

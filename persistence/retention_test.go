@@ -12,7 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/retention"
+	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/testkit"

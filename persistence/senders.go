@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/base/unwrap"
-	"github.com/troupe-go/troupe/internal/local/outbox"
-	"github.com/troupe-go/troupe/internal/local/retention"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/storage/retention"
 )
 
 // senders tracks the one-time preparations that a system makes for an entity type that sends
@@ -72,7 +72,7 @@ func (u undeclaredOutbox) check(ctx context.Context, id string, seq uint64) erro
 	if last == 0 {
 		return nil
 	}
-	reader, ok := unwrap.Breakers(u.journal).(ReadJournal)
+	reader, ok := journals.UnwrapBreakers(u.journal).(ReadJournal)
 	if !ok {
 		return errUndelivered
 	}

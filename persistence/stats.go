@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/logging"
-	"github.com/troupe-go/troupe/internal/base/mistake"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 

@@ -36,11 +36,11 @@ package receptionist
 
 // # Design
 //
-// Package internal/local/directory holds each node's table of registrations and sends the messages.
-// This package replicates that table through distributed data (package ddata), with two actors on
-// each node. The replicator writes the local changes and applies those of other nodes. It owns all
-// state of this package, so there are no locks. The relayActor passes publications from other nodes
-// to the local subscribers.
+// Package internal/messaging/directory holds each node's table of registrations and sends the
+// messages. This package replicates that table through distributed data (package ddata), with two
+// actors on each node. The replicator writes the local changes and applies those of other nodes. It
+// owns all state of this package, so there are no locks. The relayActor passes publications from
+// other nodes to the local subscribers.
 //
 // Each registration is encoded as a string, called an element, and stored in a replicated set.
 // There are three kinds of sets:

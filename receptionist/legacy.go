@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata"
-	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/messaging/directory"
 )
 
 // legacyRefs is the format in which release 0.2 replicates registrations, with one key in the

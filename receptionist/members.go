@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
-	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/messaging/directory"
 )
 
 type members struct {

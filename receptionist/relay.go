@@ -2,8 +2,8 @@ package receptionist
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/messaging/directory"
 )
 
 // relayActor passes the publications of other nodes to the subscribers on this node. It does nothing

@@ -6,7 +6,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/ended"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
@@ -78,7 +78,7 @@ func (r *endpoint) beginClose() {
 	r.leavingMu.Lock()
 	// The extra count is released below, so that the shutdown also proceeds if there are no peers.
 	r.leaving = len(peers) + 1
-	r.flushTimer = backpressure.Idle(r.clock, r.cfg.FlushTimeout, progressOf(peers))(r.finish)
+	r.flushTimer = forward.AfterIdle(r.clock, r.cfg.FlushTimeout, progressOf(peers))(r.finish)
 	r.leavingMu.Unlock()
 	for _, p := range peers {
 		p.post(func(a *assoc.Association, now time.Time) { a.Leave(now, p.shellState()) })

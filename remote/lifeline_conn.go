@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/transport"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit/memnet"

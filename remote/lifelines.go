@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -51,7 +51,7 @@ func (l *link) Send(msg any, from actor.PID, mayBlock bool) (retry *actor.Latch,
 	}
 	known := p.known.Load()
 	if l.to.UID != 0 && known.isGone(l.to.UID) {
-		return nil, p.drop(l.to, msg, from, actor.DropQuarantined, askoutcome.ErrUnsent)
+		return nil, p.drop(l.to, msg, from, actor.DropQuarantined, asks.ErrUnsent)
 	}
 	if r.closing.Load() {
 		return nil, p.drop(l.to, msg, from, actor.DropUnreachable, errClosing)

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/codec"
-	shedding "github.com/troupe-go/troupe/internal/base/overload"
+	shedding "github.com/troupe-go/troupe/internal/load/overload"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -35,7 +35,7 @@ type node struct {
 	transport transport.Transport
 	stats     counters
 	overload  overload
-	departed  *backpressure.Departures
+	departed  *forward.Departures
 	buffers   sync.Pool
 	secrets   atomic.Pointer[secretTable]
 
@@ -69,7 +69,7 @@ func (n *node) log() *zerolog.Logger {
 func newNode(sys *actor.System, cfg Config) *node {
 	n := &node{
 		sys: sys, cfg: cfg, limits: cfg.limits(), scope: sys.Scope(), clock: sys.Clock(), transport: cfg.Transport,
-		departed: backpressure.DeparturesOf(sys),
+		departed: forward.DeparturesOf(sys),
 	}
 	if n.transport == nil {
 		n.transport = &transport.TCP{}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/intern"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 )
 
@@ -26,7 +26,7 @@ type peers struct {
 
 	// all maps each address to its unique peer value. An entry disappears when nothing else refers
 	// to the peer.
-	all intern.Map[string, peer]
+	all concurrent.WeakMap[string, peer]
 
 	mu        sync.RWMutex
 	kept      map[string]*peer // peers whose state must be retained, by address

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/internal/queue"
 )
@@ -58,11 +58,11 @@ func (b *sendQueues) init(n *node, addr string) {
 			b.lanes[k] = queue.NewLane(lane, n.cfg.ControlBufferMax, nil, nil)
 		case proto.LaneLarge:
 			// A large message may wait for an ordinary lane, so progress there counts too.
-			b.large = queue.NewLarge(n.cfg.LargeBufferMax, n.cfg.BufferMax, backpressure.Idle(n.clock, n.cfg.BackpressureTimeout, b.progress))
+			b.large = queue.NewLarge(n.cfg.LargeBufferMax, n.cfg.BufferMax, forward.AfterIdle(n.clock, n.cfg.BackpressureTimeout, b.progress))
 			b.lanes[k] = b.large
 		case proto.LaneProbe:
 		default:
-			timeout := backpressure.Idle(n.clock, n.cfg.BackpressureTimeout, b.moved[k].Load)
+			timeout := forward.AfterIdle(n.clock, n.cfg.BackpressureTimeout, b.moved[k].Load)
 			b.lanes[k] = queue.NewLane(lane, n.cfg.BufferMax/n.limits.Lanes, &b.flow, timeout)
 		}
 	}
@@ -112,7 +112,7 @@ const dropsAtOnce = 256
 func (b *sendQueues) dropFrames(frames [][]byte, reason actor.DropReason, cause error) {
 	// An asker would otherwise treat these reasons as in doubt.
 	if reason == actor.DropQuarantined || reason == actor.DropUnreachable {
-		cause = askoutcome.Unsent(cause)
+		cause = asks.MarkUnsent(cause)
 	}
 	var envelopes []proto.Envelope
 	for some := range slices.Chunk(frames, dropsAtOnce) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // Offer implements [Remote.Offer].

@@ -5,9 +5,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/base/release"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/transport"
 )

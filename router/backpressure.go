@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // sendPolicy sends messages to routees. Its implementations differ in how they handle backpressure

@@ -2,9 +2,8 @@ package router
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // bufferMax limits how many messages are buffered while a router starts to route.
@@ -13,7 +12,7 @@ const bufferMax = 10_000
 func (r *routingRef) newBuffer() *forward.Queue[ref.Envelope] {
 	return forward.New(forward.Config[ref.Envelope]{
 		System: r.sys, Max: bufferMax, Drop: r.refuse,
-		Stall:  backpressure.NewStall(r.sys.Clock(), forward.StallAfter, r.starter.progress),
+		Stall:  forward.NewStall(r.sys.Clock(), forward.StallAfter, r.starter.progress),
 		Resume: func() {}, // not needed, because routingRef.open completes the flush
 	})
 }

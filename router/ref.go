@@ -11,11 +11,10 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
-	"github.com/troupe-go/troupe/internal/local/workpool"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/load/workpool"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -332,7 +331,7 @@ func (r *routingRef) noRoutee(t *table, msg any, from actor.PID) error {
 		r.logStopDrops("no node with workers is left")
 	}
 	if cause := r.missingRoleError(); cause != nil && len(t.routees) == 0 {
-		asker.Refuse(r.sys, r.self, withoutKey(msg), from, actor.DropNoRoutee, &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: cause})
+		ref.Refuse(r.sys, r.self, withoutKey(msg), from, actor.DropNoRoutee, &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: cause})
 		return ErrNoRoutee // callers of TryTell may compare it with ==
 	}
 	r.sys.Drop(r.self, withoutKey(msg), from, actor.DropNoRoutee)

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -118,8 +118,8 @@ func (s *session) Receive(ctx *actor.Context) {
 // routeeAnswer prepares a routee's reply msg for the asker. A Failure is marked as coming from a
 // handler, so that the asker doesn't conclude that the request had no effect.
 func (s *session) routeeAnswer(msg any) any {
-	if f, failed := msg.(actor.Failure); failed && asker.Is(s.asker) {
-		return actor.Failure{Err: askoutcome.Handled(f.Err)}
+	if f, failed := msg.(actor.Failure); failed && ref.IsAsker(s.asker) {
+		return actor.Failure{Err: asks.MarkHandled(f.Err)}
 	}
 	return msg
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 )
@@ -96,12 +96,12 @@ func TestSagaStaysInMemoryWhileItsReminderCannotBeStored(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		require.Equal(t, 1, s.Stats().InMemory)
 		require.ErrorIs(t, s.Err(), down)
-		require.Len(t, condition.Of(n.System()).Faults(condition.ReminderStoreDown), 1)
+		require.Len(t, component.FaultsOf(n.System()).Faults(component.ReminderStoreDown), 1)
 		w.awaitCall("1", "flight")
 		w.store.down.Clear()
 		w.awaitRest(s.Type)
 		w.Until("the fault has ended", time.Minute, func() bool { return s.Err() == nil })
-		require.Empty(t, condition.Of(n.System()).Faults(condition.ReminderStoreDown))
+		require.Empty(t, component.FaultsOf(n.System()).Faults(component.ReminderStoreDown))
 	})
 }
 

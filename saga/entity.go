@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -215,7 +215,7 @@ func (e *entity) statusChanged(before Status) {
 // erase deletes the saga's events. Afterwards it calls the callback then unless it is nil, and
 // continues with [entity.advance].
 func (e *entity) erase(ctx *actor.Context, then func()) {
-	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Delete().Tag(systemevent.Tag).Then(func(ctx *actor.Context, p progress) {
+	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Delete().Tag(journals.SystemTag).Then(func(ctx *actor.Context, p progress) {
 		e.progress, e.deleted = p, true
 		e.local.set(e, "")
 		e.confirmExpiry(ctx)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
@@ -188,7 +188,7 @@ func due(t, now time.Time) bool { return !t.IsZero() && !now.Before(t) }
 func Register(reg *codec.Registry) error {
 	return errors.Join(
 		reminder.Register(reg),
-		codec.Register[event](reg, systemevent.SagaProgress, codec.PermissionMember),
+		codec.Register[event](reg, journals.SagaProgress, codec.PermissionMember),
 		codec.Register[request](reg, "troupe.saga.Request.v1", codec.PermissionMember),
 		codec.Register[answer](reg, "troupe.saga.Answer.v1", codec.PermissionMember),
 		codec.Register[findLocal](reg, "troupe.saga.FindLocal.v1", codec.PermissionMember),

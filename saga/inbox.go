@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 )
 
 // inbox holds the signals that a branching saga has received. Each visit of an Await step consumes

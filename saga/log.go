@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/logging"
-	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/clusterclass"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/persistence"
 )
 

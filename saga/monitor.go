@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // monitor is an actor that runs on each node for each saga type. It periodically counts the
@@ -58,7 +58,7 @@ func (m *monitor) Receive(ctx *actor.Context, msg any) {
 				m.counts.parked.Store(int64(n))
 				err = m.local.err(ctx.Now())
 			}
-			condition.Of(m.sys).Set(condition.ReminderStoreDown, m.index.kind+" index", err)
+			component.FaultsOf(m.sys).Set(component.ReminderStoreDown, m.index.kind+" index", err)
 			m.indexErr.Store(&err)
 			ctx.AfterKey(tick{}, countEvery, tick{})
 		})

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/local/errclass"
-	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 )
 
 // task is the user code that a saga runs next.

@@ -12,15 +12,15 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/logging"
-	"github.com/troupe-go/troupe/internal/clustered/erasures"
-	"github.com/troupe-go/troupe/internal/clustered/redact"
-	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
-	"github.com/troupe-go/troupe/internal/local/errclass"
-	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/failure/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
+	"github.com/troupe-go/troupe/internal/ops/logging"
+	"github.com/troupe-go/troupe/internal/storage/erasures"
+	"github.com/troupe-go/troupe/internal/storage/reading"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -85,7 +85,7 @@ func Start[S any](cl *cluster.Cluster, cfg Config[S]) (*Sagas[S], error) {
 
 func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 	sys, kind := cl.System(), "saga-"+cfg.Name
-	types, err := started.On[*Type](sys)
+	types, err := component.RegistryOf[*Type](sys)
 	if err = cmp.Or(err, cfg.validate(), Register(sys.Registry())); err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 		journal: cfg.Journal, permits: persistence.NewPermits(maxRecoveries), index: index{kind, cfg.Reminders},
 		limiter: limiter{most: cfg.MaxConcurrentSteps},
 	}
-	found, err := types.Start(cfg.Name, started.Settings{Messages: cfg.state}, func() (*Type, error) {
+	found, err := types.Start(cfg.Name, component.Settings{Messages: cfg.state}, func() (*Type, error) {
 		return t, t.start(cfg.Sharding)
 	})
 	if err == nil && found != t {
@@ -106,7 +106,7 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 
 func (t *Type) start(entities sharding.Config[any]) (err error) {
 	kind := t.index.kind
-	if err := redact.Declare(t.sys, kind, redact.Kind{State: t.release.state}); err != nil {
+	if err := reading.DeclareRedactor(t.sys, kind, reading.Redactor{State: t.release.state}); err != nil {
 		return err
 	}
 	t.reminders, err = reminder.New(t.sys, reminder.Config[any]{Name: kind, Role: entities.Role, Store: t.index.store})
@@ -136,7 +136,7 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 }
 
 // Types returns the types of sagas that were started on a system, sorted by name.
-func Types(sys *actor.System) []*Type { return started.All[*Type](sys) }
+func Types(sys *actor.System) []*Type { return component.All[*Type](sys) }
 
 func (t *Type) persistenceID(id string) string { return t.index.kind + "/" + id }
 
@@ -184,7 +184,7 @@ func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err err
 		}
 		if ended := t.pause(ctx, delay); ended != nil {
 			if isInboxFull(a.Refusal) { // no request is under way, so the timeout leaves no doubt
-				ended = askoutcome.Unsent(ended)
+				ended = asks.MarkUnsent(ended)
 			}
 			return a, fmt.Errorf("%w; the last try: %w", ended, err)
 		}

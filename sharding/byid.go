@@ -5,9 +5,8 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/contain"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -54,7 +53,7 @@ func (x *extractor) send(msg any, h host.Message) error {
 	}
 	var err error
 	if h.ID, err = x.extract(msg); err != nil {
-		asker.Refuse(x.sys, x.region, msg, h.From, actor.DropRefused, err)
+		ref.Refuse(x.sys, x.region, msg, h.From, actor.DropRefused, err)
 		return err
 	}
 	return x.host.Send(h)

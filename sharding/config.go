@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/passivation"
@@ -244,8 +244,8 @@ func (c settings) options() (actor.SpawnOption, error) {
 }
 
 func (c settings) backoff() actor.Backoff {
-	defaults := restart.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second}
-	return actor.Backoff(restart.Backoff(c.Backoff).WithDefaults(defaults))
+	defaults := lifecycle.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second}
+	return actor.Backoff(lifecycle.Backoff(c.Backoff).WithDefaults(defaults))
 }
 
 func (c settings) lingerTimeout() time.Duration {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/local/ref"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/singleton"
 )
 
@@ -99,7 +99,7 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 		return fail(err)
 	}
 	keeperName := "daemon-" + cfg.Name
-	started.MarkBuiltIn(cl.System(), keeperName)
+	component.MarkBuiltIn(cl.System(), keeperName)
 	keeper, err := singleton.Start(cl, singleton.Config[any]{Name: keeperName, Role: cfg.Role, New: func() actor.Receiver[any] {
 		return &keeper{engine: e, configured: cfg.Count, every: cfg.KeepAliveEvery}
 	}})

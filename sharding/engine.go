@@ -3,11 +3,11 @@ package sharding
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/clustered/fitness"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/journalid"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -19,9 +19,9 @@ type engine struct {
 	host         *host.Host
 	zones        *zoneRouter
 	registration registration
-	workers      *workers      // the daemon's state on this node; nil for ordinary entities
-	need         *fitness.Need // detects whether this node's readiness depends on hosting shards
-	ended        actor.Latch   // opens when the region stops because the actor system stops
+	workers      *workers             // the daemon's state on this node; nil for ordinary entities
+	need         *owner.ReadinessNeed // detects whether this node's readiness depends on hosting shards
+	ended        actor.Latch          // opens when the region stops because the actor system stops
 }
 
 func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) actor.Actor, daemon bool) *engine {
@@ -37,14 +37,14 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 		Self: n.self, Connection: cl.Remote().Config(), Commands: failover.CommandsOf(n.sys, c.Name),
 		MinBackoffForAsks: access.System(n.sys).Supervision.SuperviseIn(cfg.Options).(actor.Supervise).MinBackoffForAsks,
 	}
-	s.BackoffChosen = restart.Backoff(cfg.Backoff).IsChosen(s.MinBackoffForAsks)
+	s.BackoffChosen = lifecycle.Backoff(cfg.Backoff).IsChosen(s.MinBackoffForAsks)
 	if byLoad, measures := n.placement().(LeastLoad); measures {
 		s.MeasuresBusyTime = !byLoad.Memory
 	}
 	if c.Remember != nil {
 		s.Store, s.ShardCounts = namedStore{c.Remember, c.Name}, namedStore{c.Remember, c.Name + ".shards"}
 	}
-	e := &engine{node: n, need: fitness.NewNeed(n.sys)}
+	e := &engine{node: n, need: owner.NewReadinessNeed(n.sys)}
 	if daemon {
 		e.workers = &workers{node: n}
 		s.Store, factory = e.workers, e.workers.guard(factory)
@@ -74,7 +74,7 @@ func (e *engine) newRegion() *region {
 	r.core = core.NewRegion(core.RegionSettings{
 		Self: e.self, Shards: uint32(c.Shards), Proxy: c.ProxyOnly, Weight: uint32(c.Weight),
 		Retry: c.RetryEvery, Refresh: 4 * c.RetryEvery, Leased: r.leases != nil, Failover: c.LeaseFailover,
-		Margin: c.RemovalMargin, NeverReady: !c.ProxyOnly, Measures: measures, Journal: journalid.Of(e.sys, e.name),
+		Margin: c.RemovalMargin, NeverReady: !c.ProxyOnly, Measures: measures, Journal: component.JournalIDOf(e.sys, e.name),
 	})
 	return r
 }

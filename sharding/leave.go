@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // addStopTasks registers the shutdown tasks that hand off this node's shards and then release its
@@ -44,7 +44,7 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 func (e *engine) flushZones(context.Context) error {
 	transit.Await(context.Background(), e.sys, transit.Transfer{
 		What: "the messages of " + e.name + " for other zones", IsDone: e.zones.isIdle,
-		Progress: backpressure.DeparturesOf(e.sys).Load, Stall: probeTimeout + tickEvery,
+		Progress: forward.DeparturesOf(e.sys).Load, Stall: probeTimeout + tickEvery,
 	})
 	return nil // the router reports what remains when it closes
 }

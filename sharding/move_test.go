@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -307,12 +307,12 @@ func TestAnEntityThatNeverRestsIsNamedUntilItHasFollowed(t *testing.T) {
 		state, err := b.sh.State(t.Context())
 		require.NoError(t, err)
 		require.Contains(t, fmt.Sprint(state.Regions), `entities not yet idle on a:1: "e"`)
-		faults := condition.Of(a.System()).Faults(condition.EntitiesNeverIdle)
+		faults := component.FaultsOf(a.System()).Faults(component.EntitiesNeverIdle)
 		require.Len(t, faults, 1)
 		require.Contains(t, faults[0].Reason, `"e"`)
 
 		w.pass(30 * time.Second)
-		require.Empty(t, condition.Of(a.System()).Faults(condition.EntitiesNeverIdle))
+		require.Empty(t, component.FaultsOf(a.System()).Faults(component.EntitiesNeverIdle))
 	})
 }
 

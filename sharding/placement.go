@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/failure/callback"
 )
 
 // placement returns the configured strategy. It dereferences a *LeastShards or *LeastLoad, so that

@@ -8,9 +8,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
@@ -47,7 +46,7 @@ type region struct {
 	leases      *leases      // this node's lease; nil unless nodes need leases to host shards
 	shardLeases *shardLeases // the shards' leases; nil without Config.LeasePerShard
 	ended       *actor.Latch
-	need        *fitness.Need
+	need        *owner.ReadinessNeed
 
 	// core is the protocol's state machine. It and the following fields are used only during the
 	// region's turn.
@@ -73,8 +72,8 @@ type region struct {
 	heldAt time.Time
 	// arrivals detects from which nodes data is still arriving. It is used while this node is
 	// leaving, and waits for the other nodes to confirm that they have sent their last messages.
-	arrivals   map[membership.Node]*backpressure.Progress
-	departures backpressure.Progress
+	arrivals   map[membership.Node]*forward.Progress
+	departures forward.Progress
 	markers    []marker // LastSent messages that must wait until earlier user messages are sent
 }
 

@@ -8,11 +8,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
-	"github.com/troupe-go/troupe/internal/local/ended"
-	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )

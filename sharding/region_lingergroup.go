@@ -6,7 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -119,5 +119,5 @@ func (r *region) reportNeverIdle(ctx *actor.Context, now time.Time) {
 			Msg("busy entities stay on this node although their shards have moved; only LingerTimeout limits that time")
 	}
 	r.neverIdleAt, r.hasNeverIdle = now, fault != nil
-	condition.Of(r.sys).Set(condition.EntitiesNeverIdle, r.name, fault)
+	component.FaultsOf(r.sys).Set(component.EntitiesNeverIdle, r.name, fault)
 }

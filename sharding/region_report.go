@@ -3,7 +3,7 @@ package sharding
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/clustered/fitness"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
 // measureEvery is the interval at which a region measures the load of its shards, and checks which
@@ -36,7 +36,7 @@ func (r *region) observe(now time.Time) {
 // first time. If those checks depend on the node's shards, checkFitness doesn't wait for them to
 // pass. Such a node can't become ready without shards, so it would wait forever.
 func (r *region) checkFitness(now time.Time) {
-	if r.core.NeverReady && (fitness.Latch(r.cluster).IsOpen() || r.need.IsNeeded()) {
+	if r.core.NeverReady && (owner.WasReady(r.cluster).IsOpen() || r.need.IsNeeded()) {
 		r.core.MarkReady(now)
 	}
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
@@ -34,18 +34,18 @@ func (r *region) noteTransit(now time.Time) {
 	if now.Sub(r.heldAt) < r.config.HandOffTimeout {
 		r.host.NoteProgress() // senders wait while the entities of another node finish their work
 	}
-	if r.departures.Changed(backpressure.DeparturesOf(r.sys).Load()) && r.host.IsPacing() {
+	if r.departures.Changed(forward.DeparturesOf(r.sys).Load()) && r.host.IsPacing() {
 		r.leaves.Moved()
 	}
 	if !r.core.AwaitsMarkers(now) || !r.leaves.Waiting() {
 		return
 	}
 	if r.arrivals == nil {
-		r.arrivals = map[membership.Node]*backpressure.Progress{}
+		r.arrivals = map[membership.Node]*forward.Progress{}
 	}
 	for _, m := range r.cluster.State().Members() {
 		if r.arrivals[m.Node] == nil {
-			r.arrivals[m.Node] = &backpressure.Progress{}
+			r.arrivals[m.Node] = &forward.Progress{}
 		}
 		if r.arrivals[m.Node].Changed(actor.Arrivals(r.regionAt(m.Node))) {
 			r.core.Arriving(m.Node)

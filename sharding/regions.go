@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // Region is the part of [Sharding] that doesn't depend on the message type. Every *Sharding
@@ -42,7 +42,7 @@ type Region interface {
 // Regions returns all types of entities that were started on a system, sorted by name.
 func Regions(sys *actor.System) []Region {
 	var all []Region
-	for _, e := range started.All[*engine](sys) {
+	for _, e := range component.All[*engine](sys) {
 		all = append(all, &Sharding[any]{engine: e})
 	}
 	return all

@@ -8,17 +8,17 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-type registry struct{ *started.Registry[*engine] }
+type registry struct{ *component.Registry[*engine] }
 
-func settingsOf(cfg settings, messages reflect.Type) started.Settings {
+func settingsOf(cfg settings, messages reflect.Type) component.Settings {
 	cfg.ShardOf, cfg.Options = nil, nil // functions can't be compared
 	placement, leases, remember := cfg.Placement, cfg.Leases, cfg.Remember
 	cfg.Placement, cfg.Leases, cfg.Remember = nil, nil, nil
-	return started.Settings{Messages: messages, Config: fmt.Sprintf("%+v, Placement %T, Leases %T, Remember %T", cfg, placement, leases, remember)}
+	return component.Settings{Messages: messages, Config: fmt.Sprintf("%+v, Placement %T, Leases %T, Remember %T", cfg, placement, leases, remember)}
 }
 
 // checkMessages returns an error if the message type t isn't registered with reg. Without this
@@ -35,7 +35,7 @@ func checkMessages(reg *codec.Registry, t reflect.Type) error {
 // creates it, and installs the resolvers for entity refs that arrive from other nodes.
 func registryOf(sys *actor.System) (*registry, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*registry, error) {
-		engines, err := started.On[*engine](sys)
+		engines, err := component.RegistryOf[*engine](sys)
 		r := &registry{engines}
 		return r, errors.Join(
 			err,

@@ -12,10 +12,9 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/local/journalid"
-	"github.com/troupe-go/troupe/internal/local/started"
-	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -87,7 +86,7 @@ func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, message
 		} else {
 			declaration.Must = append(declaration.Must, membership.Setting{Key: "ShardOf", Value: shardOfFingerprint(e.host, e.config.Shards)})
 		}
-		if id := journalid.Of(e.sys, e.name); id != "" {
+		if id := component.JournalIDOf(e.sys, e.name); id != "" {
 			declaration.Must = append(declaration.Must, membership.Setting{Key: "Journal", Value: id})
 		}
 		return e, e.start(declaration)
@@ -95,7 +94,7 @@ func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, message
 	if err != nil {
 		return fail(err)
 	}
-	_ = started.Put(e.sys, e.name, e.host.AskStats()) // an error only means that these metrics are missing
+	_ = component.Put(e.sys, e.name, e.host.AskStats()) // an error only means that these metrics are missing
 	// Ignore the error, which occurs only if the wait for the registry's creation times out.
 	_ = states.SetDescriber(e.sys, e.name, e.describe)
 	return e, nil
@@ -119,7 +118,7 @@ func (e *engine) start(declaration cluster.Declaration) error {
 	}
 	region, err := e.sys.Internal().Spawn(actorName(e.name), func() actor.Actor { return r })
 	if err == nil {
-		started.MarkBuiltIn(e.sys, actorName(e.name))
+		component.MarkBuiltIn(e.sys, actorName(e.name))
 		// Proxies start the coordinator's singleton too, because a proxy may have the role and be
 		// the oldest node.
 		_, err = singleton.Start(e.cluster, singleton.Config[any]{

@@ -10,11 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -55,7 +53,7 @@ func (w *workers) attach(h *host.Host) {
 	w.waiting = forward.New(forward.Config[workerMessage]{
 		System: w.sys, Max: maxWorkersBuffer, Drop: w.drop, Gauges: h.Gauges(),
 		// Senders wait for a rescale while the former workers finish their work.
-		Stall: backpressure.NewStall(w.sys.Clock(), forward.StallAfter, h.Progress),
+		Stall: forward.NewStall(w.sys.Clock(), forward.StallAfter, h.Progress),
 	})
 }
 
@@ -172,7 +170,7 @@ func (w *workers) route(g generation, m workerMessage) error {
 
 func (w *workers) refuse(m workerMessage, reason actor.DropReason, cause error) error {
 	err := &actor.DeadLetterError{Reason: reason, Cause: fmt.Errorf("worker %d of daemon %q: %w", m.index, w.name, cause)}
-	asker.Refuse(w.sys, w.region, m.Msg, m.From, reason, err)
+	ref.Refuse(w.sys, w.region, m.Msg, m.From, reason, err)
 	return err
 }
 
@@ -247,6 +245,6 @@ func (f forwarder) Receive(ctx *actor.Context) {
 		return
 	}
 	access.Turn(ctx).Release()
-	m := host.Message{Msg: access.Turn(ctx).Carry(ctx.Message()), From: asker.Peek(ctx)}
+	m := host.Message{Msg: access.Turn(ctx).Carry(ctx.Message()), From: ref.PeekSender(ctx)}
 	_, _ = f.workers.waiting.Send(workerMessage{f.index, m}, false) // a dropped message is already counted
 }

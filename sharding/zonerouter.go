@@ -14,8 +14,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -48,7 +47,7 @@ type zoneRouter struct {
 	// stall and slotStall time out the senders that are blocked on a queue that makes no progress.
 	// stall applies to the queue for each zone. slotStall applies to the queues for groups of
 	// entities whose entrance is unreachable.
-	stall, slotStall *backpressure.Stall
+	stall, slotStall *forward.Stall
 
 	mu        sync.Mutex
 	probes    map[membership.Node]*regionProbe
@@ -94,7 +93,7 @@ type regionProbe struct {
 func newZoneRouter(n *node, h *host.Host) *zoneRouter {
 	return &zoneRouter{
 		node: n, host: h, waitUntil: n.sys.Clock().Now().Add(zoneWait),
-		stall:     backpressure.NewStall(n.sys.Clock(), forward.StallAfter, backpressure.DeparturesOf(n.sys).Load),
+		stall:     forward.NewStall(n.sys.Clock(), forward.StallAfter, forward.DeparturesOf(n.sys).Load),
 		slotStall: new(forward.Gauges).Stall(n.sys),
 		probes:    map[membership.Node]*regionProbe{}, entrances: map[zoneSlot]membership.Node{}, toldAt: map[zoneSlot]time.Time{},
 		buffered: map[string]*messageQueue{}, slotQueues: map[zoneSlot]*messageQueue{},
@@ -197,7 +196,7 @@ func (z *zoneRouter) bufferInSlot(slot zoneSlot, m host.Message) (*actor.Latch, 
 	return z.slotQueues[slot].Push(m, m.MayBlock)
 }
 
-func (z *zoneRouter) newQueue(blockThreshold int, stall *backpressure.Stall) *messageQueue {
+func (z *zoneRouter) newQueue(blockThreshold int, stall *forward.Stall) *messageQueue {
 	resume := func() {
 		z.mu.Lock()
 		defer z.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/spread"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
@@ -17,15 +17,15 @@ import (
 const minSurvey, maxSurvey = 3 * time.Second, 30 * time.Second
 
 // balancer moves the instance to a less loaded host. It is used only for singletons that are spread
-// over their hosts, such as projections; see package spread. The current host asks the other hosts
-// for their load (a survey), asks the best of them to accept the instance (a claim), and moves the
-// instance if that host agrees.
+// over their hosts, such as projections; see [component.Tally]. The current host asks the other
+// hosts for their load (a survey), asks the best of them to accept the instance (a claim), and
+// moves the instance if that host agrees.
 //
 // The balancer runs during the manager's turn. A nil balancer does nothing.
 type balancer struct {
 	name     string
 	core     *core.Core
-	tally    *spread.Tally
+	tally    *component.Tally
 	wasReady *actor.Latch
 
 	// first is set while this node is the host that should run the instance. The instance then
@@ -39,7 +39,7 @@ type balancer struct {
 
 	// offers holds the load that each host has reported in the current survey. It is nil if no
 	// survey is in progress.
-	offers map[membership.Node]spread.Load
+	offers map[membership.Node]component.Load
 	// claimed is the host that was asked to accept the instance and hasn't answered yet, or zero.
 	claimed membership.Node
 }
@@ -74,8 +74,8 @@ func (b *balancer) receive(ctx *actor.Context) {
 	}
 }
 
-func (b *balancer) load(now time.Time) spread.Load {
-	return spread.Load{Instances: b.tally.Instances(now), WasReady: b.wasReady.IsOpen()}
+func (b *balancer) load(now time.Time) component.Load {
+	return component.Load{Instances: b.tally.Instances(now), WasReady: b.wasReady.IsOpen()}
 }
 
 // pause stops waiting for answers from other hosts, and schedules the next survey of their load.
@@ -99,7 +99,7 @@ func (b *balancer) tick(ctx *actor.Context) {
 
 func (b *balancer) survey(ctx *actor.Context) {
 	now, hosts := ctx.Now(), b.core.Destinations()
-	own, ideal := b.load(now), spread.Load{WasReady: true}
+	own, ideal := b.load(now), component.Load{WasReady: true}
 	if len(hosts) == 0 || !ideal.Relieves(own) {
 		b.pause(now)
 		return
@@ -109,7 +109,7 @@ func (b *balancer) survey(ctx *actor.Context) {
 	if !b.tally.TakeTurn(now, b.name, 3*b.core.Retry) {
 		return
 	}
-	b.offers, b.dueAt = map[membership.Node]spread.Load{}, now.Add(b.core.Retry)
+	b.offers, b.dueAt = map[membership.Node]component.Load{}, now.Add(b.core.Retry)
 	for _, host := range hosts {
 		b.send(ctx, host, core.Fitness{From: b.core.Self, Survey: true})
 	}

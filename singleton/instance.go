@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askstate"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -21,7 +21,7 @@ type envelope struct {
 	accepted bool
 	// ticket records that an ask is waiting unsent in the proxy's buffer, so that a timeout can
 	// withdraw it. It may be nil.
-	ticket *askstate.Ticket
+	ticket *asks.Ticket
 }
 
 // Parts implements forward.Message.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // Instance describes where the instance of a singleton runs.
@@ -27,7 +27,7 @@ type Instance struct {
 func Instances(ctx context.Context, sys *actor.System) []Instance {
 	var all []Instance
 	var lookups []*lookup
-	for _, e := range started.All[entry](sys) {
+	for _, e := range component.All[entry](sys) {
 		l := &lookup{}
 		if e.manager.TryTell(l) != nil { // the manager has stopped, and won't answer
 			l.done.Open()
@@ -46,7 +46,7 @@ func Instances(ctx context.Context, sys *actor.System) []Instance {
 // Configs returns the effective settings of all singletons that were started on sys, sorted by
 // name. The factories and spawn options are omitted. Configs doesn't block.
 func Configs(sys *actor.System) (all []Config[any]) {
-	for _, e := range started.All[entry](sys) {
+	for _, e := range component.All[entry](sys) {
 		all = append(all, e.config)
 	}
 	return all

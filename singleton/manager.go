@@ -12,16 +12,16 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/ended"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
@@ -65,7 +65,7 @@ func (s *setup) claims() []audit.Claim {
 type manager struct {
 	lifecycle.BaseHost[actor.PID]
 	*setup
-	check sendable.Check // verifies that messages can be sent between nodes; nil outside tests
+	check mistake.SendCheck // verifies that messages can be sent between nodes; nil outside tests
 	proxy proxy
 
 	fitness
@@ -92,8 +92,8 @@ type manager struct {
 
 	// arrivals detects whether data is still arriving from the nodes whose proxies haven't
 	// confirmed the pause of a hand-over.
-	arrivals   backpressure.Progress
-	departures backpressure.Progress
+	arrivals   forward.Progress
+	departures forward.Progress
 	// pausedAt is when the singleton's host last asked this node to buffer messages for a
 	// hand-over. The host repeats that request for as long as the hand-over makes progress.
 	pausedAt   time.Time
@@ -184,7 +184,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Claim, core.Offer:
 		m.core.Message(now, msg)
 	case carried:
-		m.proxy.accept(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: asker.Peek(ctx)})
+		m.proxy.accept(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: ref.PeekSender(ctx)})
 	case unhandled, succession, passOn, successionEnded, successionDue:
 		m.receiveSuccession(ctx)
 	case flush:
@@ -219,9 +219,9 @@ func (m *manager) Receive(ctx *actor.Context) {
 	default:
 		handled = 1
 		if m.check != nil {
-			m.check("singleton "+m.name, msg, asker.Peek(ctx))
+			m.check("singleton "+m.name, msg, ref.PeekSender(ctx))
 		}
-		m.proxy.deliver(ctx, envelope{msg: access.Turn(ctx).Carry(msg), from: asker.Peek(ctx)})
+		m.proxy.deliver(ctx, envelope{msg: access.Turn(ctx).Carry(msg), from: ref.PeekSender(ctx)})
 		if m.proxy.buffer.Len() == 1 {
 			m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
 		}
@@ -434,7 +434,7 @@ func (m *manager) guard(hold *owner.Hold) actor.Intercept {
 			next(msg)
 			return
 		}
-		refuse(ctx, m.name, envelope{msg: msg, from: asker.Peek(ctx)}, lease.ErrLost)
+		refuse(ctx, m.name, envelope{msg: msg, from: ref.PeekSender(ctx)}, lease.ErrLost)
 		ctx.Stop(ctx.Self())
 	}
 }
@@ -466,7 +466,7 @@ func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.Spa
 	// A service has many built-in singletons, whose first starts would bury the rest of the log.
 	// Operators do want to see the later ones.
 	logLine := ctx.Log().Info
-	if !m.takesOver && started.IsBuiltIn(ctx.System(), m.name) {
+	if !m.takesOver && component.IsBuiltIn(ctx.System(), m.name) {
 		logLine = ctx.Log().Debug
 	}
 	logLine().Str("singleton", m.name).Stringer("epoch", epoch).Msg("singleton starts here")
@@ -557,7 +557,7 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case unhandled:
 		m.front.moved.Add(1)
-		m.proxy.inherit(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: asker.Peek(ctx)})
+		m.proxy.inherit(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: ref.PeekSender(ctx)})
 	case succession:
 		if !m.core.HasRun() { // if an instance has already run here, the received state is stale
 			m.predecessor = &msg
@@ -627,7 +627,7 @@ func (m *manager) noteTransit(ctx *actor.Context) {
 		arrivals += actor.Arrivals(managerAt(ctx.System(), n, m.name))
 	}
 	arriving := m.arrivals.Changed(arrivals) && arrivals != 0
-	departing := m.departures.Changed(backpressure.DeparturesOf(ctx.System()).Load())
+	departing := m.departures.Changed(forward.DeparturesOf(ctx.System()).Load())
 	unread := m.successionRead != nil && !m.successionRead.IsOpen()
 	if departing && unread {
 		m.awaitConfirmation(ctx)

@@ -7,10 +7,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
@@ -160,8 +160,8 @@ func (p *proxy) wantInstance(ctx *actor.Context) {
 }
 
 func (p *proxy) refuseAsks(ctx *actor.Context, err error, match func(asker actor.PID) bool) {
-	for _, e := range p.buffer.Remove(func(e envelope) bool { return asker.Is(e.from) && match(e.from) }) {
-		asker.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, fmt.Errorf("singleton %q: %w", p.name, err))
+	for _, e := range p.buffer.Remove(func(e envelope) bool { return ref.IsAsker(e.from) && match(e.from) }) {
+		ref.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, fmt.Errorf("singleton %q: %w", p.name, err))
 	}
 }
 
@@ -175,7 +175,7 @@ var (
 // e is an ask, the ask fails with cause.
 func refuse(ctx *actor.Context, name string, e envelope, cause error) {
 	err := &actor.DeadLetterError{Reason: actor.DropStopped, Cause: fmt.Errorf("singleton %q: %w: %w", name, actor.ErrStopped, cause)}
-	asker.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, err)
+	ref.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, err)
 }
 
 // accept handles a user message that the proxy of another node has sent to this node for the

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // front implements the ref that [Start] returns. It passes all messages to the manager, and blocks
@@ -17,11 +17,11 @@ type front struct {
 	// limit is the number of messages, in the manager's mailbox and the proxy's buffer together, at
 	// which senders block. If it is 0, senders never block.
 	limit   int
-	timeout backpressure.After
+	timeout forward.StallTimer
 	// overflowTimeout limits how long a sender blocks while the singleton's host is suspected and
 	// the buffer for its messages is full. In all other cases, the field front.timeout sets the
 	// limit.
-	overflowTimeout backpressure.After
+	overflowTimeout forward.StallTimer
 	// moved is a progress counter: blocked senders don't time out while it keeps changing. It is
 	// incremented when the buffer shrinks, and while the buffer waits for a hand-over or a full
 	// connection, which have their own timeouts.
@@ -38,7 +38,7 @@ type front struct {
 	// is used up.
 	overflows bool
 	instance  actor.PID // the instance if it runs on this node, otherwise zero
-	senders   backpressure.Waiters
+	senders   forward.Waiters
 }
 
 // Actor returns the manager, which represents the singleton when the ref is watched or sent to
@@ -112,7 +112,7 @@ func (f *front) update(p *proxy, handled int) {
 		waiting = f.senders.Release()
 	}
 	f.mu.Unlock()
-	backpressure.Open(waiting)
+	forward.OpenLatches(waiting)
 }
 
 // close wakes all blocked senders and disables blocking. It is called when the manager stops.
@@ -121,5 +121,5 @@ func (f *front) close() {
 	f.limit = 0
 	waiting := f.senders.Release()
 	f.mu.Unlock()
-	backpressure.Open(waiting)
+	forward.OpenLatches(waiting)
 }

@@ -13,17 +13,14 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	readiness "github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
-	"github.com/troupe-go/troupe/internal/local/spread"
-	"github.com/troupe-go/troupe/internal/local/started"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -147,7 +144,7 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 	if err := Register(sys.Registry()); err != nil {
 		return fail(err)
 	}
-	singletons, err := started.On[entry](sys)
+	singletons, err := component.RegistryOf[entry](sys)
 	if err != nil {
 		return fail(err)
 	}
@@ -179,12 +176,12 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	}
 	s := c.setup(cl)
 	s.front.diagnosis, s.front.limit = &s.diagnosis, s.bufferMax
-	s.front.timeout = backpressure.Idle(sys.Clock(), forward.StallAfter, s.front.moved.Load)
+	s.front.timeout = forward.AfterIdle(sys.Clock(), forward.StallAfter, s.front.moved.Load)
 	s.front.overflowTimeout = failover.Timeout(sys, &s.connection)
 	s.silence = transit.Silence(sys, actor.PhaseClusterExiting)
 	s.core.PauseMax, s.core.PauseLimit = max(s.core.Retry, s.silence), transit.Limit(sys)
-	if tally := spread.Of(sys); tally.Has(c.Name) {
-		s.balancer = &balancer{name: c.Name, core: s.core, tally: tally, wasReady: readiness.Latch(cl)}
+	if tally := component.TallyOf(sys); tally.Has(c.Name) {
+		s.balancer = &balancer{name: c.Name, core: s.core, tally: tally, wasReady: owner.WasReady(cl)}
 	}
 	if c.Lease != nil {
 		s.lease, err = owner.NewClient(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
@@ -254,7 +251,7 @@ func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
 // instanceOptions adds the defaults to chosen, the program's spawn options for the singleton
 // instance. By default an instance that fails is stopped, and the manager starts the next one after
 // the backoff. The second result is the field MinBackoffForAsks of the chosen [actor.Supervise].
-func instanceOptions(sys *actor.System, chosen []actor.SpawnOption, backoff restart.Backoff) (_ []actor.SpawnOption, minBackoffForAsks bool) {
+func instanceOptions(sys *actor.System, chosen []actor.SpawnOption, backoff lifecycle.Backoff) (_ []actor.SpawnOption, minBackoffForAsks bool) {
 	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 	options := append([]actor.SpawnOption{stop, actor.ShedAsks(true)}, chosen...)
 	s := access.System(sys).Supervision.SuperviseIn(options).(actor.Supervise)
@@ -262,21 +259,21 @@ func instanceOptions(sys *actor.System, chosen []actor.SpawnOption, backoff rest
 	case reflect.DeepEqual(s, actor.Supervise{MinBackoffForAsks: true}):
 		options = append(options, stop) // s itself would restart the instance without any delay
 	case s.Backoff.Min == 0 && s.Backoff.Max > 0:
-		s.Backoff = actor.Backoff(restart.Backoff(s.Backoff).WithDefaults(backoff))
+		s.Backoff = actor.Backoff(lifecycle.Backoff(s.Backoff).WithDefaults(backoff))
 		options = append(options, s)
 	}
 	return options, s.MinBackoffForAsks
 }
 
 func (c Config[M]) setup(cl *cluster.Cluster) *setup {
-	backoff := restart.Backoff(c.Backoff).WithDefaults(restart.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second})
+	backoff := lifecycle.Backoff(c.Backoff).WithDefaults(lifecycle.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second})
 	retry := cmp.Or(c.RetryEvery, time.Second)
 	options, minBackoffForAsks := instanceOptions(cl.System(), c.Options, backoff)
 	return &setup{
 		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), maxStop: c.StopTimeout,
 		core: core.New(core.Settings{
 			Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin,
-			Backoff: actor.Backoff(backoff), BackoffChosen: restart.Backoff(c.Backoff).IsChosen(minBackoffForAsks), MinBackoffForAsks: minBackoffForAsks,
+			Backoff: actor.Backoff(backoff), BackoffChosen: lifecycle.Backoff(c.Backoff).IsChosen(minBackoffForAsks), MinBackoffForAsks: minBackoffForAsks,
 		}),
 		connection: cl.Remote().Config(),
 		options:    options,
@@ -294,11 +291,11 @@ type entry struct {
 
 // settingsOf returns the settings that must be equal when Start is called twice for the same
 // singleton.
-func settingsOf[M any](cfg Config[M]) started.Settings {
+func settingsOf[M any](cfg Config[M]) component.Settings {
 	cfg.New, cfg.NewWithEpoch, cfg.Options = nil, nil, nil // functions can't be compared
 	lease := cfg.Lease
 	cfg.Lease = nil
-	return started.Settings{Messages: reflect.TypeFor[M](), Config: fmt.Sprintf("%+v, Lease %T", cfg, lease)}
+	return component.Settings{Messages: reflect.TypeFor[M](), Config: fmt.Sprintf("%+v, Lease %T", cfg, lease)}
 }
 
 // incarnate calls the user's factory to create the instance for epoch.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/condition"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // diagnosis records why messages to a singleton are waiting on this node. The manager updates it,
@@ -98,13 +98,13 @@ func (a *absence) update(ctx *actor.Context, p *proxy, obstacle error) {
 		a.since = ctx.Now()
 	case ctx.Now().Sub(a.since) >= missingFor:
 		a.reported = true
-		condition.Of(ctx.System()).Set(condition.SingletonMissing, p.name, whyMissing(p, obstacle))
+		component.FaultsOf(ctx.System()).Set(component.SingletonMissing, p.name, whyMissing(p, obstacle))
 	}
 }
 
 func (a *absence) end(ctx *actor.Context, name string) {
 	if a.reported {
-		condition.Of(ctx.System()).Set(condition.SingletonMissing, name, nil)
+		component.FaultsOf(ctx.System()).Set(component.SingletonMissing, name, nil)
 	}
 	*a = absence{}
 }

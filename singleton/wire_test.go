@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/spread"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/wiretest"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -35,8 +35,8 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Unfit.v1", core.Unfit{From: wireNode}, "03613a310000000000000002"},
 	{"troupe.singleton.Fitness.v1", core.Fitness{From: wireNode, Fit: true, Survey: true}, "03613a3100000000000000020101"},
 	{"troupe.singleton.Yielded.v1", core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}, For: wireNode}, "03613a310000000000000002030403613a310000000000000002"},
-	{"troupe.singleton.Claim.v1", core.Claim{From: wireNode, Load: spread.Load{Instances: 5, WasReady: true}}, "03613a3100000000000000020501"},
-	{"troupe.singleton.Offer.v1", core.Offer{From: wireNode, Load: spread.Load{Instances: 5}, Agreed: true}, "03613a310000000000000002050001"},
+	{"troupe.singleton.Claim.v1", core.Claim{From: wireNode, Load: component.Load{Instances: 5, WasReady: true}}, "03613a3100000000000000020501"},
+	{"troupe.singleton.Offer.v1", core.Offer{From: wireNode, Load: component.Load{Instances: 5}, Agreed: true}, "03613a310000000000000002050001"},
 }
 
 func wireScope(t testing.TB) codec.Scope {

@@ -10,8 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // ProxyConfig identifies a singleton in another zone. Name is required.
@@ -104,6 +103,6 @@ func (p *zoneProxy) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 		return ref.Pass(crossing.Ref(p.cluster.System(), entrance.Target), e)
 	}
 	err = fmt.Errorf("singleton %q: no node of zone %q with the role %q is known", p.cfg.Name, p.cfg.Zone, p.cfg.Role)
-	asker.Refuse(p.cluster.System(), p.self, e.Msg, e.From, actor.DropUnreachable, err)
+	ref.Refuse(p.cluster.System(), p.self, e.Msg, e.From, actor.DropUnreachable, err)
 	return nil, err
 }

@@ -8,9 +8,9 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
+	"github.com/troupe-go/troupe/internal/messaging/flow"
 )
 
 // Request is a message that is answered with a stream of T. A struct implements it by embedding
@@ -70,7 +70,7 @@ func Ask[M, T any](ctx context.Context, to actor.Ref[M], request Request[T], opt
 				return err
 			}
 			if err := consume(ctx, to.System(), producer, o, yield); err != nil {
-				return fmt.Errorf("stream from %v: %w", to, askoutcome.Handled(err))
+				return fmt.Errorf("stream from %v: %w", to, asks.MarkHandled(err))
 			}
 			return nil
 		})

@@ -46,9 +46,9 @@ package stream
 //
 // User code may block or panic at any time, while the protocol must keep acknowledging and
 // retransmitting. Each side of a stream therefore has its own actor below /system, the endpoint,
-// which runs the state machine of package internal/local/flow and never calls user code. Elements
-// are encoded and decoded on the user's goroutines. Flow control is based on credit: the consumer
-// tells the producer how many elements and bytes it may send in total.
+// which runs the state machine of package internal/messaging/flow and never calls user code.
+// Elements are encoded and decoded on the user's goroutines. Flow control is based on credit: the
+// consumer tells the producer how many elements and bytes it may send in total.
 //
 // The user's goroutine and the endpoint share a buffer: an outlet on the producer's side, and an
 // inlet on the consumer's side. Both embed a port, whose lock guards the buffer. The goroutine

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/messaging/flow"
 )
 
 // Errors of streams. errors.Is recognises them on every node.

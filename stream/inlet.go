@@ -7,10 +7,10 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/flow"
 )
 
 // inlet is the consumer's side of a stream. It buffers the batches that the endpoint actor has

@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/contain"
-	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/messaging/flow"
 )
 
 // owner determines the lifetime of one side of a stream. Normally the stream is interrupted when

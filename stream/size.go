@@ -3,7 +3,7 @@ package stream
 import (
 	"reflect"
 
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // sizerOf returns the function that estimates the bytes of an element that isn't encoded.

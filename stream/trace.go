@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 )
 
 // wholeStream is passed as the message to [actor.Tracer.Ask], to start a span that covers a whole

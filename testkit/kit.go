@@ -13,7 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/slogbridge"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 // Config configures [Start]. With the zero value, Start is equivalent to [New].
@@ -167,7 +167,7 @@ func Logger(t testing.TB) zerolog.Logger {
 }
 
 // Slog is [Logger] as a *slog.Logger.
-func Slog(t testing.TB) *slog.Logger { return slogbridge.New(slogbridge.Zerolog{Log: Logger(t)}) }
+func Slog(t testing.TB) *slog.Logger { return logging.NewSlog(logging.ZerologSink{Log: Logger(t)}) }
 
 type testWriter struct{ t testing.TB }
 

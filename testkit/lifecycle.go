@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
 // LifecycleChecker checks what the runtime guarantees about the life of an actor:

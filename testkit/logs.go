@@ -11,7 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe-go/troupe/internal/base/slogbridge"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 // Logs collects the log lines of a system, so that a test can expect them. It also
@@ -50,7 +50,7 @@ func NewLogs(t testing.TB) *Logs {
 func (l *Logs) Logger() *zerolog.Logger { return &l.logger }
 
 // Slog is [Logs.Logger] as a *slog.Logger.
-func (l *Logs) Slog() *slog.Logger { return slogbridge.New(slogbridge.Zerolog{Log: l.logger}) }
+func (l *Logs) Slog() *slog.Logger { return logging.NewSlog(logging.ZerologSink{Log: l.logger}) }
 
 // Write implements io.Writer for the logger.
 func (l *Logs) Write(line []byte) (int, error) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
 )
 
 // roundTrip encodes and decodes every message of a system, as if it went to another node.
@@ -33,7 +33,7 @@ func (r *roundTrip) send(s actor.Sending) (any, error) {
 	if sys == nil || typ == nil || r.local[typ] {
 		return s.Message, nil
 	}
-	if _, err := sys.Registry().OfType(typ); err != nil && sendable.IsOwn(typ) {
+	if _, err := sys.Registry().OfType(typ); err != nil && mistake.IsOwnType(typ) {
 		return s.Message, nil
 	}
 	msg, err := encodeAndDecode(sys, s.Message)

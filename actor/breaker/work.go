@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 )
 
 // errGoexit is the error of work that called runtime.Goexit.

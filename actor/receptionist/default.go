@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // receptionist is the default receptionist actor. The registrations are kept in the system's
@@ -49,10 +49,10 @@ func (r receptionist) Receive(ctx *actor.Context) {
 		ctx.Reply(page)
 	case SendService:
 		if m.All {
-			d.Broadcast(directory.ParseText(m.Key), access.Turn(ctx).Carry(m.Message), asker.Peek(ctx))
+			d.Broadcast(directory.ParseText(m.Key), access.Turn(ctx).Carry(m.Message), ref.PeekSender(ctx))
 		} else {
 			access.Turn(ctx).Release()
-			d.Send(directory.ParseText(m.Key), access.Turn(ctx).Carry(m.Message), asker.Peek(ctx))
+			d.Send(directory.ParseText(m.Key), access.Turn(ctx).Carry(m.Message), ref.PeekSender(ctx))
 		}
 	default:
 		if !d.Receive(ctx) {

@@ -7,8 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/unregistered"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -118,7 +117,7 @@ func (s *session) answer(number uint64, msg any) {
 	}
 	body, err := s.encode(msg)
 	if err != nil {
-		unregistered.Report(s.gateway.sys, err)
+		access.System(s.gateway.sys).Mistakes.ReportUnregistered(err)
 		body, err = s.encode(actor.Failure{Err: fmt.Errorf("the answer can't be sent: %w", err)})
 	}
 	if err != nil {

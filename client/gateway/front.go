@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // maxTellWait is how long a Tell to a client's actor blocks while the queue for that actor doesn't
@@ -23,7 +23,7 @@ type front struct {
 	tunnel  actor.PID // proxy for the client's actor; set before the ref is used
 
 	mu       sync.Mutex
-	senders  backpressure.Waiters
+	senders  forward.Waiters
 	shortest int // shortest mailbox length seen since senders began to block
 	// since is when blocked senders last saw the mailbox shrink to a new minimum; their timeout
 	// runs from that time. It is reset to zero when a sender finds free capacity.
@@ -89,7 +89,7 @@ func (f *front) checkCapacity(size int64, atOnce bool) (retry *actor.Latch, hasC
 	if queued < f.shortest || now.Sub(f.since) >= 2*maxTellWait {
 		f.shortest, f.since = queued, now
 	}
-	retry = f.senders.Wait(&f.mu, backpressure.Idle(clock, maxTellWait-now.Sub(f.since), nil))
+	retry = f.senders.Wait(&f.mu, forward.AfterIdle(clock, maxTellWait-now.Sub(f.since), nil))
 	if retry != nil && !atOnce { // a topic doesn't wait; it picks another subscriber of the group
 		f.lag.beginWait(f.session, now)
 	}
@@ -102,5 +102,5 @@ func (f *front) release() {
 	waiting := f.senders.Release()
 	f.lag.endWait(f.session)
 	f.mu.Unlock()
-	backpressure.Open(waiting)
+	forward.OpenLatches(waiting)
 }

@@ -14,9 +14,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
-	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 

@@ -17,12 +17,11 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/contain"
-	"github.com/troupe-go/troupe/internal/local/flow"
-	"github.com/troupe-go/troupe/internal/local/ref"
-	"github.com/troupe-go/troupe/internal/local/unregistered"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -83,7 +82,7 @@ type session struct {
 	lastRefusal string
 
 	backlog       backlog
-	stall         backpressure.After // timeout that detects a client that has stopped reading
+	stall         forward.StallTimer // timeout that detects a client that has stopped reading
 	clientRead    atomic.Uint64      // read progress that the client reported in its last ping
 	overflowBytes atomic.Int64       // bytes of small frames added since the send buffer filled
 	redirected    atomic.Bool        // the client has been told to switch to another gateway
@@ -132,7 +131,7 @@ func newSession(g *Gateway, addr string) *session {
 	if g.account.Limit() > 0 {
 		s.conn.Counted = g.counter()
 	}
-	s.stall = backpressure.Idle(g.sys.Clock(), maxStall, func() uint64 { return s.conn.Sent() + s.clientRead.Load() })
+	s.stall = forward.AfterIdle(g.sys.Clock(), maxStall, func() uint64 { return s.conn.Sent() + s.clientRead.Load() })
 	return s
 }
 
@@ -500,10 +499,10 @@ func (s *session) deliver(topic core.Target, to []byte, msg any, from actor.PID)
 	}
 	var err error
 	if f.Body, err = s.encode(msg); err != nil {
-		if !unregistered.Report(s.gateway.sys, err) {
+		if !access.System(s.gateway.sys).Mistakes.ReportUnregistered(err) {
 			s.gateway.sys.Log().Error().Str("client", s.addr).Err(err).Msg("can't send a message to a client")
 		}
-		asker.Refuse(s.gateway.sys, actor.PID{}, msg, from, actor.DropEncode, err)
+		ref.Refuse(s.gateway.sys, actor.PID{}, msg, from, actor.DropEncode, err)
 		return
 	}
 	s.conn.Send(f.Append(nil)) // the tunnel has already waited for buffer capacity

@@ -11,11 +11,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/base/carry"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/handle"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/sharding"
@@ -138,7 +137,7 @@ func Publish[M any](topic pubsub.Topic[M]) Target {
 			if err != nil {
 				return err
 			}
-			return topic.PublishContext(&carry.Context{Context: context.Background(), Carried: m.carried}, sys, msg)
+			return topic.PublishContext(&handle.CarryingContext{Context: context.Background(), Carried: m.carried}, sys, msg)
 		}
 		return route{send: publish, silent: true}, nil
 	}}
@@ -224,7 +223,7 @@ func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err
 	refs := *p.refs.Load()
 	if len(refs) == 0 {
 		if queued {
-			asker.Refuse(p.sys, actor.PID{}, m.msg, m.from, actor.DropNoRecipient, notSent{errNoProvider})
+			ref.Refuse(p.sys, actor.PID{}, m.msg, m.from, actor.DropNoRecipient, notSent{errNoProvider})
 		}
 		return nil, notSent{errNoProvider}
 	}

@@ -6,10 +6,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // tunnel is an actor on the gateway's node that acts as the proxy for one actor of a client. It
@@ -96,7 +96,7 @@ func (t *tunnel) releaseSenders() {
 func (t *tunnel) pass(ctx *actor.Context, msg any) {
 	access.Turn(ctx).Release()
 	if retry := t.session.capacityLatch(); retry != nil {
-		t.holding = &heldMessage{msg, asker.Peek(ctx)}
+		t.holding = &heldMessage{msg, ref.PeekSender(ctx)}
 		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
 			retry.Notify(func() { done(struct{}{}, nil) })
 		}, func(struct{}, error) {
@@ -108,7 +108,7 @@ func (t *tunnel) pass(ctx *actor.Context, msg any) {
 	if f, streamed := msg.(flow.Frame); streamed {
 		t.relay(ctx, f)
 	} else {
-		t.session.deliver(t.topic, t.to, msg, asker.Peek(ctx))
+		t.session.deliver(t.topic, t.to, msg, ref.PeekSender(ctx))
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
+	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/ops/platform"
-	"github.com/troupe-go/troupe/internal/ops/timelimit"
 )
 
 // maxAnswerBytes is the maximum size of the response to a probe.
@@ -25,7 +25,7 @@ var errLate = errors.New("no answer in time")
 
 // within is like context.WithTimeout, but measures d with clock, which may be virtual.
 func within(ctx context.Context, clock actor.Clock, d time.Duration) (context.Context, func()) {
-	ctx = timelimit.With(ctx, clock.Now, d)
+	ctx = ending.WithTimeLimit(ctx, clock.Now, d)
 	limited, cancel := context.WithCancelCause(context.WithValue(ctx, limitKey{}, limit{clock, d}))
 	timer := clock.AfterFunc(d, func() { cancel(errLate) })
 	return limited, func() {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // Metrics tracks the load of the nodes of a cluster. Create it with [Start]. All methods are safe
@@ -58,12 +58,12 @@ func start(cl *cluster.Cluster, cfg Config) (*Metrics, error) {
 	if m.collector, err = sys.Internal().Spawn(collectorName, func() actor.Actor { return c }); err != nil {
 		return nil, err
 	}
-	return m, started.Put(sys, collectorName, m)
+	return m, component.Put(sys, collectorName, m)
 }
 
 // Of returns the Metrics that [Start] has created on sys, or nil if there are none.
 func Of(sys *actor.System) *Metrics {
-	if all := started.All[*Metrics](sys); len(all) > 0 {
+	if all := component.All[*Metrics](sys); len(all) > 0 {
 		return all[0]
 	}
 	return nil

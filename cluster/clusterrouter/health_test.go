@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/router"
@@ -22,7 +22,7 @@ func TestARouterWithoutRouteesIsReportedUntilItHasOneOrEnds(t *testing.T) {
 		sys := cl.System()
 		faultsAfter := func(d time.Duration) (all string) {
 			time.Sleep(d)
-			for _, f := range condition.Of(sys).Faults(condition.RouterEmpty) {
+			for _, f := range component.FaultsOf(sys).Faults(component.RouterEmpty) {
 				all += f.Name + ": " + f.Reason + "\n"
 			}
 			return all

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // totalDefault is the maximum number of routees if a router's config doesn't set Total.
@@ -145,7 +145,7 @@ func (s *nodeSelector) warn(ctx *actor.Context, why string, dropping bool) {
 func (s *nodeSelector) report(ctx *actor.Context, why error) {
 	if s.reported || why != nil {
 		// Include this actor's name in the key, because the router's name alone isn't unique.
-		condition.Of(ctx.System()).Set(condition.RouterEmpty, s.name+" "+ctx.Name(), why)
+		component.FaultsOf(ctx.System()).Set(component.RouterEmpty, s.name+" "+ctx.Name(), why)
 	}
 	s.reported = why != nil
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/ended"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
 )
 
 // Settings configure a [Lease]. Name and Owner are required.
@@ -101,7 +101,7 @@ func New(sys *actor.System, store Store, s Settings) (*Lease, error) {
 		return nil, fmt.Errorf("lease %s: no store: pass one, such as NewFiles", s.Name)
 	}
 	l := &Lease{sys: sys, store: WithTimeout(sys, store, s.Timeout), Settings: s}
-	if err := started.Put(sys, s.Name, l); err != nil {
+	if err := component.Put(sys, s.Name, l); err != nil {
 		return nil, fmt.Errorf("lease %s: %w", s.Name, err)
 	}
 	sys.Stopped().Notify(func() {

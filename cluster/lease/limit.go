@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/condition"
-	"github.com/troupe-go/troupe/internal/local/contain"
-	"github.com/troupe-go/troupe/internal/ops/timelimit"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 )
 
 // limited is a store whose operations have a time limit.
@@ -17,7 +17,7 @@ type limited struct {
 	sys   *actor.System
 	store Store
 	most  time.Duration
-	board *condition.Board
+	board *component.FaultBoard
 }
 
 // faultDuration is how long the store is reported as down after a failed operation, unless a later
@@ -29,7 +29,7 @@ const faultDuration = 30 * time.Second
 // dropped. A panic in store becomes an error. The wrapper uses the clock and the executor of sys,
 // and reports failures to the doctor.
 func WithTimeout(sys *actor.System, store Store, most time.Duration) Store {
-	return limited{sys, store, most, condition.Of(sys)}
+	return limited{sys, store, most, component.FaultsOf(sys)}
 }
 
 func (l limited) Get(ctx context.Context, name string) (Record, error) {
@@ -56,9 +56,9 @@ func (l limited) Swap(ctx context.Context, name string, old, next Record) error 
 func (l limited) report(ctx context.Context, name string, err error) {
 	switch {
 	case err == nil || errors.Is(err, ErrChanged):
-		l.board.Set(condition.LeaseStoreDown, name, nil)
+		l.board.Set(component.LeaseStoreDown, name, nil)
 	case ctx.Err() == nil: // a caller that gave up is no evidence of a store failure
-		l.board.SetUntil(condition.LeaseStoreDown, name, err, l.sys.Clock().Now().Add(faultDuration))
+		l.board.SetUntil(component.LeaseStoreDown, name, err, l.sys.Clock().Now().Add(faultDuration))
 	}
 }
 
@@ -66,7 +66,7 @@ func (l limited) report(ctx context.Context, name string, err error) {
 // done. It waits on ctx, not on the derived context that op receives, to keep simulations
 // repeatable: the standard library's contexts run cancellation callbacks on a new goroutine.
 func (l limited) do(ctx context.Context, op func(context.Context) error) error {
-	during, cancel := context.WithCancelCause(timelimit.With(ctx, l.sys.Clock().Now, l.most))
+	during, cancel := context.WithCancelCause(ending.WithTimeLimit(ctx, l.sys.Clock().Now, l.most))
 	defer cancel(nil)
 	var done actor.Latch
 	result := make(chan error, 1) // op's result or the timeout error, whichever is first

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/failure/callback"
 )
 
 // extend sets the lease's local expiry time to start plus validFor, and restarts the renewal and

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // State is one owner's local view of a lease. It is obtained without contacting the store.
@@ -42,7 +42,7 @@ func (l *Lease) State() State {
 // Running returns the states of all leases that were created on sys, sorted by name. It doesn't
 // block. If several leases have the same name, only the most recently created one is included.
 func Running(sys *actor.System) (all []State) {
-	for _, l := range started.All[*Lease](sys) {
+	for _, l := range component.All[*Lease](sys) {
 		all = append(all, l.State())
 	}
 	return all

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/ops/platform"
-	"github.com/troupe-go/troupe/internal/ops/timelimit"
 )
 
 // Config configures [Start]. Pod and Cost are required.
@@ -96,7 +96,7 @@ func (a *annotator) Receive(ctx *actor.Context) {
 	a.busy = true
 	clock := ctx.System().Clock()
 	actor.Go(ctx, func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, a.write(timelimit.With(ctx, clock.Now, retryFor), cost)
+		return struct{}{}, a.write(ending.WithTimeLimit(ctx, clock.Now, retryFor), cost)
 	}, func(_ struct{}, err error) {
 		a.busy, a.known = false, err == nil
 		if err != nil {

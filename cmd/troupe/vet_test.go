@@ -10,7 +10,7 @@ import (
 func TestVetPrintsMistakesAndExitsAsUnhealthy(t *testing.T) {
 	var out, complaints bytes.Buffer
 	sh := shell{out: &out, err: &complaints, getenv: func(string) string { return "" }}
-	code := run(sh, []string{"vet", "./internal/vet/testdata/mistakes", "../../internal/base/phi"})
+	code := run(sh, []string{"vet", "./internal/vet/testdata/mistakes", "../../internal/clustered/phi"})
 	require.Equal(t, exitUnhealthy, code, complaints.String())
 	require.Regexp(t, `(?m)^internal.vet.testdata.mistakes.mistakes.go:\d+:\d+: ctx is used on another goroutine.* \(contextescape\)$`, out.String())
 }

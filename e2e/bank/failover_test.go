@@ -23,7 +23,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/e2e/drill"
 	"github.com/troupe-go/troupe/e2e/internal/account"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/internal/testing/logbuffer"
 	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"

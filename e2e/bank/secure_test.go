@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"

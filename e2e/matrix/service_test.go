@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/actors/await"
 )
 
 const (

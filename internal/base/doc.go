@@ -1,5 +1,5 @@
-// Package base groups the internal packages that lie beneath package actor, such as the state of
-// an ask, the time budget of a stop, and logging.
+// Package base groups the general-purpose internal packages, such as containers and contexts, which
+// know nothing of actors.
 //
 // The package has no code of its own. It holds the tests of the group's small packages, in files
 // named after those packages, because each test program costs a compile, a link and a start. Tests

@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/failure/callback"
 )
 
 // The limits of a transfer; package handoff documents them.

@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/base/loadshed"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
 )
 
 // bottlenecks returns a rule check that lists overloaded actor types after the heading what. If

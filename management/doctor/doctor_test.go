@@ -18,10 +18,10 @@ import (
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
-	"github.com/troupe-go/troupe/internal/clustered/courier"
-	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
+	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
@@ -111,9 +111,9 @@ var violations = map[string]func(f *facts){
 	"buffers":        func(f *facts) { f.config.Remote.BufferMax = 400 << 20 },
 
 	"store-loses-data": func(f *facts) {
-		f.diagnoses = []diagnoses.Finding{{Rule: diagnoses.RuleLosesData, Problem: "one replica"}}
+		f.diagnoses = []storehealth.Finding{{Rule: storehealth.RuleLosesData, Problem: "one replica"}}
 	},
-	"store-settings": func(f *facts) { f.diagnoses = []diagnoses.Finding{{Rule: diagnoses.RuleSettings, Problem: "slow"}} },
+	"store-settings": func(f *facts) { f.diagnoses = []storehealth.Finding{{Rule: storehealth.RuleSettings, Problem: "slow"}} },
 
 	"threads":           func(f *facts) { f.process.threads = 64 },
 	"cpu-quota":         func(f *facts) { f.process.processors, f.process.threads = 0.2, 1 },

@@ -17,19 +17,18 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
-	"github.com/troupe-go/troupe/internal/clustered/courier"
-	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/condition"
-	"github.com/troupe-go/troupe/internal/local/dbusage"
-	"github.com/troupe-go/troupe/internal/local/directory"
-	"github.com/troupe-go/troupe/internal/local/ended"
-	"github.com/troupe-go/troupe/internal/local/retention"
-	"github.com/troupe-go/troupe/internal/ops/cgroup"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/ops/platform"
+	"github.com/troupe-go/troupe/internal/storage/retention"
+	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -54,8 +53,8 @@ type facts struct {
 	remote           remote.Stats
 	lifelines        []lifeline.Report // state of each peer's lifeline; nil if ProofOfDeath is off
 	certificates     []certificate.Expiry
-	database         dbusage.Usage
-	diagnoses        []diagnoses.Finding
+	database         storehealth.Connections
+	diagnoses        []storehealth.Finding
 	process          process
 	work             work
 	leaveTimeout     time.Duration // how long a leaving node waits for the cluster to let it exit
@@ -135,8 +134,8 @@ func factsOf(cl *cluster.Cluster) *facts {
 		now: sys.Clock().Now(), checks: health.Of(cl).Latest(), config: cl.Config(), remote: cl.Remote().Stats(),
 		leaveTimeout: sys.PhaseTimeout(actor.PhaseClusterLeave) + sys.PhaseTimeout(actor.PhaseClusterExiting),
 		self:         cl.Self(), status: view.SelfMember().Status, members: view.Members(), unreachable: view.Unreachable(),
-		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl), database: dbusage.Latest(sys),
-		diagnoses: diagnoses.Latest(sys), work: work{roles: map[string]string{}, outboxes: courier.Running(sys)},
+		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl), database: storehealth.LatestConnections(sys),
+		diagnoses: storehealth.Findings(sys), work: work{roles: map[string]string{}, outboxes: courier.Running(sys)},
 	}
 	f.work.stranded = courier.StrandedTypes(sys)
 	f.work.projections = withoutCouriers(projection.Running(sys), f.work.outboxes)
@@ -160,20 +159,20 @@ func factsOf(cl *cluster.Cluster) *facts {
 	for _, l := range lease.Running(sys) {
 		f.work.leaseWarning = cmp.Or(f.work.leaseWarning, l.StoreWarning)
 	}
-	board := condition.Of(sys)
-	f.work.leaseStores, f.work.dataStores = faultsOf(board, condition.LeaseStoreDown), faultsOf(board, condition.DataStoreDown)
+	board := component.FaultsOf(sys)
+	f.work.leaseStores, f.work.dataStores = faultsOf(board, component.LeaseStoreDown), faultsOf(board, component.DataStoreDown)
 	f.work.leasesInDatabase = f.work.leaseStores != nil && !slices.ContainsFunc(f.work.leaseStores, func(fault string) bool {
 		return !strings.Contains(fault, persistence.ErrUnavailable.Error()) && !strings.Contains(fault, persistence.ErrInDoubt.Error())
 	})
-	f.work.absent = faultsOf(board, condition.ComponentAbsent)
-	f.work.reminderStores = faultsOf(board, condition.ReminderStoreDown)
-	f.work.failingReminders = faultsOf(board, condition.RemindersFailing)
-	f.work.singletons = faultsOf(board, condition.SingletonMissing)
-	f.work.routers, f.work.producers = faultsOf(board, condition.RouterEmpty), faultsOf(board, condition.DeliveryStalled)
-	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, condition.FeedSourceDown), faultsOf(board, condition.FeedStopped)
-	f.work.workers = faultsOf(board, condition.WorkersFailing)
-	f.work.neverIdleEntities = faultsOf(board, condition.EntitiesNeverIdle)
-	f.work.feedsBehind = faultsOf(board, condition.FeedLagging)
+	f.work.absent = faultsOf(board, component.Absent)
+	f.work.reminderStores = faultsOf(board, component.ReminderStoreDown)
+	f.work.failingReminders = faultsOf(board, component.RemindersFailing)
+	f.work.singletons = faultsOf(board, component.SingletonMissing)
+	f.work.routers, f.work.producers = faultsOf(board, component.RouterEmpty), faultsOf(board, component.DeliveryStalled)
+	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, component.FeedSourceDown), faultsOf(board, component.FeedStopped)
+	f.work.workers = faultsOf(board, component.WorkersFailing)
+	f.work.neverIdleEntities = faultsOf(board, component.EntitiesNeverIdle)
+	f.work.feedsBehind = faultsOf(board, component.FeedLagging)
 	if gate, err := retention.Of(sys); err == nil {
 		f.work.deletions = gate.Err()
 	}
@@ -213,9 +212,9 @@ func (f *facts) joined() bool { return len(f.members) > 0 }
 
 func processOf(read func(string) ([]byte, error), memory actor.Memory) process {
 	limits, _ := read("/proc/self/limits")
-	groupMemory, _ := strconv.ParseInt(strings.TrimSpace(cgroup.Text(read, "memory.max")), 10, 64)
+	groupMemory, _ := strconv.ParseInt(strings.TrimSpace(platform.CgroupText(read, "memory.max")), 10, 64)
 	return process{
-		threads: runtime.GOMAXPROCS(0), processors: cgroup.Processors(cgroup.Text(read, "cpu.max")),
+		threads: runtime.GOMAXPROCS(0), processors: platform.CgroupProcessors(platform.CgroupText(read, "cpu.max")),
 		memoryLimit: memory.Limit(), groupMemory: groupMemory, gcEnabled: gcEnabled(), openFiles: openFiles(string(limits)),
 	}
 }

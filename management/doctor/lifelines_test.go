@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/testkit"

@@ -6,16 +6,16 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/clustered/courier"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/local/condition"
-	"github.com/troupe-go/troupe/internal/local/dbusage"
+	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/singleton"
 )
 
 // probeIdle exercises components, such as singleton proxies and the downing lease store, whose
 // faults would otherwise go unnoticed on an idle node. The components report the results to the
-// system's [condition.Board]. probeIdle blocks until the stores have responded or timed out.
+// system's [component.FaultBoard]. probeIdle blocks until the stores have responded or timed out.
 func probeIdle(cl *cluster.Cluster) {
 	sys, cfg := cl.System(), cl.Config()
 	if !cl.Up().IsOpen() || sys.Stopping() {
@@ -30,13 +30,13 @@ func probeIdle(cl *cluster.Cluster) {
 		timeout := lease.Settings{TTL: cfg.Lease.TTL}.OrDefaults().Timeout
 		_, _ = lease.WithTimeout(sys, cfg.Lease.Store, timeout).Get(context.Background(), owner.DowningLease(cfg.Lease.Name, cl.Scope()))
 	}
-	dbusage.Sample(sys)
+	storehealth.SampleConnections(sys)
 	courier.SearchStranded(sys)
 }
 
 // faultsOf returns the current faults of the given kind on board, each formatted as "name
 // (reason)".
-func faultsOf(board *condition.Board, kind condition.Kind) (all []string) {
+func faultsOf(board *component.FaultBoard, kind component.FaultKind) (all []string) {
 	for _, f := range board.Faults(kind) {
 		all = append(all, f.Name+" ("+excerpt(f.Reason)+")")
 	}

@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 )
 
 // networkRules check the configuration of the connections between nodes.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/clustered/courier"
+	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 

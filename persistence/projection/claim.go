@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
@@ -174,7 +174,7 @@ func (p *projection) claimFailed(ctx *actor.Context, err error) {
 	if errors.Is(err, persistence.ErrFenced) {
 		persistence.Fenced(ctx.System()).Add(1)
 		replaced, _ := errors.AsType[replacedError](err)
-		ctx.System().Publish(condition.Refusal{Err: err, Newest: replaced.by})
+		ctx.System().Publish(component.Refusal{Err: err, Newest: replaced.by})
 		ctx.Log().Warn().Str("projection", p.cfg.Name).Err(err).Msg("replaced by another instance, stopping")
 		if a := p.failures.pending; a != nil && !a.consumed {
 			p.failures.pending = nil // the successor handles the batch

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/retention"
+	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/testkit"

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/breaker"
 	"github.com/troupe-go/troupe/internal/base/outage"
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -113,7 +113,7 @@ func (p *projection) PostStop(ctx *actor.Context) {
 	p.drain(ctx)
 	p.dismiss(ctx)
 	if p.running != nil {
-		started.Remove[entry](ctx.System(), registryKey(p.cfg.Name, ctx.Self()))
+		component.Remove[entry](ctx.System(), registryKey(p.cfg.Name, ctx.Self()))
 	}
 }
 
@@ -150,7 +150,7 @@ func (p *projection) Receive(ctx *actor.Context, command Command) {
 func (p *projection) show(ctx *actor.Context) {
 	e := entry{Instance{p.cfg.Name, actor.Narrow[Command](p.self), p.report(ctx)}, lag{p.since, p.task}}
 	// An error only leaves Running with an older status.
-	_ = started.Put(ctx.System(), registryKey(p.cfg.Name, p.self), e)
+	_ = component.Put(ctx.System(), registryKey(p.cfg.Name, p.self), e)
 }
 
 func (p *projection) report(ctx *actor.Context) Status {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/systemevent"
-	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
@@ -235,7 +235,7 @@ func (r reader) decode(e persistence.Event) ([]any, error) {
 		m, err := outbox.DecodeMessage(e.Payload)
 		return []any{m}, err
 	}
-	if f.ID == "" && f.Kind == "" && f.Tag == "" && systemevent.Is(e.Name, e.Tags) {
+	if f.ID == "" && f.Kind == "" && f.Tag == "" && journals.IsSystemEvent(e.Name, e.Tags) {
 		return nil, nil
 	}
 	return r.cfg.Adapters.Decode(r.sys.Scope(), e)

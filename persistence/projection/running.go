@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 // Instance is a projection that runs on this node.
@@ -107,7 +107,7 @@ func instancesOn(sys *actor.System) *instances {
 // statuses instead of asking the actors, so it doesn't block.
 func Running(sys *actor.System) []Instance {
 	now := sys.Clock().Now()
-	entries := started.All[entry](sys)
+	entries := component.All[entry](sys)
 	all := make([]Instance, len(entries))
 	for n, one := range entries {
 		one.Status = one.lag.in(one.Status, now)

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/sqltable"
 )
 

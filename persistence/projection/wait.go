@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/spread"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
@@ -71,7 +71,7 @@ var errEnded = fmt.Errorf("%w: this instance of the projection has stopped; ask 
 // the next instance.
 func (s *search) dismiss(ctx *actor.Context) {
 	switch manager := ctx.Parent(); {
-	case !spread.Of(ctx.System()).IsMoving(manager):
+	case !component.TallyOf(ctx.System()).IsMoving(manager):
 		s.refuse(ctx, errEnded)
 	case s.event == nil:
 		ctx.TellFrom(manager, CatchUp{}, s.who)

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 	cron "github.com/netresearch/go-cron"
 
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 )
 
 // calendar is a cron expression in a time zone. The cron library sees only wall-clock times,

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
@@ -17,7 +17,7 @@ import (
 func (w *world) failing(after time.Duration) string {
 	time.Sleep(after)
 	synctest.Wait()
-	for _, f := range condition.Of(w.nodes[0].sys).Faults(condition.RemindersFailing) {
+	for _, f := range component.FaultsOf(w.nodes[0].sys).Faults(component.RemindersFailing) {
 		return f.Name + ": " + f.Reason
 	}
 	return ""

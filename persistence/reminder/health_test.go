@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
 func TestErrLastsAsLongAsTheStoreFails(t *testing.T) {
@@ -19,13 +19,13 @@ func TestErrLastsAsLongAsTheStoreFails(t *testing.T) {
 		time.Sleep(11 * time.Second)
 		synctest.Wait()
 		require.ErrorIs(t, service.Err(), down)
-		board := condition.Of(w.nodes[0].sys)
-		require.Equal(t, "out of order", board.Faults(condition.ReminderStoreDown)[0].Reason)
+		board := component.FaultsOf(w.nodes[0].sys)
+		require.Equal(t, "out of order", board.Faults(component.ReminderStoreDown)[0].Reason)
 		w.change(func() { w.down = nil })
 		time.Sleep(11 * time.Second)
 		synctest.Wait()
 		require.NoError(t, service.Err())
-		require.Empty(t, board.Faults(condition.ReminderStoreDown))
+		require.Empty(t, board.Faults(component.ReminderStoreDown))
 
 		w.change(func() { w.lost, w.refusal = w.reader, 100*time.Millisecond }) // reads work, writes don't
 		w.set(0, "a", "due", 0, 0)

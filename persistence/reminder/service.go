@@ -14,9 +14,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/condition"
-	"github.com/troupe-go/troupe/internal/local/contain"
-	"github.com/troupe-go/troupe/internal/local/reminderlist"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -64,9 +63,9 @@ func (s *service) init(sys *actor.System, cfg settings) error {
 		return fmt.Errorf("reminders %q: %w", cfg.Name, err)
 	}
 	s.cfg, s.sys, s.table = cfg, sys, &table{kind: cfg.Name, store: cfg.Store}
-	s.health.report = func(err error) { condition.Of(sys).Set(condition.ReminderStoreDown, cfg.Name, err) }
-	s.health.reportFailing = func(err error) { condition.Of(sys).Set(condition.RemindersFailing, cfg.Name, err) }
-	reminderlist.Set(sys, cfg.Name, s.entries)
+	s.health.report = func(err error) { component.FaultsOf(sys).Set(component.ReminderStoreDown, cfg.Name, err) }
+	s.health.reportFailing = func(err error) { component.FaultsOf(sys).Set(component.RemindersFailing, cfg.Name, err) }
+	component.SetReminderLister(sys, cfg.Name, s.entries)
 	s.count, err = actor.Extension(sys, func(*actor.System) (*counter, error) { return &counter{}, nil })
 	return err
 }

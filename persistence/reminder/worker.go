@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 

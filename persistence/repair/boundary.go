@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -99,7 +99,7 @@ func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool)
 // Otherwise the entity would skip records as duplicates when a feed is rewound to restore the
 // deleted events.
 func deletePositions(ctx context.Context, s Store, id string) error {
-	positionsID := systemevent.PositionsID(id)
+	positionsID := journals.PositionsID(id)
 	head, err := s.ReadHead(ctx, positionsID)
 	if err != nil || head == (persistence.Head{}) {
 		return err

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/base/systemevent"
-	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -105,7 +105,7 @@ func (c *copier) eachGroup(ctx context.Context, f func(ctx context.Context, grou
 // withPositions appends to group the separate persistence id that stores the feed positions of id,
 // if it exists and c.prefix doesn't already select it.
 func (c *copier) withPositions(ctx context.Context, group []string, id string) ([]string, error) {
-	positionsID := systemevent.PositionsID(id)
+	positionsID := journals.PositionsID(id)
 	if strings.HasPrefix(positionsID, c.prefix) {
 		return group, nil
 	}

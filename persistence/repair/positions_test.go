@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/repair"
 )
@@ -16,13 +16,13 @@ func withPositions(t *testing.T) *persistence.Memory {
 	s := filled(t)
 	for _, id := range []string{"a/1", "b/1"} {
 		events := []persistence.Event{{Seq: 1, Name: persistence.HandledName}}
-		require.NoError(t, s.Append(t.Context(), systemevent.PositionsID(id), actor.Epoch{}, events))
+		require.NoError(t, s.Append(t.Context(), journals.PositionsID(id), actor.Epoch{}, events))
 	}
 	return s
 }
 
 func hasPositions(t *testing.T, s *persistence.Memory, id string) bool {
-	highest, err := s.HighestSeq(t.Context(), systemevent.PositionsID(id))
+	highest, err := s.HighestSeq(t.Context(), journals.PositionsID(id))
 	require.NoError(t, err)
 	return highest > 0
 }

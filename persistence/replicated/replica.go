@@ -8,7 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
@@ -108,7 +108,7 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 	case r.diverged != nil && len(decided.Events()) > 0:
 		return r.Refuse(r.diverged).Then(func(ctx *actor.Context, _ State[S]) {
 			// No sender receives the refusal, so report the command as unhandled.
-			if asker.Peek(ctx).IsZero() {
+			if ref.PeekSender(ctx).IsZero() {
 				ctx.Unhandled()
 			}
 		})

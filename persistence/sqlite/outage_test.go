@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/sqlite"

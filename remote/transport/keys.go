@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // Keys holds a certificate, its private key and the trusted authorities, which are read from PEM
@@ -24,7 +24,7 @@ type Keys struct {
 	// needs holds the conditions for a reloaded certificate, and is created on first use. It is a
 	// pointer so that Keys stays comparable.
 	needs  *requirements
-	loaded opaque.Pointer[loadedKeys]
+	loaded concurrent.Pointer[loadedKeys]
 }
 
 // requirements are the conditions that a new certificate must satisfy before a reload uses it.
@@ -110,7 +110,7 @@ func (k *Keys) Reload() error {
 func (k *Keys) RequireAddr(addr string) (release func(), err error) {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
-	l := opaque.Load(&k.loaded)
+	l := concurrent.Load(&k.loaded)
 	if l == nil {
 		return func() {}, errors.New("the keys are empty: make them with LoadKeys")
 	}
@@ -144,7 +144,7 @@ func (k *Keys) SetRevocationList(file string) error {
 // load reads the certificate, the authorities and the revocation lists from files, and applies each
 // part that is valid. The first load fails unless all parts are valid. The caller holds loadMu.
 func (k *Keys) load(files keyFiles) error {
-	before := opaque.Load(&k.loaded)
+	before := concurrent.Load(&k.loaded)
 	next := *cmp.Or(before, &loadedKeys{})
 	// Hash before loading, so that a file that changes in between is reloaded by the next check.
 	next.digest = files.digest()
@@ -170,7 +170,7 @@ func (k *Keys) load(files keyFiles) error {
 	if listErr == nil {
 		k.files = files
 	}
-	opaque.Store(&k.loaded, next.withRevocations(revoked, listErr))
+	concurrent.Store(&k.loaded, next.withRevocations(revoked, listErr))
 	return errors.Join(ownErr, trustErr, listErr)
 }
 
@@ -315,7 +315,7 @@ func readAuthorities(file string) ([]*x509.Certificate, error) {
 // time in its chain, including the authority. If there are several valid chains, it uses the one
 // that lasts longest.
 func (k *Keys) Expires() (end time.Time) {
-	for _, chain := range opaque.Load(&k.loaded).chains {
+	for _, chain := range concurrent.Load(&k.loaded).chains {
 		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 		if first.NotAfter.After(end) {
 			end = first.NotAfter
@@ -333,9 +333,9 @@ func (k *Keys) TLS(allow ...string) *TLS {
 		k.required().allows = append(k.required().allows, slices.Clone(allow))
 	}
 	return &TLS{
-		Certificate: func() (*tls.Certificate, error) { return opaque.Load(&k.loaded).cert, nil },
-		Authorities: func() (*x509.CertPool, error) { return opaque.Load(&k.loaded).authorities, nil },
-		Revoked:     func(c *x509.Certificate) bool { return opaque.Load(&k.loaded).isRevoked(c) },
+		Certificate: func() (*tls.Certificate, error) { return concurrent.Load(&k.loaded).cert, nil },
+		Authorities: func() (*x509.CertPool, error) { return concurrent.Load(&k.loaded).authorities, nil },
+		Revoked:     func(c *x509.Certificate) bool { return concurrent.Load(&k.loaded).isRevoked(c) },
 		Allow:       allow,
 	}
 }
@@ -351,7 +351,7 @@ type KeyWatch struct {
 // Watch returns a [KeyWatch], whose Check method reloads k if the key files have changed since they
 // were last loaded. Nothing runs in the background, so call Check periodically.
 func (k *Keys) Watch() *KeyWatch {
-	l := opaque.Load(&k.loaded)
+	l := concurrent.Load(&k.loaded)
 	return &KeyWatch{keys: k, seen: l.digest, inUse: l}
 }
 
@@ -368,7 +368,7 @@ func (w *KeyWatch) Check() (loaded bool, err error) {
 	}
 	err = w.keys.Reload()
 	before := w.inUse
-	w.inUse = opaque.Load(&w.keys.loaded)
+	w.inUse = concurrent.Load(&w.keys.loaded)
 	if err == nil {
 		w.seen = now
 		return true, nil

@@ -8,7 +8,7 @@ import (
 	"net"
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/failure/callback"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

@@ -9,8 +9,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/systemevent"
-	"github.com/troupe-go/troupe/internal/clustered/fit"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -110,14 +109,14 @@ func (s *Store) read(ctx context.Context, id sharding.ShardID, sh *shard, epoch 
 		}
 		events++
 		switch e.Name {
-		case systemevent.EntitiesRunning:
+		case journals.EntitiesRunning:
 			clear(ids)
 			fallthrough
-		case systemevent.EntitiesStarted:
+		case journals.EntitiesStarted:
 			for _, n := range names {
 				ids[n] = true
 			}
-		case systemevent.EntitiesStopped:
+		case journals.EntitiesStopped:
 			for _, n := range names {
 				delete(ids, n)
 			}
@@ -200,11 +199,11 @@ func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, start
 			events = append(events, persistence.Event{Seq: sh.last + uint64(len(events)) + 1, Name: name, Payload: encode(some)})
 		}
 	}
-	add(systemevent.EntitiesStarted, started)
-	add(systemevent.EntitiesStopped, stopped)
+	add(journals.EntitiesStarted, started)
+	add(journals.EntitiesStopped, stopped)
 	sh.stale = true // cleared below if all appends succeed
 	for first := true; first || len(events) > 0; first = false {
-		n := len(fit.Prefix(s.journal, idOf(id), events[:min(len(events), appendMax)]))
+		n := len(journals.FittingPrefix(s.journal, idOf(id), events[:min(len(events), appendMax)]))
 		if err := s.journal.Append(ctx, idOf(id), sh.epoch, events[:n]); err != nil {
 			return failure("write", id, err)
 		}

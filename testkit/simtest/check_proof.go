@@ -3,7 +3,7 @@ package simtest
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 )
 
 // proofs checks that proof of death is never wrong, in every [Clustered] process that uses it:

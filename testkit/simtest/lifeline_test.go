@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifeline"
-	"github.com/troupe-go/troupe/internal/local/ended"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit/simtest"

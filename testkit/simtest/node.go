@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/slogbridge"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
 // port is the port on which every node listens. A node's address is its name followed by port.
@@ -150,7 +150,7 @@ func (n *Node) Logger() zerolog.Logger {
 }
 
 // Slog is [Node.Logger] as a *slog.Logger.
-func (n *Node) Slog() *slog.Logger { return slogbridge.New(slogbridge.Zerolog{Log: n.Logger()}) }
+func (n *Node) Slog() *slog.Logger { return logging.NewSlog(logging.ZerologSink{Log: n.Logger()}) }
 
 // Config returns the configuration of an actor system for the node's current process,
 // with the world's injected dependencies.

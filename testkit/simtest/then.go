@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -58,7 +58,7 @@ func (p *process) skipThens() {
 // for skipped callbacks when they recover.
 func (p *process) attachThen(id string, events []persistence.Event, write *entry) {
 	t := p.thens[id]
-	if t == nil || write == nil || slices.ContainsFunc(events, func(e persistence.Event) bool { return systemevent.Is(e.Name, e.Tags) }) {
+	if t == nil || write == nil || slices.ContainsFunc(events, func(e persistence.Event) bool { return journals.IsSystemEvent(e.Name, e.Tags) }) {
 		return
 	}
 	t.write, write.then = write, t

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -74,7 +74,7 @@ type Conn struct {
 	// counted is the number of unsent bytes when a change was last reported to the callback
 	// Conn.Counted.
 	counted          int
-	senders          backpressure.Waiters
+	senders          forward.Waiters
 	lowWatermark     int       // blocked senders wake when the unsent bytes fall to this level
 	pieces           [1][]byte // reusable result of Outgoing, to avoid an allocation
 	cause            error     // why the connection was closed; nil while it is open
@@ -184,7 +184,7 @@ func (c *Conn) waiting() int { return len(c.out) + len(c.writing) - c.written }
 // HasCapacity reports whether the send buffer holds at most limit bytes, or the connection is
 // closed. If ok is false, retry opens when the caller should check again. If ok is false and retry
 // is nil, the peer has read nothing for the duration of timeout.
-func (c *Conn) HasCapacity(limit int, timeout backpressure.After) (ok bool, retry *actor.Latch) {
+func (c *Conn) HasCapacity(limit int, timeout forward.StallTimer) (ok bool, retry *actor.Latch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waiting() <= limit || c.cause != nil {
@@ -353,7 +353,7 @@ func (c *Conn) Outgoing() [][]byte {
 	ended := none && c.closeWhenWritten
 	stream := c.stream
 	c.mu.Unlock()
-	backpressure.Open(senders)
+	forward.OpenLatches(senders)
 	if ended {
 		stream.Close()
 	}
@@ -378,5 +378,5 @@ func (c *Conn) Closed(err error) {
 	senders := c.senders.Release()
 	c.mu.Unlock()
 	c.handler.Closed(cause)
-	backpressure.Open(senders)
+	forward.OpenLatches(senders)
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/actors/await"
 )
 
 // Open returns an empty store.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -147,7 +147,7 @@ func RegisterTypes(reg *codec.Registry) error {
 		codec.Register[Joined](reg, "troupe.delivery.Joined.v1", codec.PermissionMember),
 		codec.Register[Refused](reg, "troupe.delivery.Refused.v1", codec.PermissionMember),
 		codec.Register[Gone](reg, "troupe.delivery.Gone.v1", codec.PermissionMember),
-		codec.Register[Change](reg, systemevent.QueueChange, codec.PermissionMember),
+		codec.Register[Change](reg, journals.QueueChange, codec.PermissionMember),
 		codec.Register[Backlog](reg, "troupe.delivery.Backlog.v1", codec.PermissionMember, codec.MaxSize(itemsMax)),
 		codec.Register[Items](reg, "troupe.delivery.Items.v1", codec.PermissionMember, codec.MaxSize(itemsMax)),
 	} {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/failure/callback"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -33,15 +33,15 @@ type source struct {
 // reloadAfter is how long the certificates that a tls.Config's callbacks return are cached.
 const reloadAfter = time.Second
 
-// Watch registers the certificates in config under the name component, so that [Expiries] reports
+// Watch registers the certificates in config under a component's name, so that [Expiries] reports
 // them. It does nothing if config is nil or the component is already registered.
-func Watch(sys *actor.System, component string, config *tls.Config) {
+func Watch(sys *actor.System, name string, config *tls.Config) {
 	if config == nil {
 		return
 	}
-	if all, err := started.On[*source](sys); err == nil {
-		_, _ = all.Start(component, started.Settings{}, func() (*source, error) { // can't fail
-			s := &source{component: component, config: config.Clone(), fixed: expiryOfAll(config.Certificates)}
+	if all, err := component.RegistryOf[*source](sys); err == nil {
+		_, _ = all.Start(name, component.Settings{}, func() (*source, error) { // can't fail
+			s := &source{component: name, config: config.Clone(), fixed: expiryOfAll(config.Certificates)}
 			s.expiry(sys)
 			return s, nil
 		})
@@ -50,28 +50,28 @@ func Watch(sys *actor.System, component string, config *tls.Config) {
 
 // WatchTransport registers the certificate of t with [Watch], if t is a TCP transport that uses
 // TLS.
-func WatchTransport(sys *actor.System, component string, t transport.Transport) {
+func WatchTransport(sys *actor.System, name string, t transport.Transport) {
 	if tcp, ok := t.(*transport.TCP); ok && tcp != nil && tcp.TLS != nil {
-		Watch(sys, component, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return tcp.TLS.Certificate() }})
+		Watch(sys, name, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return tcp.TLS.Certificate() }})
 	}
 }
 
 // WatchStore registers the client certificates of store with [Watch], if store has a ClientTLS
 // method.
-func WatchStore[S any](sys *actor.System, component string, store S) {
+func WatchStore[S any](sys *actor.System, name string, store S) {
 	if s, ok := any(store).(interface{ ClientTLS() *tls.Config }); ok {
-		Watch(sys, component, s.ClientTLS())
+		Watch(sys, name, s.ClientTLS())
 	}
 }
 
 // Forget stops watching the certificates of a component. Call it when the component stops.
-func Forget(sys *actor.System, component string) { started.Remove[*source](sys, component) }
+func Forget(sys *actor.System, name string) { component.Remove[*source](sys, name) }
 
 // Expiries returns the earliest certificate expiry of each watched component, sorted by component
 // name. It doesn't block: callbacks such as tls.Config.GetCertificate run in the background, and a
 // later call reports their results.
 func Expiries(sys *actor.System) (all []Expiry) {
-	for _, s := range started.All[*source](sys) {
+	for _, s := range component.All[*source](sys) {
 		if at := s.expiry(sys); !at.IsZero() {
 			all = append(all, Expiry{s.component, at})
 		}

@@ -9,12 +9,10 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 const (
@@ -51,7 +49,7 @@ type origin struct {
 // make progress. Callers use it to detect a stall.
 func (o *origin) progress() uint64 {
 	if o.Paced.Load() > 0 {
-		return o.Moved.Load() + backpressure.DeparturesOf(o.System).Load()
+		return o.Moved.Load() + forward.DeparturesOf(o.System).Load()
 	}
 	return o.Moved.Load()
 }
@@ -99,7 +97,7 @@ type channel struct {
 	// Queued messages don't expire until DeliverBy after that time.
 	movedAt time.Time
 
-	heldProgress backpressure.Progress
+	heldProgress forward.Progress
 }
 
 // epochRoute is a route to another zone, together with the ref that sends along it. The ref's path
@@ -134,7 +132,7 @@ type trial struct {
 	// ahead opens when the messages sent before the probe have reached the route's first hop. It is
 	// nil if the probe wasn't sent.
 	ahead      *actor.Latch
-	departures backpressure.Progress
+	departures forward.Progress
 }
 
 func newChannel(o *origin, t Target, testedAt time.Time) *channel {
@@ -142,7 +140,7 @@ func newChannel(o *origin, t Target, testedAt time.Time) *channel {
 	c.self = ref.New(o.System, "/zone-channel/"+nodeText(t.Node)+t.Path, c)
 	c.queue = forward.New(forward.Config[waiting]{
 		System: o.System, Max: queueMax, BlockThreshold: blockThreshold, Gauges: &o.Gauges, Resume: c.advance,
-		Stall: backpressure.NewStall(o.System.Clock(), forward.StallAfter, o.progress),
+		Stall: forward.NewStall(o.System.Clock(), forward.StallAfter, o.progress),
 		Drop:  func(w waiting, reason actor.DropReason) error { return o.drop(c.direct, w.Envelope, reason) },
 	})
 	return c
@@ -286,14 +284,14 @@ func (c *channel) noteProgress() {
 		c.movedAt = now
 		// Report no progress while a member of the zone is unreachable, so that blocked senders
 		// don't have to wait until it is downed.
-		if c.heldProgress.Changed(backpressure.DeparturesOf(c.System).Load()) && len(zone.View().Unreachable()) == 0 {
+		if c.heldProgress.Changed(forward.DeparturesOf(c.System).Load()) && len(zone.View().Unreachable()) == 0 {
 			c.Moved.Add(1)
 		}
 	}
 	if t == nil || t.ahead == nil || t.result.Load() != nil {
 		return
 	}
-	if t.departures.Changed(backpressure.DeparturesOf(c.System).Load()) && !t.ahead.IsOpen() && t.works(zone) && !zone.Unreachable {
+	if t.departures.Changed(forward.DeparturesOf(c.System).Load()) && !t.ahead.IsOpen() && t.works(zone) && !zone.Unreachable {
 		c.movedAt = now
 		c.Moved.Add(1)
 	}
@@ -338,7 +336,7 @@ func (c *channel) try(t *trial, p probe) {
 	}
 	answer := c.System.Promise(max(c.DeliverBy, transit.Max), func(_ any, err error) {
 		t.result.Store(&err)
-		backpressure.Open(t.wake.Load())
+		forward.OpenLatches(t.wake.Load())
 	})
 	t.began, t.answer, t.ahead = c.System.Clock().Now(), answer, actor.Receipt(t.ref)
 	if retry, _ := actor.TellOrRetry(t.ref, p, answer.PID(), true); retry != nil { // a drop fails the promise
@@ -456,6 +454,6 @@ func (c *channel) expire() {
 	for _, w := range c.queue.Remove(expired) {
 		cause := fmt.Errorf("no route to %s in zone %q works", c.target.Node.Addr, c.target.Zone)
 		letter := &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: cause}
-		asker.Refuse(c.System, c.direct, w.Msg, w.From, letter.Reason, letter)
+		ref.Refuse(c.System, c.direct, w.Msg, w.From, letter.Reason, letter)
 	}
 }

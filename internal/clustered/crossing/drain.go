@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // relayDrain tracks whether this node has passed on all messages for a leaving entrance. It is used
@@ -28,7 +28,7 @@ type relayDrain struct {
 type source struct {
 	node             membership.Node
 	asking, finished atomic.Bool
-	arrivals         backpressure.Progress
+	arrivals         forward.Progress
 	// movedAt is when data from the sending node was last seen to arrive. It is zero until the
 	// leaving entrance first polls the relay.
 	movedAt time.Time

@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // Follow preserves the order of messages when a sender switches from the entrance former to the

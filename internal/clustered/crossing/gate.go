@@ -9,9 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // maxReplyWait is how long a reply is awaited if the ask has no deadline.
@@ -56,7 +55,7 @@ func (r *replies) note(f *fence) {
 // through returns a local stand-in for the asker from, which forwards the reply to from. The reply
 // thus travels through this node. If from isn't an ask, through returns it unchanged.
 func (r *replies) through(from actor.PID) actor.PID {
-	if !asker.Is(from) {
+	if !ref.IsAsker(from) {
 		return from
 	}
 	now := r.sys.Clock().Now()
@@ -76,7 +75,7 @@ func (r *replies) through(from actor.PID) actor.PID {
 		}
 		_ = from.TellFrom(reply, actor.PID{}) // a drop becomes a dead letter
 	})
-	asker.StandIn(r.sys, promise, from)
+	ref.StandIn(r.sys, promise, from)
 	access.System(r.sys).Asks.OnCancel(from, func() {
 		cancelled.Store(true)
 		promise.Fail(context.Canceled)
@@ -115,7 +114,7 @@ func (g *gate) Send(e ref.Envelope) (*actor.Latch, error) {
 		return nil, from.TellFrom(true, actor.PID{})
 	}
 	if g.epoch < g.fence.epoch {
-		asker.Refuse(g.sys, g.to, msg, from, actor.DropUnreachable, &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: errOvertaken})
+		ref.Refuse(g.sys, g.to, msg, from, actor.DropUnreachable, &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: errOvertaken})
 		return nil, errOvertaken
 	}
 	g.fence.epoch = g.epoch

@@ -7,8 +7,8 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -38,12 +38,12 @@ type Allowance struct {
 	memory                atomic.Int64 // estimated heap bytes of all held-back messages
 
 	mu      sync.Mutex
-	senders backpressure.Waiters
+	senders forward.Waiters
 }
 
 // Timeout returns a function that starts the timer which limits a blocked sender's wait to
 // connection.BackpressureTimeout. It returns nil if senders must not wait at all.
-func Timeout(sys *actor.System, connection *remote.Config) backpressure.After {
+func Timeout(sys *actor.System, connection *remote.Config) forward.StallTimer {
 	if connection.BackpressureTimeout <= 0 {
 		return nil
 	}

@@ -2,8 +2,8 @@ package failover
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/contain"
-	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -22,13 +22,13 @@ type Commands struct {
 // starts.
 func SetCommands(sys *actor.System, kind string, c Commands) {
 	// Ignore the error, which occurs only if the wait for the registry's creation times out.
-	_ = started.Put(sys, kind, c)
+	_ = component.Put(sys, kind, c)
 }
 
 // CommandsOf returns the value that [SetCommands] has registered for the entity type named kind, or
 // the zero value.
 func CommandsOf(sys *actor.System, kind string) Commands {
-	all, err := started.On[Commands](sys)
+	all, err := component.RegistryOf[Commands](sys)
 	if err != nil {
 		return Commands{}
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/base/handle"
-	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/actors/handle"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
 )
 
 // maxKept limits the asks that one region or singleton proxy remembers for resending. Further asks

@@ -8,8 +8,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
-	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/remote"
 )
 

@@ -11,6 +11,16 @@
 //     can't stop a handler that is already running.
 //   - A leaving node whose work can't be stopped stays in the cluster, because the same work would
 //     otherwise also start on another node. See [HandOver].
+//
+// # Choosing an owner
+//
+// [WasReady] reports whether this node has been ready at least once. Components prefer such nodes
+// when they assign work, so a node that starts with a bad configuration receives no share of the
+// requests.
+//
+// A node keeps this status even if it later stops being ready. Readiness often fails on all nodes
+// at once, for instance when their database fails, and moving work at that moment would only make
+// things worse.
 package owner
 
 // Design
@@ -20,5 +30,10 @@ package owner
 // marks superseded requests and holds as stale. HandOver is independent of leases: a shutdown task
 // sends Leave to the owning actor, follows the progress that the actor reports through Leaves, and
 // sends Force if the hand-over stalls.
+//
+// WasReady polls the readiness checks in the background, from the moment when the node is Up until
+// they first pass. A counter is incremented before and after each run, so it is odd while the
+// checks are running. ReadinessNeed uses that counter to detect checks that wait for the very work
+// that is being withheld from the node.
 //
 // Start reading with client.go, then leave.go.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // lateOwner has an actor that stops a time after the [Force], and then a backlog that moves for a time.

@@ -1,6 +1,6 @@
 package httpserver
 
-import "github.com/troupe-go/troupe/internal/base/overload"
+import "github.com/troupe-go/troupe/internal/load/overload"
 
 // The requests for one overloaded entity may all have different URL paths, and share their route
 // with the requests for other entities. They can be identified only by the actor that they ask. The

@@ -1,5 +1,12 @@
-// Package platform provides HTTP clients for Kubernetes, etcd and Consul. They are used for service
-// discovery (cluster/bootstrap) and for leases (cluster/lease).
+// Package platform gives access to the platform on which a node is deployed: the limits of its
+// container, and the APIs of Kubernetes, etcd and Consul.
+//
+// [CgroupText] and [CgroupProcessors] read the CPU and memory limits of the process's Linux control
+// group (cgroup), which in a container are the container's limits. They support cgroup versions 1
+// and 2.
+//
+// The HTTP clients are used for service discovery (cluster/bootstrap) and for leases
+// (cluster/lease). They follow these rules:
 //
 //   - The size of a response is limited. A request is aborted when its context is done, or after 30
 //     seconds.

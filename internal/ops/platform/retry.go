@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/ops/timelimit"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 const (
@@ -100,7 +100,7 @@ func RetryAfter(err error) time.Duration {
 // timeLeft returns the total time available for the attempts of a request: the time limit of ctx,
 // capped at requestLimit, or retryFor if ctx has no limit.
 func timeLeft(ctx context.Context) time.Duration {
-	if left, ok := timelimit.Left(ctx, time.Now()); ok {
+	if left, ok := ending.TimeLeft(ctx, time.Now()); ok {
 		return min(left, requestLimit)
 	}
 	return retryFor

@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/restart"
-	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/sharding"
@@ -66,7 +66,7 @@ func (f *fragile) Decide(_ int, m Chore) persistence.Effect[int, ChoreDone] {
 func (*fragile) Evolve(count int, _ ChoreDone) int { return count + 1 }
 
 func (f *fragile) start(n *troupe.Node) (ref actor.Ref[Chore], err error) {
-	byDefault := access.System(n.System()).Supervision.DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}).(actor.Supervise)
+	byDefault := access.System(n.System()).Supervision.DefaultSupervision(lifecycle.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}).(actor.Supervise)
 	entities := sharding.Config[Chore]{Backoff: f.backoff, Options: f.options}
 	var all *troupe.Entities[Chore]
 	switch f.style {

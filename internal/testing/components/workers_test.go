@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/testkit/simtest"

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/feed/feedtest"
-	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/testkit/simtest"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )

@@ -6,15 +6,18 @@ package lint
 func core(dir string) bool {
 	for _, tree := range []string{
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
-		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence", "internal/local", "internal/wire",
-		"internal/clustered/crossing", "internal/clustered/erasures", "internal/clustered/owner", "internal/clustered/reading", "internal/roster",
-		"internal/base/ending", "internal/base/intern", "internal/base/memory", "internal/base/opaque", "internal/base/overload", "internal/base/phi",
-		"internal/base/logging", "internal/base/sendable", "internal/base/shutdown",
-		"internal/base/budget", "internal/base/pace", "internal/base/secret", "internal/warm",
+		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence",
+		"internal/actors", "internal/base/concurrent", "internal/base/ending",
+		"internal/base/secret", "internal/clustered/crossing", "internal/clustered/ended",
+		"internal/clustered/owner", "internal/clustered/phi", "internal/failure/clusterclass",
+		"internal/failure/contain", "internal/failure/crashloop", "internal/failure/errclass",
+		"internal/load/overload", "internal/load/workpool", "internal/messaging",
+		"internal/ops/logging", "internal/roster", "internal/stopping", "internal/storage",
+		"internal/warm", "internal/wire",
 	} {
 		if within(dir, tree) {
 			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode") &&
-				(!within(dir, "persistence/cassandra") || pure(dir))
+				!within(dir, "internal/messaging/courier") && (!within(dir, "persistence/cassandra") || pure(dir))
 		}
 	}
 	return false
@@ -53,9 +56,9 @@ var injected = []implementation{
 	{"cluster/lease/etcdv3/retry.go", chance, "jitter between requests to a real etcd"},
 	{"cluster/lease/leasetest/kit.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
 	{"ddata/ddatatest/store.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
-	{"internal/base/intern/map.go", machine, "unused values are removed by the garbage collector; nothing depends on when"},
-	{"internal/base/memory/memory.go", machine, "it reads the memory use of the process"},
-	{"internal/base/memory/headroom.go", machine, "it reads and lowers the memory limit of the process"},
+	{"internal/base/concurrent/weakmap.go", machine, "unused values are removed by the garbage collector; nothing depends on when"},
+	{"internal/load/overload/memory.go", machine, "it reads the memory use of the process"},
+	{"internal/load/overload/headroom.go", machine, "it reads and lowers the memory limit of the process"},
 	{"persistence/internal/groupcommit/queue.go", choice, "callers of stores that write on goroutines of their own; no simulated store uses it"},
 	{"persistence/internal/paging/replay.go", goroutine, "stores read from databases on goroutines; no simulated store uses it"},
 	{"persistence/internal/purge/purge.go", goroutine, "stores remove rows in the background; no simulated store uses it"},
@@ -104,6 +107,7 @@ var injected = []implementation{
 	{"testkit/simtest/watchdog.go", choice, "a seed ends, or is inspected"},
 	{"testkit/simtest/watchdog.go", machine, "ends a seed that takes too much memory; nothing inside the world sees it"},
 	{"testkit/simtest/wall.go", allocation, "package time can't make an instant with a changed wall clock"},
-	{"internal/base/overload/plan.go", allocation, "package reflect reads a length in a way that the race detector reports"},
+	{"internal/load/overload/plan.go", allocation, "package reflect reads a length in a way that the race detector reports"},
+	{"internal/actors/mistake/request.go", allocation, "it compares two requests byte by byte, because == may panic"},
 	{"testkit/simtest/strand.go", goroutine, "a strand is a coroutine: exactly one of them runs"},
 }

@@ -28,12 +28,12 @@ var layers = map[string]int{
 
 	"internal/testing/actortest": 2,
 
-	"internal/local":  2,
+	nodeMechanisms:    2,
 	"internal/roster": 2,
 	"internal/warm":   2,
 	"handoff":         2,
 
-	"internal/clustered":    3,
+	clusterMechanisms:       3,
 	"cluster":               3,
 	"fencing":               3,
 	"stream":                3,
@@ -45,7 +45,7 @@ var layers = map[string]int{
 	"cluster/clusterrouter":        4,
 	"internal/testing/clustertest": 4,
 
-	"internal/local/errclass/clusterclass": 4,
+	"internal/failure/clusterclass": 4,
 
 	"singleton": 4,
 	"ddata":     4,
@@ -81,12 +81,38 @@ var layers = map[string]int{
 	"examples":   12, // programs use all packages
 }
 
+// These entries of layers aren't folders. They stand for the packages listed in mechanisms.
+const (
+	nodeMechanisms    = "internal/(mechanisms of one node)"
+	clusterMechanisms = "internal/(mechanisms of a cluster)"
+)
+
+// mechanisms assigns packages in internal to entries of layers. Those packages are grouped by
+// subject, so a folder doesn't determine their layer. A package that is in neither table has layer
+// 0.
+var mechanisms = map[string][]string{
+	// These packages lie between actor and the packages in its folder.
+	"actor": {
+		"actors/access", "actors/await", "failure/contain", "messaging/directory",
+		"messaging/forward", "messaging/ref",
+	},
+	nodeMechanisms: {
+		"actors/component", "clustered/ended", "failure/crashloop", "failure/errclass",
+		"load/workpool", "local/errclass", "messaging/flow", "messaging/outbox", "messaging/relay",
+		"stopping/transit", "storage/retention", "storage/states",
+	},
+	clusterMechanisms: {
+		"clustered/certificate", "clustered/courier", "clustered/crossing", "clustered/failover",
+		"clustered/owner", "clustered/suspicion", "messaging/courier", "storage/erasures",
+		"storage/reading", "storage/storehealth",
+	},
+}
+
 // layerOf returns the entry for a package's folder.
 func layerOf(dir string) (entry string, ok bool) {
-	// These packages lie between actor and the packages in its folder.
-	for _, name := range []string{"access", "asker", "await", "backpressure", "contain", "directory", "forward", "ref"} {
-		if within(dir, "internal/local/"+name) {
-			return "actor", true
+	for e, packages := range mechanisms {
+		if slices.ContainsFunc(packages, func(p string) bool { return within(dir, "internal/"+p) }) {
+			return e, true
 		}
 	}
 	for e := range layers {
@@ -160,7 +186,7 @@ func checkPublicOnly(all []*source) []finding {
 func pure(dir string) bool {
 	return within(dir, "cluster/membership") || within(dir, "cluster/downing") ||
 		within(dir, "remote/internal/proto") || within(dir, "remote/internal/assoc") ||
-		within(dir, "internal/base/phi") || within(dir, "internal/wire") || within(dir, "sharding/internal/move") ||
+		within(dir, "internal/clustered/phi") || within(dir, "internal/wire") || within(dir, "sharding/internal/move") || within(dir, "sharding/internal/life") ||
 		within(dir, "persistence/cassandra/internal/tickets") ||
 		strings.HasSuffix(dir, "/internal/core") || strings.Contains(dir, "/internal/core/")
 }
@@ -192,8 +218,8 @@ func checkPure(all []*source) []finding {
 var foreign = map[string][]string{
 	"github.com/vmihailenco/msgpack/v5":           {"codec", "actor", "stream", "persistence/internal/fields"},
 	"github.com/vmihailenco/tagparser/v2":         {"codec"}, // msgpack needs it anyway
-	"github.com/rs/zerolog":                       {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/base/logging", "internal/base/shutdown", "internal/base/slogbridge", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
-	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/base/loadshed", "internal/base/logging", "internal/clustered/reading"},
+	"github.com/rs/zerolog":                       {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/ops/logging", "internal/stopping/shutdown", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
+	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/load/loadshed", "internal/ops/logging", "internal/storage/reading"},
 	"github.com/cespare/xxhash/v2":                {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
 	"github.com/stretchr/testify":                 {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
 	"github.com/anishathalye/porcupine":           {"testkit/simtest"}, // only tests import the simulator

@@ -88,7 +88,7 @@ func orderIn(s *source, f *ast.FuncDecl, excuses map[int]*excuse, report func(as
 				}
 			} else if mapsIterator(s, n) && !ordered[n] {
 				report(n, "iterator in the order of a map")
-			} else if name == "(*sync.Map).Range" || strings.HasSuffix(name, "/opaque.Map).Range") {
+			} else if name == "(*sync.Map).Range" || strings.HasSuffix(name, "/concurrent.Map).Range") {
 				report(n, "loop over a sync.Map, in its order")
 			}
 		}

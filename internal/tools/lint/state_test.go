@@ -9,11 +9,11 @@ import (
 // stateful are package variables that may change, or that only look as if they did, each with
 // its reason.
 var stateful = map[string]string{
-	"actor.segments":                    "a pool of memory without contents",
-	"actor.noOptions":                   "the defaults, which never change",
-	"actor.signalsShut":                 "a sentinel, which never changes",
-	"actor.plainStop":                   "a sentinel, which never changes",
-	"internal/base/memory.processLimit": "the runtime has one memory limit for all nodes of a process",
+	"actor.segments":                      "a pool of memory without contents",
+	"actor.noOptions":                     "the defaults, which never change",
+	"actor.signalsShut":                   "a sentinel, which never changes",
+	"actor.plainStop":                     "a sentinel, which never changes",
+	"internal/load/overload.processLimit": "the runtime has one memory limit for all nodes of a process",
 }
 
 // checkState finds package variables that change while a program runs. Tests run many nodes in

@@ -4,7 +4,7 @@ var bridging = area{
 	name:   "bridging",
 	checks: []check{bridgingTests},
 	mutants: []mutant{{
-		name: "withdrawn-asks-are-sent", file: "internal/base/askstate/ticket.go",
+		name: "withdrawn-asks-are-sent", file: "internal/messaging/asks/ticket.go",
 		old:    "|| t.phase.Load() == passed",
 		new:    "|| t.phase.Load() != waiting",
 		breaks: "an ask that was reported as not done takes effect",
@@ -49,7 +49,7 @@ var bridging = area{
 		new:    "p.bridge.settles = false",
 		breaks: "the last instance of a singleton stops before it receives the messages that a proxy held back",
 	}, {
-		name: "keys-leave-a-suspect", file: "internal/local/workpool/hosts.go",
+		name: "keys-leave-a-suspect", file: "internal/load/workpool/hosts.go",
 		old:    "case h.suspected && !byKey:",
 		new:    "case h.suspected:",
 		breaks: "routers disagree about the worker of a key",

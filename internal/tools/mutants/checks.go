@@ -13,7 +13,7 @@ var (
 	admissionTests   = check{"./cluster/internal/admission", time.Minute}
 	removalTests     = check{"./cluster/internal/removal", time.Minute}
 	proofTests       = check{"./cluster/internal/proof", time.Minute}
-	phiTests         = check{"./internal/base/phi", time.Minute}
+	phiTests         = check{"./internal/clustered/phi", time.Minute}
 	downingTests     = check{"./cluster/downing", 2 * time.Minute}
 	leaseTests       = check{"./cluster/lease", 2 * time.Minute}
 	etcdTests        = check{"./cluster/lease/etcd", time.Minute}
@@ -27,8 +27,8 @@ var (
 	persistenceTests = check{"./persistence", time.Minute}
 	sagaTests        = check{"./saga", time.Minute}
 	feedTests        = check{"./feed", time.Minute}
-	courierCore      = check{"./internal/clustered/courier/internal/core", time.Minute}
-	courierTests     = check{"./internal/clustered/courier -sim.budget=1s", 3 * time.Minute}
+	courierCore      = check{"./internal/messaging/courier/internal/core", time.Minute}
+	courierTests     = check{"./internal/messaging/courier -sim.budget=1s", 3 * time.Minute}
 	streamTests      = check{"./stream", time.Minute}
 	sqliteTests      = check{"./persistence/sqlite", 2 * time.Minute}
 	postgresTests    = check{"./persistence/postgres", 2 * time.Minute}

@@ -1,7 +1,7 @@
 package main
 
 const (
-	courierDir     = "internal/clustered/courier/"
+	courierDir     = "internal/messaging/courier/"
 	courierCoreDir = courierDir + "internal/core/"
 )
 

@@ -115,7 +115,7 @@ var feed = area{
 		new:    `clusterclass.Of(err) == ""`,
 		breaks: "an outage of a service rejects valid records",
 	}, {
-		name: "relay-forgets-confirmations", file: "internal/local/relay/inlet.go",
+		name: "relay-forgets-confirmations", file: "internal/messaging/relay/inlet.go",
 		old:    `c.confirmed, c.begun = at, true`,
 		new:    `c.confirmed, c.begun = at, false`,
 		breaks: "an entity in memory gets a confirmed record again",

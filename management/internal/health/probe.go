@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 )
 
 // Check is a named condition. Run returns an error if the condition isn't met.

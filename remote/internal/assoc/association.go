@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/phi"
+	"github.com/troupe-go/troupe/internal/clustered/phi"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/phi"
+	"github.com/troupe-go/troupe/internal/clustered/phi"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )

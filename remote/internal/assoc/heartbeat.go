@@ -3,7 +3,7 @@ package assoc
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/phi"
+	"github.com/troupe-go/troupe/internal/clustered/phi"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
@@ -18,7 +18,7 @@ type Lane struct {
 	max  int   // capacity of the queue in bytes
 	flow *Flow // batches writes; if nil, frames are written without delay
 
-	timeout backpressure.After // limits a sender's wait at a full queue; nil for no waiting
+	timeout forward.StallTimer // limits a sender's wait at a full queue; nil for no waiting
 
 	// deferred is set while the lane batches messages by postponing its write until the goroutine
 	// that reads from the same peer pauses.
@@ -49,7 +49,7 @@ type Lane struct {
 	// adopted lists, in order, the name tables that take effect partway through the queued frames.
 	// A name table lets messages use short indexes instead of names.
 	adopted  []*proto.NameTable
-	waiters  backpressure.Waiters
+	waiters  forward.Waiters
 	receipts receipts
 	peer     uint64 // uid of the incarnation at the other end of the connection
 	over     bool
@@ -58,7 +58,7 @@ type Lane struct {
 // NewLane returns a send queue for the lane id, with a capacity of max bytes. flow is nil for the
 // control lane. timeout limits how long senders wait at a full queue; if it is nil, they don't
 // wait.
-func NewLane(id proto.LaneID, max int, flow *Flow, timeout backpressure.After) *Lane {
+func NewLane(id proto.LaneID, max int, flow *Flow, timeout forward.StallTimer) *Lane {
 	l := &Lane{ID: id, max: max, flow: flow, timeout: timeout}
 	l.form.Store(proto.BareForm)
 	if flow != nil {
@@ -166,7 +166,7 @@ func (l *Lane) Answered(s *Stream, pongs uint64) {
 		l.probe()
 	}
 	l.mu.Unlock()
-	backpressure.Open(due...)
+	forward.OpenLatches(due...)
 }
 
 // wantsStream reports whether the queue needs a connection, because frames are queued or a caller
@@ -361,7 +361,7 @@ func (l *Lane) End() [][]byte {
 	l.over = true
 	waiting := l.waiters.Release()
 	l.mu.Unlock()
-	backpressure.Open(waiting)
+	forward.OpenLatches(waiting)
 	return l.Drop(0)
 }
 
@@ -409,14 +409,14 @@ func (l *Lane) Take(s *Stream) [][]byte {
 	pieces := l.pieces
 	waiting := l.waiters.Release()
 	l.mu.Unlock()
-	backpressure.Open(waiting)
+	forward.OpenLatches(waiting)
 	return pieces
 }
 
 // Drop implements Queue.
 func (l *Lane) Drop(uid uint64) [][]byte {
 	var due []*actor.Latch
-	defer func() { backpressure.Open(due...) }()
+	defer func() { forward.OpenLatches(due...) }()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var dropped [][]byte

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
@@ -31,7 +31,7 @@ const (
 type Large struct {
 	max       int                // capacity for large messages, in bytes
 	maxFollow int                // capacity in bytes for small messages behind large ones
-	timeout   backpressure.After // limits a sender's wait at a full queue; nil for no waiting
+	timeout   forward.StallTimer // limits a sender's wait at a full queue; nil for no waiting
 
 	mu      sync.Mutex
 	waiting []largeEntry
@@ -60,11 +60,11 @@ type Large struct {
 	pings    uint64 // number of pings sent on the current connection
 	over     bool
 
-	waiters backpressure.Waiters // senders that wait for free capacity
+	waiters forward.Waiters // senders that wait for free capacity
 	// returning holds the blocked senders of small messages. They wait until the peer has confirmed
 	// their receiver's messages in this queue, so that they can use the ordinary connection again
 	// without overtaking.
-	returning backpressure.Waiters
+	returning forward.Waiters
 	receipts  receipts
 	unsettled unsettled
 }
@@ -97,7 +97,7 @@ func (l *Large) count(e largeEntry, sign int) {
 // NewLarge returns a queue with a capacity of max bytes for large messages, and maxFollow bytes for
 // the small messages that must stay behind them. timeout limits how long senders wait at a full
 // queue; if it is nil, they don't wait.
-func NewLarge(max, maxFollow int, timeout backpressure.After) *Large {
+func NewLarge(max, maxFollow int, timeout forward.StallTimer) *Large {
 	return &Large{max: max, maxFollow: maxFollow, timeout: timeout}
 }
 
@@ -204,7 +204,7 @@ func (l *Large) Answered(s *Stream, pongs uint64) {
 		}
 	}
 	l.mu.Unlock()
-	backpressure.Open(due...)
+	forward.OpenLatches(due...)
 }
 
 // settled stops diverting small messages to this queue for each receiver whose messages here are
@@ -383,7 +383,7 @@ func (l *Large) End() [][]byte {
 	l.over = true
 	waiting := l.waiters.Release()
 	l.mu.Unlock()
-	backpressure.Open(waiting)
+	forward.OpenLatches(waiting)
 	return l.Drop(0)
 }
 
@@ -438,7 +438,7 @@ func (l *Large) Take(s *Stream) [][]byte {
 		waiting = l.waiters.Release()
 	}
 	l.mu.Unlock()
-	backpressure.Open(waiting)
+	forward.OpenLatches(waiting)
 	if len(b) == 0 {
 		return nil
 	}
@@ -528,6 +528,6 @@ func (l *Large) Drop(uid uint64) [][]byte {
 		l.stream.conn.Flush() // a ping for a receipt may be due
 	}
 	l.mu.Unlock()
-	backpressure.Open(due...)
+	forward.OpenLatches(due...)
 	return dropped
 }

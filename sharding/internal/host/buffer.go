@@ -7,13 +7,12 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -33,9 +32,9 @@ type buffer struct {
 	extra   atomic.Int64 // the number of asks that were accepted beyond max
 	bulk    atomic.Int64 // how many of all these messages come from senders that may block
 
-	moved  atomic.Uint64       // changes while a hand-off makes progress
-	stall  *backpressure.Stall // releases the blocked senders when moved no longer changes
-	gauges forward.Gauges      // Paced also counts the other transfers for which a leaving node waits
+	moved  atomic.Uint64  // changes while a hand-off makes progress
+	stall  *forward.Stall // releases the blocked senders when moved no longer changes
+	gauges forward.Gauges // Paced also counts the other transfers for which a leaving node waits
 }
 
 // reserve counts m, which is about to join an entity's queue, or returns why it doesn't fit. accepted
@@ -167,7 +166,7 @@ func (b *buffer) Drop(m Message, reason actor.DropReason) error {
 func (b *buffer) Refuse(m Message, cause error) error {
 	err := fmt.Errorf("entity %s/%s: %w", b.name, m.ID, cause)
 	if !failStep(m.From, err) {
-		asker.Refuse(b.sys, b.recipient(m.ID), m.Msg, m.From, actor.DropStopped, err)
+		ref.Refuse(b.sys, b.recipient(m.ID), m.Msg, m.From, actor.DropStopped, err)
 	}
 	return err
 }
@@ -206,11 +205,11 @@ func (b *buffer) isPortable(left lifecycle.Message[actor.PID]) bool {
 // their own lock, because a timer also releases them.
 type blockedSenders struct {
 	mu      sync.Mutex
-	waiters backpressure.Waiters
+	waiters forward.Waiters
 }
 
 // wait returns the latch on which a sender waits, or nil if the buffer has stalled.
-func (b *blockedSenders) wait(timeout backpressure.After) *actor.Latch {
+func (b *blockedSenders) wait(timeout forward.StallTimer) *actor.Latch {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.waiters.Wait(&b.mu, timeout)
@@ -220,5 +219,5 @@ func (b *blockedSenders) release() {
 	b.mu.Lock()
 	latch := b.waiters.Release()
 	b.mu.Unlock()
-	backpressure.Open(latch)
+	forward.OpenLatches(latch)
 }

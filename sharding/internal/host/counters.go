@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
@@ -28,7 +28,7 @@ type counters struct {
 
 // hasMany reports whether the node runs so many entities of the type that work on all of them needs
 // pacing.
-func (c *counters) hasMany() bool { return c.running.Load() > pace.Few }
+func (c *counters) hasMany() bool { return c.running.Load() > overload.FewUnits }
 
 // starts measures how long a node's entities take to start, including their recovery. The region uses
 // that to decide how fast a new node may receive shards. Its lock is taken after that of a route.

@@ -8,15 +8,14 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
-	"github.com/troupe-go/troupe/internal/base/pace"
-	"github.com/troupe-go/troupe/internal/base/restart"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
-	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"
@@ -99,7 +98,7 @@ func (h *home) mayRun() bool { return h.leased == nil || h.leased() }
 func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 	if !h.leased() {
 		access.Turn(ctx).Release()
-		ctx.System().Drop(ctx.Self(), msg, asker.Peek(ctx), actor.DropStopped)
+		ctx.System().Drop(ctx.Self(), msg, ref.PeekSender(ctx), actor.DropStopped)
 		return
 	}
 	next(msg)
@@ -126,9 +125,9 @@ type record struct {
 	buffered    []Message // messages that wait until the entity is active
 	life        life.State
 	recovering  bool              // set while the entity is counted in Starts.Pending
-	step        pace.Step         // the step of a sweep that waits for the entity to stop, or 0
+	step        overload.Step     // the step of a sweep that waits for the entity to stop, or 0
 	unusedFrom  quarter           // the first check for idle entities after its last message
-	filledSince backpressure.Mark // when the oldest message in buffered arrived
+	filledSince forward.StallMark // when the oldest message in buffered arrived
 	rare        *rareFields
 	since       int64 // when the entity was last started, in Unix nanoseconds
 }
@@ -143,7 +142,7 @@ type rareFields struct {
 	inlet   *relay.Inlet              // nil until a feed or a courier sends it a batch
 
 	failure  error // the cause of the latest stop, or nil
-	failures restart.Streak
+	failures lifecycle.FailureStreak
 	until    time.Time // the end of the phase life.BackingOff or life.Dormant
 }
 

@@ -2,8 +2,8 @@ package host
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/loadshed"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/load/loadshed"
 )
 
 // The runtime calls the methods in this file on the turn of an entity's actor.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 )
 
 // formerHost is a linger group as the shard's next host sees it. Only the shard's actor changes its

@@ -7,9 +7,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -38,7 +38,7 @@ func (n *shared) dropLooping(m Message) error {
 	if last := n.loopLogged.Load(); (last == 0 || now-last >= int64(time.Minute)) && n.loopLogged.CompareAndSwap(last, now) {
 		n.sys.Log().Error().Str("sharding", n.name).Err(err).Msg("nodes disagree about the shard of an entity")
 	}
-	asker.Refuse(n.sys, n.recipient(m.ID), m.Msg, m.From, actor.DropUnreachable, fmt.Errorf("%w: %v", &actor.DeadLetterError{Reason: actor.DropUnreachable}, err))
+	ref.Refuse(n.sys, n.recipient(m.ID), m.Msg, m.From, actor.DropUnreachable, fmt.Errorf("%w: %v", &actor.DeadLetterError{Reason: actor.DropUnreachable}, err))
 	return err
 }
 

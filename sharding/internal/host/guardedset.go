@@ -2,7 +2,7 @@ package host
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 

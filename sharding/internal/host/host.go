@@ -6,8 +6,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // Host hosts the shards of one type of entities on one node, on behalf of the node's region. Only

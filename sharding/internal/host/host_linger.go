@@ -2,7 +2,7 @@ package host
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 )
 
 // ShardLingers records that a shard has become a linger group. ok is false if pid isn't a shard.

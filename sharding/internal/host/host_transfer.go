@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 )
 
 // A shard's backlog and the asks of dependents travel to other nodes outside the shard's route,

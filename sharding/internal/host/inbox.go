@@ -8,11 +8,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
-	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
-	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/failure/clusterclass"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -92,7 +91,7 @@ func (t *Table) flush(replyTo actor.PID) {
 func (t *Table) awaitBarriers(barriers []*actor.Latch) {
 	var stalled actor.Latch
 	progress := func() uint64 { return t.moved.Load() + t.gauges.Moved.Load() }
-	defer backpressure.Idle(t.sys.Clock(), forward.StallAfter, progress)(func() { stalled.Open() }).Stop()
+	defer forward.AfterIdle(t.sys.Clock(), forward.StallAfter, progress)(func() { stalled.Open() }).Stop()
 	for _, barrier := range barriers {
 		if barrier.IsOpen() {
 			continue

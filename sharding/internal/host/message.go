@@ -6,13 +6,12 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askstate"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/ref"
-	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 )
 
 // Message is a message for an entity, together with what is needed to route and buffer it.
@@ -52,7 +51,7 @@ type share struct {
 
 // wait holds the fields of a [Message] that are needed only in the queue of a route.
 type wait struct {
-	ticket  *askstate.Ticket     // lets the ask withdraw its request when it times out
+	ticket  *asks.Ticket         // lets the ask withdraw its request when it times out
 	portion failover.Reservation // the message's part of a suspected host's allowance
 	held    bool                 // set if the message is counted in routeLimits.held
 	repeats failover.Kind        // failover.Unsafe, unless the message was sent before
@@ -75,9 +74,9 @@ func MessageFor(id string, e ref.Envelope) Message {
 // Parts implements forward.Message.
 func (m Message) Parts() (any, actor.PID) { return m.Msg, m.From }
 
-func (m Message) isAsk() bool { return asker.Is(m.From) }
+func (m Message) isAsk() bool { return ref.IsAsker(m.From) }
 
-func (m Message) ticket() *askstate.Ticket {
+func (m Message) ticket() *asks.Ticket {
 	if m.wait == nil {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"

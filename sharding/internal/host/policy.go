@@ -3,7 +3,7 @@ package host
 import (
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/failure/callback"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 

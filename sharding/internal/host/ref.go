@@ -9,15 +9,15 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askstats"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // refs holds one ref for each entity, so that refs to the same entity are equal. It doesn't keep
 // the refs alive. It is divided by a hash of the ids, so that callers rarely wait for each other.
 type refs struct {
 	table  *Table
-	asks   *askstats.Stats // a copy of table.asks, which saves each ask a memory load
+	asks   *asks.Stats // a copy of table.asks, which saves each ask a memory load
 	prefix string
 	parts  [128]refsPart
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
 )
 
 // remembered keeps the store up to date about the entities of one shard. Only the shard's

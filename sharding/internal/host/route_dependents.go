@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // A shard that is being handed off accepts no more messages, and waits for the open asks of its
@@ -67,7 +67,7 @@ func (r *route) relayAnswerLocked(ask actor.PID) actor.PID {
 		}
 		r.soon(r.endPassedAsk)
 	})
-	asker.StandIn(r.sys, promise, ask)
+	ref.StandIn(r.sys, promise, ask)
 	return promise.PID()
 }
 

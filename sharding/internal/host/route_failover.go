@@ -6,8 +6,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // A route stays open while its host is suspected, so its messages continue as soon as that host
@@ -147,6 +147,6 @@ func (r *route) abandonCommandsLocked() {
 	for _, m := range abandoned {
 		err := fmt.Errorf("entity %s/%s: %w: its host has failed, and the command is perhaps done; it isn't sent again, because some host doesn't deduplicate: "+
 			"set RememberCommands on all hosts", r.name, m.ID, actor.ErrTimeout)
-		asker.Refuse(r.sys, r.recipient(m.ID), m.Msg, m.From, actor.DropUnreachable, err)
+		ref.Refuse(r.sys, r.recipient(m.ID), m.Msg, m.From, actor.DropUnreachable, err)
 	}
 }

@@ -4,9 +4,9 @@ import (
 	"maps"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 )
 
 // entityShares limits a queue that holds messages for many entities. It limits each entity

@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/restart"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/errclass"
-	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
-	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/internal/failure/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 
@@ -184,7 +183,7 @@ func (s *entitySet) terminated(r *record, failure error) (_ life.Effects, backof
 	if effects.Has(life.CountFailure) {
 		backoff = s.countFailure(r, failure)
 	} else if r.rare != nil {
-		r.rare.failure, r.rare.failures = nil, restart.Streak{}
+		r.rare.failure, r.rare.failures = nil, lifecycle.FailureStreak{}
 	}
 	return effects, backoff, asks
 }
@@ -194,15 +193,15 @@ func (s *entitySet) terminated(r *record, failure error) (_ life.Effects, backof
 func (s *entitySet) countFailure(r *record, failure error) time.Duration {
 	now, rare := s.now(), r.rareFields()
 	if time.Duration(now.UnixNano()-r.since) > s.settings.Backoff.Max {
-		rare.failures = restart.Streak{}
+		rare.failures = lifecycle.FailureStreak{}
 	}
-	var cause restart.Panic
+	var cause lifecycle.Panic
 	if failure != nil {
 		cause = access.System(s.sys).Supervision.PanicOf(failure)
 		s.counters.failed.Add(1)
 	}
 	cause.InDurableMessage = rare.inlet.TakeBlame()
-	policy := restart.Policy{Backoff: restart.Backoff(s.settings.Backoff), IsDefault: !s.settings.BackoffChosen, MinForAsks: s.settings.MinBackoffForAsks}
+	policy := lifecycle.RestartPolicy{Backoff: lifecycle.Backoff(s.settings.Backoff), IsDefault: !s.settings.BackoffChosen, MinForAsks: s.settings.MinBackoffForAsks}
 	backoff, attempt := rare.failures.Add(cause, policy)
 	delay := actor.Backoff(backoff).Delay(attempt, nil)
 	rare.failure, rare.until = failure, now.Add(delay)

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
@@ -57,7 +57,7 @@ func (s *entitySet) mayPassivate(r *record) bool { return r.isActive() && !s.sto
 
 // awaitStop makes a step of the pacer wait until an entity has stopped, and returns 1. It returns 0
 // instead for a busy entity, which might take arbitrarily long.
-func (s *entitySet) awaitStop(r *record, step pace.Step) int {
+func (s *entitySet) awaitStop(r *record, step overload.Step) int {
 	if step == 0 || !r.isActive() || inTurn(r) || s.visitor.IsWorking(r.pid) {
 		return 0
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/crashloop"
+	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // A remembered entity starts by itself on each new host. If its start, or the work that it resumes,

@@ -5,12 +5,11 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
@@ -25,7 +24,7 @@ type shared struct {
 	starts   starts
 	reads    reads
 	visitor  lifecycle.Visitor[actor.PID]
-	pacer    *pace.Pacer     // spreads the passivation of many entities over time
+	pacer    *overload.Pacer // spreads the passivation of many entities over time
 	peers    *failover.Peers // the hosts to which the routes lead
 	capacity *capacity       // nil if EntitiesMax isn't set
 	store    *checkedStore   // nil unless the program has configured a store of remembered entities
@@ -41,9 +40,9 @@ func newShared(sys *actor.System, s Settings, region Region) *shared {
 	n := &shared{
 		buffer:   buffer{sys: sys, name: s.Name, max: int64(s.BufferMax), account: internals.Account, gates: internals.Gates},
 		settings: s, region: region, source: move.SourceOf(sys.UID()), starts: starts{clock: clock}, stoppingShards: stoppingShardsOf(sys),
-		visitor: internals.Visitor, pacer: pace.New(clock), peers: failover.NewPeers(sys, s.Connection),
+		visitor: internals.Visitor, pacer: overload.NewPacer(clock), peers: failover.NewPeers(sys, s.Connection),
 	}
-	n.stall = backpressure.NewStall(clock, forward.StallAfter, n.moved.Load)
+	n.stall = forward.NewStall(clock, forward.StallAfter, n.moved.Load)
 	n.gate = n.gates.Gate(clock.Now(), s.Name, true)
 	if s.EntitiesMax > 0 {
 		n.capacity = &capacity{max: s.EntitiesMax, counters: &n.counters, shards: map[*home]*shardPermits{}}

@@ -6,16 +6,16 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // stoppingShards is the system extension that lists a node's shards that are being handed off, for
 // all entity types. It identifies the asks of dependents; see route_dependents.go.
 type stoppingShards struct {
-	stops opaque.Map   // maps the path of a shard's actor to its shardStop
-	count atomic.Int32 // the number of entries in stops
+	stops concurrent.Map // maps the path of a shard's actor to its shardStop
+	count atomic.Int32   // the number of entries in stops
 }
 
 // shardStop specifies whether the entities of a shard have to stop.

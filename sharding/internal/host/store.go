@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/local/condition"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/failure/contain"
 )
 
 const (
@@ -84,7 +84,7 @@ func (s *checkedStore) call(ctx context.Context, shard uint32, f func(context.Co
 		s.record(ctx, shard, storeFailure{err, timeouts + 1})
 	}, f)
 	if errors.Is(err, ErrReplaced) {
-		s.sys.Publish(condition.Refusal{Err: err})
+		s.sys.Publish(component.Refusal{Err: err})
 	}
 	return err
 }

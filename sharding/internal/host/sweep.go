@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
-// scansPerUnit is how many records a scan reads in the time of one unit of a pace.Job.
+// scansPerUnit is how many records a scan reads in the time of one unit of a overload.Job.
 const scansPerUnit = 16
 
 // sweep passivates the entities of a shard that meet a condition. If the node runs many entities,
@@ -35,7 +35,7 @@ func (w sweep) run() {
 	}
 	var units int
 	w.with(func(s *entitySet) { units = 1 + s.records.len()/scansPerUnit })
-	w.route.pacer.Add(pace.Job{Due: w.scanBy, Units: units, Whole: true, Assisted: true, Start: func(int, int, pace.Step) int {
+	w.route.pacer.Add(overload.Job{Due: w.scanBy, Units: units, Whole: true, Assisted: true, Start: func(int, int, overload.Step) int {
 		w.queueStops(w.choose())
 		return 0
 	}})
@@ -46,7 +46,7 @@ func (w sweep) queueStops(chosen []startedRecord) {
 		w.ended()
 		return
 	}
-	w.route.pacer.Add(pace.Job{Due: w.stopBy, Units: len(chosen), Acknowledged: true, Assisted: true, Start: func(from, to int, step pace.Step) int {
+	w.route.pacer.Add(overload.Job{Due: w.stopBy, Units: len(chosen), Acknowledged: true, Assisted: true, Start: func(from, to int, step overload.Step) int {
 		pending := w.stopChosen(chosen[from:to], step)
 		clear(chosen[from:to]) // frees the records
 		if to == len(chosen) {
@@ -68,7 +68,7 @@ func (w sweep) choose() (chosen []startedRecord) {
 }
 
 // stopChosen stops those of the entities that still match, and returns how many the step waits for.
-func (w sweep) stopChosen(chosen []startedRecord, step pace.Step) (pending int) {
+func (w sweep) stopChosen(chosen []startedRecord, step overload.Step) (pending int) {
 	w.with(func(s *entitySet) {
 		for _, c := range chosen {
 			if s.mayPassivate(c.r) && w.matches(s, c.r) {
@@ -84,7 +84,7 @@ func (w sweep) stopChosen(chosen []startedRecord, step pace.Step) (pending int) 
 // become too small. New entities wait for their permits meanwhile, so the limit still holds.
 func (g guardedSet) evictPaced(ids []string) {
 	ids = slices.Clone(ids) // the policy may reuse the slice
-	g.route.pacer.Add(pace.Job{Units: len(ids), Acknowledged: true, Start: func(from, to int, step pace.Step) (pending int) {
+	g.route.pacer.Add(overload.Job{Units: len(ids), Acknowledged: true, Start: func(from, to int, step overload.Step) (pending int) {
 		g.with(func(s *entitySet) {
 			for _, id := range ids[from:to] {
 				if r := s.records.get(id); r != nil && !s.stopping {

@@ -7,12 +7,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askstats"
-	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/base/sendable"
-	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
-	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // Table is a node's routing table for one type of entities. It has a route for each shard, and is
@@ -20,13 +20,13 @@ import (
 type Table struct {
 	*shared
 	routes    []route
-	asks      *askstats.Stats
-	check     sendable.Check // checks in tests that each message could be encoded; otherwise nil
-	evictFrom atomic.Uint32  // the shard at which the last search for an entity to evict stopped
+	asks      *asks.Stats
+	check     mistake.SendCheck // checks in tests that each message could be encoded; otherwise nil
+	evictFrom atomic.Uint32     // the shard at which the last search for an entity to evict stopped
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
-	t := &Table{shared: newShared(sys, s, region), routes: make([]route, s.Shards), asks: askstats.New(s.Name), check: access.System(sys).Sendable}
+	t := &Table{shared: newShared(sys, s, region), routes: make([]route, s.Shards), asks: asks.NewStats(s.Name), check: access.System(sys).Sendable}
 	for i := range t.routes {
 		t.routes[i].init(t.shared, uint32(i))
 	}
@@ -46,7 +46,7 @@ func (t *Table) deliverTo(shard uint32, invalid error, m Message, cached **recor
 		t.check("an entity of type "+t.name, m.Msg, m.From)
 	}
 	if invalid != nil {
-		asker.Refuse(t.sys, t.recipient(m.ID), m.Msg, m.From, actor.DropRefused, &actor.DeadLetterError{Reason: actor.DropRefused, Cause: invalid})
+		ref.Refuse(t.sys, t.recipient(m.ID), m.Msg, m.From, actor.DropRefused, &actor.DeadLetterError{Reason: actor.DropRefused, Cause: invalid})
 		return invalid
 	}
 	if m.hops == 0 {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/askstats"
+	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
@@ -91,7 +91,7 @@ func (t *Table) Stats() Stats {
 }
 
 // AskStats returns the statistics of the asks that this node sends to the entities.
-func (t *Table) AskStats() *askstats.Stats { return t.asks }
+func (t *Table) AskStats() *asks.Stats { return t.asks }
 
 // StoreErr returns an error if the store of remembered entities has been failing for a long time.
 func (t *Table) StoreErr() error { return t.store.lastingErr() }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/testkit"
 )

@@ -3,7 +3,7 @@ package move
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
 // State is the state of an entity's move. The marker is a message that the host appends to the

@@ -1,6 +1,6 @@
 package move
 
-import "github.com/troupe-go/troupe/internal/base/lifecycle"
+import "github.com/troupe-go/troupe/internal/actors/lifecycle"
 
 // Input is an event for [Entity.Step].
 type Input interface{ isInput() }

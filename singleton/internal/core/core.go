@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/roster"
 )
 
@@ -75,7 +75,7 @@ type Core struct {
 	// starts no instance until its own view of the members has reached that number.
 	upTo uint64
 
-	failures  restart.Streak
+	failures  lifecycle.FailureStreak
 	restartAt time.Time
 	startedAt time.Time
 	askAt     time.Time
@@ -248,17 +248,17 @@ func (c *Core) Leave(now time.Time) {
 }
 
 // Stopped notifies the core that the instance on this node has stopped.
-func (c *Core) Stopped(now time.Time) { c.StoppedBy(now, restart.Panic{}) }
+func (c *Core) Stopped(now time.Time) { c.StoppedBy(now, lifecycle.Panic{}) }
 
 // StoppedBy is like [Core.Stopped], where p describes the panic that stopped the instance, if any.
 // It returns the backoff delay, which is zero if the core requested the stop. The next instance
 // starts at the first tick after the delay.
-func (c *Core) StoppedBy(now time.Time, p restart.Panic) (delay time.Duration) {
+func (c *Core) StoppedBy(now time.Time, p lifecycle.Panic) (delay time.Duration) {
 	if c.running == isRunning { // the core didn't request this stop, so it counts as a failure
 		if now.Sub(c.startedAt) > c.Backoff.Max {
-			c.failures = restart.Streak{}
+			c.failures = lifecycle.FailureStreak{}
 		}
-		policy := restart.Policy{Backoff: restart.Backoff(c.Backoff), IsDefault: !c.BackoffChosen, MinForAsks: c.MinBackoffForAsks}
+		policy := lifecycle.RestartPolicy{Backoff: lifecycle.Backoff(c.Backoff), IsDefault: !c.BackoffChosen, MinForAsks: c.MinBackoffForAsks}
 		backoff, attempt := c.failures.Add(p, policy)
 		delay = actor.Backoff(backoff).Delay(attempt, nil)
 		c.restartAt = now.Add(delay)

@@ -4,7 +4,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/spread"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -70,13 +70,13 @@ type (
 	// Claim asks a host to take over the instance. Load is the sender's load.
 	Claim struct {
 		From membership.Node
-		Load spread.Load
+		Load component.Load
 	}
 	// Offer reports the sender's load, in answer to a survey (see [Fitness]) or a [Claim]. Agreed
 	// is set if the sender accepts the Claim and expects the instance.
 	Offer struct {
 		From   membership.Node
-		Load   spread.Load
+		Load   component.Load
 		Agreed bool
 	}
 )
@@ -215,12 +215,12 @@ func (m *Yielded) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-func appendLoad(b []byte, l spread.Load) []byte {
+func appendLoad(b []byte, l component.Load) []byte {
 	return wire.AppendBool(wire.AppendUvarint(b, l.Instances), l.WasReady)
 }
 
-func readLoad(r *wire.Reader) spread.Load {
-	return spread.Load{Instances: r.Uvarint(), WasReady: r.Bool()}
+func readLoad(r *wire.Reader) component.Load {
+	return component.Load{Instances: r.Uvarint(), WasReady: r.Bool()}
 }
 
 // AppendWire appends the wire form.

@@ -1,0 +1,3 @@
+// Package access gives Troupe's components access to the unexported features of package actor. It
+// returns the handles that internal/actors/handle declares, without allocating or locking.
+package access

@@ -1,0 +1,24 @@
+package component
+
+import "github.com/troupe-go/troupe/actor"
+
+// builtInSingleton is the registry entry of a singleton that belongs to Troupe itself.
+type builtInSingleton struct{}
+
+// MarkBuiltIn records that Troupe runs the named singleton for its own purposes, as it does a shard
+// coordinator. The routine start of such a singleton is logged only at debug level. Call
+// MarkBuiltIn before starting the singleton.
+func MarkBuiltIn(sys *actor.System, singleton string) {
+	// If Put fails, the singleton's start is merely logged at a higher level.
+	_ = Put(sys, singleton, builtInSingleton{})
+}
+
+// IsBuiltIn reports whether [MarkBuiltIn] was called for the named singleton.
+func IsBuiltIn(sys *actor.System, singleton string) bool {
+	registry, err := RegistryOf[builtInSingleton](sys)
+	if err != nil {
+		return false
+	}
+	_, marked := registry.Get(singleton)
+	return marked
+}

@@ -1,0 +1,10 @@
+// Package actors groups the internal packages through which Troupe's components use and extend the
+// actor runtime.
+//
+// The package has no code of its own. It holds the tests of the group's small packages, in files
+// named after those packages, because each test program costs a compile, a link and a start. Tests
+// that need unexported names stay with their package.
+//
+// The tests here share one process. Some of them count allocations with testing.AllocsPerRun, which
+// observes the whole process, so none may call t.Parallel.
+package actors

@@ -1,3 +1,0 @@
-// Package access gives Troupe's components access to the unexported features of package actor. It
-// returns the handles that internal/base/handle declares, without allocating or locking.
-package access

@@ -1,0 +1,250 @@
+package directory
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// reach selects the recipients for one pass of a delivery: local actors, all others, or both. A
+// node that has just started delivers to its local actors at once, and to the others when their
+// registrations have arrived.
+type reach struct{ local, others bool }
+
+type target struct {
+	ref      actor.PID
+	relayKey string  // topic key, set if ref relays to another node's subscribers
+	durable  Durable // entity or singleton to send to; used if ref is zero
+}
+
+// delivery tracks one message while it is sent to the recipients under a key.
+type delivery struct {
+	d      *Directory
+	key    Key
+	msg    any
+	sender actor.PID
+	toOne  bool
+	// served holds the topic's subscriber groups in which a local actor has already been sent the
+	// message. Each group must receive it only once.
+	served    set[Address]
+	delivered bool
+	// mayBlock specifies whether the sender waits for a full connection. dropped is set once the
+	// message has been reported as a dead letter for some recipient.
+	mayBlock, dropped bool
+}
+
+// Parts implements forward.Message.
+func (m delivery) Parts() (any, actor.PID) { return m.msg, m.sender }
+
+// Broadcast sends msg to all actors under key and, for a topic, to one member of each subscriber
+// group. Only group members see sender as the sender. If there is no recipient, msg becomes a dead
+// letter, or is counted by [Directory.Unheard].
+func (d *Directory) Broadcast(key Key, msg any, sender actor.PID) {
+	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, mayBlock: true})
+}
+
+// Send sends msg to one actor under key, preferring this node and then this zone. A suspected node
+// is the last choice. If there is no actor at all, msg becomes a dead letter.
+func (d *Directory) Send(key Key, msg any, sender actor.PID) {
+	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, mayBlock: true})
+}
+
+func (d *Directory) dispatch(m delivery) {
+	d.reportUnreplicated(m.key)
+	if d.check != nil {
+		d.checkSendable(m)
+	}
+	if !d.mustHold(m.key) {
+		m.run(reach{local: true, others: true})
+		m.finish(actor.DropNoRecipient)
+		return
+	}
+	m.run(reach{local: true})
+	if !m.toOne || !m.delivered {
+		d.hold(m)
+	}
+}
+
+// finish reports the message as a dead letter if no recipient has received it.
+func (m *delivery) finish(reason actor.DropReason) {
+	if !m.delivered && !m.dropped && (reason != actor.DropNoRecipient || !m.d.noteUnheard(m.key, m.msg, m.sender)) {
+		m.d.sys.Drop(*m.d.receptionist.Load(), m.msg, m.sender, reason)
+	}
+}
+
+func (m *delivery) run(r reach) {
+	if m.toOne {
+		m.sendToOne(m.key, r)
+		return
+	}
+	d := m.d
+	var localBuffer [2][]actor.PID
+	var targetBuffer [4]target
+	local, targets := localBuffer[:0], targetBuffer[:0]
+	var groups []Key
+	d.mu.Lock()
+	for e := range d.matching(m.key) {
+		if r.local && e.local.size > 0 {
+			local = append(local, e.local.all())
+		}
+		if r.others {
+			targets = d.appendRemote(targets, e)
+		}
+	}
+	if r.others {
+		for _, durable := range d.durablesOf(m.key) {
+			targets = append(targets, target{durable: durable})
+		}
+	}
+	if m.key.Kind == Topic && d.groups[m.key.Name] != nil {
+		groups = slices.Collect(d.groupsOf(m.key))
+	}
+	d.mu.Unlock()
+
+	m.delivered = m.delivered || len(local)+len(targets) > 0
+	d.deliverAll(local, targets, m.msg, m.mayBlock)
+	for _, group := range groups {
+		if !m.served.has(group.Address) && m.sendToOne(group, r) && !r.others {
+			m.served.add(group.Address)
+		}
+	}
+}
+
+// appendRemote appends the actors of an entry on other nodes that can be reached.
+func (d *Directory) appendRemote(targets []target, e *entry) []target {
+	for _, r := range e.remote {
+		if d.replication.members.Nodes[r.node.UID].Reachable {
+			for _, ref := range r.refs.all() {
+				targets = append(targets, target{ref: ref, relayKey: r.relayKey})
+			}
+		}
+	}
+	return targets
+}
+
+func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, mayBlock bool) {
+	for _, refs := range local {
+		for len(refs) > 0 {
+			refs = refs[d.deliverLocal(refs, msg):]
+		}
+	}
+	for _, t := range others {
+		d.deliver(t, msg, mayBlock)
+	}
+}
+
+// deliverLocal sends msg to refs, which are registered on this node, under a single deferred
+// recover. It returns how many refs it has processed: all of them, or those up to and including one
+// that panicked.
+func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
+	defer contain.Panic(func(p *actor.PanicError) { d.panicked(refs[served-1], msg, p.Value) })
+	for _, ref := range refs {
+		served++
+		if ref.IsLocal() {
+			_ = ref.Offer(msg, nil) // a failed send is counted as a dead letter
+		} else {
+			ref.Tell(msg)
+		}
+	}
+	return served
+}
+
+// deliver sends a message to one of several recipients. Like Tell, it waits for a full connection as
+// long as the other node accepts messages.
+func (d *Directory) deliver(t target, msg any, mayBlock bool) {
+	defer d.contain(t.ref, msg)
+	switch ref, msg, ok := d.route(t, msg); {
+	case !ok:
+		d.sys.Drop(ref, msg, actor.PID{}, actor.DropUnreachable)
+	case ref.IsLocal():
+		_ = d.offer(ref, msg, actor.PID{}, mayBlock) // a failed send is counted as a dead letter
+	default:
+		ref.Tell(msg)
+	}
+}
+
+// offer sends msg without waiting for a full mailbox. If mayBlock is set, it does wait for a full
+// connection, including one on the route to an entity or a singleton.
+func (d *Directory) offer(to actor.PID, msg any, sender actor.PID, mayBlock bool) error {
+	e := ref.Envelope{Msg: msg, From: sender, AtOnce: true}
+	if mayBlock {
+		return ref.Tell(to, e)
+	}
+	_, err := ref.Pass(to, e)
+	return err
+}
+
+// errNotSent means that a recipient couldn't be resolved, or that sending to it has panicked.
+var errNotSent = errors.New("the recipient didn't get the message")
+
+// try sends the message to t. Like ref.Pass, it returns a retry latch under backpressure.
+func (m *delivery) try(t target) (retry *actor.Latch, err error) {
+	d, sender := m.d, m.sender
+	err = errNotSent
+	defer d.contain(t.ref, m.msg)
+	if t.relayKey != "" {
+		sender = actor.PID{}
+	}
+	to, msg, ok := d.route(t, m.msg)
+	if !ok {
+		return nil, err
+	}
+	retry, err = ref.Pass(to, ref.Envelope{Msg: msg, From: sender, MayBlock: m.mayBlock, AtOnce: true})
+	m.dropped = m.dropped || retry == nil && errors.Is(err, actor.ErrBackpressure)
+	return retry, err
+}
+
+// offer sends the message to t, and reports whether t has accepted it. It is for deliveries that
+// must not block.
+func (m *delivery) offer(t target) (taken bool) {
+	_, err := m.try(t)
+	return err == nil
+}
+
+// route returns the ref to which msg must be sent in order to reach t, and the message to send,
+// which is wrapped if another node relays it. It returns false if t is an entity or singleton that
+// can't be reached.
+func (d *Directory) route(t target, msg any) (actor.PID, any, bool) {
+	switch {
+	case t.relayKey != "":
+		plain, carried := wire.Split(msg)
+		// No lock needed: replicator is set before any relay is known.
+		return t.ref, carried.On(d.replication.replicator.Relay(t.relayKey, plain)), true
+	case t.ref.IsZero():
+		ref, ok := d.resolve(t.durable)
+		return ref, msg, ok
+	}
+	return t.ref, msg, true
+}
+
+// panicLogEvery limits the log lines about panics, which can follow every publication.
+const panicLogEvery = 10 * time.Second
+
+// contain recovers from a panic while msg is sent to recipient, so that the other recipients still
+// receive msg. It must be deferred.
+func (d *Directory) contain(recipient actor.PID, msg any) {
+	if r := recover(); r != nil {
+		d.panicked(recipient, msg, r)
+	}
+}
+
+// panicked reports the panic r of a recipient, and drops its message.
+func (d *Directory) panicked(recipient actor.PID, msg, r any) {
+	now := d.sys.Clock().Now()
+	d.mu.Lock()
+	log := now.Sub(d.panicLogged) >= panicLogEvery
+	if log {
+		d.panicLogged = now
+	}
+	d.mu.Unlock()
+	if log {
+		d.sys.Log().Error().Stringer("recipient", recipient).Str("panic", fmt.Sprint(r)).Msg("a recipient of a topic or a service panicked")
+	}
+	d.sys.Drop(recipient, msg, actor.PID{}, actor.DropRefused)
+}

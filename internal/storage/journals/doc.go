@@ -1,0 +1,9 @@
+// Package journals supports the components that use the application's journal for their own
+// purposes, such as sagas, couriers and remembered entities. Package persistence imports it, so it
+// takes the types of persistence as type parameters.
+//
+// The package names the events that these components store, so that readers of all events can omit
+// them; see [IsSystemEvent]. A component that stores a new type of event adds the name here.
+// [FittingPrefix] splits a large append for journals that limit the size of a write, and
+// [UnwrapBreakers] finds the journal behind circuit breakers.
+package journals

@@ -1,0 +1,168 @@
+package reading_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+	"github.com/troupe-go/troupe/testkit/simtest"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+// Each node follows three tallies during the faults of the simulator, and one node has no store. Every state that a follower or a
+// projection sees must be a stored state, no follower may go back, and all must arrive at the last state.
+func TestReadersSeeOnlyStoredStates(t *testing.T) {
+	simtest.Run(t, 6, func(w *simtest.World) {
+		const chaos = 40 * time.Second
+		o := &observers{
+			w: w, kind: w.Seed() % 3, services: map[*troupe.Node]*service{},
+			totals: map[string][]int{}, followed: map[followerKey]uint64{}, projected: map[string]uint64{},
+		}
+		w.OnAppend(o.note)
+		cfg := troupetest.Config{StoreRoles: []string{"host"}}
+		cfg.Settings.Sharding.Shards = 4
+		simulation := troupetest.Simulate(w, o.setup, cfg)
+		nodes := append(simulation.Fleet(2, "host"), simulation.Add("front"))
+		w.Until("all nodes are up", time.Minute, w.AllUp(nodes...))
+
+		swarm := simtest.DrawSwarm(w.Rand("swarm"))
+		swarm.Refuse = 0 // a simulated service doesn't recover from a second cluster
+		w.SetSwarm(swarm)
+		done := w.Load(simtest.Load{Rate: 5, For: chaos}, func(c *simtest.Client) {
+			id := followedIDs[c.Rand().IntN(len(followedIDs))]
+			command := count{Words: []string{"x"}, Key: fmt.Sprint(c.Rand().Uint64()), Delete: c.Rand().IntN(25) == 0}
+			_, _ = simtest.Call(c, id, func(ctx context.Context, node *simtest.Node, id string) (uint64, error) {
+				if s := o.services[simulation.Node(node)]; s != nil {
+					return actor.Call(ctx, s.entities.Ref(id), command)
+				}
+				return 0, simtest.ErrRefused
+			})
+		})
+		w.Chaos(chaos)
+		w.Until("the clients have finished", time.Minute, done)
+		w.Until("all nodes are up again", 3*time.Minute, w.AllUp(nodes...))
+		w.Until("all readers have the last states", 2*time.Minute, func() (pending string) {
+			for _, id := range slices.Sorted(maps.Keys(o.totals)) {
+				last := uint64(len(o.totals[id]))
+				for _, node := range nodes {
+					if seq := o.followed[followerKey{simulation.Node(node), id}]; seq != last {
+						return fmt.Sprintf("%v follows %s at %d of %d", node, id, seq, last)
+					}
+				}
+				if o.kind != retaining && o.totalAt(id, o.projected[id]) != o.totalAt(id, last) {
+					return fmt.Sprintf("the projection has %s at %d of %d", id, o.projected[id], last)
+				}
+			}
+			return ""
+		})
+		w.StaysBusy() // followers poll
+	})
+}
+
+var followedIDs = []string{"a", "b", "c"}
+
+// The kinds of entities.
+const (
+	keeping = iota
+	retaining
+	durable
+)
+
+type observers struct {
+	w         *simtest.World
+	kind      uint64
+	services  map[*troupe.Node]*service
+	totals    map[string][]int // after each stored event
+	followed  map[followerKey]uint64
+	projected map[string]uint64
+}
+
+type followerKey struct {
+	node *troupe.Node
+	id   string
+}
+
+func (o *observers) totalAt(id string, seq uint64) int {
+	if seq == 0 {
+		return 0
+	}
+	return o.totals[id][seq-1]
+}
+
+// note keeps a model of the states. Each command counts one word.
+func (o *observers) note(a simtest.Appended) {
+	if persistence.KindOf(a.ID) != "tally" {
+		return
+	}
+	id := a.ID[len("tally/"):]
+	for _, e := range a.Events {
+		total := o.totalAt(id, e.Seq-1)
+		switch e.Name {
+		case persistence.DeletedName:
+			total = 0
+		case persistence.HandledName:
+		default:
+			total++
+		}
+		o.totals[id] = append(o.totals[id], total)
+	}
+}
+
+func (o *observers) check(who string, state troupe.State[tally]) {
+	if state.Seq > uint64(len(o.totals[state.ID])) || state.Value.Total != o.totalAt(state.ID, state.Seq) || state.Value.Words["x"] != state.Value.Total {
+		o.w.Failf("%s sees %+v, but the stored totals are %v", who, state, o.totals[state.ID])
+	}
+}
+
+func (o *observers) setup(n *troupe.Node) error {
+	s := &service{durable: o.kind == durable}
+	o.services[n] = s
+	s.cfg.Sharding.Role, s.cfg.Sharding.PassivateAfter = "host", 2*time.Second
+	if o.kind == retaining {
+		s.cfg.Persistence = persistence.Config[tally]{SnapshotEvery: 4, SnapshotsKept: 1, DeleteEvents: true}
+	}
+	s.more = func(n *troupe.Node) (err error) {
+		for _, id := range followedIDs {
+			n.System().Executor().Go(func() { o.follow(n, s, id) })
+		}
+		if o.kind == retaining {
+			return nil
+		}
+		_, err = troupe.StateProjection(n, "table", s.entities, func(_ context.Context, state troupe.State[tally], _ projection.Event) error {
+			o.check("the projection", state)
+			o.projected[state.ID] = state.Seq
+			return nil
+		}, troupe.ProjectionConfig{StateBytes: 5 << 10})
+		return err
+	}
+	return s.setup(n)
+}
+
+// follow begins again after an outage that was too long.
+func (o *observers) follow(n *troupe.Node, s *service, id string) {
+	key := followerKey{n, id}
+	for await.Sleep(n.Context(), n.System(), time.Second) == nil {
+		began := n.System().Clock().Now()
+		for state, err := range s.reader.Follow(n.Context(), id) {
+			if err != nil {
+				if n.Context().Err() == nil && n.System().Clock().Now().Sub(began) < time.Minute {
+					o.w.Failf("a follower has ended early: %v", err)
+				}
+				break
+			}
+			o.check("a follower", state)
+			if state.Seq < o.followed[key] {
+				o.w.Failf("a follower of %s goes back from %d to %d", id, o.followed[key], state.Seq)
+			}
+			o.followed[key] = state.Seq
+		}
+	}
+}

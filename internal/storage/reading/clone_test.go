@@ -1,0 +1,196 @@
+package reading_test
+
+import (
+	"container/list"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/big"
+	"net/netip"
+	"reflect"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/reading"
+)
+
+type (
+	node struct {
+		next  *node
+		names []string
+	}
+	handle        *int
+	lockedService struct{ mu sync.Mutex }
+	state         struct {
+		byKey   map[[2]string][]int
+		any     any
+		array   [2]*int
+		handle  handle
+		amount  big.Int
+		empty   []int
+		nothing map[int]int
+	}
+)
+
+func sample() state {
+	return state{
+		byKey: map[[2]string][]int{{"a", "b"}: {1}}, any: map[string]any{"list": []any{&node{names: []string{"x"}}}},
+		array: [2]*int{new(1)}, handle: new(2), amount: *big.NewInt(3), empty: []int{}, nothing: nil,
+	}
+}
+
+func TestChangingACopyLeavesTheOriginal(t *testing.T) {
+	original := sample()
+	value, _ := new(reading.Cloner).Clone(original)
+	copied := value.(state)
+	require.Equal(t, original, copied)
+
+	copied.byKey[[2]string{"a", "b"}][0]++
+	copied.any.(map[string]any)["list"].([]any)[0].(*node).names[0] = "y"
+	*copied.array[0]++
+	*copied.handle++
+	copied.amount.Bits()[0]++
+	require.Equal(t, sample(), original)
+}
+
+func TestACopyHasTheSameCycles(t *testing.T) {
+	ring, list := &node{}, []any{nil}
+	ring.next, list[0] = &node{next: ring}, list
+	value, _ := new(reading.Cloner).Clone([]any{ring, list})
+	copiedRing, copiedList := value.([]any)[0].(*node), value.([]any)[1].([]any)
+	require.NotSame(t, ring, copiedRing)
+	require.Same(t, copiedRing, copiedRing.next.next)
+	require.NotSame(t, &list[0], &copiedList[0])
+	require.Same(t, &copiedList[0], &copiedList[0].([]any)[0])
+}
+
+func TestACopiedListEndsAtItsOwnSentinel(t *testing.T) {
+	original := list.New()
+	original.PushBack("x")
+	value, _ := new(reading.Cloner).Clone(original)
+	first := value.(*list.List).Front()
+	require.NotSame(t, original.Front(), first)
+	require.Equal(t, "x", first.Value)
+	require.Nil(t, first.Next())
+}
+
+func TestIdentitiesAreKept(t *testing.T) {
+	type identities struct {
+		err     error
+		at      time.Time
+		address netip.Addr
+		service *lockedService
+	}
+	original := identities{io.EOF, time.Unix(1, 0), netip.MustParseAddr("10.0.0.1"), &lockedService{}}
+	original.service.mu.Lock()
+	defer original.service.mu.Unlock()
+	copied, _ := new(reading.Cloner).Clone(original)
+	require.True(t, copied == any(original))
+}
+
+func cloneOf[T any](original T) T {
+	copied, _ := new(reading.Cloner).Clone([]T{original})
+	return copied.([]T)[0]
+}
+
+type guarded struct {
+	sync.RWMutex
+	counts map[string]int
+}
+
+func TestPointersToDataLeadToCopies(t *testing.T) {
+	for _, original := range []any{
+		new(time.Unix(1, 0)), new(time.Second), new(netip.MustParsePrefix("10.0.0.0/8")), regexp.MustCompile("a+"),
+		&actor.Epoch{Count: 1}, &actor.PID{}, &fs.PathError{Err: io.EOF}, fmt.Errorf("open: %w", &fs.PathError{Err: io.EOF}),
+		&guarded{counts: map[string]int{"x": 1}},
+	} {
+		copied := cloneOf(original)
+		require.NotSame(t, original, copied)
+		require.Equal(t, original, copied)
+	}
+}
+
+func TestHandlesAndConstantErrorsAreShared(t *testing.T) {
+	type pool struct {
+		sync.Mutex
+		Idle chan int
+	}
+	for _, original := range []any{
+		time.Local, reflect.TypeFor[int](), &actor.Latch{}, &pool{}, actor.ErrTimeout, actor.ErrStopped, fmt.Errorf("read: %w", io.EOF), errors.Join(io.EOF, fs.ErrExist),
+	} {
+		require.True(t, original == cloneOf(original), "%T", original)
+	}
+}
+
+func TestConcurrentContainersAreCopied(t *testing.T) {
+	type containers struct {
+		pointer atomic.Pointer[int]
+		byKey   sync.Map
+		Guarded *guarded
+	}
+	original := &containers{Guarded: &guarded{counts: map[string]int{}}}
+	original.pointer.Store(new(1))
+	original.byKey.Store("x", new(1))
+	var cloner reading.Cloner
+	var readers sync.WaitGroup
+	for range 8 {
+		readers.Go(func() {
+			value, _ := cloner.Clone(original)
+			copied := value.(*containers)
+			*copied.pointer.Load()++
+			x, _ := copied.byKey.LoadAndDelete("x")
+			*x.(*int)++
+			copied.Guarded.Lock()
+			defer copied.Guarded.Unlock()
+			copied.Guarded.counts["x"]++
+		})
+	}
+	readers.Wait()
+	x, _ := original.byKey.Load("x")
+	require.Equal(t, new(1), x)
+	require.Equal(t, 1, *original.pointer.Load())
+	require.Empty(t, original.Guarded.counts)
+}
+
+func TestTheSizeIncludesStrings(t *testing.T) {
+	_, bytes := new(reading.Cloner).Clone(&node{names: []string{strings.Repeat("x", 1<<20)}})
+	require.InDelta(t, 1<<20, bytes, 200)
+}
+
+type textError string
+
+func (e *textError) Error() string { return string(*e) }
+
+func TestObjectsThatOtherGoroutinesMayUseAreShared(t *testing.T) {
+	type sharded struct {
+		sync.Mutex
+		Shards [2]guarded
+	}
+	type registry struct {
+		sync.Mutex
+		Parts map[string]any // may hold further locks
+	}
+	type base struct{ Own *guarded }
+	type state struct {
+		catalogue any
+		base
+		Registry *registry
+		Cache    *sharded
+		Err      error
+	}
+	original := state{&guarded{}, base{&guarded{}}, &registry{}, &sharded{}, new(textError("sentinel"))}
+	copied := cloneOf(original)
+	require.Same(t, original.catalogue, copied.catalogue)
+	require.Same(t, original.Registry, copied.Registry)
+	require.Same(t, original.Cache, copied.Cache)
+	require.Same(t, original.Err, copied.Err)
+	require.NotSame(t, original.Own, copied.Own)
+}

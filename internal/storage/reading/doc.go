@@ -1,0 +1,55 @@
+// Package reading reads the states and events of persistent entities directly from their journal,
+// on any node. It never starts, claims or sends a message to an entity. Reads are therefore
+// unaffected by passivation, moves and crashes, and don't disturb the entity.
+//
+// [Start] returns a [Type], which can read one state, read a history or follow an entity. A
+// [Projector] supplies a projection with the state after each event.
+//
+// # Guarantees
+//
+//   - Every state is computed from stored events, and is a deep copy.
+//   - A follower's first state includes everything that was stored before the follower started.
+//     Each later state has a higher sequence number.
+//   - The followers of one entity on a node share their reads, and the followers of one type share
+//     one search for changes. A slow follower never delays a read.
+//   - A node that doesn't host the type needs no store: it reads through any host.
+//
+// # Lost events
+//
+// A database that fails over may lose its newest events, and the entity then reuses their sequence
+// numbers. Every state that is cached, whether for followers, by a projector or in a checkpoint,
+// therefore carries the fingerprint of its last event. Before a cached state is reused, the
+// fingerprint is compared with the journal. If the event is missing or differs, the state is
+// rebuilt.
+//
+// # Redaction
+//
+// The management API must show nothing that the Inspect method of a state hides, so this package
+// applies that method to the stored forms of the state.
+//
+// The journal doesn't hold a state only as a value of its own type. A durable state may be stored
+// as an older type that an adapter converts, and a saga stores its state as JSON. Components
+// therefore describe their stored forms with [DeclareRedactor], and the management API passes each
+// value through [Redact], or through a method of [Redactor]. If Inspect exists but can't be
+// applied, these functions return an error instead of the value. Errors don't quote the program's
+// own errors or panic values, which may contain the hidden data.
+package reading
+
+// Design
+//
+// All reads use a states.Cursor, which rebuilds one entity's state from snapshots and events with
+// the application's own code. On a node that doesn't host the type, the cursor's journal is a
+// client that sends queries to the server on a host.
+//
+// Followers share one cached state for each entity, a followedEntity. One goroutine for each type
+// searches the journal for changed entities, and queues them for a refresh. A few reader goroutines
+// perform the refreshes and wake the followers. Refresh requests are numbered, so a new follower
+// can wait for a read that began after it joined. followers.mu guards all cached states and queues,
+// and is released during reads. An entity has at most one refresh queued or running.
+//
+// A Projector keeps the states of recently seen entities in an LRU cache, and may save evicted
+// states as checkpoints. If an event is unusable, the following states can't be computed, and the
+// projector jumps to the next snapshot; see gap. A projection never calls its Projector
+// concurrently, so the Projector has no lock.
+//
+// Start reading with type.go, then followers.go and projector.go.

@@ -1,0 +1,319 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/base/ending"
+)
+
+const (
+	// catchUpWait is how long a deletion waits for a reader to catch up, and also the pause before
+	// the next try.
+	catchUpWait = time.Second
+	// reportAfter is how long deletions must have been blocked before [Gate.Err] reports them.
+	reportAfter = 10 * time.Second
+	// maxPostponed limits the deletions that wait for one reader.
+	maxPostponed = 100_000
+)
+
+// Reader describes a consumer that must handle the events of certain persistence ids before those
+// events may be deleted.
+type Reader struct {
+	Name  string
+	Reads func(id string) bool
+	// OnlyMessages specifies that the reader needs only durable messages, so deletions that can't
+	// include any don't wait for it.
+	OnlyMessages bool
+	// Await blocks until the reader has handled the events of id up to seq, and then returns nil.
+	Await func(ctx context.Context, id string, seq uint64) error
+}
+
+// Deletion is a request to delete the events of a persistence id up to a sequence number.
+type Deletion struct {
+	ID string
+	To uint64
+	// Erases is true for the erasure of an entity, and false for the routine deletion of its old
+	// events.
+	Erases bool
+	// HasSent specifies that the events to delete may include durable messages.
+	HasSent bool
+	// Run carries out a postponed deletion. It is repeated until it returns nil.
+	Run func() error
+}
+
+// Ledger stores the postponed erasures of one entity type, so that they survive the loss of their
+// node.
+type Ledger interface {
+	// Record stores that the events of id are to be erased up to a sequence number.
+	Record(ctx context.Context, id string, to uint64) error
+	// PendingErasure returns the sequence number up to which id's events are known to still need
+	// erasing, or 0. It doesn't block.
+	PendingErasure(id string) uint64
+}
+
+type key struct {
+	id     string
+	erases bool
+}
+
+// queue holds the postponed deletions that wait for one reader. Gate.mu guards all fields except
+// Reader.
+type queue struct {
+	Reader
+	// order lists the waiting deletions in the order in which they are tried. A worker goroutine
+	// runs as long as it isn't empty.
+	order []key
+	// cause is the reason why the latest deletion had to wait. It is reset to nil when a deletion
+	// gets past this reader, so it is nil while the queue is empty.
+	cause error
+	since time.Time // time since which the queue's deletions have been blocked
+}
+
+// Gate holds back a system's deletions of events until the registered readers have handled those
+// events. It is safe for concurrent use.
+type Gate struct {
+	sys  *actor.System
+	life *ending.Context // context that is cancelled when the system stops
+
+	mu        sync.Mutex
+	queues    []*queue
+	ledgers   map[string]Ledger // store of postponed erasures for each entity type
+	postponed map[key]*Deletion // all postponed deletions; each is in exactly one reader's queue
+}
+
+// Of returns the gate of a system.
+func Of(sys *actor.System) (*Gate, error) {
+	return actor.Extension(sys, func(*actor.System) (*Gate, error) {
+		g := &Gate{sys: sys, life: ending.New(), ledgers: map[string]Ledger{}}
+		sys.Stopped().Notify(func() { g.life.End(actor.ErrStopped) })
+		return g, nil
+	})
+}
+
+// Add registers r, so that later deletions wait until r has handled their events.
+func (g *Gate) Add(r Reader) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.queues = append(slices.Clip(g.queues), &queue{Reader: r})
+}
+
+// HasReaders reports whether any deletion of this system may have to wait.
+func (g *Gate) HasReaders() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.queues) > 0
+}
+
+// queuesOf returns the queues of the readers that a deletion waits for.
+func (g *Gate) queuesOf(d *Deletion) (found []*queue) {
+	g.mu.Lock()
+	all := g.queues
+	g.mu.Unlock()
+	for _, q := range all {
+		if q.Reads(d.ID) && (d.HasSent || !q.OnlyMessages) {
+			found = append(found, q)
+		}
+	}
+	return found
+}
+
+// AddLedger registers l as the store of postponed erasures for the persistence ids that begin with
+// kind and a slash.
+func (g *Gate) AddLedger(kind string, l Ledger) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.ledgers[kind] = l
+}
+
+func (g *Gate) ledgerOf(id string) Ledger {
+	kind, _, _ := strings.Cut(id, "/")
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.ledgers[kind]
+}
+
+// PendingErasure returns the sequence number up to which id's events are known to still need
+// erasing. It returns 0 if there are none, or if id has no [Ledger].
+func (g *Gate) PendingErasure(id string) uint64 {
+	if l := g.ledgerOf(id); l != nil {
+		return l.PendingErasure(id)
+	}
+	return 0
+}
+
+// Allow waits at most limit for the readers of d's events, and reports whether the caller may
+// perform the deletion now. If not, the gate calls d.Run later. Allow returns an error for an
+// erasure that can neither run now nor be postponed.
+func (g *Gate) Allow(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
+	behind, cause := g.awaitUnlessStuck(g.queuesOf(&d), d, min(limit, catchUpWait))
+	if behind == nil {
+		return true, nil
+	}
+	if l := g.ledgerOf(d.ID); l != nil && d.Erases && g.ErasingTo(d.ID) < d.To {
+		if err := l.Record(ctx, d.ID, d.To); err != nil {
+			return false, err
+		}
+	}
+	// A routine deletion may be dropped, as the next snapshot repeats it.
+	if !g.postpone(behind, d, cause) && d.Erases {
+		return false, fmt.Errorf("%d deletions already wait, because %w", maxPostponed, cause)
+	}
+	return false, nil
+}
+
+// awaitUnlessStuck is like [Gate.await], but fails at once if one of the readers is already known
+// to be blocking deletions.
+func (g *Gate) awaitUnlessStuck(queues []*queue, d Deletion, limit time.Duration) (*queue, error) {
+	for _, q := range queues {
+		g.mu.Lock()
+		cause := q.cause
+		g.mu.Unlock()
+		if cause != nil {
+			return q, cause
+		}
+	}
+	return g.await(queues, d, limit)
+}
+
+// await waits at most limit until the readers of queues have handled the events of d. It returns
+// the queue of the first reader that hasn't, with the cause, or nil if all have.
+func (g *Gate) await(queues []*queue, d Deletion, limit time.Duration) (*queue, error) {
+	if len(queues) == 0 {
+		return nil, nil
+	}
+	ctx := ending.New()
+	defer g.sys.Clock().AfterFunc(limit, func() { ctx.End(actor.ErrTimeout) }).Stop()
+	defer ctx.End(context.Canceled)
+	for _, q := range queues {
+		if err := q.Await(ctx, d.ID, d.To); err != nil {
+			return q, fmt.Errorf("%s hasn't handled event %d of %q: %w", q.Name, d.To, d.ID, err)
+		}
+	}
+	return nil, nil
+}
+
+// postpone queues the deletion d until the reader of q has handled its events. If a deletion of the
+// same persistence id and with the same value of Erases is already waiting, postpone updates that
+// one instead. It returns false if q is full.
+func (g *Gate) postpone(q *queue, d Deletion, cause error) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	k := key{d.ID, d.Erases}
+	switch waiting := g.postponed[k]; {
+	case waiting == nil && !g.enqueue(q, k, cause):
+		return false
+	case waiting != nil && d.Erases && waiting.To > d.To:
+		return true
+	}
+	if g.postponed == nil {
+		g.postponed = map[key]*Deletion{}
+	}
+	g.postponed[k] = &d
+	return true
+}
+
+// enqueue appends the deletion k to q, and starts q's worker goroutine if necessary. It returns
+// false if q is full. The caller must hold g.mu.
+func (g *Gate) enqueue(q *queue, k key, cause error) bool {
+	if len(q.order) == maxPostponed {
+		return false
+	}
+	q.order = append(q.order, k)
+	if len(q.order) == 1 {
+		g.sys.Executor().Go(func() { g.work(q) })
+	}
+	g.setCause(q, cause)
+	return true
+}
+
+// setCause records why the deletions in q are blocked; a nil cause clears that. The caller must
+// hold g.mu.
+func (g *Gate) setCause(q *queue, cause error) {
+	if q.cause == nil {
+		q.since = g.sys.Clock().Now()
+	}
+	q.cause = cause
+}
+
+// work performs the postponed deletions of events in q, each once all its readers have handled
+// those events. It retries failed deletions, and returns when q is empty or the system has stopped.
+func (g *Gate) work(q *queue) {
+	for g.life.Err() == nil {
+		g.mu.Lock()
+		d := g.postponed[q.order[0]]
+		g.mu.Unlock()
+		behind, err := g.await([]*queue{q}, *d, catchUpWait)
+		if err == nil {
+			others := slices.DeleteFunc(g.queuesOf(d), func(other *queue) bool { return other == q })
+			behind, err = g.awaitUnlessStuck(others, *d, catchUpWait)
+		}
+		if err == nil {
+			behind, err = q, d.Run()
+		}
+		left, stuck := g.settle(q, d, behind, err)
+		if !left {
+			return
+		}
+		if stuck {
+			_ = await.Sleep(g.life, g.sys, catchUpWait) // the loop condition checks for cancellation
+		}
+	}
+}
+
+// settle records the result err of trying d, the first deletion in q. A completed deletion is
+// removed. Any other moves to the end of behind, the queue of the reader that blocks it. left
+// reports whether q still has deletions, and stuck whether its worker should pause.
+func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, stuck bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	k := q.order[0]
+	q.order = q.order[1:]
+	switch {
+	// If a newer deletion has replaced d while d was running, the key has to stay queued.
+	case err == nil && g.postponed[k] == d:
+		delete(g.postponed, k)
+	case behind != q && g.enqueue(behind, k, err):
+		err = nil
+	default:
+		q.order = append(q.order, k)
+	}
+	g.setCause(q, err)
+	if len(q.order) == 0 {
+		q.order = nil
+	}
+	if len(g.postponed) == 0 {
+		g.postponed = nil
+	}
+	return len(q.order) > 0, err != nil
+}
+
+// ErasingTo returns the sequence number up to which a postponed erasure will delete the events of
+// id, or 0 if no erasure is postponed.
+func (g *Gate) ErasingTo(id string) uint64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if d := g.postponed[key{id, true}]; d != nil {
+		return d.To
+	}
+	return 0
+}
+
+// Err returns an error with the cause if deletions have been blocked for reportAfter or longer, and
+// otherwise nil.
+func (g *Gate) Err() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, q := range g.queues {
+		if q.cause != nil && g.sys.Clock().Now().Sub(q.since) >= reportAfter {
+			return fmt.Errorf("%d deletions of events wait, because %w", len(g.postponed), q.cause)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,168 @@
+package states
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
+)
+
+// State is a stored state of an entity.
+type State struct {
+	// Value is the entity's state, of the state type that its behaviour declares.
+	Value any
+	// Seq is the sequence number of the last stored event that the state reflects, or 0 if nothing
+	// was ever stored.
+	Seq uint64
+	// Deleted reports that the entity has deleted its data, and has stored no event since.
+	Deleted bool
+	// Basis identifies the last event that the state reflects, or a later event of the same
+	// history. The state is valid as long as the journal contains that event. Basis is zero if the
+	// event was already deleted or damaged.
+	Basis Fingerprint
+}
+
+// Fingerprint identifies a stored event. A sequence number alone isn't enough: if a database loses
+// its newest writes in a failover, the entity reuses their numbers for other events. Such a loss
+// removes only the end of a history, so a journal that still has an event hasn't lost any earlier
+// one.
+type Fingerprint struct {
+	// Seq is the event's sequence number.
+	Seq uint64
+	// Sum is a checksum of the event's epoch, time, name and payload. The time distinguishes a lost
+	// event from a repetition with an equal payload.
+	Sum uint32
+}
+
+// StoredEvent holds the fields of a persistence.Event that a cursor needs.
+type StoredEvent struct {
+	// Seq is the event's sequence number.
+	Seq uint64
+	// Epoch is the fencing epoch of the event's writer.
+	Epoch actor.Epoch
+	// Time is when the event was stored.
+	Time time.Time
+	// Name is the wire name of the event's type.
+	Name string
+	// Payload is the encoded event.
+	Payload []byte
+}
+
+// Event is a decoded event of an entity.
+type Event struct {
+	// Value is the decoded event, of the event type that the entity's behaviour declares.
+	Value any
+	// Seq is the event's sequence number.
+	Seq uint64
+	// Time is when the event was stored.
+	Time time.Time
+}
+
+// ErrGone means that the journal lacks the events needed to rebuild the requested state: they were
+// deleted, or aren't stored yet.
+var ErrGone = errors.New("the events of that state aren't in the journal")
+
+// Reader reads the stored states of one entity type. It doesn't start or fence entities, and writes
+// nothing.
+type Reader interface {
+	// StateAt returns the entity's state after the event with sequence number seq, or its latest
+	// state if seq is 0. The caller owns the result.
+	StateAt(ctx context.Context, entityID string, seq uint64) (State, error)
+}
+
+// Set registers r as the state reader for the entity type typeName.
+func Set(sys *actor.System, typeName string, r Reader) error { return component.Put(sys, typeName, r) }
+
+// Of returns the state reader for the entity type typeName. It returns false unless this node has
+// started that type with its behaviour.
+func Of(sys *actor.System, typeName string) (Reader, bool) { return find[Reader](sys, typeName) }
+
+// Describer returns the *sharding.Entity that the factory of an entity would receive, without
+// starting the entity.
+type Describer func(entityID string) (entity any, err error)
+
+// SetDescriber registers d as the [Describer] for the entity type typeName.
+func SetDescriber(sys *actor.System, typeName string, d Describer) error {
+	return component.Put(sys, typeName, d)
+}
+
+// DescriberOf returns the [Describer] for the entity type typeName, or false if sharding hasn't
+// started for that type.
+func DescriberOf(sys *actor.System, typeName string) (Describer, bool) {
+	return find[Describer](sys, typeName)
+}
+
+func find[T any](sys *actor.System, typeName string) (found T, ok bool) {
+	all, err := component.RegistryOf[T](sys)
+	if err != nil {
+		return found, false
+	}
+	return all.Get(typeName)
+}
+
+// Persistent is implemented by the actors that persistence.New and persistence.NewState return. Use
+// it only on a value that is never spawned.
+type Persistent interface {
+	// NewCursor returns a cursor that is positioned before the entity's first event.
+	NewCursor(sys *actor.System) Cursor
+}
+
+// Cursor rebuilds the state of one persistence id, and keeps that state so that later events can be
+// applied to it. It isn't safe for concurrent use. Each returned State shares memory with the
+// cursor, and is valid until the next call. An error that a retry can't fix wraps
+// errclass.ErrPermanent.
+type Cursor interface {
+	// Read moves the cursor to the event with sequence number seq, or to the last event if seq is
+	// 0, and returns the state. After an error, it returns the state reached so far, and the next
+	// call continues from there. If the journal has lost the event on which the cursor's state is
+	// based, Read discards that state and rebuilds it.
+	Read(ctx context.Context, seq uint64) (State, error)
+	// ReadBefore moves the cursor to the state just before next, an event that the caller has read
+	// and whose sequence number is at least 2. It needs one query less than Read, and none if the
+	// call is repeated. It doesn't support durable state.
+	ReadBefore(ctx context.Context, next StoredEvent) (State, error)
+	// Apply applies e to the cursor's state without querying the journal. The caller must be sure
+	// that e is the next event that changes the state.
+	Apply(e StoredEvent) (State, error)
+	// IsStored reports whether the journal still has an event. It may be called during a Read.
+	IsStored(ctx context.Context, event Fingerprint) (bool, error)
+	// HighestSeq returns the number of the last stored event. It doesn't move the cursor.
+	HighestSeq(ctx context.Context) (uint64, error)
+	// Contradicts reports whether the journal has lost the events behind earlier, a state that was
+	// read before, and has no state with a higher sequence number. Call it after a successful Read
+	// of the last event.
+	Contradicts(earlier State) bool
+	// Replayed returns the number of events applied since the snapshot from which the cursor
+	// started.
+	Replayed() uint64
+	// Snapshot encodes the cursor's state as a snapshot. If the entity doesn't take snapshots
+	// itself, Snapshot succeeds only if decoding the result restores an equal state.
+	Snapshot() (name string, payload []byte, err error)
+	// History yields the events since the last deletion. It doesn't move the cursor.
+	History(ctx context.Context) iter.Seq2[Event, error]
+	// AwaitChanges returns the persistence ids of the cursor's entity type that have new events
+	// since the position after. It waits up to a second for a change. It doesn't use the entity's
+	// behaviour, and is safe for concurrent use.
+	AwaitChanges(ctx context.Context, after Position, eventsMax int) (Changes, error)
+}
+
+// Position is a place in the order of a journal's commits. The zero Position is unknown.
+type Position struct {
+	// Known reports whether Commit and Index are valid. It is false in the zero Position.
+	Known bool
+	// Commit and Index are the two parts of the journal offset, as in persistence.Offset.
+	Commit, Index uint64
+}
+
+// Changes lists the persistence ids that have new events.
+type Changes struct {
+	// IDs holds the persistence ids with new events, possibly with duplicates.
+	IDs []string
+	// All is set if the changed ids aren't known, so that any id may have changed.
+	All bool
+	// Next is the position to pass to the next call of AwaitChanges.
+	Next Position
+}
