@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // deadlines enforces the timeouts of a system's calls to its stores. A timer for each call would be
@@ -20,18 +21,20 @@ type deadlines struct {
 // deadlineQueue is a linked list of the pending deadlines that have the same duration, oldest
 // first. It is discarded when empty, so an idle system has no timer.
 type deadlineQueue struct {
-	length      time.Duration
-	first, last *deadline
-	timer       actor.Timer // fires at or before the expiry of the queue's oldest deadline
+	length  time.Duration
+	pending concurrent.List[timedCall]
+	timer   actor.Timer // fires at or before the expiry of the queue's oldest deadline
 }
 
 // deadline is the timeout of one call to a store. It is a field of the call's own struct, and is
 // guarded by deadlines.mu.
-type deadline struct {
-	call       limitedCall
-	began      time.Time
-	queue      *deadlineQueue // queue that contains the deadline; nil if it isn't pending
-	prev, next *deadline
+type deadline = concurrent.Element[timedCall]
+
+// timedCall is the value of a [deadline].
+type timedCall struct {
+	call  limitedCall
+	began time.Time
+	queue *deadlineQueue // queue that contains the deadline; nil if it isn't pending
 }
 
 // limitedCall is a call of a store with a [deadline].
@@ -49,20 +52,15 @@ func (all *deadlines) start(d *deadline, call limitedCall, now time.Time, length
 	if q == nil {
 		q = all.newQueue(length)
 	}
-	*d = deadline{call: call, began: now, queue: q, prev: q.last}
-	if q.last == nil {
-		q.first = d
-	} else {
-		q.last.next = d
-	}
-	q.last = d
+	d.Value = timedCall{call: call, began: now, queue: q}
+	concurrent.PushBack(&q.pending, d)
 }
 
 // stop cancels d. It does nothing if d has already expired or been stopped.
 func (all *deadlines) stop(d *deadline) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if d.queue != nil {
+	if d.Value.queue != nil {
 		all.remove(d)
 	}
 }
@@ -95,32 +93,23 @@ func (all *deadlines) takeExpired(q *deadlineQueue) (expired []limitedCall) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	now := all.sys.Clock().Now()
-	for q.first != nil {
-		if left := q.length - now.Sub(q.first.began); left > 0 {
+	for d := q.pending.Front; d != nil; d = q.pending.Front {
+		if left := q.length - now.Sub(d.Value.began); left > 0 {
 			all.setTimer(q, left)
 			break
 		}
-		expired = append(expired, q.first.call)
-		all.remove(q.first)
+		expired = append(expired, d.Value.call)
+		all.remove(d)
 	}
 	return expired
 }
 
 // remove unlinks d from its queue, and discards the queue if it is empty. The caller holds all.mu.
 func (all *deadlines) remove(d *deadline) {
-	q := d.queue
-	if d.prev == nil {
-		q.first = d.next
-	} else {
-		d.prev.next = d.next
-	}
-	if d.next == nil {
-		q.last = d.prev
-	} else {
-		d.next.prev = d.prev
-	}
-	*d = deadline{}
-	if q.first == nil {
+	q := d.Value.queue
+	concurrent.Remove(&q.pending, d)
+	d.Value = timedCall{}
+	if q.pending.Front == nil {
 		q.timer.Stop()
 		delete(all.byLength, q.length)
 	}

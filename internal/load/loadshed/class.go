@@ -196,8 +196,9 @@ func (c *class) close(t *ticket) {
 // markSlow marks the asks that have been unanswered for quickLimit as slow, and counts them in the
 // current sample.
 func (c *class) markSlow(now time.Time) {
-	for t := c.open.young; t != nil && now.Sub(t.began) >= c.quickLimit(); t = t.newer {
-		t.slow, c.open.young = true, t.newer
+	for e := c.open.young; e != nil && now.Sub(e.Value.began) >= c.quickLimit(); e = e.Next {
+		t := e.Value
+		t.slow, c.open.young = true, e.Next
 		c.sample.begun++
 		if t.delayed {
 			c.sample.delayed++
@@ -214,7 +215,7 @@ func (c *class) markSlow(now time.Time) {
 // because it will still use the bottleneck.
 func (c *class) forgetSkipped(now time.Time) {
 	silent := now.Sub(c.progress) > 2*c.timeout && !c.sample.shared
-	for t := c.open.oldest; t != nil && now.After(t.expires); t = c.open.oldest {
+	for t := c.open.oldest(); t != nil && now.After(t.expires); t = c.open.oldest() {
 		overtaken := c.passed.Sub(t.began) > c.timeout/2 && !t.place.isStore()
 		abandoned := silent && (t.place == InActor || c.isLimited()) // other work may only have stalled
 		if !overtaken && !abandoned && now.Sub(t.began) < 20*c.timeout {

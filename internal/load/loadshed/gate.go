@@ -176,7 +176,9 @@ func (g *Gate) newTicket() *ticket {
 	g.open++
 	last := len(g.spare) - 1
 	if last < 0 {
-		return &ticket{gate: g}
+		t := &ticket{gate: g}
+		t.link.Value = t
+		return t
 	}
 	t := g.spare[last]
 	g.spare = g.spare[:last]
@@ -185,7 +187,7 @@ func (g *Gate) newTicket() *ticket {
 
 func (g *Gate) freeTicket(t *ticket) {
 	t.slot.ticket.CompareAndSwap(t, nil)
-	t.slot, t.class, t.older, t.newer, t.place, t.slow = nil, nil, nil, nil, InHandler, false
+	t.slot, t.class, t.place, t.slow = nil, nil, InHandler, false
 	g.open--
 	if len(g.spare) < maxSpare {
 		g.spare = append(g.spare, t)

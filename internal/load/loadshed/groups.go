@@ -66,8 +66,8 @@ func (g *group) forget(dispensable func(*class) bool) {
 		if !dispensable(c) {
 			return false
 		}
-		for c.open.oldest != nil {
-			c.close(c.open.oldest)
+		for c.open.oldest() != nil {
+			c.close(c.open.oldest())
 		}
 		return true
 	})

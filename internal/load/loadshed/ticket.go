@@ -3,6 +3,8 @@ package loadshed
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
 // Place identifies where an unanswered ask is waiting.
@@ -39,7 +41,7 @@ type ticket struct {
 
 	slot           *Slot
 	class          *class
-	older, newer   *ticket
+	link           concurrent.Element[*ticket] // position in class.open
 	began, expires time.Time
 	place          Place
 	// slow is set once the ask has been counted as slow, because it stayed unanswered for
@@ -93,46 +95,39 @@ func (s *Slot) Answer(now time.Time, failed bool) {
 
 // tickets is a doubly linked list of unanswered asks, ordered by start time.
 type tickets struct {
-	oldest, newest *ticket
-	young          *ticket // oldest ask that hasn't been marked as slow yet
-	n              int
+	list  concurrent.List[*ticket]
+	young *concurrent.Element[*ticket] // oldest ask that hasn't been marked as slow yet
+	n     int
 }
 
 func (l *tickets) push(t *ticket) {
-	t.older, t.newer = l.newest, nil
-	if l.newest == nil {
-		l.oldest = t
-	} else {
-		l.newest.newer = t
-	}
+	concurrent.PushBack(&l.list, &t.link)
 	if l.young == nil {
-		l.young = t
+		l.young = &t.link
 	}
-	l.newest = t
 	l.n++
 }
 
 func (l *tickets) remove(t *ticket) {
-	if l.young == t {
-		l.young = t.newer
+	if l.young == &t.link {
+		l.young = t.link.Next
 	}
-	if t.older == nil {
-		l.oldest = t.newer
-	} else {
-		t.older.newer = t.newer
-	}
-	if t.newer == nil {
-		l.newest = t.older
-	} else {
-		t.newer.older = t.older
-	}
+	concurrent.Remove(&l.list, &t.link)
 	l.n--
+}
+
+// oldest returns the ask that has been open longest, or nil if there is none.
+func (l *tickets) oldest() *ticket {
+	if l.list.Front == nil {
+		return nil
+	}
+	return l.list.Front.Value
 }
 
 // age returns how long the oldest ask has been open, or 0 if there is none.
 func (l *tickets) age(now time.Time) time.Duration {
-	if l.oldest == nil {
+	if l.n == 0 {
 		return 0
 	}
-	return now.Sub(l.oldest.began)
+	return now.Sub(l.oldest().began)
 }
