@@ -21,6 +21,7 @@ func (s *System) provideGates(tenantKey string) {
 	s.gates = &systemGates{}
 	s.gates.TenantKey = tenantKey
 	s.gates.AllowsStart = s.admitsStart
+	s.gates.DeclarationOf = declarationOf
 }
 
 // gate returns the load-shedding gate that applies to the actor: the one that its lifecycle.Host
@@ -54,7 +55,7 @@ func (a *askScope) forGate(s *System, msg any) loadshed.Ask {
 
 func declarationOf(msg any) loadshed.Declaration {
 	traits := TraitsOf(msg)
-	return loadshed.Declare(traits.Class, traits.ReadOnly)
+	return loadshed.Declaration{Class: loadshed.BoundedName(traits.Class), ReadOnly: traits.ReadOnly}
 }
 
 // passesGate reports whether load shedding lets the actor handle the ask in env, which has just

@@ -27,12 +27,6 @@ type Declaration struct {
 	ReadOnly bool
 }
 
-// Declare returns a Declaration with the given values. A long class name is shortened with
-// [BoundedName].
-func Declare(class string, readOnly bool) Declaration {
-	return Declaration{Class: BoundedName(class), ReadOnly: readOnly}
-}
-
 // Gate decides which asks to refuse for a group of actors that do the same work, such as the
 // entities of one type. During an overload, it limits the number of unanswered asks. It is safe for
 // concurrent use.

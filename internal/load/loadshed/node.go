@@ -22,6 +22,10 @@ type Node struct {
 	// the receiver in members.
 	AllowsStart func(g *Gate, msg, from any, members Members, id string) bool
 
+	// DeclarationOf returns the load-shedding properties that msg declares. Package actor provides
+	// the function, because requests declare them with one of its types.
+	DeclarationOf func(msg any) Declaration
+
 	// TenantKey is the metadata key whose value identifies the tenant of an ask. If it is empty,
 	// tenants aren't distinguished.
 	TenantKey string
