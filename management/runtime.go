@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
-	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
 type runtimeHandler struct{ sys *actor.System }
@@ -30,11 +30,11 @@ func (h runtimeHandler) get(w http.ResponseWriter, _ *http.Request) {
 	)
 	var heap runtime.MemStats
 	runtime.ReadMemStats(&heap)
-	groupMemory, _ := strconv.ParseInt(strings.TrimSpace(platform.CgroupText(os.ReadFile, "memory.max")), 10, 64)
+	groupMemory, _ := strconv.ParseInt(strings.TrimSpace(overload.CgroupText(os.ReadFile, "memory.max")), 10, 64)
 	body := adminapi.Runtime{
 		Time: h.sys.Clock().Now().UTC(), Version: runtime.Version(),
 		Goroutines: uint64(now[0]), Runnable: uint64(now[1]), Threads: uint64(now[2]),
-		MaxProcs: runtime.GOMAXPROCS(0), Processors: runtime.NumCPU(), GroupProcessors: platform.CgroupProcessors(platform.CgroupText(os.ReadFile, "cpu.max")),
+		MaxProcs: runtime.GOMAXPROCS(0), Processors: runtime.NumCPU(), GroupProcessors: overload.CgroupProcessors(overload.CgroupText(os.ReadFile, "cpu.max")),
 		HeapBytes: heap.HeapAlloc, HeapGoalBytes: uint64(now[3]), TotalBytes: uint64(now[5] - now[6]),
 		MemoryLimit: memory.Limit(), GroupMemory: groupMemory,
 		GOGC: int64(now[4]), Collections: uint64(heap.NumGC), PauseSeconds: float64(heap.PauseTotalNs) / 1e9,

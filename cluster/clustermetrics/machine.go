@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/ops/platform"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 var (
@@ -48,7 +48,7 @@ func (m *machine) sample() (cpu, memory float64, err error) {
 	}
 	limit := m.memory.Limit()
 	if limit == 0 {
-		limit = memoryLimit(platform.CgroupText(m.read, "memory.max"), m.text("/proc/meminfo"))
+		limit = memoryLimit(overload.CgroupText(m.read, "memory.max"), m.text("/proc/meminfo"))
 	}
 	if limit == 0 {
 		return cpu, 0, errors.Join(err, errNoLimit)
@@ -61,7 +61,7 @@ func (m *machine) sample() (cpu, memory float64, err error) {
 func (m *machine) usages() [3]usage {
 	return [3]usage{
 		machineUsage(m.text("/proc/stat")),
-		groupUsage(platform.CgroupText(m.read, "cpu.max"), platform.CgroupText(m.read, "cpu.stat")),
+		groupUsage(overload.CgroupText(m.read, "cpu.max"), overload.CgroupText(m.read, "cpu.stat")),
 		processUsage(m.text("/proc/self/stat"), runtime.GOMAXPROCS(0)),
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/ops/platform"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // The functions in this file parse the files in which Linux reports resource usage. They return
@@ -64,7 +64,7 @@ func processUsage(stat string, processors int) usage {
 // groupUsage returns the CPU usage of a cgroup, given the contents of its cpu.max (limit) and
 // cpu.stat. The result is zero if the cgroup has no CPU limit.
 func groupUsage(limit, stat string) usage {
-	if processors := platform.CgroupProcessors(limit); processors > 0 {
+	if processors := overload.CgroupProcessors(limit); processors > 0 {
 		return usage{time.Duration(numberOf(stat, "usage_usec")) * time.Microsecond, processors}
 	}
 	return usage{}

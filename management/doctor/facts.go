@@ -26,7 +26,6 @@ import (
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/messaging/directory"
-	"github.com/troupe-go/troupe/internal/ops/platform"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/management/internal/health"
@@ -212,9 +211,9 @@ func (f *facts) joined() bool { return len(f.members) > 0 }
 
 func processOf(read func(string) ([]byte, error), memory actor.Memory) process {
 	limits, _ := read("/proc/self/limits")
-	groupMemory, _ := strconv.ParseInt(strings.TrimSpace(platform.CgroupText(read, "memory.max")), 10, 64)
+	groupMemory, _ := strconv.ParseInt(strings.TrimSpace(overload.CgroupText(read, "memory.max")), 10, 64)
 	return process{
-		threads: runtime.GOMAXPROCS(0), processors: platform.CgroupProcessors(platform.CgroupText(read, "cpu.max")),
+		threads: runtime.GOMAXPROCS(0), processors: overload.CgroupProcessors(overload.CgroupText(read, "cpu.max")),
 		memoryLimit: memory.Limit(), groupMemory: groupMemory, gcEnabled: gcEnabled(), openFiles: openFiles(string(limits)),
 	}
 }

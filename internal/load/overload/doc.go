@@ -22,6 +22,12 @@
 //
 // [ReserveHeadroom] lowers the Go runtime's memory limit only temporarily, and never below the live
 // heap. If the program sets a new limit meanwhile, that limit is respected.
+//
+// # Limits of a container
+//
+// [CgroupText] and [CgroupProcessors] read the CPU and memory limits of the process's Linux control
+// group (cgroup), which in a container are the container's limits. They support cgroup versions 1
+// and 2.
 package overload
 
 // Design

@@ -1,9 +1,5 @@
-// Package platform gives access to the platform on which a node is deployed: the limits of its
-// container, and the APIs of Kubernetes, etcd and Consul.
-//
-// [CgroupText] and [CgroupProcessors] read the CPU and memory limits of the process's Linux control
-// group (cgroup), which in a container are the container's limits. They support cgroup versions 1
-// and 2.
+// Package platform provides clients for the APIs of the platforms on which nodes are deployed:
+// Kubernetes, etcd and Consul.
 //
 // The HTTP clients are used for service discovery (cluster/bootstrap) and for leases
 // (cluster/lease). They follow these rules:

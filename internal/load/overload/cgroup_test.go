@@ -1,4 +1,4 @@
-package platform_test
+package overload_test
 
 import (
 	"errors"
@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/ops/platform"
+	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
 // files are the files of a machine, by path.
@@ -22,25 +22,25 @@ func (f files) read(path string) ([]byte, error) {
 
 func Example_cgroup() {
 	machine := files{"/proc/self/cgroup": "0::/shop\n", "/sys/fs/cgroup/shop/cpu.max": "150000 100000\n"}
-	fmt.Println(platform.CgroupProcessors(platform.CgroupText(machine.read, "cpu.max")))
+	fmt.Println(overload.CgroupProcessors(overload.CgroupText(machine.read, "cpu.max")))
 	// Output: 1.5
 }
 
-func TestText(t *testing.T) {
+func TestCgroupText(t *testing.T) {
 	service := files{"/proc/self/cgroup": "9:name=systemd:/x\n0::/app.slice/shop.service\n", "/sys/fs/cgroup/app.slice/shop.service/memory.max": "7\n"}
-	require.Equal(t, "7\n", platform.CgroupText(service.read, "memory.max"))
+	require.Equal(t, "7\n", overload.CgroupText(service.read, "memory.max"))
 	inside := files{"/proc/self/cgroup": "0::/outside/shop\n", "/sys/fs/cgroup/cpu.max": "max 100000\n"}
-	require.Equal(t, "max 100000\n", platform.CgroupText(inside.read, "cpu.max"), "a container sees its own group at the mount point")
-	require.Empty(t, platform.CgroupText(inside.read, "memory.max"))
+	require.Equal(t, "max 100000\n", overload.CgroupText(inside.read, "cpu.max"), "a container sees its own group at the mount point")
+	require.Empty(t, overload.CgroupText(inside.read, "memory.max"))
 }
 
-func TestProcessors(t *testing.T) {
+func TestCgroupProcessors(t *testing.T) {
 	for text, want := range map[string]float64{"20000 100000\n": 0.2, "max 100000\n": 0, "": 0, "-1 0": 0} {
-		require.InDelta(t, want, platform.CgroupProcessors(text), 0, text)
+		require.InDelta(t, want, overload.CgroupProcessors(text), 0, text)
 	}
 }
 
-func TestLimitsOfVersion1(t *testing.T) {
+func TestLimitsOfCgroupVersion1(t *testing.T) {
 	const own, none = "4:memory:/pods/shop\n3:cpuset:/other\n2:cpu,cpuacct:/pods/shop\n0::/\n", "9223372036854771712\n"
 	for title, c := range map[string]struct {
 		files              files
@@ -66,7 +66,7 @@ func TestLimitsOfVersion1(t *testing.T) {
 		for name, text := range c.files {
 			machine["/sys/fs/cgroup/"+name] = text
 		}
-		got := []string{platform.CgroupText(machine.read, "memory.max"), platform.CgroupText(machine.read, "cpu.max"), platform.CgroupText(machine.read, "cpu.stat")}
+		got := []string{overload.CgroupText(machine.read, "memory.max"), overload.CgroupText(machine.read, "cpu.max"), overload.CgroupText(machine.read, "cpu.stat")}
 		require.Equal(t, []string{c.memory, c.cpu, c.usage}, got, title)
 	}
 }

@@ -1,4 +1,4 @@
-package platform
+package overload
 
 import (
 	"fmt"
@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// unlimited is the threshold from which a memory limit means "no limit". Cgroup version 1 reports a
+// cgroupUnlimited is the threshold from which a memory limit means "no limit". Cgroup version 1 reports a
 // missing limit as the largest int64, rounded down to the page size.
-const unlimited = 1 << 62
+const cgroupUnlimited = 1 << 62
 
 // fromVersion1 builds the contents of the named cgroup version 2 file from the files of version 1.
 // It returns "" if that isn't possible.
-func (g groups) fromVersion1(file string) string {
+func (g cgroups) fromVersion1(file string) string {
 	switch file {
 	case "memory.max":
 		return g.memoryMax()
 	case "cpu.max":
-		quota, period := number(g.text("cpu", "cpu.cfs_quota_us")), number(g.text("cpu", "cpu.cfs_period_us"))
+		quota, period := cgroupNumber(g.text("cpu", "cpu.cfs_quota_us")), cgroupNumber(g.text("cpu", "cpu.cfs_period_us"))
 		if period > 0 && quota > 0 {
 			return fmt.Sprintf("%d %d\n", quota, period)
 		} else if period > 0 {
@@ -25,7 +25,7 @@ func (g groups) fromVersion1(file string) string {
 		}
 	case "cpu.stat":
 		if nanoseconds := g.text("cpuacct", "cpuacct.usage"); nanoseconds != "" {
-			return fmt.Sprintf("usage_usec %d\n", number(nanoseconds)/1000)
+			return fmt.Sprintf("usage_usec %d\n", cgroupNumber(nanoseconds)/1000)
 		}
 	}
 	return ""
@@ -33,25 +33,25 @@ func (g groups) fromVersion1(file string) string {
 
 // memoryMax returns the lowest memory limit of the cgroup and its ancestors, in the format of
 // memory.max, or "" if it is unknown.
-func (g groups) memoryMax() string {
-	limit := number(g.text("memory", "memory.limit_in_bytes"))
+func (g cgroups) memoryMax() string {
+	limit := cgroupNumber(g.text("memory", "memory.limit_in_bytes"))
 	for line := range strings.Lines(g.text("memory", "memory.stat")) {
-		if inherited, ok := strings.CutPrefix(line, "hierarchical_memory_limit "); ok && number(inherited) > 0 {
-			limit = min(limit, number(inherited))
+		if inherited, ok := strings.CutPrefix(line, "hierarchical_memory_limit "); ok && cgroupNumber(inherited) > 0 {
+			limit = min(limit, cgroupNumber(inherited))
 		}
 	}
 	switch {
 	case limit <= 0:
 		return ""
-	case limit >= unlimited:
+	case limit >= cgroupUnlimited:
 		return "max\n"
 	}
 	return fmt.Sprintln(limit)
 }
 
-// number parses text as a decimal integer. It returns the largest int64 on overflow, and 0 if text
+// cgroupNumber parses text as a decimal integer. It returns the largest int64 on overflow, and 0 if text
 // isn't a number.
-func number(text string) int64 {
+func cgroupNumber(text string) int64 {
 	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	return n
 }
