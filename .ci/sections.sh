@@ -51,7 +51,7 @@ compile_tests() { batch go list -test -export -f '{{/* no output */}}' "$@"; }
 # concurrent lists the packages in which the race detector can find something. It leaves out the
 # pure packages, which have no goroutines, and the checks of the source tree.
 concurrent() {
-	racing | grep -Ev -e '/internal/(core|proto|assoc|crdt|treap|phi|wire|tools/[a-z]+)$' -e '/cluster/(membership|downing)$'
+	racing | grep -Ev -e '/internal/(core|proto|assoc|crdt|treap|clustered/phi|wire|tools/[a-z]+)$' -e '/cluster/(membership|downing)$'
 }
 
 # racing lists the library and the command, without the simulator.
