@@ -64,6 +64,12 @@ type (
 	quarantineDue struct{ node membership.Node }
 )
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (tick) MarkIdlePoll() {}
+
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (compareDue) MarkIdlePoll() {}
+
 const timerTick = "tick"
 
 // joinDeferLogEvery is the minimum interval between log messages about deferred joins. A joining

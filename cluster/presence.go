@@ -63,6 +63,9 @@ type presence struct {
 
 type presenceDue struct{}
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (presenceDue) MarkIdlePoll() {}
+
 // startPresence starts the [presence] actor, which detects a second cluster of the same name. It
 // does nothing if no lease store is configured.
 func (c *Cluster) startPresence() error {

@@ -19,6 +19,12 @@ type (
 	reapDue     struct{}
 )
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (beatDue) MarkIdlePoll() {}
+
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (reapDue) MarkIdlePoll() {}
+
 // suspector drives a [suspicionState] within the turns of the heartbeat actor, and publishes the
 // set of suspected members to the other components of this node.
 type suspector struct {

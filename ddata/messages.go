@@ -26,3 +26,6 @@ type (
 		who actor.PID
 	}
 )
+
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (tick) MarkIdlePoll() {}

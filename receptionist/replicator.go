@@ -42,6 +42,9 @@ type (
 	}
 )
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (maintainDue) MarkIdlePoll() {}
+
 // replicator is the actor that writes the changes of the directory to the distributed data, and
 // applies the changes of other nodes to the directory.
 type replicator struct {

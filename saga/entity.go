@@ -42,6 +42,9 @@ type entity struct {
 // tick is the message, and the key, of an entity's timer.
 type tick struct{}
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (tick) MarkIdlePoll() {}
+
 func (t *Type) newEntity(shard *sharding.Entity) actor.Receiver[any] {
 	e := &entity{Type: t, id: shard.ID()}
 	e.store = persistence.New(behaviour{entity: e}, persistence.Config[progress]{

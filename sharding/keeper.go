@@ -34,6 +34,9 @@ const (
 
 type keepAlive struct{}
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (keepAlive) MarkIdlePoll() {}
+
 // keeper is the singleton that decides the number of a daemon's workers (see [scale]), announces it
 // to all nodes, and starts the workers. Nothing is stored: a new keeper asks the hosts, and
 // completes any rescale in progress.

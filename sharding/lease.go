@@ -63,6 +63,9 @@ type (
 	readLeasesNow struct{}
 )
 
+// MarkPollEcho keeps troupetest from counting this message as activity of an idle node.
+func (leaseOwners) MarkPollEcho() {}
+
 // reading is the result of reading all nodes' leases from the store.
 type reading struct {
 	owners  []string

@@ -37,6 +37,9 @@ const tickEvery = 250 * time.Millisecond
 
 type tick struct{}
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (tick) MarkIdlePoll() {}
+
 func (n *node) regionAt(at membership.Node) actor.PID {
 	if at == n.self {
 		return n.region

@@ -34,6 +34,9 @@ type scale struct {
 	Former generation
 }
 
+// MarkPollEcho keeps troupetest from counting this message as activity of an idle node.
+func (scale) MarkPollEcho() {}
+
 // known reports whether s is set. A node that doesn't know the number of workers yet answers with
 // the zero value.
 func (s scale) known() bool { return s.generation != generation{} }
@@ -43,6 +46,9 @@ type (
 	getScale struct{}
 	rescale  struct{ Count int }
 )
+
+// MarkPollEcho keeps troupetest from counting this message as activity of an idle node.
+func (getScale) MarkPollEcho() {}
 
 func (s generation) id(index int) string { return fmt.Sprintf("%d.%d.%d", s.Revision, s.Count, index) }
 

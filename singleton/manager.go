@@ -50,6 +50,9 @@ type (
 	vacant struct{}
 )
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (tick) MarkIdlePoll() {}
+
 // claims returns the epoch of the instance on this node, or nil if none runs here. The cluster's
 // audit compares these reports to detect duplicate instances.
 func (s *setup) claims() []audit.Claim {

@@ -97,6 +97,9 @@ type auditor struct{ *Audit }
 
 type tick struct{}
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (tick) MarkIdlePoll() {}
+
 func (a auditor) PreStart(ctx *actor.Context) error {
 	ctx.Every(roundEvery, tick{})
 	return nil

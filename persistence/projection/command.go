@@ -112,6 +112,12 @@ type (
 	locateAgain struct{ search *search }
 )
 
+// MarkPollEcho keeps troupetest from counting this message as activity of an idle node.
+func (checkJournal) MarkPollEcho() {}
+
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (pollJournal) MarkIdlePoll() {}
+
 func (Pause) isCommand()        {}
 func (Resume) isCommand()       {}
 func (Rewind) isCommand()       {}

@@ -123,6 +123,9 @@ type (
 	expired struct{ call int }
 )
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (tick) MarkIdlePoll() {}
+
 func (changed) isSignal() {}
 func (tick) isSignal()    {}
 func (expired) isSignal() {}

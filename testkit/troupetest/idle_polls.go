@@ -2,7 +2,6 @@ package troupetest
 
 import (
 	"reflect"
-	"strings"
 	"sync"
 	"time"
 
@@ -48,26 +47,19 @@ const (
 	echo                     // a message caused by polling; doesn't count as activity
 )
 
-// classifyMessage classifies msg as real work, a poll, or a by-product of a poll. Unlisted types
-// count as work, so a poll that is missing from the list makes tests slow, but not incorrect.
+// classifyMessage classifies msg as real work, a poll, or a by-product of a poll. Troupe's private
+// messages declare their class with a marker method, which, unlike an embedded field, changes
+// neither their encoding nor their printed form. Unmarked types count as work, so a poll that lacks
+// the method makes tests slow, but not incorrect.
 func classifyMessage(msg any) messageClass {
-	typ := reflect.TypeOf(msg)
-	if typ == nil {
-		return work
-	}
-	pkg, own := strings.CutPrefix(typ.PkgPath(), "github.com/troupe-go/troupe/")
-	if !own {
-		return work
-	}
-	switch pkg + "." + typ.Name() {
-	case "cluster.tick", "cluster.beatDue", "cluster.reapDue", "cluster.compareDue", "cluster.presenceDue", "cluster/audit.tick",
-		"ddata.tick", "receptionist.maintainDue", "singleton.tick", "saga.tick", "router.reviewDue",
-		"sharding.tick", "sharding.keepAlive", "sharding/internal/host.checkIdle",
-		"persistence/projection.pollJournal", "persistence/reminder.tick":
+	switch msg.(type) {
+	case interface{ MarkIdlePoll() }:
 		return poll
-	case "actor.Identify", "sharding.getScale", "sharding.scale", "sharding.leaseOwners", "sharding/internal/host.Woken",
-		"sharding/internal/core.Register", "sharding/internal/core.Registered", "persistence/projection.checkJournal":
+	case interface{ MarkPollEcho() }, actor.Identify:
 		return echo
+	}
+	if typ := reflect.TypeOf(msg); typ != nil && typ.PkgPath() == "github.com/troupe-go/troupe/sharding/internal/host" {
+		return map[string]messageClass{"checkIdle": poll, "Woken": echo}[typ.Name()]
 	}
 	return work
 }

@@ -73,7 +73,7 @@ func TestIdleDaysAreCheapAndRemindersExact(t *testing.T) {
 		begun := time.Now()
 		for time.Since(begun) <= reviewTimeout {
 			time.Sleep(10 * time.Minute)
-			require.Less(t, n.handled.Load(), int64(maxMessages), "after %v: is a new poll missing in roleOf?", time.Since(begun))
+			require.Less(t, n.handled.Load(), int64(maxMessages), "after %v: does a new poll lack the method MarkIdlePoll?", time.Since(begun))
 		}
 		require.WithinDuration(t, begun.Add(24*time.Hour+5*time.Second), n.timeOf("overdue"), time.Second)
 		require.WithinDuration(t, begun.Add(reviewTimeout), n.timeOf("compensated"), time.Second)

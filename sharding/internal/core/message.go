@@ -142,6 +142,9 @@ type (
 	}
 )
 
+// MarkPollEcho keeps troupetest from counting this message as activity of an idle node.
+func (Register) MarkPollEcho() {}
+
 // Messages from the coordinator to a region.
 type (
 	// Query asks the region to register.
@@ -207,6 +210,9 @@ type (
 	// Released tells a leaving region that it no longer owns anything.
 	Released struct{ Header }
 )
+
+// MarkPollEcho keeps troupetest from counting this message as activity of an idle node.
+func (Registered) MarkPollEcho() {}
 
 // Messages between regions.
 type (
