@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// cgroupUnlimited is the threshold from which a memory limit means "no limit". Cgroup version 1 reports a
-// missing limit as the largest int64, rounded down to the page size.
+// cgroupUnlimited is the threshold from which a memory limit means "no limit". Cgroup version 1
+// reports a missing limit as the largest int64, rounded down to the page size.
 const cgroupUnlimited = 1 << 62
 
 // fromVersion1 builds the contents of the named cgroup version 2 file from the files of version 1.
@@ -49,8 +49,8 @@ func (g cgroups) memoryMax() string {
 	return fmt.Sprintln(limit)
 }
 
-// cgroupNumber parses text as a decimal integer. It returns the largest int64 on overflow, and 0 if text
-// isn't a number.
+// cgroupNumber parses text as a decimal integer. It returns the largest int64 on overflow, and 0
+// if text isn't a number.
 func cgroupNumber(text string) int64 {
 	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	return n
