@@ -5,12 +5,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -116,4 +118,15 @@ func TestACommandIDWithoutEffectIsNamedOnce(t *testing.T) {
 
 func TestAFaultOfTheProgramIsLoggedAlthoughTheSenderGetsTheError(t *testing.T) {
 	require.Len(t, warningsAbout[actor.Request[int]](t, "withoutID is not registered", 0, withoutID{}, withoutID{}), 1)
+}
+
+func TestFieldsThatAnEntityFillsInDoNotMakeARequestLookStale(t *testing.T) {
+	type request struct {
+		persistence.Timed
+		persistence.Refusal
+		N int
+	}
+	filled := request{persistence.Timed{Now: time.Unix(1, 0)}, persistence.Refusal{Reason: "closed"}, 1}
+	require.True(t, mistake.IsCurrent(request{N: 1}, filled))
+	require.False(t, mistake.IsCurrent(request{N: 2}, filled))
 }

@@ -66,7 +66,8 @@ func contains(v, want reflect.Value, depth int) bool {
 }
 
 // isFilledIn reports whether a persistent actor fills in the fields of this type after it has
-// received a command.
+// received a command. The types are identified by name because users embed them, so a marker would
+// become a part of the API. Exported names never change, and a test in persistence checks these two.
 func isFilledIn(t reflect.Type) bool {
 	return t.PkgPath() == "github.com/troupe-go/troupe/persistence" && (t.Name() == "Timed" || t.Name() == "Refusal")
 }
