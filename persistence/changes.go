@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/persistence/internal/pageread"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -75,8 +76,7 @@ func (s *storage) scanChanges(l *idleTimeout, journal ReadJournal, after states.
 	request := scan.Request{After: scan.Offset{Commit: after.Commit, Index: after.Index}, Bytes: followBytes, Skip: !after.Known}
 	for {
 		request.Events = max(1, min(followEvents, eventsMax-len(found.IDs)))
-		page := &scan.Scan{Request: request}
-		ids, last, err := s.idsOf(l, journal, page)
+		ids, page, err := s.idsOf(l, journal, request)
 		switch {
 		case errors.Is(err, ErrOffsetAhead):
 			return scanned{incomplete: true}, nil
@@ -87,7 +87,7 @@ func (s *storage) scanChanges(l *idleTimeout, journal ReadJournal, after states.
 			continue
 		case err != nil:
 			return scanned{}, err
-		case !page.Complete || page.Distorted(len(ids), last):
+		case !page.Reliable():
 			return scanned{incomplete: true}, nil
 		}
 		found.Next = states.Position{Known: true, Commit: page.Reached.Commit, Index: page.Reached.Index}
@@ -105,17 +105,18 @@ func (s *storage) scanChanges(l *idleTimeout, journal ReadJournal, after states.
 	}
 }
 
-// idsOf reads the page of events that page requests, and returns the persistence id of each event
-// and the offset of the last one. It stops early if the journal doesn't honour the page's limits.
-func (s *storage) idsOf(ctx context.Context, journal ReadJournal, page *scan.Scan) (ids []string, last scan.Offset, err error) {
-	for e, err := range journal.Events(scan.With(ctx, page), Filter{Kind: KindOf(s.cfg.ID)}, Offset(page.After)) {
+// idsOf reads one page of events, and returns the persistence id of each event. It stops early if
+// the journal doesn't honour the page's limits.
+func (s *storage) idsOf(ctx context.Context, journal ReadJournal, request scan.Request) (ids []string, _ *pageread.Page, _ error) {
+	events, page := pageread.Read(ctx, journal.Events, offsetOf, Filter{Kind: KindOf(s.cfg.ID)}, pageread.Query{Request: request})
+	for e, err := range events {
 		if err != nil {
-			return nil, last, err
+			return nil, nil, err
 		}
-		ids, last = append(ids, e.PersistenceID), scan.Offset(e.Offset)
-		if len(ids) != page.Yielded {
+		ids = append(ids, e.PersistenceID)
+		if !page.InStep() {
 			break
 		}
 	}
-	return ids, last, nil
+	return ids, page, nil
 }

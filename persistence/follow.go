@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
+	"github.com/troupe-go/troupe/persistence/internal/pageread"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -32,33 +33,30 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 		if n, ok := journal.(Notifier); ok {
 			defer n.Notify(func() { news.Load().Open() })()
 		}
-		window, idle, plain := 0, false, false
+		q := pageread.Query{Request: scan.Request{Events: followEvents, Bytes: followBytes}}
 		for {
 			// Install the new latch before reading, so that no commit goes unnoticed.
 			latch := &actor.Latch{}
 			news.Store(latch)
-			s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: followEvents, Bytes: followBytes, Window: window, Idle: idle}}
-			reading, received := ctx, 0
-			if !plain {
-				reading = scan.With(ctx, s)
-			}
-			for e, err := range journal.Events(reading, f, after) {
+			q.After = scan.Offset(after)
+			events, page := pageread.Read(ctx, journal.Events, offsetOf, f, q)
+			for e, err := range events {
 				e.Payload = fields.Unmark(sys.Registry(), e.Name, e.Payload)
 				if !yield(e, err) || err != nil {
 					return
 				}
-				after, received = e.Offset, received+1
+				after = e.Offset
 			}
-			if s.Distorted(received, scan.Offset(after)) {
+			if page.Distorted() {
 				// A wrapper around the journal changes the events, so the scan's result can't be
 				// trusted. Read without a scan from here on.
-				plain = true
+				q.Plain = true
 				continue
 			}
-			if s.Complete { // events that f doesn't select aren't inspected again
-				after, window, idle = Offset(s.Reached), s.NextWindow, s.Reached == s.After
+			if page.Complete { // events that f doesn't select aren't inspected again
+				after, q.Window, q.Idle = Offset(page.Reached), page.NextWindow, page.Reached == page.After
 			}
-			if s.More {
+			if page.More {
 				continue
 			}
 			if sys.Stopped().IsOpen() {
@@ -72,3 +70,5 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 		}
 	}
 }
+
+func offsetOf(e Envelope) Offset { return e.Offset }

@@ -99,7 +99,7 @@ package projection
 // the number of parts. A claim that finds another source halts the projection until an operator
 // intervenes. The Offsets interface has no parameters for this data, so it travels in the context
 // (type call). Likewise, a scan.Scan in the context limits a read of the journal and reports how
-// far the read got.
+// far the read got; see package pageread.
 //
 // Projections that have caught up share a tail, which caches the newest events of their journal.
 // Whenever the tail can't serve a projection, that projection reads the journal itself.

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
+	"github.com/troupe-go/troupe/persistence/internal/pageread"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -153,21 +154,16 @@ func (r reader) decodeExcerpt(ctx context.Context, e excerpt) (batch, error) {
 }
 
 func (r reader) readJournal(ctx context.Context) (batch, error) {
-	s := r.scan()
-	if !r.from.plain {
-		ctx = scan.With(ctx, s)
-	}
-	b := batch{reached: r.from.offset}
-	received, bytes := 0, 0
-	for e, err := range r.cfg.Journal.Events(ctx, r.cfg.Filter, r.from.offset) {
-		if err == nil && s.Journal != "" && s.Journal != r.journal && !s.Diverted {
+	events, read := pageread.Read(ctx, r.cfg.Journal.Events, offsetOf, r.cfg.Filter, r.query())
+	b, bytes := batch{reached: r.from.offset}, 0
+	for e, err := range events {
+		if err == nil && read.Journal != "" && read.Journal != r.journal && !read.Diverted {
 			return batch{}, errUnclaimed
 		}
 		if err != nil {
-			u := s.Unreadable
+			u := read.Unreadable
 			return b.before(ctx, persistence.Envelope{Event: persistence.Event{PersistenceID: u.ID, Seq: u.Seq}, Offset: persistence.Offset(u.Offset)}, err)
 		}
-		received++
 		if !r.seeking || b.stored > 0 || !r.cfg.StartAtEnd && !e.Time.Before(r.cfg.StartAt) {
 			bytes += len(e.Payload)
 			e.Payload = fields.Unmark(r.sys.Registry(), e.Name, e.Payload)
@@ -178,23 +174,23 @@ func (r reader) readJournal(ctx context.Context) (batch, error) {
 		b.reached = e.Offset
 		// Don't break off if the journal obeys the scan's limits. It stops by itself, and only then
 		// reports how far it has read.
-		obeys := s.Yielded == received && received <= s.Events
-		if full := b.stored >= r.most || bytes >= s.Bytes || received-b.stored >= maxSeek; full && !obeys {
-			b.more, b.plain = true, s.Diverted
+		obeys := read.InStep() && read.Received <= read.Events
+		if full := b.stored >= r.most || bytes >= read.Bytes || read.Received-b.stored >= maxSeek; full && !obeys {
+			b.more, b.plain = true, read.Diverted
 			return b, nil
 		}
 	}
 	switch {
-	case s.Distorted(received, scan.Offset(b.reached)):
+	case read.Distorted():
 		b.more, b.plain = true, true
-	case s.Complete && s.Journal != r.journal:
+	case read.Complete && read.Journal != r.journal:
 		return batch{}, errUnclaimed
-	case s.Complete:
-		b.reached, b.more, b.held, b.window = persistence.Offset(s.Reached), s.More, s.Held, s.NextWindow
-		b.tail.follows = !s.More && s.Filter == any(r.cfg.Filter)
-		b.notifies = s.Notifies
+	case read.Complete:
+		b.reached, b.more, b.held, b.window = persistence.Offset(read.Reached), read.More, read.Held, read.NextWindow
+		b.tail.follows = !read.More && read.Filter == any(r.cfg.Filter)
+		b.notifies = read.Notifies
 		if !r.seeking {
-			b.deleted = s.Deleted
+			b.deleted = read.Deleted
 		}
 	}
 	b.seeked = r.seeking && !b.more && !r.sys.Clock().Now().Before(r.cfg.StartAt) && (r.cfg.StartAtEnd || b.held.IsZero())
@@ -204,16 +200,18 @@ func (r reader) readJournal(ctx context.Context) (batch, error) {
 	return b, nil
 }
 
-func (r reader) scan() *scan.Scan {
+func offsetOf(e persistence.Envelope) persistence.Offset { return e.Offset }
+
+func (r reader) query() pageread.Query {
 	q := scan.Request{After: scan.Offset(r.from.offset), Events: r.most, Bytes: r.cfg.batchBytes(), Window: r.from.window, Idle: r.from.idle}
 	if r.seeking { // the events after the first one are handled whatever their time
 		q.Events, q.Since, q.Skip = 1, r.cfg.StartAt, r.cfg.StartAtEnd
 	}
-	s := &scan.Scan{Request: q}
+	query := pageread.Query{Request: q, Plain: r.from.plain}
 	if !r.from.checked {
-		s.Witnesses = r.witnesses
+		query.Witnesses = r.witnesses
 	}
-	return s
+	return query
 }
 
 // peek reads the first event after the cursor, and stores it in t.batch. An event that can't be
@@ -283,22 +281,27 @@ func (b batch) before(ctx context.Context, fault persistence.Envelope, err error
 // identify returns the id and the PostgreSQL schema of j, or empty strings if j doesn't report
 // them. Troupe's own journals answer without I/O; with other journals the call reads one event.
 func identify(ctx context.Context, j persistence.ReadJournal) (id, schema string) {
-	s := &scan.Scan{}
-	for range j.Events(scan.With(ctx, s), persistence.Filter{}, persistence.Offset{}) {
+	events, read := pageread.Read(ctx, j.Events, offsetOf, persistence.Filter{}, pageread.Query{})
+	for range events {
 		break
 	}
-	if s.Diverted {
+	if read.Diverted {
 		return "", ""
 	}
-	return s.Journal, s.Schema
+	return read.Journal, read.Schema
 }
 
 // issued checks that j can be read from the offset after. The error wraps
 // persistence.ErrOffsetAhead if the journal never issued that offset.
 func issued(ctx context.Context, j persistence.ReadJournal, f persistence.Filter, after persistence.Offset) error {
-	s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: 1, Skip: true}}
-	for _, err := range j.Events(scan.With(ctx, s), f, after) {
+	events, _ := pageread.Read(ctx, j.Events, offsetOf, f, pageread.Query{Request: skipFrom(after)})
+	for _, err := range events {
 		return err
 	}
 	return nil
+}
+
+// skipFrom returns a request that skips from the offset after to the end of the journal.
+func skipFrom(after persistence.Offset) scan.Request {
+	return scan.Request{After: scan.Offset(after), Events: 1, Skip: true}
 }

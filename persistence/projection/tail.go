@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/pageread"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -221,16 +222,15 @@ func (t *tail) readPage(ctx context.Context, f *pageRead, journal string) {
 	// Deferred so that it also runs if the journal panics. It runs before done opens, so the
 	// waiters find the page.
 	defer func() { t.finishRead(f, read, ctx.Err() != nil) }()
-	s := &scan.Scan{Request: f.request}
+	events, s := pageread.Read(ctx, t.journal.Events, offsetOf, f.cover, pageread.Query{Request: f.request})
 	p := page{after: persistence.Offset(s.After), version: f.version, at: f.began, heldSince: f.began}
-	last := p.after
-	for e, err := range t.journal.Events(scan.With(ctx, s), f.cover, p.after) {
-		if err != nil || s.Yielded != len(p.events)+1 || s.Diverted || !s.IsLast(e.PersistenceID, e.Tags) {
+	for e, err := range events {
+		if err != nil || !s.InStep() || s.Diverted || !s.IsLast(e.PersistenceID, e.Tags) {
 			return
 		}
-		p.events, p.bytes, last = append(p.events, e), p.bytes+len(e.Payload), e.Offset
+		p.events, p.bytes = append(p.events, e), p.bytes+len(e.Payload)
 	}
-	if s.Complete && s.Journal == journal && s.Filter == any(f.cover) && !s.Distorted(len(p.events), scan.Offset(last)) {
+	if s.Reliable() && s.Journal == journal && s.Filter == any(f.cover) {
 		p.Result = s.Result
 		read = &p
 	}

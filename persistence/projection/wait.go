@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/internal/scan"
+	"github.com/troupe-go/troupe/persistence/internal/pageread"
 )
 
 // waiter is a WaitFor or CatchUp request that is answered when the projection reaches the offset
@@ -163,21 +163,17 @@ type locator struct {
 
 // end returns an offset that the projection reaches once it has handled all committed events.
 func (l locator) end(ctx context.Context) (persistence.Offset, error) {
-	s := &scan.Scan{Request: scan.Request{After: scan.Offset(l.handled), Events: 1, Skip: true}}
-	if !l.plain {
-		ctx = scan.With(ctx, s)
-	}
-	end, received := l.handled, 0
-	for e, err := range l.journal.Events(ctx, l.filter, l.handled) {
+	events, read := pageread.Read(ctx, l.journal.Events, offsetOf, l.filter, pageread.Query{Request: skipFrom(l.handled), Plain: l.plain})
+	for _, err := range events {
 		if err != nil {
-			return end, err
+			return persistence.Offset(read.Last), err
 		}
-		end, received = e.Offset, received+1
 	}
-	if s.Distorted(received, scan.Offset(end)) {
+	end := persistence.Offset(read.Last)
+	if read.Distorted() {
 		return end, errNotYet // the projection's next read detects this too, and disables scans
 	}
-	return slices.MaxFunc([]persistence.Offset{end, persistence.Offset(s.Reached), persistence.Offset(s.Newest)}, persistence.Offset.Compare), nil
+	return slices.MaxFunc([]persistence.Offset{end, persistence.Offset(read.Reached), persistence.Offset(read.Newest)}, persistence.Offset.Compare), nil
 }
 
 // event returns an offset that the projection reaches once it has handled all selected events up to
