@@ -69,9 +69,9 @@ package singleton
 // unhandled messages and the instance's state to the next host (type transfer). Only after that
 // does it promise never to run the instance again, which allows the next host to start.
 //
-// Three helpers cover special cases. The bridge holds messages back while the host is suspected.
-// The fitness check gives up the instance if the host can't write its lease. The balancer spreads
-// projections over the hosts.
+// Four helpers cover special cases. The bridge holds messages back while the host is suspected. The
+// leaser acquires and releases the singleton's lease, if it has one. The fitness check gives up the
+// instance if the host can't write that lease. The balancer spreads projections over the hosts.
 //
 // Nearly all state is used only during the manager's turn, and needs no lock. front.mu guards the
 // counters by which senders decide to block. life.mu ensures that the manager sends nothing to an

@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/audit"
-	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
@@ -40,9 +39,6 @@ type (
 	tick       struct{}
 	restartDue struct{}
 	forceStop  struct{}
-	// leaseLost notifies the manager that its lease is no longer valid, so another node may acquire
-	// it soon.
-	leaseLost struct{ why error }
 	// flushExpired is the timeout for a leaving node that waits to deliver its buffered messages to
 	// the next instance.
 	flushExpired struct{}
@@ -71,11 +67,10 @@ type manager struct {
 	check mistake.SendCheck // verifies that messages can be sent between nodes; nil outside tests
 	proxy proxy
 
-	fitness
+	leaser  leaser
+	fitness fitness
 
-	leasing bool        // this node holds or has requested the singleton's lease
-	hold    *owner.Hold // most recently acquired lease of the singleton, or nil
-	vacant  bool        // no member has the singleton's role
+	vacant bool // no member has the singleton's role
 	// obstacle is the reason why the instance isn't running on this node: it is waiting for its
 	// lease, or it has failed. It is nil if there is no such reason.
 	obstacle error
@@ -107,7 +102,10 @@ type manager struct {
 var _ lifecycle.Host[actor.PID] = (*manager)(nil)
 
 func newManager(s *setup) *manager {
-	return &manager{setup: s, transfer: transfer{of: s}, proxy: proxy{name: s.name, core: s.core, bufferMax: s.bufferMax}}
+	return &manager{
+		setup: s, transfer: transfer{of: s}, leaser: leaser{name: s.name, client: s.lease},
+		proxy: proxy{name: s.name, core: s.core, bufferMax: s.bufferMax},
+	}
 }
 
 func (m *manager) PreStart(ctx *actor.Context) error {
@@ -115,12 +113,12 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 	// The manager has been restarted, which stopped its child, the instance. The core survived the
 	// restart and must be told.
 	if !m.core.Idle() {
-		m.leasing = m.lease != nil
+		m.leaser.resume()
 		m.core.Stopped(ctx.Now())
 		m.epoch.Store(nil)
 	}
 	m.check = access.System(ctx.System()).Sendable
-	m.precondition = owner.PreconditionOf(ctx.System(), m.name)
+	m.fitness.precondition = owner.PreconditionOf(ctx.System(), m.name)
 	roster.SetEnded(m.core.Roster, ended.Of(ctx.System()).Has)
 	m.proxy.bridge = bridge{sys: ctx.System(), manager: ctx.Self(), peers: failover.NewPeers(ctx.System(), m.connection)}
 	m.subscribe(ctx.Self())
@@ -206,7 +204,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case forceStop:
 		m.forceStop(ctx)
 	case leaseLost:
-		if !m.hold.Valid() && m.proxy.life != nil {
+		if !m.leaser.mayRun() && m.proxy.life != nil {
 			ctx.Log().Warn().Str("singleton", m.name).Err(msg.why).Msg("the lease is lost; the instance stops")
 			m.stop(ctx, true)
 		}
@@ -246,7 +244,7 @@ func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	if !m.proxy.bridge.peers.IsStable(now) && m.proxy.bridge.kept.IsWaiting() {
 		m.proxy.flush(ctx)
 	}
-	if m.review(now, m.core) {
+	if m.fitness.review(now, m.core, m.leaser.storeErr) {
 		ctx.Log().Warn().Str("singleton", m.name).Msg("this node can't write its lease, and yields the singleton to a host that can")
 	}
 	m.diagnose(ctx)
@@ -323,7 +321,7 @@ func (m *manager) carryOut(ctx *actor.Context) {
 	}
 	m.proxy.answerFlushes(ctx.System())
 	// A node that remains the host keeps the lease for its next instance.
-	if m.leasing && m.core.Idle() && !m.core.Oldest() {
+	if m.leaser.isWanted() && m.core.Idle() && !m.core.Oldest() {
 		m.release(ctx)
 	}
 	if m.proxy.life == nil {
@@ -388,12 +386,14 @@ func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 // checkFitness tests whether this node could run the instance, and sends the result to asker, the
 // host that wants to give up the instance.
 func (m *manager) checkFitness(ctx *actor.Context, asker membership.Node) {
-	if m.leasing {
-		return // a probe would cancel this node's own lease request
-	}
-	m.probe(ctx, m.lease, func(fit bool) {
+	answer := func(fit bool) {
 		ctx.Tell(managerAt(ctx.System(), asker, m.name), core.Fitness{From: m.core.Self, Fit: fit})
-	})
+	}
+	if m.lease == nil {
+		answer(m.fitness.precondition() == nil)
+		return
+	}
+	m.leaser.probe(ctx, answer)
 }
 
 // start starts the instance, once it has its lease if it needs one.
@@ -402,60 +402,27 @@ func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
 		m.run(ctx, epoch)
 		return
 	}
-	self := ctx.Self()
-	m.probing = false // Acquire below cancels a probe in progress
-	m.leasing, m.obstacle = true, errors.New("the instance waits for its lease: the store hasn't answered yet")
-	m.lease.Acquire(ctx, owner.Request{
-		RetryEvery: m.core.Retry,
-		Lost:       func(why error) { self.Tell(leaseLost{why}) },
-		Failed: func(err error) {
-			m.storeErr = err
-			// Another node holds the lease, so the store itself works. That is no reason to give up
-			// the instance.
-			if errors.Is(err, lease.ErrHeld) {
-				m.storeErr = nil
-			}
-			m.obstacle = fmt.Errorf("the instance waits for its lease: %w", err)
-			ctx.Log().Info().Str("singleton", m.name).Err(err).Msg("the instance waits for its lease")
-		},
-		Granted: func(hold *owner.Hold) {
-			m.hold, m.storeErr = hold, nil
-			m.run(ctx, epoch, m.guard(hold))
-			m.proxy.answerLookups()
-			m.carryOut(ctx)
-		},
-	})
-}
-
-// guard returns an interceptor that checks, before each message of the singleton instance, that
-// this node still holds the lease. If not, it refuses the message and stops the instance. The check
-// is needed because after a pause of the process, the instance's timers may fire before the manager
-// learns of the loss.
-func (m *manager) guard(hold *owner.Hold) actor.Intercept {
-	return func(ctx *actor.Context, msg any, next func(any)) {
-		if hold.Valid() {
-			next(msg)
-			return
-		}
-		refuse(ctx, m.name, envelope{msg: msg, from: ref.PeekSender(ctx)}, lease.ErrLost)
-		ctx.Stop(ctx.Self())
+	m.obstacle = errors.New("the instance waits for its lease: the store hasn't answered yet")
+	failed := func(err error) {
+		m.obstacle = fmt.Errorf("the instance waits for its lease: %w", err)
+		ctx.Log().Info().Str("singleton", m.name).Err(err).Msg("the instance waits for its lease")
 	}
+	m.leaser.acquire(ctx, m.core.Retry, failed, func() {
+		m.run(ctx, epoch, m.leaser.guard())
+		m.proxy.answerLookups()
+		m.carryOut(ctx)
+	})
 }
 
+// release gives up the lease, or the wait for it.
 func (m *manager) release(ctx *actor.Context) {
-	m.leasing, m.storeErr, m.obstacle = false, nil, nil
-	m.lease.Release(ctx, func(err error) {
-		if err != nil {
-			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the lease could not be given back; the next instance waits until it has run out")
-		}
-	})
+	m.obstacle = nil
+	m.leaser.release(ctx)
 }
 
 func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.SpawnOption) {
 	l := &life{name: m.name, sys: ctx.System()}
-	// With a lease, use the predecessor's state only if the lease tokens are consecutive. Otherwise
-	// another cluster may have run an instance in between, and the state may be stale.
-	if s := m.predecessor; s != nil && (m.lease == nil || m.hold.Token() == s.Token+1) {
+	if s := m.predecessor; s != nil && m.leaser.follows(s.Token) {
 		l.inherited = s.State
 	}
 	m.predecessor, m.forced = nil, false
@@ -530,10 +497,10 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		}
 		return
 	}
-	s := succession{Token: m.hold.Token()}
+	s := succession{Token: m.leaser.hold.Token()}
 	// Pass the state on only if it is complete and current: the instance finished its work
 	// normally, still had its lease, and no other instance can run before the successor's.
-	if direct && failure == nil && !m.forced && (m.lease == nil || m.hold.Valid()) {
+	if direct && failure == nil && !m.forced && m.leaser.mayRun() {
 		var err error
 		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
 			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the state of the instance can't be passed on; the next instance starts cold")
@@ -587,7 +554,7 @@ func (m *manager) canHandOverBuffer() bool {
 // handOverBuffer sends the buffered messages, and any saved state, to the next host. It is used
 // when this node hands over while it runs no instance.
 func (m *manager) handOverBuffer(ctx *actor.Context) {
-	if m.leasing {
+	if m.leaser.isWanted() {
 		m.release(ctx) // a lease that is granted late must not start an instance
 	}
 	next, direct, _ := m.core.Successor()

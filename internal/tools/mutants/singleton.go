@@ -40,7 +40,7 @@ var singleton = area{
 		breaks: "the destination of a move starts its instance before the former instance has stopped",
 	}, {
 		name: "runs-without-its-lease", file: "singleton/manager.go",
-		old:    "m.run(ctx, epoch, m.guard(hold))",
+		old:    "m.run(ctx, epoch, m.leaser.guard())",
 		new:    "m.run(ctx, epoch)",
 		breaks: "after a pause, the instance handles messages although its lease has expired",
 	}},
