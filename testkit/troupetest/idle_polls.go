@@ -1,7 +1,6 @@
 package troupetest
 
 import (
-	"reflect"
 	"sync"
 	"time"
 
@@ -57,9 +56,6 @@ func classifyMessage(msg any) messageClass {
 		return poll
 	case interface{ MarkPollEcho() }, actor.Identify:
 		return echo
-	}
-	if typ := reflect.TypeOf(msg); typ != nil && typ.PkgPath() == "github.com/troupe-go/troupe/sharding/internal/host" {
-		return map[string]messageClass{"checkIdle": poll, "Woken": echo}[typ.Name()]
 	}
 	return work
 }

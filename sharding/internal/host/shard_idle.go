@@ -23,6 +23,9 @@ type (
 	manyRun struct{}
 )
 
+// MarkIdlePoll lets troupetest postpone this message while the node is idle.
+func (checkIdle) MarkIdlePoll() {}
+
 // Passivate asks the parent of the calling actor to passivate it.
 func Passivate(ctx *actor.Context) {
 	if !isShard(ctx.Parent()) {

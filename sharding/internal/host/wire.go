@@ -32,6 +32,9 @@ type (
 	Flush struct{}
 )
 
+// MarkPollEcho keeps troupetest from counting this message as activity of an idle node.
+func (Woken) MarkPollEcho() {}
+
 // maxHops is how often a message may be forwarded by regions that don't host its shard.
 // More than two hops mean that regions disagree about the shard's home.
 const maxHops = 8
