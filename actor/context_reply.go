@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"runtime"
 
-	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -108,7 +107,7 @@ func (r Responder[R]) send(msg any) {
 
 // checkRequest warns if request isn't the message being handled.
 func (c *cell) checkRequest(function string, request any) {
-	if !mistake.IsCurrent(c.msg, request) {
+	if !c.sys.mistakes.IsCurrent(c.msg, request) {
 		c.sys.mistakes.ReportKeptRequest(function, reflect.TypeOf(c.msg), reflect.TypeOf(request))
 	}
 }

@@ -120,17 +120,17 @@ func (s *storage) logFault(ctx *actor.Context, err *Error) {
 
 // checkReplies warns if the effect of the current command answers another request, or leaves an ask
 // without an answer.
-func checkReplies(ctx *actor.Context, p *plan) {
+func checkReplies(ctx *actor.Context, mistakes *mistake.Reporter, p *plan) {
 	command := ctx.Message()
 	for _, s := range p.then {
-		if !mistake.IsCurrent(command, s.request) {
-			mistakesOf(ctx.System()).ReportKeptRequest("persistence.Reply", reflect.TypeOf(command), reflect.TypeOf(s.request))
+		if !mistakes.IsCurrent(command, s.request) {
+			mistakes.ReportKeptRequest("persistence.Reply", reflect.TypeOf(command), reflect.TypeOf(s.request))
 		}
 	}
 	if p.answers() || p.verdict != handled || command == nil {
 		return
 	}
 	if _, asked := actor.AskDeadline(ref.PeekSender(ctx)); asked && !mistake.IsOwnType(reflect.TypeOf(command)) {
-		mistakesOf(ctx.System()).ReportNoAnswer(reflect.TypeOf(command), "return the effect through persistence.Reply on every path of Decide")
+		mistakes.ReportNoAnswer(reflect.TypeOf(command), "return the effect through persistence.Reply on every path of Decide")
 	}
 }

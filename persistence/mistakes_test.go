@@ -5,14 +5,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -121,12 +119,9 @@ func TestAFaultOfTheProgramIsLoggedAlthoughTheSenderGetsTheError(t *testing.T) {
 }
 
 func TestFieldsThatAnEntityFillsInDoNotMakeARequestLookStale(t *testing.T) {
-	type request struct {
+	type timed struct {
+		withoutID
 		persistence.Timed
-		persistence.Refusal
-		N int
 	}
-	filled := request{persistence.Timed{Now: time.Unix(1, 0)}, persistence.Refusal{Reason: "closed"}, 1}
-	require.True(t, mistake.IsCurrent(request{N: 1}, filled))
-	require.False(t, mistake.IsCurrent(request{N: 2}, filled))
+	require.Empty(t, warningsAbout(t, "isn't the message being handled", 0, storable{}, timed{}))
 }

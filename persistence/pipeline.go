@@ -197,7 +197,7 @@ func (e *entity) decide(ctx *actor.Context, c *command) {
 	if c.once {
 		c.plan.endReminder(c.reminder)
 	}
-	checkReplies(ctx, &c.plan)
+	checkReplies(ctx, e.store.counts.mistakes, &c.plan)
 	switch {
 	case c.durable && !e.classifyDecision(ctx, c):
 	case c.plan.verdict == stashed:

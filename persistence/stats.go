@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,7 +69,9 @@ type counts struct {
 }
 
 func newCounts(sys *actor.System) *counts {
-	return &counts{mistakes: mistakesOf(sys), deadlines: deadlines{sys: sys}}
+	mistakes := mistakesOf(sys)
+	mistakes.IgnoreFieldsOf(reflect.TypeFor[Timed](), reflect.TypeFor[Refusal]())
+	return &counts{mistakes: mistakes, deadlines: deadlines{sys: sys}}
 }
 
 func (c *counts) wrote(events int, took time.Duration) {

@@ -1,6 +1,7 @@
 package actors_test
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -19,7 +20,8 @@ func TestIsCurrentAllocatesNothing(t *testing.T) {
 	m := request{"ada", []int{1}, 7}
 	var current any = m
 	same := true
-	require.Zero(t, testing.AllocsPerRun(100, func() { same = same && mistake.IsCurrent(current, m) }))
+	var reporter mistake.Reporter
+	require.Zero(t, testing.AllocsPerRun(100, func() { same = same && reporter.IsCurrent(current, m) }))
 	require.True(t, same)
 }
 
@@ -34,12 +36,25 @@ func TestIsCurrentTellsCopiesFromOtherValuesOfAnySize(t *testing.T) {
 			Extra any
 		}
 	)
-	require.True(t, mistake.IsCurrent(struct{}{}, struct{}{}))
-	require.True(t, mistake.IsCurrent(word{1000}, word{1000}))
-	require.False(t, mistake.IsCurrent(word{1000}, word{1001}))
-	require.True(t, mistake.IsCurrent(handler{}, handler{}))
-	require.False(t, mistake.IsCurrent(pointer{}, pointer{new(1)}))
-	require.True(t, mistake.IsCurrent(wide{1, "aa", []int{1}}, wide{1, strings.Repeat("a", 2), []int{1}}), "equal, but in other memory")
-	require.False(t, mistake.IsCurrent(wide{1, "a", nil}, wide{1, "a", 0}))
-	require.False(t, mistake.IsCurrent(nil, word{}))
+	require.True(t, new(mistake.Reporter).IsCurrent(struct{}{}, struct{}{}))
+	require.True(t, new(mistake.Reporter).IsCurrent(word{1000}, word{1000}))
+	require.False(t, new(mistake.Reporter).IsCurrent(word{1000}, word{1001}))
+	require.True(t, new(mistake.Reporter).IsCurrent(handler{}, handler{}))
+	require.False(t, new(mistake.Reporter).IsCurrent(pointer{}, pointer{new(1)}))
+	require.True(t, new(mistake.Reporter).IsCurrent(wide{1, "aa", []int{1}}, wide{1, strings.Repeat("a", 2), []int{1}}), "equal, but in other memory")
+	require.False(t, new(mistake.Reporter).IsCurrent(wide{1, "a", nil}, wide{1, "a", 0}))
+	require.False(t, new(mistake.Reporter).IsCurrent(nil, word{}))
+}
+
+func TestIgnoredFieldsDoNotDistinguishRequests(t *testing.T) {
+	type stamp struct{ At int }
+	type request struct {
+		stamp
+		N int
+	}
+	var reporter mistake.Reporter
+	require.False(t, reporter.IsCurrent(request{N: 1}, request{stamp{7}, 1}))
+	reporter.IgnoreFieldsOf(reflect.TypeFor[stamp]())
+	require.True(t, reporter.IsCurrent(request{N: 1}, request{stamp{7}, 1}))
+	require.False(t, reporter.IsCurrent(request{N: 2}, request{stamp{7}, 1}))
 }

@@ -3,6 +3,7 @@ package mistake
 import (
 	"fmt"
 	"reflect"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
@@ -26,7 +27,8 @@ type Reporter struct {
 	// Warn writes a report to the system's log.
 	Warn func(kind Kind, typ reflect.Type, text string)
 
-	seen concurrent.Map // set of the (kind of mistake, Go type) pairs already checked or reported
+	seen    concurrent.Map // set of the (kind of mistake, Go type) pairs already checked or reported
+	ignored atomic.Value   // the []reflect.Type that was passed to IgnoreFieldsOf
 }
 
 type key struct {

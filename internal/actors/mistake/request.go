@@ -3,27 +3,28 @@ package mistake
 import (
 	"math"
 	"reflect"
+	"slices"
 	"unsafe"
 )
 
-// maxDepth limits how many levels of nested fields [IsCurrent] searches and compares.
+// maxDepth limits how many levels of nested fields [Reporter.IsCurrent] searches and compares.
 const maxDepth = 6
 
 // IsCurrent reports whether request is equal to current, the message being handled, or is contained
 // in one of its fields. It is used to detect an actor that tries to answer an earlier request. If
 // it can't decide, as for a bare actor.Returns, it returns true. It allocates nothing, and lets
 // neither argument escape to the heap.
-func IsCurrent(current, request any) bool {
+func (r *Reporter) IsCurrent(current, request any) bool {
 	if isCopy(current, request) {
 		return true
 	}
 	want := reflect.Indirect(reflect.ValueOf(request))
-	return !want.IsValid() || contains(reflect.Indirect(reflect.ValueOf(current)), want, maxDepth) || want.Type().PkgPath() == ownPackage
+	return !want.IsValid() || r.contains(reflect.Indirect(reflect.ValueOf(current)), want, maxDepth) || want.Type().PkgPath() == ownPackage
 }
 
 // isCopy reports whether a and b have the same type and identical bytes. It is the fast path of
-// [IsCurrent]. The values may be equal even if it returns false, for example because their padding
-// differs.
+// [Reporter.IsCurrent]. The values may be equal even if it returns false, for example because their
+// padding differs.
 func isCopy(a, b any) bool {
 	t := reflect.TypeOf(a)
 	switch {
@@ -41,20 +42,20 @@ func bytesOf(v *any, size uintptr) string {
 	return unsafe.String((*[2]*byte)(unsafe.Pointer(v))[1], size)
 }
 
-func contains(v, want reflect.Value, depth int) bool {
+func (r *Reporter) contains(v, want reflect.Value, depth int) bool {
 	switch {
 	case !v.IsValid() || depth == 0:
 		return false
 	case v.Type() == want.Type():
-		return equal(v, want, maxDepth)
+		return r.equal(v, want, maxDepth)
 	case v.Kind() == reflect.Interface:
-		return contains(v.Elem(), want, depth-1)
+		return r.contains(v.Elem(), want, depth-1)
 	// Not dereferenced, because another goroutine may be writing to the target.
 	case v.Kind() == reflect.Pointer:
 		return v.Type().Elem() == want.Type()
 	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
-			if contains(v.Field(i), want, depth-1) {
+			if r.contains(v.Field(i), want, depth-1) {
 				return true
 			}
 		}
@@ -65,21 +66,24 @@ func contains(v, want reflect.Value, depth int) bool {
 	return false
 }
 
-// isFilledIn reports whether a persistent actor fills in the fields of this type after it has
-// received a command. The types are identified by name because users embed them, so a marker would
-// become a part of the API. Exported names never change, and a test in persistence checks these two.
-func isFilledIn(t reflect.Type) bool {
-	return t.PkgPath() == "github.com/troupe-go/troupe/persistence" && (t.Name() == "Timed" || t.Name() == "Refusal")
+// IgnoreFieldsOf makes [Reporter.IsCurrent] skip the given struct types when it compares two
+// requests. Package persistence calls it for the types whose fields it fills in after a command has
+// arrived, because the handler's copy of such a command differs from the message.
+func (r *Reporter) IgnoreFieldsOf(types ...reflect.Type) { r.ignored.Store(types) }
+
+func (r *Reporter) ignores(t reflect.Type) bool {
+	ignored, _ := r.ignored.Load().([]reflect.Type)
+	return slices.Contains(ignored, t)
 }
 
 // equal compares two values of one type. Unlike reflect.DeepEqual, it doesn't read the contents of
 // maps.
-func equal(a, b reflect.Value, depth int) bool {
+func (r *Reporter) equal(a, b reflect.Value, depth int) bool {
 	switch kind := a.Kind(); {
-	case depth == 0, a.Type().Size() == 0, kind == reflect.Struct && isFilledIn(a.Type()):
+	case depth == 0, a.Type().Size() == 0, kind == reflect.Struct && r.ignores(a.Type()):
 	case kind == reflect.Struct:
 		for i := range a.NumField() {
-			if !equal(a.Field(i), b.Field(i), depth-1) {
+			if !r.equal(a.Field(i), b.Field(i), depth-1) {
 				return false
 			}
 		}
@@ -96,14 +100,14 @@ func equal(a, b reflect.Value, depth int) bool {
 	case kind == reflect.Slice && a.UnsafePointer() == b.UnsafePointer():
 		return a.Len() == b.Len()
 	case kind == reflect.Slice || kind == reflect.Array:
-		return equalElements(a, b, depth)
+		return r.equalElements(a, b, depth)
 	case kind == reflect.Interface || kind == reflect.Pointer:
 		if a.IsNil() || b.IsNil() {
 			return a.IsNil() == b.IsNil()
 		}
 		// Different pointers aren't followed: other goroutines may change what they point to, as
 		// with a ref.
-		return kind == reflect.Pointer || a.Elem().Type() == b.Elem().Type() && equal(a.Elem(), b.Elem(), depth-1)
+		return kind == reflect.Pointer || a.Elem().Type() == b.Elem().Type() && r.equal(a.Elem(), b.Elem(), depth-1)
 	}
 	return true
 }
@@ -111,12 +115,12 @@ func equal(a, b reflect.Value, depth int) bool {
 // elementsMax is how many elements of a slice or array are compared.
 const elementsMax = 32
 
-func equalElements(a, b reflect.Value, depth int) bool {
+func (r *Reporter) equalElements(a, b reflect.Value, depth int) bool {
 	if a.Len() != b.Len() {
 		return false
 	}
 	for i := range min(a.Len(), elementsMax) {
-		if !equal(a.Index(i), b.Index(i), depth-1) {
+		if !r.equal(a.Index(i), b.Index(i), depth-1) {
 			return false
 		}
 	}
@@ -124,7 +128,8 @@ func equalElements(a, b reflect.Value, depth int) bool {
 }
 
 // ReportKeptRequest warns that the named reply function was called with a request other than the
-// message being handled (see [IsCurrent]). current and request are the types of the two messages.
+// message being handled (see [Reporter.IsCurrent]). current and request are the types of the two
+// messages.
 func (r *Reporter) ReportKeptRequest(function string, current, request reflect.Type) {
 	r.Report(KeptRequest, request, "%s was given a %v that isn't the message being handled, a %v; the answer goes to the sender of the "+
 		"message being handled: to answer an earlier request, keep the result of actor.ReplyLater", function, request, current)
