@@ -21,6 +21,7 @@ var (
 	singletonTests   = check{"./singleton", time.Minute}
 	shardingCore     = check{"./sharding/internal/core", 2 * time.Minute}
 	hostTests        = check{"./sharding/internal/host", time.Minute}
+	lifeTests        = check{"./sharding/internal/life", time.Minute}
 	moveTests        = check{"./sharding/internal/move", time.Minute}
 	shardingTests    = check{"./sharding", time.Minute}
 	bridgingTests    = check{"./internal/clustered/failover", 2 * time.Minute}
@@ -47,6 +48,7 @@ var (
 	singletonSim = scenarios(5, "TestNumbersOfASingletonOnlyIncrease|TestEverythingIsBackSoonAfterACrash|TestNothingRunsTwiceUnderCleanPartitions")
 	shardingSim  = scenarios(10, "TestShardedPersistentEntitiesSurviveChaos|TestARollingRestartUnderLoad|TestUsersMistakesBreakNoPromise|TestLeasedEntitiesGiveWayToTheirSuccessors")
 	lingerSim    = scenarios(20, "TestBusyShardsMoveWithoutLoss|TestBusyShardsSurviveCrashesDuringMoves")
+	entitySim    = check{"./internal/testing/entities -sim.seeds=100 -sim.budget=0", 3 * time.Minute}
 	journalSim   = scenarios(20, "TestEventsSurviveCrashesAndDoubt|TestAReplacedOwnerStops")
 )
 

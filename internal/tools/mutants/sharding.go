@@ -148,5 +148,17 @@ var sharding = area{
 		old:    "case sender.Dependent || m.callsBack:",
 		new:    "case m.callsBack:",
 		breaks: "entities that wait for each other time out when their host leaves",
+	}, {
+		name: "starts-during-a-hand-off", file: "sharding/internal/life/step.go",
+		checks: []check{lifeTests},
+		old:    "s.phase == Waiting && !f.ShardStopping &&",
+		new:    "s.phase == Waiting &&",
+		breaks: "an entity starts after the others were asked to stop, and delays the hand-off until its timeout",
+	}, {
+		name: "stopped-entity-keeps-its-permit", file: "sharding/internal/host/set.go",
+		checks: []check{entitySim},
+		old:    "if effects.Has(life.ReleasePermit) {",
+		new:    "if effects.Has(life.ReleasePermit) && !effects.Has(life.CountFailure) {",
+		breaks: "each failure of an entity lowers EntitiesMax, until no entity can start",
 	}},
 }
