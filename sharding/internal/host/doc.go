@@ -1,6 +1,7 @@
 // Package host runs the entities of one type on one node, and routes that node's messages to
-// entities wherever they run. It doesn't decide where shards live: the node's region tells a [Host]
-// which shards to start and stop, and where the other shards are.
+// entities wherever they run. It doesn't decide where shards live: the region, which is the actor
+// that represents the node to the coordinator, tells a [Host] which shards to start and stop, and
+// where the other shards are.
 //
 // # Guarantees
 //
@@ -18,9 +19,9 @@ package host
 // If messages passed through an actor for each shard, they would be easy to keep in order, but each
 // would cost an extra turn. So senders deliver their messages themselves, and the shard's actor
 // does only the slow work. Five types divide the job. Each has the files that begin with its name,
-// and calls only the types below it in this list:
+// and depends only on the types below it in this list:
 //
-//	Host       runs on the region's turn, and starts and stops the actors of shards
+//	Host       is called by the region's actor, and starts and stops the actors of shards
 //	shard      is such an actor: it starts, remembers and passivates entities, and hands them off
 //	Table      runs on the senders' goroutines, and finds the route for a message
 //	route      forwards, holds or delivers the messages for one shard
@@ -46,8 +47,8 @@ package host
 //  2. The shard asks its entities to stop. Their unhandled messages become the shard's backlog.
 //  3. When all have stopped, the shard stops too. If some stay busy, the set instead leaves its
 //     route and continues as a linger group, which starts no more entities.
-//  4. The next host fetches the backlog and the warm states, and asks which entities linger. Only
-//     then does it start entities.
+//  4. The next host fetches the backlog and the warm states (the in-memory states that entities
+//     pass on), and asks which entities linger. Only then does it start entities.
 //  5. It forwards or buffers the messages for each lingering entity, and starts that entity after
 //     the former host has reported its stop and returned its messages.
 //

@@ -169,8 +169,8 @@ func (r *record) rareFields() *rareFields {
 	return r.rare
 }
 
-// note applies an event that has no effects and depends on no facts. Other events go through
-// entitySet.step.
+// note applies an event that depends on no facts, and whose effects the caller doesn't need. Other
+// events go through entitySet.step.
 func (r *record) note(e life.Event) { r.life, _ = r.life.Step(e, life.Facts{}) }
 
 func (r *record) isActive() bool { return r.life.Phase() == life.Active }

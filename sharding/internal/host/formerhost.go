@@ -8,7 +8,8 @@ import (
 )
 
 // formerHost is a linger group as the shard's next host sees it. Only the shard's actor changes its
-// fields, under the route's lock, so that actor may read them without the lock.
+// fields, so it may read them without a lock. Senders read ids, which therefore changes only under
+// the route's lock.
 type formerHost struct {
 	Former
 	inbox  actor.PID

@@ -96,13 +96,11 @@ func (at *hosted) takeBacklog() (backlog []Message) {
 }
 
 // RunsEntities reports whether the actor of a hosted shard or a lingering entity is still running.
-func (h *Host) RunsEntities() bool {
+func (h *Host) RunsEntities() (runs bool) {
 	for _, at := range h.shards { //det:ok the order doesn't affect the result
-		if !at.lingers || len(at.ids(hasActor)) > 0 {
-			return true
-		}
+		at.with(func(s *entitySet) { runs = runs || !at.lingers || s.any(hasActor) })
 	}
-	return false
+	return runs
 }
 
 // RegionStopped records that the region's actor has stopped, and with it all shards.

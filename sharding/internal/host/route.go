@@ -116,17 +116,21 @@ type routeStatus struct {
 	state     routeState
 	target    actor.PID
 	delivered uint64
-	wantsHome bool // set if messages, or asks that will be repeated, wait for a home
 	holding   bool // set if messages wait for a suspected host or its successor
 }
 
 func (r *route) status() routeStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return routeStatus{
-		state: r.state, target: r.target, delivered: r.delivered,
-		wantsHome: r.queue.Len() > 0 || r.kept.IsWaiting(), holding: r.limits.held > 0,
-	}
+	return routeStatus{state: r.state, target: r.target, delivered: r.delivered, holding: r.limits.held > 0}
+}
+
+// wantsHome reports whether messages, or asks that will be repeated, wait for a home. It isn't part
+// of status, because it examines every open ask.
+func (r *route) wantsHome() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.queue.Len() > 0 || r.kept.IsWaiting()
 }
 
 // leaseLoss records that this node stopped hosting a shard because its lease expired. The zero value

@@ -35,9 +35,9 @@ func (r *route) send(m Message, cached **record) error {
 	return r.awaitHomeAndUnlock(m)
 }
 
-// isLocalLocked reports whether the hosted shard accepts a message that hops nodes have forwarded.
-// At the start of a hand-off, the messages of this node are already held. Messages from other nodes
-// are still accepted, because they were sent before those nodes began to hold theirs.
+// isLocalLocked reports whether the hosted shard accepts a message. hops is 0 for a message of this
+// node. At the start of a hand-off, the messages of this node are already held. Messages from other
+// nodes are still accepted, because they were sent before those nodes began to hold theirs.
 func (r *route) isLocalLocked(hops uint8) bool {
 	return r.local != nil && !r.local.stopping && (r.state == routeOpen || hops > 0 && r.localOpened)
 }

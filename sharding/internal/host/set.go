@@ -13,8 +13,8 @@ import (
 )
 
 // entitySet holds the entities of a shard under one grant. Senders, the entities and the shard's
-// actor all use it, and must hold the route's lock for every call; see [guardedSet]. Its methods
-// leave everything that takes time to the shard's actor.
+// actor all use it, and must hold the route's lock for all its methods except measureBusyTime; see
+// [guardedSet]. Its methods leave everything that takes time to the shard's actor.
 type entitySet struct {
 	*shared
 	home
@@ -154,8 +154,8 @@ func (s *entitySet) contains(r *record) bool {
 	return r != nil && r.home == &s.home && r.life.Phase() != life.Removed
 }
 
-// recordOf returns the record of the entity whose actor is pid, or nil. That is needed too rarely
-// to justify a second index.
+// recordOf returns the record of the entity whose actor is pid, or nil. The actor's name contains
+// the id, which saves the memory of a second index.
 func (s *entitySet) recordOf(pid actor.PID) *record {
 	id, _ := url.PathUnescape(pid.Name()) // an invalid name yields the empty id, which no entity has
 	if r := s.records.get(id); r != nil && r.pid == pid {

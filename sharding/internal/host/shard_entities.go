@@ -20,9 +20,10 @@ func (sh *shard) perform(ctx *actor.Context, r *record, effects life.Effects) {
 		// No lock is needed, because the record has left its set. Its messages go to whatever the
 		// factory creates in place of the halted entity.
 		sh.buffer.release(r.buffered)
-		for _, m := range r.takeBuffered() {
+		for _, m := range r.buffered {
 			_ = sh.table.Send(m) // a drop is counted
 		}
+		r.takeBuffered() // only now, because it wakes senders whose messages must come later
 		for _, halter := range r.rare.halts {
 			halter.Tell(Halted{ID: r.id})
 		}

@@ -18,10 +18,10 @@ type (
 	formerHostOver struct{ epoch actor.Epoch }
 )
 
-// afterForwarding sends the shard the message then when a former host has received everything that
+// afterForwarding sends a notice to the shard when a former host has received everything that
 // has been forwarded to it so far.
-func (sh *shard) afterForwarding(h *formerHost, then any) {
-	sh.afterArrival(h.queue.Barrier(), h.inbox, func() { sh.notify(sh.pid, then) })
+func (sh *shard) afterForwarding(h *formerHost, notice any) {
+	sh.afterArrival(h.queue.Barrier(), h.inbox, func() { sh.notify(sh.pid, notice) })
 }
 
 // askFormerHosts asks all former hosts for their lingering entities, and repeats that while there

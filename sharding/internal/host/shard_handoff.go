@@ -143,8 +143,8 @@ func (sh *shard) serveDependents(ctx *actor.Context) {
 	}
 }
 
-// resume cancels the hand-off. Entities that have already stopped start again with their next
-// message.
+// resume cancels the hand-off. Entities that have already stopped start again at once if they have
+// messages or are remembered.
 func (sh *shard) resume(ctx *actor.Context) {
 	sh.handOff = serving
 	sh.stoppingShards.remove(ctx.Self())

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/internal/load/overload"
 )
 
-// scansPerUnit is how many records a scan reads in the time of one unit of a overload.Job.
+// scansPerUnit is how many records a scan reads in the time of one unit of an overload.Job.
 const scansPerUnit = 16
 
 // sweep passivates the entities of a shard that meet a condition. If the node runs many entities,

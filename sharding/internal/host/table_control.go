@@ -12,8 +12,9 @@ import (
 
 // The region directs the routes through the methods in this file.
 
-// Hold makes this node's messages for a shard wait until [Table.Open]. When it returns, each earlier
-// message has been sent, or is still buffered, so the marker of a hand-off can't overtake any.
+// Hold makes this node's messages for a shard wait until [Table.Open]. When it returns, each
+// earlier message has been sent, or is still buffered, so the region can then send the hand-off's
+// marker, which tells the shard's host that no more messages follow.
 func (t *Table) Hold(shard uint32) { t.routes[shard].hold() }
 
 // Open sends the buffered and all later messages for a shard to the inbox target, or to the hosted
@@ -108,7 +109,9 @@ func (t *Table) refuseLateAsks(before time.Time) {
 	noHome := t.region.WhyNoHome()
 	for i := range t.routes {
 		for _, late := range t.routes[i].takeLateAsks(before, noHome) {
-			t.refuseAll(late.asks, fmt.Errorf("%w: %v", actor.ErrTimeout, late.cause))
+			if len(late.asks) > 0 {
+				t.refuseAll(late.asks, fmt.Errorf("%w: %v", actor.ErrTimeout, late.cause))
+			}
 		}
 	}
 }
@@ -118,7 +121,7 @@ func (t *Table) refuseLateAsks(before time.Time) {
 func (t *Table) reclaimPermits() {
 	needed := t.capacity.available() <= 0
 	t.eachSet(func(s *entitySet) {
-		if needed && s.lingerGroup != nil && len(s.ids(func(r *record) bool { return r.life.HasPermit() })) > 0 {
+		if needed && s.lingerGroup != nil && s.any(func(r *record) bool { return r.life.HasPermit() }) {
 			s.forceMoves()
 			needed = false
 		}

@@ -12,7 +12,7 @@ import (
 func (t *Table) Route(shard uint32) RouteState { return t.routes[shard].describe() }
 
 // Wanted reports whether messages wait for the home of a shard.
-func (t *Table) Wanted(shard uint32) bool { return t.routes[shard].status().wantsHome }
+func (t *Table) Wanted(shard uint32) bool { return t.routes[shard].wantsHome() }
 
 // IsHolding reports whether messages wait for a suspected host, or for its successor.
 func (t *Table) IsHolding() (holding bool) {

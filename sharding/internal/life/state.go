@@ -1,7 +1,8 @@
 package life
 
-// Phase is the stage of an entity's life. Senders put messages into the mailbox only in the phase
-// [Active]. In all other phases, the host buffers them.
+// Phase is the stage of an entity's life. In the phase [Active], messages go directly into the
+// mailbox. In the other phases the host buffers them, except for those that it delivers with the
+// event [ServedLate].
 type Phase uint8
 
 // The phases. The entity has an actor from Starting to Exited.

@@ -4,7 +4,7 @@ package life
 // These invariants hold:
 //
 //   - [Spawn] is requested only for an entity that has no actor, here or on a former host.
-//   - An entity that has an actor is never removed, and never returns its permit.
+//   - An entity keeps its record and its permit until its actor is gone, or couldn't be spawned.
 //   - Each permit is returned once, and each counted actor leads to one [CountStop] or [Watch].
 //   - Only a halt, [SpawnFailed] or [Remove] deletes an entity that has buffered messages.
 func (s State) Step(e Event, f Facts) (State, Effects) {
