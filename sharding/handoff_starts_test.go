@@ -47,3 +47,39 @@ func TestAnEntityThatOnceFailedToStartAnswersDuringAHandOff(t *testing.T) {
 		require.Equal(t, "b:1", b.mustRead("e").Node)
 	})
 }
+
+// The entity "busy" in another shard holds the node's only permit, so "e" can't start before its
+// shard has moved. Its buffered messages must still arrive before those that are sent later.
+func TestMessagesThatWaitForEntitiesMaxStayInOrderDuringAMove(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		config := script(func(s *scripted) {
+			if s.e.ID() == "busy" {
+				s.receive = func(ctx *actor.Context, _ command, _ func()) { work(ctx, time.Minute, func() {}) }
+			}
+		}, oneShard, func(c *sharding.Config[command]) {
+			c.Shards, c.EntitiesMax = 2, 1
+			c.ShardOf = func(id string) int { return map[string]int{"busy": 1}[id] }
+		})
+		a := w.start("a:1", config)
+		w.AwaitUp(20 * time.Second)
+		a.mustRead("first")
+		a.sh.Ref("busy").Tell(add{})
+		w.pass(time.Second)
+		b := w.start("b:1", config)
+		w.AwaitUp(20 * time.Second)
+		w.pass(time.Second)
+
+		b.sh.Ref("e").Tell(add{N: 1})
+		w.pass(100 * time.Millisecond)
+		require.Empty(t, w.received("e"), "the entity waits for a permit")
+		// The second message is sent at the earliest moment at which the new host can accept it.
+		sender, err := b.System().Spawn("sender", func() actor.Actor {
+			return actor.Func(func(*actor.Context) { b.sh.Ref("e").Tell(add{N: 2}) })
+		})
+		require.NoError(t, err)
+		require.NoError(t, actor.Subscribe[sharding.ShardStarted](b.System(), sender))
+		a.move(b)
+		w.Until("both messages arrive", 10*time.Second, func() bool { return len(w.received("e")) == 2 })
+		require.Equal(t, []int{1, 2}, w.received("e"))
+	})
+}

@@ -9,20 +9,21 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
-// beginHandOff begins to count the active entities, which the caller must then ask to stop. It
-// returns the actors of the other entities, which are stopping already or will do so after their
-// start. v is nil if the shard moves as a whole.
-func (s *entitySet) beginHandOff(v *mover) (watched map[actor.PID]bool) {
+// beginHandOff begins to count the active entities, which the caller must then ask to stop, and
+// returns their number. watched holds the actors of the other entities, which are stopping already
+// or will do so after their start. v is nil if the shard moves as a whole.
+func (s *entitySet) beginHandOff(v *mover) (watched map[actor.PID]bool, counted int) {
 	watched, s.mover = map[actor.PID]bool{}, cmp.Or(v, s.mover)
 	for r := range s.records.all() {
 		if r.isActive() {
-			s.moving++
+			counted++
 		} else if hasActor(r) {
 			watched[r.pid] = true
 		}
 		r.note(life.HandOff)
 	}
-	return watched
+	s.moving += counted
+	return watched, counted
 }
 
 // cancelHandOff lets the entities continue that haven't stopped yet, and calls watch for those that
@@ -95,6 +96,16 @@ func (s *entitySet) forceMoves() {
 	for r := range s.records.all() {
 		if hasActor(r) {
 			s.mover.step(r, now, move.Force{})
+		}
+	}
+}
+
+// addToBacklog makes the buffered messages of the matching entities a part of the shard's backlog,
+// which reaches the next host ahead of all later messages.
+func (s *entitySet) addToBacklog(match func(r *record) bool) {
+	for _, r := range s.sorted(match) {
+		for i := range r.buffered {
+			r.buffered[i].inBacklog = true
 		}
 	}
 }

@@ -121,9 +121,5 @@ func (s *entitySet) leaveFormerHosts() {
 	for _, h := range s.formerHosts {
 		s.retire(h)
 	}
-	for r := range s.records.all() {
-		for i := range r.buffered {
-			r.buffered[i].inBacklog = true
-		}
-	}
+	s.addToBacklog(hasMessages)
 }

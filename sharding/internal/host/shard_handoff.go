@@ -62,11 +62,12 @@ func (sh *shard) drain(ctx *actor.Context, order stopShard) {
 	}
 	actors := ctx.Children()
 	var watched map[actor.PID]bool
-	sh.with(func(s *entitySet) { watched = s.beginHandOff(v) })
+	var counted int
+	sh.with(func(s *entitySet) { watched, counted = s.beginHandOff(v) })
+	sh.running -= counted
 	for _, a := range actors {
 		if !watched[a] {
 			ctx.Unwatch(a)
-			sh.running--
 			ctx.Tell(a, stop)
 		}
 	}
@@ -95,6 +96,12 @@ func (sh *shard) stopIfDrained(ctx *actor.Context) {
 	}
 	if sh.handOff == finishing {
 		sh.handOff = flushing
+		// Some entities may still wait for a permit or for the store. If the shard never became
+		// ready, their messages take the route instead: the next host may have the same problem,
+		// and a backlog that it doesn't fetch in time is lost.
+		if sh.readiness == ready && sh.buffer.Waiting() > 0 {
+			sh.with(func(s *entitySet) { s.addToBacklog(func(r *record) bool { return r.life.IsStarting() }) })
+		}
 		sh.forgetFinished(ctx)
 	}
 	if sh.remembered.flushed() {
