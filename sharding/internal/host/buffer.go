@@ -134,7 +134,7 @@ func (b *buffer) Gauges() *forward.Gauges { return &b.gauges }
 
 // allowsStart reports whether a message may start its entity. If not, the message is an ask that has
 // been shed, because starts are overloaded. The entity itself could shed it only after its recovery.
-func (b *buffer) allowsStart(m Message) bool {
+func (b *buffer) allowsStart(m *Message) bool {
 	if m.From.IsZero() || !m.isPlain() {
 		return true
 	}

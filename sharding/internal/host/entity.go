@@ -169,9 +169,12 @@ func (r *record) rareFields() *rareFields {
 	return r.rare
 }
 
-// note applies an event that depends on no facts, and whose effects the caller doesn't need. Other
-// events go through entitySet.step.
-func (r *record) note(e life.Event) { r.life, _ = r.life.Step(e, life.Facts{}) }
+// note applies an event that depends on no facts, and leaves all effects to the caller. Other events
+// go through entitySet.step.
+func (r *record) note(e life.Event) (effects life.Effects) {
+	r.life, effects = r.life.Step(e, life.Facts{})
+	return effects
+}
 
 func (r *record) isActive() bool { return r.life.Phase() == life.Active }
 

@@ -14,7 +14,9 @@ import (
 )
 
 // Forward sends a message to the inbox of another node.
-func (n *shared) Forward(inbox actor.PID, m Message) error {
+func (n *shared) Forward(inbox actor.PID, m Message) error { return n.forward(inbox, &m) }
+
+func (n *shared) forward(inbox actor.PID, m *Message) error {
 	if step := relay.StepOf(m.From); step != nil && step.IsFor(n.name, m.ID) {
 		step.Fail(relay.ErrMoved) // only the feed can resend a record so that the new host deduplicates it
 		return nil
@@ -32,7 +34,7 @@ func (n *shared) Forward(inbox actor.PID, m Message) error {
 
 // dropLooping drops a message that nodes keep forwarding to each other. Outdated routes don't cause
 // such a loop, but nodes that assign the entity to different shards do.
-func (n *shared) dropLooping(m Message) error {
+func (n *shared) dropLooping(m *Message) error {
 	err := fmt.Errorf("entity %s/%s: %w: nodes have forwarded the message %d times: give all nodes the same Config.ShardOf, or entities run twice", n.name, m.ID, actor.ErrStopped, m.hops)
 	now := n.now().UnixNano()
 	if last := n.loopLogged.Load(); (last == 0 || now-last >= int64(time.Minute)) && n.loopLogged.CompareAndSwap(last, now) {

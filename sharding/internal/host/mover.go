@@ -136,7 +136,7 @@ func (r *record) holdsFrom(source move.Source) bool {
 
 // isCallback reports whether the entity may be waiting for the actor that has sent a message.
 func (v *mover) isCallback(m Message, r *record) bool {
-	sender, here := v.stoppingShards.senderOf(m), move.SourceOf(v.sys.UID())
+	sender, here := v.stoppingShards.senderOf(&m), move.SourceOf(v.sys.UID())
 	// Another node may have the same Source, so sender.Node doesn't prove that the asker is on this
 	// node.
 	return sender.Caller == here && (m.From.IsLocal() || v.visitor.AsksRemotely(r.pid))
@@ -144,7 +144,7 @@ func (v *mover) isCallback(m Message, r *record) bool {
 
 // describe returns the properties of a message that package move needs.
 func (v *mover) describe(m Message) move.Request {
-	sender := v.stoppingShards.senderOf(m)
+	sender := v.stoppingShards.senderOf(&m)
 	r := move.Request{Source: sender.Node, Needs: move.ServeAll, Outside: sender.Outside}
 	switch {
 	case sender.Dependent || m.callsBack:

@@ -93,7 +93,7 @@ func (r *route) deliverQueueLocked() {
 	for _, m := range waiting {
 		if r.mayLeaveQueue(m) {
 			found := r.local.records.get(m.ID)
-			_ = r.deliverLocked(m, &found) // a drop is counted
+			_ = r.deliverLocked(&m, &found) // a drop is counted
 		}
 	}
 }
@@ -105,7 +105,7 @@ func (r *route) towardsHost(peer *failover.Peer, inbox actor.PID) forward.Target
 			return nil, nil
 		}
 		m.MayBlock = true
-		retry, err := Retry(r.forwardAsk(peer, inbox, m))
+		retry, err := Retry(r.forwardAsk(peer, inbox, &m))
 		if retry != nil {
 			m.ticket().Return()
 		}

@@ -10,13 +10,14 @@ import (
 )
 
 // send delivers, forwards, buffers or drops a message. cached points to the sender's cache of the
-// entity's record, which saves a lookup for each message.
-func (r *route) send(m Message, cached **record) error {
+// entity's record, which saves a lookup for each message. A Message is large, so the
+// functions along this path pass it by pointer. They may change it, but don't keep the pointer.
+func (r *route) send(m *Message, cached **record) error {
 	r.mu.Lock()
 	switch {
 	case r.state == routeClosed:
 		r.mu.Unlock()
-		return r.Drop(m, actor.DropStopped)
+		return r.Drop(*m, actor.DropStopped)
 	case r.isLocalLocked(m.hops):
 		if !r.local.contains(*cached) {
 			*cached = r.local.records.get(m.ID)
@@ -44,14 +45,14 @@ func (r *route) isLocalLocked(hops uint8) bool {
 
 // deliverLocked passes a message to the hosted shard, or to the former host on which its entity
 // lingers.
-func (r *route) deliverLocked(m Message, cached **record) error {
+func (r *route) deliverLocked(m *Message, cached **record) error {
 	if h, state := r.local.formerHostOf(m.ID); state == idForwarded {
-		return h.forward(m)
+		return h.forward(*m)
 	}
 	return r.deliverToSetLocked(r.local, m, cached)
 }
 
-func (r *route) deliverToSetLocked(s *entitySet, m Message, cached **record) (err error) {
+func (r *route) deliverToSetLocked(s *entitySet, m *Message, cached **record) (err error) {
 	switch m.Msg.(type) {
 	case relay.Batch, relay.DurableBatch:
 		err = s.deliverBatch(m, cached)
@@ -66,7 +67,7 @@ func (r *route) deliverToSetLocked(s *entitySet, m Message, cached **record) (er
 
 // awaitMailboxAndUnlock delivers a message when the entity's full mailbox has free capacity. It
 // waits without the lock, so that the shard's other entities keep receiving their messages.
-func (r *route) awaitMailboxAndUnlock(m Message, cached **record, mailbox lifecycle.MailboxCapacity) error {
+func (r *route) awaitMailboxAndUnlock(m *Message, cached **record, mailbox lifecycle.MailboxCapacity) error {
 	for since, waits := r.now(), true; waits; {
 		r.mu.Unlock()
 		inTime := mailbox.Await(since)
@@ -83,13 +84,13 @@ func (r *route) awaitMailboxAndUnlock(m Message, cached **record, mailbox lifecy
 }
 
 // awaitHomeAndUnlock buffers a message until its shard has a home.
-func (r *route) awaitHomeAndUnlock(m Message) error {
+func (r *route) awaitHomeAndUnlock(m *Message) error {
 	if why := r.Excluded(); why != nil {
 		r.mu.Unlock()
-		return r.Refuse(m, why)
+		return r.Refuse(*m, why)
 	}
 	first := r.queue.Len() == 0
-	retry, reason, fits := r.queue.TryPush(m, m.MayBlock)
+	retry, reason, fits := r.queue.TryPush(*m, m.MayBlock)
 	if first && fits {
 		r.since = r.now()
 	}
@@ -98,7 +99,7 @@ func (r *route) awaitHomeAndUnlock(m Message) error {
 	case retry != nil:
 		return retryError{retry}
 	case !fits:
-		return r.Drop(m, reason)
+		return r.Drop(*m, reason)
 	case first:
 		r.region.WantHome(r.shard)
 	}
@@ -106,11 +107,11 @@ func (r *route) awaitHomeAndUnlock(m Message) error {
 }
 
 // forwardAndUnlock sends a message along a route that is open to another node.
-func (r *route) forwardAndUnlock(m Message, cached **record) error {
+func (r *route) forwardAndUnlock(m *Message, cached **record) error {
 	switch {
 	case m.hops > 0 && r.leaseLoss.isRecent(r.sys.Clock()):
 		r.mu.Unlock()
-		return r.Drop(m, actor.DropStopped)
+		return r.Drop(*m, actor.DropStopped)
 	case r.queue.Len() > 0 || r.limits.holding:
 		return r.forwardLaterAndUnlock(m, cached)
 	case m.hops == 0:
@@ -132,11 +133,12 @@ func (r *route) forwardAndUnlock(m Message, cached **record) error {
 
 // forwardLaterAndUnlock handles a message for an open route whose messages have to wait. A message
 // that waits for a suspected host is copied, because its sender may change it after sending it.
-func (r *route) forwardLaterAndUnlock(m Message, cached **record) error {
+func (r *route) forwardLaterAndUnlock(m *Message, cached **record) error {
 	switch {
 	case r.limits.allowance != nil && m.copying == uncopied:
 		r.mu.Unlock() // copying resolves the refs in the message, which may use this route
-		return r.send(m.copy(r.sys), cached)
+		*m = m.copy(r.sys)
+		return r.send(m, cached)
 	case m.copying == unencodable:
 		return r.writeAndUnlock(m) // the connection refuses the message, and reports the cause
 	}
@@ -144,39 +146,39 @@ func (r *route) forwardLaterAndUnlock(m Message, cached **record) error {
 }
 
 // writeAndUnlock passes a message to the connection of the route's target.
-func (r *route) writeAndUnlock(m Message) error {
+func (r *route) writeAndUnlock(m *Message) error {
 	target, peer := r.target, r.peer
 	r.sending.RLock()
 	r.mu.Unlock()
 	defer r.sending.RUnlock()
 	if m.From.IsZero() {
-		return r.Forward(target, m)
+		return r.forward(target, m)
 	}
 	return r.forwardAsk(peer, target, m)
 }
 
 // forwardAsk forwards a message that may be an ask. If it is an ask of this node that is safe to
 // repeat, the route keeps it until it is answered, to send it again if the host fails.
-func (r *route) forwardAsk(peer *failover.Peer, inbox actor.PID, m Message) error {
+func (r *route) forwardAsk(peer *failover.Peer, inbox actor.PID, m *Message) error {
 	if m.hops > 0 {
-		return r.Forward(inbox, m)
+		return r.forward(inbox, m)
 	}
 	kind := r.settings.Commands.KindOf(m.Msg)
 	if kind == failover.Unsafe {
-		return r.Forward(inbox, m)
+		return r.forward(inbox, m)
 	}
 	kept := r.kept.Keep(Message{ID: m.ID, Msg: m.Msg, From: m.From, Origin: m.Origin, sender: m.sender}, kind, m.From, peer)
 	if kept == nil {
-		return r.Forward(inbox, m)
+		return r.forward(inbox, m)
 	}
 	m.From = kept.Sender()
-	return joinRetry(kept.Sent(Retry(r.Forward(inbox, m))))
+	return joinRetry(kept.Sent(Retry(r.forward(inbox, m))))
 }
 
 // enqueueAndUnlock puts a message behind those that wait for the connection or for a suspected
 // host. A sender that may block waits for the connection itself, so that the queue can empty.
-func (r *route) enqueueAndUnlock(m Message) error {
-	retry, reason, fits := r.queue.TryPush(m, m.MayBlock && !r.limits.holding)
+func (r *route) enqueueAndUnlock(m *Message) error {
+	retry, reason, fits := r.queue.TryPush(*m, m.MayBlock && !r.limits.holding)
 	if !fits && m.MayBlock && r.limits.holding {
 		retry = r.limits.allowance.Wait()
 	}
@@ -191,9 +193,9 @@ func (r *route) enqueueAndUnlock(m Message) error {
 	case exceedsAllowance:
 		// The allowance stands in for the connection's buffer, so a sender that pauses for a full
 		// connection has to recognise this error too.
-		return fmt.Errorf("%w; the entity's host has been silent, and its %w", r.Drop(m, reason), actor.ErrBackpressure)
+		return fmt.Errorf("%w; the entity's host has been silent, and its %w", r.Drop(*m, reason), actor.ErrBackpressure)
 	case !fits:
-		return r.Drop(m, reason)
+		return r.Drop(*m, reason)
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func (r *route) offerToLingerGroupLocked(m Message) (found bool, _ error) {
 	for _, s := range r.lingerGroups {
 		if e := s.records.get(m.ID); e != nil {
 			m.MayBlock, m.mark = false, 0
-			return true, r.deliverToSetLocked(s, m, &e)
+			return true, r.deliverToSetLocked(s, &m, &e)
 		}
 	}
 	return false, nil

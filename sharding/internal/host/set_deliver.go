@@ -12,10 +12,10 @@ import (
 // deliver puts a message into the mailbox of its entity, or buffers it until the entity is active.
 // cached points to the entity's record. If that is nil, deliver creates the record, and stores it
 // there.
-func (s *entitySet) deliver(m Message, cached **record) error {
+func (s *entitySet) deliver(m *Message, cached **record) error {
 	r := *cached
 	if s.lingerGroup != nil {
-		return s.mover.deliver(m, r)
+		return s.mover.deliver(*m, r)
 	}
 	if r == nil && !s.buffer.allowsStart(m) {
 		return nil // as when an entity sheds an ask, only the asker receives the error
@@ -24,7 +24,7 @@ func (s *entitySet) deliver(m Message, cached **record) error {
 	_, wakes := m.Msg.(Wake)
 	switch _, halts := m.Msg.(Halt); {
 	case halts && !s.mayBeHeld(m.ID):
-		s.halt(m, r)
+		s.halt(*m, r)
 		return nil
 	case r == nil || !r.isActive():
 		return s.enqueue(m, cached)
@@ -43,28 +43,28 @@ func (s *entitySet) deliver(m Message, cached **record) error {
 }
 
 // enqueue buffers a message for an entity that isn't active, and has the entity started if necessary.
-func (s *entitySet) enqueue(m Message, cached **record) error {
+func (s *entitySet) enqueue(m *Message, cached **record) error {
 	r := *cached
 	var queue []Message
 	switch {
 	case r == nil && !s.hasMemoryFor(m):
-		return s.buffer.Drop(m, actor.DropOverBudget)
+		return s.buffer.Drop(*m, actor.DropOverBudget)
 	case r == nil:
 	case r.life.RefusesAsks() && m.isAsk():
-		return s.buffer.Refuse(m, r.rare.failure)
+		return s.buffer.Refuse(*m, r.rare.failure)
 	default:
 		queue = r.buffered
 	}
 	// Senders on other nodes can't be made to wait for a former host, so BufferMax doesn't apply
 	// then.
 	m.exempt = s.inheriting || s.mayBeHeld(m.ID) || m.sender.Held
-	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
+	if reason, fits := s.buffer.reserve(m, queue, false); !fits {
 		if m.MayBlock && len(queue) > 0 && !r.life.HasBackoffTimer() {
 			if retry := r.rareFields().senders.wait(s.buffer.stall.Timeout(r.filledSince)); retry != nil {
 				return retryError{retry}
 			}
 		}
-		return s.buffer.Drop(m, reason)
+		return s.buffer.Drop(*m, reason)
 	}
 	if r == nil {
 		r = s.add(m.ID)
@@ -77,13 +77,13 @@ func (s *entitySet) enqueue(m Message, cached **record) error {
 		r.filledSince = s.buffer.stall.Mark()
 	}
 	m.MayBlock = false
-	r.buffered = append(r.buffered, m)
+	r.buffered = append(r.buffered, *m)
 	return nil
 }
 
 // hasMemoryFor reports whether the node has enough memory to start a new entity for a message.
 // Backlogs, the records of feeds and Troupe's own messages are never refused for lack of memory.
-func (s *entitySet) hasMemoryFor(m Message) bool {
+func (s *entitySet) hasMemoryFor(m *Message) bool {
 	return m.inBacklog || !s.buffer.account.IsExhausted() || relay.StepOf(m.From) != nil || overload.IsOwn(m.Msg, true)
 }
 
@@ -104,7 +104,7 @@ func (s *entitySet) halt(m Message, r *record) {
 
 // deliverBatch passes the first record of a batch to an entity. The entity's inlet sends each further
 // record when the one before has been processed.
-func (s *entitySet) deliverBatch(m Message, cached **record) error {
+func (s *entitySet) deliverBatch(m *Message, cached **record) error {
 	batch, _ := relay.BatchOf(m.Msg)
 	var inlet *relay.Inlet
 	if r := *cached; r != nil && r.rare != nil {

@@ -47,7 +47,7 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	if !turn.Activity().Awaits { // otherwise the start lasts until the entity has recovered
 		s.starts.end(r, true)
 	}
-	effects := s.step(r, life.Started, life.Facts{})
+	effects := r.note(life.Started)
 	if !effects.Has(life.Deliver) {
 		return
 	}

@@ -70,7 +70,7 @@ func (s *stoppingShards) waitsFor(m Message) bool { return m.hops == hopsDepende
 
 // senderOf describes the sender of a message. For an ask of this node, it finds out only while shards
 // are being handed off whether the asker is an actor, because nobody needs to know otherwise.
-func (s *stoppingShards) senderOf(m Message) Sender {
+func (s *stoppingShards) senderOf(m *Message) Sender {
 	sender := m.sender
 	if m.Origin == nil {
 		return sender

@@ -52,7 +52,7 @@ func (t *Table) deliverTo(shard uint32, invalid error, m Message, cached **recor
 	if m.hops == 0 {
 		m.sender.Node = t.source
 	}
-	return t.routes[shard].send(m, cached)
+	return t.routes[shard].send(&m, cached)
 }
 
 // HashShard is the default shard function.
