@@ -109,8 +109,8 @@ var sharding = area{
 	}, {
 		name: "takes-before-its-messages-arrive", file: "sharding/internal/host/shard_takeover.go",
 		checks: []check{shardingTests, lingerSim},
-		old:    "\t\tsh.afterForwarding(h, forwarded{h})",
-		new:    "\t\tsh.pid.Tell(forwarded{h})\n\t\th.queue.Hold()",
+		old:    "sh.afterForwarding(h, forwarded{h})",
+		new:    "sh.pid.Tell(forwarded{h})\n\t\t\th.queue.Hold()",
 		breaks: "forwarded messages are lost or reordered when their entity moves to the new host",
 	}, {
 		name: "returned-messages-come-last", file: "sharding/internal/host/set_takeover.go",
