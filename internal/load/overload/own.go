@@ -25,7 +25,7 @@ func originOf(t reflect.Type) origin {
 	path, inside := strings.CutPrefix(t.PkgPath(), module)
 	switch {
 	case !inside, path != "" && path[0] != '/', strings.HasSuffix(path, "_test"), strings.HasPrefix(path, "/internal/testing/"),
-		strings.HasPrefix(path, "/examples"), strings.HasPrefix(path, "/benchmarks"), strings.HasPrefix(path, "/testkit"):
+		strings.HasPrefix(path, "/examples"), strings.HasPrefix(path, "/benchmarks"), strings.HasPrefix(path, "/e2e"), strings.HasPrefix(path, "/testkit"):
 		return application
 	case strings.Contains(path, "/internal/"), !token.IsExported(t.Name()):
 		return private
