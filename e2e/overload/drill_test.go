@@ -79,7 +79,7 @@ type row struct {
 	load     traffic
 	capacity float64 // for the load, in commands a second
 	least    float64 // share of the capacity, or of a smaller load, that must be answered
-	beside   traffic // of other entities meanwhile; may be zero
+	beside   traffic // simultaneous requests to other entities; may be zero
 	longer   bool    // the load lasts three times as long, and the recovery may take twice as long
 	stalls   bool    // the disks stall for the form's time
 }

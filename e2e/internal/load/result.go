@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Outcome is what a client knows about the effect of its request.
+// Outcome specifies whether a request has taken effect, as far as its client knows.
 type Outcome int
 
 // A request that is in doubt may have had an effect. A refused request certainly had none.

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
-// action is what a command makes its entity do.
+// action specifies how an entity reacts to a command.
 type action int
 
 const (

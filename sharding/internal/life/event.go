@@ -47,7 +47,7 @@ type Facts struct {
 
 	// Only Terminated reads these facts.
 	Failed        bool // the actor was stopped because of a failure
-	FailedToStart bool // that failure occurred during its start
+	FailedToStart bool // the failure occurred during the actor's start
 }
 
 // Effects is a set of actions that the host must perform after a step.
