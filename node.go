@@ -225,8 +225,15 @@ func (n *Node) runTask(task func(context.Context) error) {
 	}
 }
 
+// callTask runs the setup function or an OnUp task. It returns a panic as an *actor.PanicError,
+// except for a failure of [Must], which it returns as the original error.
 func callTask(ctx context.Context, task func(context.Context) error) (err error) {
-	defer contain.PanicAs(&err)
+	defer contain.Panic(func(p *actor.PanicError) {
+		err = p
+		if failure, ok := p.Value.(mustFailure); ok {
+			err = failure.cause
+		}
+	})
 	return task(ctx)
 }
 
