@@ -3,6 +3,7 @@ package troupetest
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -29,6 +30,10 @@ func (r Response) String() string { return strings.TrimSpace(fmt.Sprint(r.Status
 // sent as JSON, and any other as a form. In the simulator, call Request only from code that runs on
 // the node, such as the handler passed to simtest.Call; a script uses [Simulation.Request].
 func Request(ctx context.Context, n *troupe.Node, method, target, body string) Response {
+	return request(ctx, n, nil, method, target, body)
+}
+
+func request(ctx context.Context, n *troupe.Node, header http.Header, method, target, body string) Response {
 	// Cancel the context when the handler returns, as net/http does. Because this is a standard
 	// context, those that handlers derive from it need no goroutine to propagate the cancellation.
 	ctx, cancel := context.WithCancel(ctx)
@@ -44,6 +49,7 @@ func Request(ctx context.Context, n *troupe.Node, method, target, body string) R
 	case text != "":
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
+	maps.Copy(r.Header, header.Clone())
 	w := httptest.NewRecorder()
 	n.Handler().ServeHTTP(w, r)
 	return Response{Status: w.Code, Header: w.Header(), Body: strings.TrimSpace(w.Body.String())}

@@ -100,8 +100,12 @@ func (s *Simulation) Node(node *simtest.Node) *troupe.Node {
 // Request sends an HTTP request to a node, and runs the world until the response is complete or the
 // process has died; see the function [Request]. Only the script may call it.
 func (s *Simulation) Request(node *simtest.Node, method, target, body string) (r Response) {
+	return s.request(node, nil, method, target, body)
+}
+
+func (s *Simulation) request(node *simtest.Node, header http.Header, method, target, body string) (r Response) {
 	if n := s.Node(node); n != nil {
-		node.Do(func() { r = Request(context.Background(), n, method, target, body) })
+		node.Do(func() { r = request(context.Background(), n, header, method, target, body) })
 	}
 	return r
 }
@@ -110,13 +114,17 @@ func (s *Simulation) Request(node *simtest.Node, method, target, body string) (r
 // [simtest.Call]. A status of 500 or more is returned with an error, so the client repeats the
 // request.
 func (s *Simulation) Call(c *simtest.Client, method, target, body string) (Response, error) {
+	return s.call(c, nil, method, target, body)
+}
+
+func (s *Simulation) call(c *simtest.Client, header http.Header, method, target, body string) (Response, error) {
 	line := strings.TrimSpace(method + " " + target + " " + body) // as the report of a failure shows it
 	return simtest.Call(c, line, func(ctx context.Context, node *simtest.Node, _ string) (Response, error) {
 		n := s.Node(node)
 		if n == nil {
 			return Response{}, fmt.Errorf("node %v doesn't run this service: %w; set Nodes of the client", node, simtest.ErrRefused)
 		}
-		r := Request(ctx, n, method, target, body)
+		r := request(ctx, n, header, method, target, body)
 		if r.Status >= http.StatusInternalServerError {
 			return r, fmt.Errorf("status %v", r)
 		}
