@@ -355,9 +355,10 @@ func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 // if the type can't deduplicate them.
 func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type, hosts bool) error {
 	c := failover.Commands{Deduplicated: s.config.RememberCommands > 0}
+	c.IgnoresIDs = hosts && !c.Deduplicated
 	switch {
 	case !resend:
-	case hosts && !c.Deduplicated:
+	case c.IgnoresIDs:
 		return errors.New("ResendCommands: a command that comes again would take effect twice: set Persistence.RememberCommands")
 	case commands.Kind() != reflect.Interface && !commands.Implements(reflect.TypeFor[persistence.Identified]()):
 		return fmt.Errorf("ResendCommands: a %v has no id: give it the method CommandID of persistence.Identified", commands)

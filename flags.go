@@ -50,15 +50,18 @@ func (c commandLine) isOn(name string) bool {
 	return !c.replaced[name] && c.Lookup(name).Value.String() == "true"
 }
 
-func newFlags(name string, s *Settings, application func(*flag.FlagSet)) commandLine {
+func newFlags(name string, s *Settings, o Options) commandLine {
 	replaced := map[string]bool{}
 	flags := flag.NewFlagSet(name, flag.ContinueOnError)
-	if application != nil {
-		application(flags)
+	if o.Flags != nil {
+		o.Flags(flags)
 	}
 	flags.SetOutput(io.Discard) // the caller reports errors
 	own := flag.NewFlagSet(name, flag.ContinueOnError)
 	s.defineFlags(name, own)
+	if o.OpenAPI != nil {
+		own.Bool("openapi", false, "print the OpenAPI document of the HTTP API and exit")
+	}
 	own.VisitAll(func(f *flag.Flag) {
 		if flags.Lookup(f.Name) == nil {
 			flags.Var(f.Value, f.Name, f.Usage)
@@ -188,11 +191,16 @@ func (s *Settings) setTLS(list string) error {
 func checkFlags(flags *flag.FlagSet, args []string) (given map[string]string, err error) {
 	dry := flag.NewFlagSet(flags.Name(), flag.ContinueOnError)
 	dry.SetOutput(io.Discard)
+	values := map[string]string{}
 	flags.VisitAll(func(f *flag.Flag) {
+		record := func(value string) error {
+			values[f.Name] = value
+			return nil
+		}
 		if b, ok := f.Value.(interface{ IsBoolFlag() bool }); ok && b.IsBoolFlag() {
-			dry.BoolFunc(f.Name, "", func(string) error { return nil })
+			dry.BoolFunc(f.Name, "", record)
 		} else {
-			dry.String(f.Name, f.DefValue, "")
+			dry.Func(f.Name, "", record)
 		}
 	})
 	switch err := dry.Parse(args); {
@@ -205,7 +213,5 @@ func checkFlags(flags *flag.FlagSet, args []string) (given map[string]string, er
 	case dry.NArg() > 0:
 		return nil, fmt.Errorf("unexpected argument %q: there are only flags; %w", withoutPassword(dry.Arg(0)), errUsage)
 	}
-	given = map[string]string{}
-	dry.Visit(func(f *flag.Flag) { given[f.Name] = f.Value.String() })
-	return given, nil
+	return values, nil
 }

@@ -26,8 +26,9 @@ type web struct {
 	// port enforces the limits that all HTTP servers of the node share. It is nil until the first
 	// call of Serve or Adopt.
 	port *httpserver.Port
-	// Guards the lazy creation of web.port, the request limiter that the node's HTTP servers share.
+	// portMu guards refusers, and the lazy creation of port.
 	portMu    sync.Mutex
+	refusers  []func(http.ResponseWriter, *http.Request, error) bool // added by OnHTTPOverload
 	configure []func(*http.Server)
 	server    concurrent.Pointer[httpserver.Server] // the node's own HTTP server; nil unless it has started
 }
@@ -108,7 +109,7 @@ func (n *Node) newPort() *httpserver.Port {
 	chosen := httpserver.Limits{Connections: h.ConnectionsMax, Requests: h.RequestsMax}
 	cfg := httpserver.PortConfig{
 		Name: portName, Limits: httpserver.ResourcesOf(memory.Limit()).Service(chosen), Memory: memory, Random: n.System().Rand("http"),
-		Refuse:  func(w http.ResponseWriter, r *http.Request) { Statuses{}.Respond(w, r, nil, errPortFull) },
+		Refuse:  n.refuseRequest,
 		Callers: &access.System(n.System()).Account.Callers,
 	}
 	// The clock lets the port stop counting long-running requests. Only the default limit does
@@ -117,6 +118,33 @@ func (n *Node) newPort() *httpserver.Port {
 		cfg.Now = n.System().Clock().Now
 	}
 	return httpserver.NewPort(cfg)
+}
+
+// OnHTTPOverload lets an API answer in its own format when a request exceeds a limit of
+// [HTTPSettings]. Such a request reaches no handler or middleware, and by default receives one line
+// of text. The node instead calls respond with an error for [Statuses.Explain].
+//
+// respond must be quick, and must not read the body. If the request isn't for its API, it writes
+// nothing and returns false, and the node tries the function that was added next.
+func (n *Node) OnHTTPOverload(respond func(w http.ResponseWriter, r *http.Request, err error) bool) {
+	n.web.portMu.Lock()
+	defer n.web.portMu.Unlock()
+	if respond != nil {
+		n.web.refusers = append(n.web.refusers, respond)
+	}
+}
+
+// refuseRequest answers a request that exceeds a limit of the HTTP port.
+func (n *Node) refuseRequest(w http.ResponseWriter, r *http.Request) {
+	n.web.portMu.Lock()
+	refusers := n.web.refusers
+	n.web.portMu.Unlock()
+	for _, respond := range refusers {
+		if respond(w, r, errPortFull) {
+			return
+		}
+	}
+	Statuses{}.Respond(w, r, nil, errPortFull)
 }
 
 var errPortFull = fmt.Errorf("the HTTP port is at a limit: %w", actor.ErrOverloaded)

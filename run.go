@@ -53,6 +53,10 @@ type Options struct {
 	// running service to this package, set the key that the service already uses, so that old and
 	// new nodes check each other.
 	JournalKey string
+	// OpenAPI returns the description of the service's HTTP API; see httpapi.Describe. Setting it
+	// adds the flag -openapi, with which [Main] and [Run] print the description and start no node.
+	// Default: there is no such flag.
+	OpenAPI func() ([]byte, error)
 }
 
 // Main is the whole main function of a service. It is like [Run], but uses the command line of the
@@ -103,12 +107,23 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 	if err != nil {
 		return err
 	}
+	if asked.printsOpenAPI {
+		return printOpenAPI(o.OpenAPI)
+	}
 	s := asked.settings
 	if asked.backupDir != "" {
 		return backUp(ctx, name, asked, o.Drivers, signals)
 	}
 	p := &process{settings: s, warnings: asked.warnings, setup: setup}
 	return p.run(ctx, name, o, signals)
+}
+
+func printOpenAPI(describe func() ([]byte, error)) error {
+	document, err := describe()
+	if err == nil {
+		_, err = os.Stdout.Write(document)
+	}
+	return err
 }
 
 // process runs a [Node] for [Run] and [Start]. It opens the storage, starts the HTTP and management

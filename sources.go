@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/troupe-go/troupe/config"
@@ -64,7 +65,7 @@ func checkConnectionsMax(name string, s StoreSettings, drivers []persistence.Dri
 }
 
 // invocation is the result of reading the configuration file, the environment and the flags: the
-// settings, and whether to make a backup instead of running a node.
+// settings, and whether to do something other than running a node.
 type invocation struct {
 	settings  *Settings
 	warnings  []string // warnings about the settings, for the node's log
@@ -72,6 +73,7 @@ type invocation struct {
 	// backupIncomplete is the flag -backup-incomplete, which lets a backup succeed even if an
 	// additional journal can't be copied.
 	backupIncomplete bool
+	printsOpenAPI    bool // whether the flag -openapi is set
 }
 
 // load reads the settings from the configuration file, the environment and the flags. read is
@@ -86,12 +88,16 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 		err = s.complete(o)
 		return invocation{settings: s.clone()}, err
 	}
-	flags := newFlags(name, s, o.Flags)
+	flags := newFlags(name, s, o)
 	// Flags override the file, so they are applied after it. But -config names the file, so parse
 	// the flags once beforehand without applying them.
 	given, err := flags.values(o.Args, func(file string) bool { return hasOnlySettings(file, into, o.Forms) })
 	if err != nil {
 		return invocation{}, err
+	}
+	// The document doesn't depend on the settings, so a build can print it without having any.
+	if on, _ := strconv.ParseBool(given["openapi"]); on {
+		return invocation{settings: s.clone(), printsOpenAPI: true}, nil
 	}
 	if dir, ok := given["backup"]; ok && setting.Trim(dir) == "" {
 		return invocation{}, fmt.Errorf("-backup is empty: name a new directory; %w", errUsage)
@@ -120,7 +126,8 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 			return err
 		},
 	}, given["config"], into)
-	asked := invocation{s.clone(), warnings, setting.Trim(given["backup"]), flags.isOn("backup-incomplete")}
+	asked := invocation{settings: s.clone(), warnings: warnings}
+	asked.backupDir, asked.backupIncomplete = setting.Trim(given["backup"]), flags.isOn("backup-incomplete")
 	if err == nil && asked.backupIncomplete && asked.backupDir == "" {
 		err = fmt.Errorf("-backup-incomplete needs -backup; %w", errUsage)
 	}

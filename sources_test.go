@@ -2,6 +2,7 @@ package troupe_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -159,4 +160,19 @@ func TestRunReportsLostLastWork(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheFlagOpenAPINeedsNoSettingsAndStartsNoNode(t *testing.T) {
+	errDescribed, errConfigured := errors.New("described"), errors.New("configured")
+	setup := func(*troupe.Node) error { return errors.New("a node has started") }
+	o := troupe.Options{Args: []string{"-openapi"}, Configure: func(*troupe.Settings) error { return errConfigured }}
+	require.ErrorContains(t, troupe.Run(t.Context(), "bank", o, setup), "flag provided but not defined")
+
+	o.OpenAPI = func() ([]byte, error) { return nil, errDescribed }
+	require.ErrorIs(t, troupe.Run(t.Context(), "bank", o, setup), errDescribed)
+	_, err := troupe.Start(t.Context(), "bank", o, setup)
+	require.ErrorContains(t, err, "-openapi starts no node")
+
+	o.Args = []string{"-openapi=false"}
+	require.ErrorContains(t, troupe.Run(t.Context(), "bank", o, setup), errConfigured.Error())
 }

@@ -31,6 +31,9 @@ func Start(ctx context.Context, name string, o Options, setup func(n *Node) erro
 	if asked.backupDir != "" {
 		return nil, fmt.Errorf("-backup starts no node: pass these arguments to Run instead of Start; %w", errUsage)
 	}
+	if asked.printsOpenAPI {
+		return nil, fmt.Errorf("-openapi starts no node: pass these arguments to Run instead of Start; %w", errUsage)
+	}
 	// ctx may abort the start, but must not stop a node that has started. Calling keep detaches the
 	// node from ctx, and returns false if it is too late for that.
 	life, abort := context.WithCancel(context.WithoutCancel(ctx))

@@ -61,7 +61,18 @@ func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err
 		_, _ = w.Write(append(body, '\n')) // the client may be gone
 		return
 	}
-	status, text := s.classify(err)
+	status, text := s.Explain(w.Header(), r, err)
+	http.Error(w, text, status)
+}
+
+// Explain prepares the error response to r, for a handler that writes errors in its own format. It
+// returns the status and the text that [Statuses.Respond] would write, sets the same headers in
+// header, and logs the error in the same way. If err is nil, it returns 200 and does nothing else.
+func (s Statuses) Explain(header http.Header, r *http.Request, err error) (status int, text string) {
+	status, text = s.classify(err)
+	if err == nil {
+		return status, text
+	}
 	if status >= 500 && errors.Is(err, context.Canceled) && context.Cause(r.Context()) == context.Canceled {
 		status, text = statusClientClosedRequest, "the client has disconnected"
 	}
@@ -80,13 +91,13 @@ func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err
 		if NotDone(err) {
 			outcome = "not-done"
 		}
-		w.Header().Set("Troupe-Outcome", outcome)
-		w.Header().Set("Retry-After", port.RetryAfter())
+		header.Set("Troupe-Outcome", outcome)
+		header.Set("Retry-After", port.RetryAfter())
 	}
 	if text == textRepeated {
-		w.Header().Set("Troupe-Outcome", "done")
+		header.Set("Troupe-Outcome", "done")
 	}
-	http.Error(w, text, status)
+	return status, text
 }
 
 const textRepeated = "an earlier attempt of the request has had its effect; the result of that attempt isn't stored"
