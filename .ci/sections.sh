@@ -56,7 +56,7 @@ concurrent() {
 
 # racing lists the library and the command, without the simulator.
 racing() {
-	go list ./... ./persistence/sqlite/... ./persistence/postgres/... ./persistence/cassandra/... ./telemetry/otel/... ./cluster/lease/etcdv3/... ./kafka/... | grep -v '/testkit/simtest$'
+	go list ./... ./persistence/sqlite/... ./persistence/postgres/... ./persistence/cassandra/... ./telemetry/otel/... ./cluster/lease/etcdv3/... ./kafka/... ./httpapi/... | grep -v '/testkit/simtest$'
 }
 
 section_gofmt() {

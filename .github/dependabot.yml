@@ -14,6 +14,7 @@ updates:
       - /e2e
       - /examples
       - /internal/tools/release
+      - /httpapi
       - /kafka
       - /management/internal/dashboardtest
       - /persistence/*

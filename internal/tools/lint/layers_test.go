@@ -70,6 +70,7 @@ var layers = map[string]int{
 
 	".": 10, // the root package assembles all below it
 
+	"httpapi":                     11,
 	"kafka":                       11,
 	"testkit/troupetest":          11,
 	"internal/testing/drivertest": 11,
@@ -235,6 +236,7 @@ var foreign = map[string][]string{
 	"golang.org/x/tools":                          {"cmd/troupe"},              // troupe vet; no library imports it
 	"golang.org/x/mod":                            {"internal/tools/release"},  // a module of its own, which users don't fetch
 	"google.golang.org/protobuf":                  {"codec/protobuf", "benchmarks", "examples/grpc"},
+	"github.com/danielgtaylor/huma/v2":            {"httpapi"}, // a module of its own
 	"connectrpc.com":                              {"examples/grpc"},
 	"go.opentelemetry.io/otel":                    {"telemetry/otel", "examples/artifactstate", "examples/grpc"},
 	"go.opentelemetry.io/contrib":                 {"telemetry/otel/otlp", "examples/artifactstate"},

@@ -1,0 +1,137 @@
+package httpapi_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/httpapi"
+	"github.com/troupe-go/troupe/stream"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+// carrying is a command with a field of any type.
+type carrying[T any] struct {
+	actor.MessageOf[FundCommand]
+	actor.Returns[int]
+	Load T
+}
+
+func routeCarrying[T any](pattern string, options ...httpapi.Option) func(*httpapi.API) {
+	return func(api *httpapi.API) { httpapi.Command[carrying[T]](api, pattern, new(charity).funds, options...) }
+}
+
+func routeEcho[T any](api *httpapi.API) { httpapi.Func(api, "POST /x", echo[T]) }
+
+func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
+	const post = "POST /x/{id}"
+	state := func(pattern string, options ...httpapi.Option) func(*httpapi.API) {
+		return func(api *httpapi.API) { httpapi.State(api, pattern, new(charity).reader, options...) }
+	}
+	wholeState := httpapi.View(func(_ *http.Request, f Fund) (string, error) { return f.PIN, nil })
+	type (
+		misspelt struct {
+			A string `path:"a"`
+		}
+		badTag struct {
+			A int `minimum:"one"`
+		}
+		password struct {
+			A string `writeOnly:"true"`
+		}
+		quoted struct {
+			A int `json:",string" minimum:"1"`
+		}
+	)
+	for _, c := range []struct {
+		mistake string
+		declare func(*httpapi.API)
+	}{
+		{".Load holds a ref", routeCarrying[actor.PID](post)},
+		{".Load.To holds a ref", routeCarrying[map[string][]*struct{ To actor.Ref[int] }](post)},
+		{"holds a ref", routeCarrying[actor.Responder[int]](post)},
+		{"holds a ref", routeCarrying[actor.Addressable](post)},
+		{"holds a ref", routeCarrying[stream.Source[int]](post)},
+		{"holds a ref", routeEcho[struct{ To actor.PID }]},
+		{"no JSON form", routeCarrying[func()](post)},
+		{"as keys", routeCarrying[map[float64]int](post)},
+		{"interface fmt.Stringer", routeCarrying[fmt.Stringer](post)},
+		{"can't be a query parameter", routeCarrying[Identity]("GET /x/{id}")},
+		{"want GET, POST", routeCarrying[int]("/x/{id}")},
+		{"ends with a slash", routeCarrying[int]("POST /x/{id}/")},
+		{"bad wildcard", routeCarrying[int]("POST /x{id}")},
+		{"exactly one wildcard", routeCarrying[int]("POST /x")},
+		{"exactly one wildcard", routeCarrying[int]("POST /x/{a}/{b}")},
+		{"conflicts with", routeCarrying[int]("POST /funds/{name}")},
+		{"another route has the name", routeCarrying[int](post, httpapi.Doc("post-funds-by-id", ""))},
+		{"no exported field", routeCarrying[int](post, httpapi.Set("load", userOf))},
+		{"the field is a int", routeCarrying[int](post, httpapi.Set("Load", userOf))},
+		{"Authorize is nil", routeCarrying[int](post, httpapi.Authorize(nil))},
+		{"zero value", routeCarrying[int](post, httpapi.Option{})},
+		{"want 200 to 204", routeCarrying[int](post, httpapi.Status(404))},
+		{"but receives a int", routeCarrying[int](post, wholeState)},
+		{"result of the state's Inspect method", state("GET /x/{id}", wholeState)},
+		{"method GET", state(post)},
+		{"no fields to Set", state("GET /x/{id}", httpapi.Set("Donor", userOf))},
+		{"use a struct", routeEcho[[]int]},
+		{"decodes itself", routeEcho[struct{ time.Time }]},
+		{"unexported type", routeEcho[struct{ *stamped }]},
+		{"differ only in case", routeEcho[struct{ Key, KEY string }]},
+		{"no wildcard {a}", routeEcho[misspelt]},
+		{"minimum", routeEcho[badTag]},
+		{"writeOnly", routeEcho[password]},
+		{"tag minimum has no effect", routeEcho[quoted]},
+	} {
+		_, err := httpapi.Describe(config, func(api *httpapi.API) { new(charity).routes(api); c.declare(api) })()
+		require.ErrorContains(t, err, c.mistake)
+		require.Regexp(t, `^route "`, err.Error())
+	}
+}
+
+func TestAWrongConfigIsRefused(t *testing.T) {
+	for mistake, cfg := range map[string]httpapi.Config{
+		"BodyMax": {BodyMax: -1}, "begins with a slash": {DocumentPath: "api.json"},
+		"400 to 599": {Statuses: troupe.Statuses{errUnwelcome: 200}}, "another Config.DocumentPath": {DocumentPath: "/funds/{x}"},
+	} {
+		_, err := httpapi.Describe(cfg, new(charity).routes)()
+		require.ErrorContains(t, err, mistake)
+	}
+}
+
+// doubler answers with twice the number in its request.
+type doubler struct{}
+
+func (doubler) Receive(ctx *actor.Context, command FundCommand) {
+	request := command.(carrying[int])
+	actor.Reply(ctx, request, 2*request.Load)
+}
+
+func TestRoutesShareAMuxWithHandlersAndMiddleware(t *testing.T) {
+	type tenantKey struct{}
+	node := troupetest.Start(t, func(n *troupe.Node) error {
+		require.ErrorContains(t, httpapi.Serve(n, config, new(charity).routes), "start the component before")
+		troupe.MustSucceed(n.Register(troupe.Named[carrying[int]]("test.Double.v1")))
+		newDoubler := func() actor.Receiver[FundCommand] { return doubler{} }
+		mux := http.NewServeMux()
+		mux.HandleFunc("GET /plain", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "plain") })
+		troupe.MustSucceed(httpapi.Mount(n, mux, httpapi.Config{DocumentPath: troupe.None}, func(api *httpapi.API) {
+			httpapi.Call[carrying[int]](api, "GET /one", troupe.Must(troupe.Singleton(n, "one", newDoubler)))
+			httpapi.Call[carrying[int]](api, "POST /any", troupe.Must(troupe.Workers(n, "any", "", newDoubler)))
+			httpapi.Func(api, "GET /{$}", func(ctx context.Context, _ struct{}) (any, error) { return ctx.Value(tenantKey{}), nil })
+		}))
+		return n.Serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), tenantKey{}, "north")))
+		}))
+	})
+	require.Equal(t, "200 4", node.Request("GET", "/one?load=2", "").String())
+	require.Equal(t, "200 6", node.Request("POST", "/any", `{"load":3}`).String())
+	require.Equal(t, `200 "north"`, node.Request("GET", "/", "").String())
+	require.Equal(t, "200 plain", node.Request("GET", "/plain", "").String())
+	require.Equal(t, 404, node.Request("GET", "/openapi.json", "").Status)
+}

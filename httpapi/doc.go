@@ -1,0 +1,31 @@
+// Package httpapi exposes commands and states as a JSON API over HTTP, and describes that API in an
+// OpenAPI 3.1 document. It is a separate module, so programs that don't use it link nothing of it.
+//
+//	return httpapi.Serve(n, httpapi.Config{Statuses: statuses}, func(api *httpapi.API) {
+//		httpapi.Command[Bid](api, "POST /auctions/{id}/bids", auctions, httpapi.Set("Bidder", userOf))
+//		httpapi.State(api, "GET /auctions/{id}", reader)
+//		httpapi.Live(api, "GET /auctions/{id}/live", reader)
+//	})
+//
+// [Command] sends to an entity, [Call] sends to a singleton or to workers, and [Func] calls a
+// function. [State] and [Live] read stored states. Nothing is exposed without such a declaration.
+// [Mount] adds the routes to your own http.ServeMux, and [Describe] returns the document without a
+// node. The guide docs/guides/http-api.md has a complete program, and docs/reference/http-api.md
+// lists the struct tags and the error responses.
+//
+// # Design
+//
+// A declaration examines the Go types once, and builds a route (route.go, the file to read first).
+// The generic functions only supply those types and one closure, so they add little code to the
+// user's package. Routes are immutable once they are mounted, and requests share no lock.
+//
+// Each field of a command has one source: the body, a parameter, or the server (input.go). The body
+// is decoded into a separate struct that has only the fields that clients may set, so that no
+// spelling of a name can reach another field. A request is authorized, validated and decoded
+// completely before anything is sent.
+//
+// The library huma generates the schemas, checks constraints and encodes the document. schema.go
+// corrects the schemas where they would differ from the behaviour of encoding/json. Routes are
+// plain http.Handlers instead of huma operations, because an operation needs its input as a
+// compile-time type, whereas the fields that a client may set differ from route to route.
+package httpapi

@@ -1,0 +1,107 @@
+package httpapi_test
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"math/big"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/httpapi"
+)
+
+// lookUp returns the part of a JSON document that the keys lead to, or "" if there is none.
+func lookUp(t *testing.T, document string, keys ...string) string {
+	t.Helper()
+	for _, key := range keys {
+		var object map[string]json.RawMessage
+		require.NoError(t, json.Unmarshal([]byte(document), &object), key)
+		document = string(object[key])
+	}
+	return document
+}
+
+func keysOf(t *testing.T, document string) []string {
+	var object map[string]any
+	require.NoError(t, json.Unmarshal([]byte(document), &object))
+	return slices.Sorted(maps.Keys(object))
+}
+
+func TestTheDocumentIsTheSameWithoutANode(t *testing.T) {
+	node, _ := start(t, nil)
+	served := node.Request("GET", "/openapi.json", "").Body
+	printed, err := httpapi.Describe(config, new(charity).routes)()
+	require.NoError(t, err)
+	require.Equal(t, strings.TrimSpace(string(printed)), served)
+
+	signed := lookUp(t, served, "paths", "/funds/{id}/signed", "post")
+	require.Equal(t, strings.Fields("201 400 401 402 403 404 409 413 422 500 503"), keysOf(t, lookUp(t, signed, "responses")))
+	require.Contains(t, lookUp(t, served, "components", "responses", "402", "description"), errUnwelcome.Error())
+	require.Contains(t, lookUp(t, signed, "parameters"), key)
+	require.JSONEq(t, `[{"authorization":[]}]`, lookUp(t, signed, "security"))
+	require.Empty(t, lookUp(t, served, "paths", "/funds/{id}", "post", "security"))
+	require.Contains(t, lookUp(t, signed, "requestBody"), "DonateInput2")
+	require.Equal(t, []string{"cents", "token"}, keysOf(t, lookUp(t, served, "components", "schemas", "DonateInput2", "properties")))
+}
+
+type (
+	tree     map[string]tree
+	masked   struct{ Secret string }
+	assorted struct {
+		stamped
+		*Identity
+		Map     map[string]int8 `json:",omitzero"`
+		Bytes   []byte
+		Array   [2]byte
+		Next    *assorted
+		Tree    tree
+		Quoted  int64 `json:",string"`
+		Big     big.Int
+		IP      net.IP
+		Time    *time.Time
+		Masked  masked
+		Colour  *string `enum:"red"`
+		Ignored func()  `json:"-"`
+	}
+)
+
+func (*masked) MarshalText() ([]byte, error) { return []byte("***"), nil }
+
+func TestSchemasDescribeWhatEncodingJSONWrites(t *testing.T) {
+	node, _ := start(t, func(_ *charity, api *httpapi.API) {
+		httpapi.Func(api, "GET /x", func(context.Context, struct{}) (assorted, error) { return assorted{}, nil })
+	})
+	response := node.Request("GET", "/x", "").Body
+	require.JSONEq(t, `{"Note":"","Bytes":null,"Array":[0,0],"Next":null,"Tree":null,"Quoted":"0","Big":0,"IP":"","Time":null,"Masked":"***","Colour":null}`, response)
+	schema := lookUp(t, node.Request("GET", "/openapi.json", "").Body, "components", "schemas", "Assorted")
+	require.JSONEq(t, `{
+		"Note": {"type":"string"}, "User": {"type":"string"}, "Role": {"type":"string"},
+		"Map": {"type":["object","null"], "additionalProperties":{"type":"integer","format":"int32","minimum":-128,"maximum":127}},
+		"Bytes": {"type":["string","null"], "contentEncoding":"base64"},
+		"Array": {"type":"array", "minItems":2, "maxItems":2, "items":{"type":"integer","format":"int32","minimum":0,"maximum":255}},
+		"Next": {"anyOf":[{"$ref":"#/components/schemas/Assorted"}, {"type":"null"}]},
+		"Tree": {"type":["object","null"], "additionalProperties":{}},
+		"Quoted": {"type":"string"}, "Big": {}, "IP": {"type":"string"}, "Masked": {"type":"string"},
+		"Time": {"type":["string","null"], "format":"date-time"},
+		"Colour": {"type":["string","null"], "enum":["red",null]}
+	}`, lookUp(t, schema, "properties"))
+	var required []string
+	require.NoError(t, json.Unmarshal([]byte(lookUp(t, schema, "required")), &required))
+	require.ElementsMatch(t, keysOf(t, response), required)
+}
+
+func TestTypesWithTheSameNameGetSeparateSchemas(t *testing.T) {
+	type Problem struct{ Puzzle string }
+	cfg := httpapi.Config{EditDocument: func(d *huma.OpenAPI) { d.Info.Description = "Puzzles" }}
+	document, err := httpapi.Describe(cfg, routeEcho[Problem])()
+	require.NoError(t, err)
+	require.Equal(t, []string{"FieldError", "Problem", "Problem2", "ProblemInput"}, keysOf(t, lookUp(t, string(document), "components", "schemas")))
+	require.Equal(t, `"Puzzles"`, lookUp(t, string(document), "info", "description"))
+}

@@ -1,0 +1,132 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/reminder"
+)
+
+// field is an exported field of a struct, or of a struct that it embeds. Its Index starts at the
+// outermost struct.
+type field struct {
+	reflect.StructField
+	jsonName   string // the name in JSON; empty if encoding/json ignores the field
+	tagged     bool   // whether jsonName comes from a tag
+	viaPointer bool   // whether the field is promoted through an embedded pointer, which may be nil
+	readOnly   bool   // whether Troupe fills the field in, or it has the tag readOnly
+}
+
+// filledByTroupe lists the parts of commands that Troupe sets, and that an entity therefore trusts.
+var filledByTroupe = []reflect.Type{
+	reflect.TypeFor[persistence.Timed](), reflect.TypeFor[persistence.Refusal](), reflect.TypeFor[reminder.Delivery](),
+}
+
+// fieldsOf returns the fields of the struct type t, named by the rules of encoding/json.
+func fieldsOf(t reflect.Type) []field {
+	all := collectFields(t, field{readOnly: slices.Contains(filledByTroupe, t)}, nil)
+	named := slices.Clone(all)
+	for i, f := range all {
+		// Among fields with the same name, the least nested wins, and then the tagged one. If that
+		// leaves a tie, none wins.
+		for j, rival := range all {
+			deeper := len(f.Index) - len(rival.Index)
+			if i != j && f.jsonName == rival.jsonName && (deeper > 0 || deeper == 0 && (rival.tagged || !f.tagged)) {
+				named[i].jsonName = ""
+			}
+		}
+	}
+	return named
+}
+
+// collectFields lists the fields of t, which is embedded as the field outer. enclosing holds the
+// types that embed t, and ends the recursion of a struct that embeds a pointer to itself.
+func collectFields(t reflect.Type, outer field, enclosing []reflect.Type) (all []field) {
+	if slices.Contains(enclosing, t) {
+		return nil
+	}
+	for sf := range t.Fields() {
+		sf.Index = slices.Concat(outer.Index, sf.Index)
+		tag, base := sf.Tag.Get("json"), withoutPointers(sf.Type)
+		name, _, _ := strings.Cut(tag, ",")
+		f := field{
+			StructField: sf, jsonName: cmp.Or(name, sf.Name), tagged: name != "", viaPointer: outer.viaPointer,
+			readOnly: outer.readOnly || sf.Tag.Get("readOnly") == "true" || slices.Contains(filledByTroupe, base),
+		}
+		if tag == "-" {
+			f.jsonName = ""
+		}
+		if sf.Anonymous && name == "" && base.Kind() == reflect.Struct {
+			f.viaPointer = f.viaPointer || sf.Type != base
+			all = append(all, collectFields(base, f, append(enclosing, t))...)
+		} else if sf.IsExported() {
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// hasOption reports whether the field's json tag has an option, such as "omitempty".
+func (f field) hasOption(option string) bool {
+	return slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], option)
+}
+
+func (f field) isRequired() bool { return f.Tag.Get("required") == "true" }
+
+func withoutPointers(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t
+}
+
+// implements reports whether t or a pointer to t implements the interface I.
+func implements[I any](t reflect.Type) bool {
+	return t.Implements(reflect.TypeFor[I]()) || reflect.PointerTo(t).Implements(reflect.TypeFor[I]())
+}
+
+// refInternals is the type of a ref's only field. Values that hold a ref without being one, such as
+// actor.Responder, contain it too.
+var refInternals = reflect.TypeFor[actor.PID]().Field(0).Type
+
+// checkNoRef returns an error if values of type t contain a ref, at any depth.
+func checkNoRef(t reflect.Type) error {
+	if path, found := findRef(t, map[reflect.Type]bool{}); found {
+		return fmt.Errorf("%v%s holds a ref, which an HTTP client can't supply: use a type without refs, and answer with a reply", t, path)
+	}
+	return nil
+}
+
+// findRef returns the exported part of the path to a ref within t, such as ".Order.ReplyTo".
+func findRef(t reflect.Type, seen map[reflect.Type]bool) (path string, found bool) {
+	if seen[t] {
+		return "", false
+	}
+	seen[t] = true
+	if t == refInternals || t.Kind() == reflect.Interface && implements[actor.Addressable](t) {
+		return "", true
+	}
+	switch t.Kind() {
+	case reflect.Map:
+		if path, found := findRef(t.Key(), seen); found {
+			return path, true
+		}
+		return findRef(t.Elem(), seen)
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return findRef(t.Elem(), seen)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if path, found := findRef(f.Type, seen); found && f.IsExported() {
+				return "." + f.Name + path, true
+			} else if found {
+				return "", true
+			}
+		}
+	}
+	return "", false
+}

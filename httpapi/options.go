@@ -1,0 +1,121 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+	"time"
+)
+
+// Option configures a route. The errors that an option's function returns are mapped through
+// [Config].Statuses, which always include [ErrUnauthenticated], [ErrForbidden] and [ErrNotFound].
+// Those functions run concurrently for different requests, and must not read the request's body.
+type Option struct{ apply func(*settings) error }
+
+// settings holds the options of one route.
+type settings struct {
+	authorizers []func(*http.Request) error
+	setters     []setter
+	id          func(*http.Request) (string, error)
+	view        *view
+	status      int
+	askTimeout  time.Duration
+	idempotent  bool
+	showInitial bool
+	name        string
+	summary     string
+}
+
+// setter holds the arguments of [Set].
+type setter struct {
+	field string
+	typ   reflect.Type
+	value func(*http.Request) (any, error)
+	index []int // position of the field, as for reflect.Value.FieldByIndex; set by newInput
+}
+
+// view holds the argument of [View].
+type view struct {
+	from, to reflect.Type
+	convert  func(*http.Request, any) (any, error)
+}
+
+// newOption returns an Option that calls change, or that fails with mistake unless valid is true.
+func newOption(valid bool, mistake string, change func(*settings)) Option {
+	return Option{func(s *settings) error {
+		if !valid {
+			return errors.New(mistake)
+		}
+		change(s)
+		return nil
+	}}
+}
+
+// Authorize refuses the requests for which check returns an error. It runs before the body is read,
+// and can get the wildcards from r.PathValue. If a route has several checks, all must succeed.
+func Authorize(check func(r *http.Request) error) Option {
+	return newOption(check != nil, "the function of Authorize is nil", func(s *settings) { s.authorizers = append(s.authorizers, check) })
+}
+
+// Set fills a field of the command on the server, typically from the caller's identity. field is
+// the Go name of the field; the declaration fails if there is none that can hold a T. The field
+// doesn't appear in the document, and a body that contains it is refused. If value returns an
+// error, the request is refused, as with [Authorize].
+func Set[T any](field string, value func(r *http.Request) (T, error)) Option {
+	set := setter{field: field, typ: reflect.TypeFor[T](), value: func(r *http.Request) (any, error) { return value(r) }}
+	return set.option(value != nil)
+}
+
+func (set setter) option(valid bool) Option {
+	return newOption(valid, "the function of Set is nil", func(s *settings) { s.setters = append(s.setters, set) })
+}
+
+// ID computes the entity's id from the request, instead of taking it from the pattern's wildcard.
+// Use it for a route such as "GET /my/wallet", or to combine a tenant and a name.
+func ID(id func(r *http.Request) (string, error)) Option {
+	return newOption(id != nil, "the function of ID is nil", func(s *settings) { s.id = id })
+}
+
+// View converts a state or a reply into the value that the client receives. If a state has an
+// Inspect method, convert receives that method's result, and T must be the type of that result.
+func View[T, V any](convert func(r *http.Request, value T) (V, error)) Option {
+	v := &view{from: reflect.TypeFor[T](), to: reflect.TypeFor[V](), convert: func(r *http.Request, value any) (any, error) {
+		typed, _ := value.(T) // render has checked the type; a nil interface becomes the zero T
+		return convert(r, typed)
+	}}
+	return v.option(convert != nil)
+}
+
+func (v *view) option(valid bool) Option {
+	return newOption(valid, "the function of View is nil", func(s *settings) { s.view = v })
+}
+
+// ShowInitial makes a [State] route respond with the initial state, instead of the status 404, if
+// the entity has stored nothing or is deleted.
+func ShowInitial() Option { return newOption(true, "", func(s *settings) { s.showInitial = true }) }
+
+// Status sets the status of a successful response, from 200 (the default) to 204. With 204, the
+// response has no body.
+func Status(code int) Option {
+	valid := code >= http.StatusOK && code <= http.StatusNoContent
+	return newOption(valid, fmt.Sprintf("the Status is %d: want 200 to 204", code), func(s *settings) { s.status = code })
+}
+
+// AskTimeout sets how long each ask of the route waits for its reply. The default is the ask
+// timeout of the actor system.
+func AskTimeout(d time.Duration) Option {
+	return newOption(d > 0, fmt.Sprintf("the AskTimeout is %v: want a positive time", d), func(s *settings) { s.askTimeout = d })
+}
+
+// Idempotent declares that repeating a request to the route has no further effect, so that
+// [Problem].Retryable is true even if the first attempt's outcome is unknown. If the route accepts
+// an Idempotency-Key, the declaration applies only to the requests that have one.
+func Idempotent() Option { return newOption(true, "", func(s *settings) { s.idempotent = true }) }
+
+// Doc names and describes the route in the document. name is the operationId, after which
+// generators name a client's method, so it must be unique. If it is empty, it is derived from the
+// pattern, as in "post-auctions-by-id-bids". summary is one line of text, and may be empty.
+func Doc(name, summary string) Option {
+	return newOption(true, "", func(s *settings) { s.name, s.summary = name, summary })
+}

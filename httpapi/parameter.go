@@ -1,0 +1,122 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/danielgtaylor/huma/v2"
+)
+
+// place is the part of a request that contains a parameter. Struct tags and OpenAPI use the same
+// words for it.
+type place string
+
+const (
+	inPath   place = "path"
+	inQuery  place = "query"
+	inHeader place = "header"
+)
+
+// parameter is a field that is read from the path, the query or a header.
+type parameter struct {
+	field    field
+	place    place
+	name     string
+	required bool
+	schema   *huma.Schema
+	schemas  *schemas
+}
+
+// parameterTag returns the parameter to which a tag binds f. The place is empty if there is none.
+func parameterTag(f field) (place, string) {
+	for _, place := range []place{inPath, inQuery, inHeader} {
+		if name, _, _ := strings.Cut(f.Tag.Get(string(place)), ","); name != "" {
+			return place, name
+		}
+	}
+	return "", ""
+}
+
+func newParameter(f field, place place, name string, schemas *schemas) (*parameter, error) {
+	p := &parameter{field: f, place: place, name: name, required: place == inPath || f.isRequired(), schemas: schemas}
+	p.schema = huma.SchemaFromField(schemas, f.StructField, f.Name)
+	p.schema.Nullable = false // a parameter is absent instead of null
+	if !slices.Contains(scalarTypes, p.itemType()) {
+		return nil, fmt.Errorf("a %v can't be a %s parameter: use a string, a number or a boolean, or put the field into the body of a POST", f.Type, place)
+	}
+	return p, nil
+}
+
+var scalarTypes = []string{huma.TypeString, huma.TypeInteger, huma.TypeNumber, huma.TypeBoolean}
+
+// isList reports whether the parameter may be repeated, as in ?tag=a&tag=b.
+func (p *parameter) isList() bool { return p.place == inQuery && p.schema.Type == huma.TypeArray }
+
+// itemType returns the JSON type of one occurrence of the parameter.
+func (p *parameter) itemType() string {
+	if p.isList() {
+		return p.schema.Items.Type
+	}
+	return p.schema.Type
+}
+
+func (p *parameter) location() string { return string(p.place) + "." + p.name }
+
+// textsIn returns the occurrences of the parameter in r, whose parsed query is query.
+func (p *parameter) textsIn(r *http.Request, query url.Values) (texts []string) {
+	switch p.place {
+	case inPath:
+		return []string{r.PathValue(p.name)}
+	case inHeader:
+		return r.Header.Values(p.name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if strings.EqualFold(name, p.name) { // as for the names in a body
+			texts = append(texts, query[name]...)
+		}
+	}
+	return texts
+}
+
+// decode stores the occurrences of the parameter in the variable into. It converts them to JSON
+// first, so that they are validated and decoded exactly like the values in a body.
+func (p *parameter) decode(texts []string, into reflect.Value) error {
+	items := make([]any, len(texts))
+	for i, text := range texts {
+		switch {
+		case !utf8.ValidString(text):
+			return invalid(FieldError{p.location(), "expected UTF-8"})
+		case p.itemType() != huma.TypeString && json.Valid([]byte(text)):
+			items[i] = json.RawMessage(text)
+		default:
+			items[i] = text
+		}
+	}
+	var value any
+	switch {
+	case len(items) == 0 && p.required:
+		return invalid(FieldError{p.location(), "the parameter is required"})
+	case len(items) == 0 && p.schema.Default == nil:
+		return nil
+	case len(items) == 0:
+		value = p.schema.Default
+	case p.isList():
+		value = items
+	case len(items) > 1:
+		return invalid(FieldError{p.location(), "the parameter occurs more than once"})
+	default:
+		value = items[0]
+	}
+	data, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return p.schemas.decode(p.location(), p.schema, data, into.Addr().Interface())
+}

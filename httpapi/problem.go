@@ -1,0 +1,148 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+)
+
+// These errors are for the functions of routes and options. They have a status without an entry in
+// [Config].Statuses. To return one from an actor, register it with troupe.NamedError.
+var (
+	// ErrUnauthenticated has the status 401.
+	ErrUnauthenticated = errors.New("the request has no valid credentials")
+	// ErrForbidden has the status 403.
+	ErrForbidden = errors.New("the caller isn't allowed to make this request")
+	// ErrNotFound has the status 404.
+	ErrNotFound = errors.New("not found")
+)
+
+// Problem is the body of every error response, in the format of RFC 9457.
+type Problem struct {
+	// Title is the standard text for Status.
+	Title string `json:"title" doc:"The standard text for the status."`
+	// Status is the response's status code.
+	Status int `json:"status" doc:"The HTTP status code."`
+	// Detail names the cause. For an application's error, it is the text of the matching entry in
+	// [Config].Statuses, so the text of a wrapping error is never revealed.
+	Detail string `json:"detail" doc:"The cause of the failure."`
+	// Errors lists up to ten invalid values of the request.
+	Errors []FieldError `json:"errors,omitempty" doc:"Up to ten invalid values of the request."`
+	// Outcome reports whether the request had an effect, as the header Troupe-Outcome does. It is
+	// empty if the target has answered with a 4xx error, whose meaning the application defines.
+	Outcome Outcome `json:"outcome,omitempty" enum:"not-done,done,unknown" doc:"Whether the request had an effect."`
+	// Retryable reports that the failure is temporary, and that sending the same request again
+	// can't apply it twice.
+	Retryable bool `json:"retryable" doc:"Whether the same request may succeed later, and is safe to repeat."`
+}
+
+// FieldError describes one invalid value of a request.
+type FieldError struct {
+	// Location identifies the value, as in "body.items[2].count" or "query.limit".
+	Location string `json:"location" doc:"The invalid value's place, such as body.items[2].count."`
+	// Message explains what is wrong with the value.
+	Message string `json:"message" doc:"What is wrong with the value."`
+}
+
+// Outcome specifies whether a failed request had an effect.
+type Outcome string
+
+// The outcomes of a failed request.
+const (
+	OutcomeNotDone Outcome = "not-done" // the request had no effect
+	OutcomeDone    Outcome = "done"     // the request took effect, but its result is unavailable
+	OutcomeUnknown Outcome = "unknown"  // the request may have taken effect
+)
+
+const outcomeHeader = "Troupe-Outcome"
+
+// refusal is an error that this package has found, and whose text is meant for the client.
+type refusal struct {
+	status int
+	detail string
+	fields []FieldError
+}
+
+func (r *refusal) Error() string { return r.detail }
+
+func refuse(status int, format string, args ...any) error {
+	return &refusal{status: status, detail: fmt.Sprintf(format, args...)}
+}
+
+// invalid returns the refusal of a request with invalid values. It limits the length of the texts,
+// because they may quote the request. fields must not be empty.
+func invalid(fields ...FieldError) error {
+	for i, f := range fields {
+		fields[i] = FieldError{fmt.Sprintf("%.200s", f.Location), fmt.Sprintf("%.300s", f.Message)}
+	}
+	return &refusal{http.StatusUnprocessableEntity, fields[0].Location + ": " + fields[0].Message, fields}
+}
+
+// temporaryStatuses are the statuses of failures after which the same request may succeed.
+var temporaryStatuses = []int{
+	http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout,
+}
+
+// explain converts the error of a request into a Problem, and sets the response's headers.
+func (rt *route) explain(header http.Header, r *http.Request, err error, p progress) Problem {
+	var problem Problem
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		problem = Problem{Status: refused.status, Detail: refused.detail, Errors: refused.fields, Outcome: OutcomeNotDone}
+	} else {
+		problem.Status, problem.Detail = rt.service.cfg.Statuses.Explain(header, r, err)
+		ofAsk := Outcome(header.Get(outcomeHeader))
+		problem.Outcome = p.outcomeOf(problem.Status, ofAsk)
+		// Troupe's text states the outcome of a single ask, which may differ from the request's.
+		if problem.Status == http.StatusServiceUnavailable && problem.Outcome != ofAsk && !rt.service.isMapped(err) {
+			problem.Detail = "the service is overloaded or unavailable at the moment"
+		}
+	}
+	problem.Title = http.StatusText(problem.Status)
+	problem.Retryable = slices.Contains(temporaryStatuses, problem.Status) && (p.repeatable || problem.Outcome == OutcomeNotDone)
+	if problem.Outcome != "" {
+		header.Set(outcomeHeader, string(problem.Outcome))
+	}
+	if scheme := rt.service.cfg.AuthScheme; problem.Status == http.StatusUnauthorized && scheme != "" {
+		header.Set("WWW-Authenticate", fmt.Sprintf("%s realm=%q", scheme, rt.service.cfg.Title))
+	}
+	return problem
+}
+
+// outcomeOf returns the outcome of a request that has failed with the given status. ofAsk is the
+// outcome that the error alone implies, if any.
+func (p progress) outcomeOf(status int, ofAsk Outcome) Outcome {
+	switch {
+	case p.outcome == OutcomeNotDone || p.outcome == OutcomeDone:
+		return p.outcome // the request failed before or after the call of its target
+	case ofAsk == "" && status < http.StatusInternalServerError:
+		return "" // the target has answered with an error of the application
+	}
+	return cmp.Or(p.outcome, ofAsk, OutcomeUnknown)
+}
+
+// isMapped reports whether err matches an entry of Config.Statuses.
+func (s *service) isMapped(err error) bool {
+	for known := range s.cfg.Statuses { //det:ok the result doesn't depend on the order
+		if errors.Is(err, known) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p Problem) encode() []byte {
+	var body bytes.Buffer
+	encoder := json.NewEncoder(&body)
+	encoder.SetEscapeHTML(false) // people read these texts, which contain comparisons such as >=
+	_ = encoder.Encode(p)        // strings, integers and booleans can always be encoded
+	return bytes.TrimSpace(body.Bytes())
+}
+
+func (p Problem) write(w http.ResponseWriter) {
+	w.Header().Set("X-Content-Type-Options", "nosniff") // the body may quote the request
+	writeJSON(w, p.Status, problemMedia, p.encode())
+}

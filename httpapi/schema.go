@@ -1,0 +1,251 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"math"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+)
+
+const schemaPrefix = "#/components/schemas/"
+
+// schemas is the huma.Registry for one direction, either requests or responses. huma calls it for
+// every type that it encounters, which lets it correct the cases in which huma's schema would
+// differ from the behaviour of encoding/json: for example, a nil map is encoded as null.
+//
+// Like huma, it reports an unsuitable type with a panic, which service.add turns into an error.
+type schemas struct {
+	huma.Registry // stores the named schemas of both directions
+	forRequests   bool
+	hasDefaults   bool // whether any field has a default value
+	names         map[reflect.Type]string
+	expanding     []reflect.Type // the maps and slices whose schemas are being generated
+}
+
+// Schema returns a new schema for t. For a struct, that is a reference to a named schema, and hint
+// is the name to use if the struct has none.
+func (s *schemas) Schema(t reflect.Type, allowRef bool, hint string) *huma.Schema {
+	if t.Kind() == reflect.Pointer {
+		return s.orNull(s.Schema(withoutPointers(t), allowRef, hint))
+	}
+	if custom := s.ofCustomEncoding(t); custom != nil {
+		return custom
+	}
+	switch t.Kind() {
+	case reflect.Struct:
+		ref := s.ofStruct(t, hint)
+		if !allowRef {
+			return new(*s.resolve(ref))
+		}
+		return ref
+	case reflect.Map, reflect.Slice, reflect.Array:
+		return s.ofContainer(t)
+	case reflect.Interface:
+		if s.forRequests && t.NumMethod() > 0 {
+			panic(fmt.Errorf("JSON can't be decoded into the interface %v: use a concrete type, or tag the field `json:\"-\"`", t))
+		}
+		return &huma.Schema{}
+	}
+	schema := huma.SchemaFromType(s, t)
+	if schema == nil {
+		panic(fmt.Errorf("a %v has no JSON form: use another type, or tag the field `json:\"-\"`", t))
+	}
+	if t.Kind() == reflect.Uint32 { // huma's format int32 covers only half of the range
+		schema.Format, schema.Maximum = "int64", new(float64(math.MaxUint32))
+	}
+	schema.PrecomputeMessages()
+	return schema
+}
+
+// ofCustomEncoding returns the schema of a type whose JSON doesn't follow from its kind, or nil.
+func (s *schemas) ofCustomEncoding(t reflect.Type) *huma.Schema {
+	asJSON, asText := implements[json.Marshaler](t), implements[encoding.TextMarshaler](t)
+	if s.forRequests {
+		asJSON, asText = implements[json.Unmarshaler](t), implements[encoding.TextUnmarshaler](t)
+	}
+	switch {
+	case t.Kind() == reflect.Interface:
+		return nil
+	case implements[huma.SchemaProvider](t) || t == reflect.TypeFor[time.Time]():
+		return new(*huma.SchemaFromType(s, t)) // a copy, because a provider may return a shared value
+	case t == reflect.TypeFor[json.Number]():
+		return &huma.Schema{Type: huma.TypeNumber}
+	case asJSON:
+		return &huma.Schema{} // the method may use any JSON value
+	case asText:
+		return &huma.Schema{Type: huma.TypeString}
+	}
+	return nil
+}
+
+func (s *schemas) ofContainer(t reflect.Type) *huma.Schema {
+	if t.Name() != "" && slices.Contains(s.expanding, t) {
+		return &huma.Schema{} // the type contains itself, as in type Tree map[string]Tree
+	}
+	s.expanding = append(s.expanding, t)
+	defer func() { s.expanding = s.expanding[:len(s.expanding)-1] }()
+	if t.Kind() == reflect.Map {
+		if _, err := json.Marshal(reflect.Zero(reflect.MapOf(t.Key(), reflect.TypeFor[int]())).Interface()); err != nil {
+			panic(fmt.Errorf("a %v has no JSON form: use strings or integers as keys, or tag the field `json:\"-\"`", t))
+		}
+	}
+	var schema *huma.Schema
+	// huma describes all sequences of bytes as base64, but encoding/json does that only for slices
+	// of plain bytes.
+	if t.Kind() == reflect.Array || t.Kind() == reflect.Slice && s.ofCustomEncoding(t.Elem()) != nil {
+		schema = &huma.Schema{Type: huma.TypeArray, Items: s.Schema(t.Elem(), true, t.Name()+"Item")}
+	} else {
+		schema = huma.SchemaFromType(s, t)
+	}
+	if schema.Nullable = t.Kind() != reflect.Array; !schema.Nullable {
+		schema.MinItems, schema.MaxItems = new(t.Len()), new(t.Len())
+	}
+	schema.PrecomputeMessages()
+	return schema
+}
+
+// ofStruct returns a reference to the named schema of t, which it creates if necessary.
+func (s *schemas) ofStruct(t reflect.Type, hint string) *huma.Schema {
+	if s.names[t] == "" {
+		// The name is reserved first, because the struct may contain itself. That ends every
+		// recursion through the struct, so ofContainer needn't.
+		schema, outer := &huma.Schema{Type: huma.TypeObject}, s.expanding
+		s.names[t], s.expanding = s.add(t, hint, schema), nil
+		defer func() { s.expanding = outer }()
+		*schema = *s.object(fieldsOf(t), t.Name())
+		if transformer, ok := reflect.New(t).Interface().(huma.SchemaTransformer); ok {
+			*schema = *transformer.TransformSchema(s, schema)
+			schema.PrecomputeMessages()
+		}
+	}
+	return &huma.Schema{Ref: schemaPrefix + s.names[t]}
+}
+
+var notInSchemaName = regexp.MustCompile(`[^A-Za-z0-9_]`)
+
+// add stores the schema of t under an unused name, and returns that name.
+func (s *schemas) add(t reflect.Type, hint string, schema *huma.Schema) string {
+	base := cmp.Or(notInSchemaName.ReplaceAllString(huma.DefaultSchemaNamer(t, hint), ""), "Object")
+	if s.forRequests {
+		base = strings.TrimSuffix(base, "Input") + "Input"
+	}
+	name := base
+	for i := 2; s.Map()[name] != nil; i++ {
+		name = fmt.Sprint(base, i)
+	}
+	s.Map()[name] = schema
+	return name
+}
+
+// object returns the schema of a JSON object with the given fields of the struct named owner.
+func (s *schemas) object(fields []field, owner string) *huma.Schema {
+	object := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{}, DependentRequired: map[string][]string{}}
+	if s.forRequests { // responses stay open, so that adding a field doesn't break generated clients
+		object.AdditionalProperties = false
+	}
+	for _, f := range fields {
+		if f.jsonName == "" || s.forRequests && f.readOnly {
+			continue
+		}
+		required := !f.viaPointer && !f.hasOption("omitempty") && !f.hasOption("omitzero")
+		if s.forRequests {
+			checkRequestField(f, fields)
+			required = f.isRequired()
+		} else {
+			f.Tag = responseTag(f)
+		}
+		object.Properties[f.jsonName] = s.ofField(f, owner)
+		s.hasDefaults = s.hasDefaults || object.Properties[f.jsonName].Default != nil
+		if required {
+			object.Required = append(object.Required, f.jsonName)
+		}
+		if others := f.Tag.Get("dependentRequired"); others != "" {
+			object.DependentRequired[f.jsonName] = strings.Split(others, ",")
+		}
+	}
+	object.PrecomputeMessages()
+	return object
+}
+
+// checkRequestField panics if the name of f can be confused with that of another of the fields.
+func checkRequestField(f field, fields []field) {
+	for _, other := range fields {
+		if other.jsonName != f.jsonName && strings.EqualFold(other.jsonName, f.jsonName) {
+			panic(fmt.Errorf("the JSON names %q and %q differ only in case, which requests ignore: rename one", f.jsonName, other.jsonName))
+		}
+	}
+}
+
+// responseTag returns the tags of f that describe it, without those that constrain requests.
+// Responses aren't validated, so a zero value would contradict a constraint such as minLength.
+func responseTag(f field) (tag reflect.StructTag) {
+	if f.Tag.Get("writeOnly") == "true" {
+		panic(fmt.Errorf("the response would reveal the writeOnly field %s: use a View that omits it", f.Name))
+	}
+	for _, key := range []string{"json", "doc", "example", "deprecated", "enum", "format"} {
+		if value, ok := f.Tag.Lookup(key); ok {
+			tag += reflect.StructTag(fmt.Sprintf("%s:%q ", key, value))
+		}
+	}
+	return tag
+}
+
+func (s *schemas) ofField(f field, owner string) *huma.Schema {
+	schema := huma.SchemaFromField(s, f.StructField, owner+f.Name)
+	if f.hasOption("string") && slices.Contains(scalarTypes, schema.Type) && schema.Type != huma.TypeString {
+		for _, key := range []string{"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf", "enum", "default"} {
+			if s.forRequests && f.Tag.Get(key) != "" {
+				panic(fmt.Errorf("the field %s is a string in JSON, so its tag %s has no effect: remove it, and check the value in Go", f.Name, key))
+			}
+		}
+		return &huma.Schema{Type: huma.TypeString, Nullable: schema.Nullable, Description: schema.Description}
+	}
+	// A nil value is left out of a response by omitempty, and doesn't satisfy the tag required.
+	if s.forRequests && f.isRequired() && f.Tag.Get("nullable") == "" || !s.forRequests && f.hasOption("omitempty") && f.Type.Kind() != reflect.Pointer {
+		schema.Nullable = false
+		if ref := nullableStruct(schema); ref != nil {
+			return &huma.Schema{Ref: ref.Ref, Description: schema.Description}
+		}
+	}
+	if schema.Nullable && len(schema.Enum) > 0 {
+		schema.Enum = append(schema.Enum, nil)
+	}
+	return schema
+}
+
+// orNull returns a schema that allows null in addition to the values of schema, which it may modify.
+func (s *schemas) orNull(schema *huma.Schema) *huma.Schema {
+	if schema.Ref == "" {
+		schema.Nullable = schema.Type != ""
+		return schema
+	}
+	return &huma.Schema{AnyOf: []*huma.Schema{schema, {Type: huma.TypeNull}}}
+}
+
+// nullableStruct returns the struct's reference if schema is a choice that orNull has created.
+// Otherwise it returns nil.
+func nullableStruct(schema *huma.Schema) *huma.Schema {
+	if len(schema.AnyOf) == 2 && schema.AnyOf[0].Ref != "" && schema.AnyOf[1].Type == huma.TypeNull {
+		return schema.AnyOf[0]
+	}
+	return nil
+}
+
+// anything is the schema that every value matches.
+var anything = &huma.Schema{}
+
+// resolve follows a reference to its named schema. It treats nil as a schema that allows anything.
+func (s *schemas) resolve(schema *huma.Schema) *huma.Schema {
+	if schema != nil && schema.Ref != "" {
+		schema = s.SchemaFromRef(schema.Ref)
+	}
+	return cmp.Or(schema, anything)
+}
