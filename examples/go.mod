@@ -12,6 +12,7 @@ require (
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
 	github.com/troupe-go/troupe v0.0.0-20270101044107-75c879f3c0f2
+	github.com/troupe-go/troupe/httpapi v0.0.0
 	github.com/troupe-go/troupe/kafka v0.0.0-20270101025621-78497dd1d0f1
 	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270101025621-78497dd1d0f1
 	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270101044237-db365849c89f

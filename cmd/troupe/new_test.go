@@ -79,7 +79,7 @@ func TestANewServiceRequiresEveryModuleAtTheVersionOfTheCommand(t *testing.T) {
 	require.NoError(t, service{Module: "shop", Name: "shop", Version: "v0.3.0"}.write(dir))
 	module, err := os.ReadFile(filepath.Join(dir, "go.mod"))
 	require.NoError(t, err)
-	for _, folder := range []string{"", "/persistence/postgres", "/persistence/sqlite"} {
+	for _, folder := range []string{"", "/httpapi", "/persistence/postgres", "/persistence/sqlite"} {
 		require.Contains(t, string(module), "\tgithub.com/troupe-go/troupe"+folder+" v0.3.0\n")
 	}
 }

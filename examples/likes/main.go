@@ -2,10 +2,9 @@
 package main
 
 import (
-	"net/http"
-
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/httpapi"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
@@ -33,19 +32,11 @@ func (p Post) Decide(_ int, c Like) persistence.Effect[int, Liked] {
 func (Post) Evolve(likes int, _ Liked) int { return likes + 1 }
 
 func setup(n *troupe.Node) error {
-	if err := n.Register(troupe.Named[Like]("likes.Like.v1"), troupe.Named[Liked]("likes.Liked.v1")); err != nil {
-		return err
-	}
-	posts, err := troupe.EventSourced(n, "post", Post{})
-	if err != nil {
-		return err
-	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST /posts/{id}/likes", func(w http.ResponseWriter, r *http.Request) {
-		likes, err := actor.Call(r.Context(), posts.Ref(r.PathValue("id")), Like{})
-		troupe.Statuses{}.Respond(w, r, likes, err)
+	troupe.MustSucceed(n.Register(troupe.Named[Like]("likes.Like.v1"), troupe.Named[Liked]("likes.Liked.v1")))
+	posts := troupe.Must(troupe.EventSourced(n, "post", Post{}))
+	return httpapi.Serve(n, httpapi.Config{Title: "Likes"}, func(api *httpapi.API) {
+		httpapi.Command[Like](api, "POST /posts/{id}/likes", posts)
 	})
-	return n.Serve(mux)
 }
 
 func main() {
