@@ -14,14 +14,18 @@ func vetPackages(c *call, patterns []string) error {
 	if len(patterns) == 0 {
 		patterns = []string{"./..."}
 	}
-	reports, err := vet.Run(patterns...)
-	if err != nil {
-		return problems{err}
+	reports, failure := vet.Run(patterns...)
+	if failure != nil && len(reports) == 0 {
+		return problems{failure}
 	}
+	var err error
 	if c.json {
 		err = c.printValue(reports)
 	} else {
 		err = c.printReports(reports)
+	}
+	if failure != nil { // the reports explain compile errors, and the other checks haven't run
+		return problems{failure}
 	}
 	if err == nil && len(reports) > 0 {
 		return unhealthy("mistakes found: %d; docs/guides/common-mistakes.md explains them, and how //troupe:ignore suppresses a report", len(reports))

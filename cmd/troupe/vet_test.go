@@ -23,3 +23,11 @@ func TestOnlyGoVetGetsItsProtocol(t *testing.T) {
 		require.False(t, calledByGoVet(args), args)
 	}
 }
+
+func TestVetExplainsACompileErrorAndStillFails(t *testing.T) {
+	var out, complaints bytes.Buffer
+	sh := shell{out: &out, err: &complaints, getenv: func(string) string { return "" }}
+	require.Equal(t, 1, run(sh, []string{"vet", "./internal/vet/testdata/markers"}))
+	require.Contains(t, out.String(), "embed actor.MessageOf[Command] in it (marker)")
+	require.Contains(t, complaints.String(), "doesn't compile")
+}

@@ -34,4 +34,7 @@ package vet
 // Most searches through calls and variables take a parameter depth, which counts down from
 // maxCallDepth or maxAliases. That bounds their cost, and ends them in recursive code.
 //
+// The analyzers need code that compiles. For other code, markers.go explains the compile errors that
+// a missing actor.MessageOf, actor.Returns or stream.Yields causes.
+//
 // Start reading with analyzers.go, then program.go and place.go.

@@ -21,7 +21,8 @@ type Report struct {
 }
 
 // Run checks the packages that match the patterns of the go command, with their tests. The reports
-// are in source order.
+// are in source order. If a package doesn't compile, Run returns an error, together with reports
+// for those compile errors that it can explain.
 func Run(patterns ...string) ([]Report, error) {
 	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadSyntax | packages.NeedModule, Tests: true}, patterns...)
 	if err != nil {
@@ -32,7 +33,11 @@ func Run(patterns ...string) ([]Report, error) {
 	}
 	for p := range packages.Postorder(loaded) {
 		if len(p.Errors) > 0 {
-			return nil, errors.New(p.ID + " doesn't compile; fix that first:\n" + p.Errors[0].Error())
+			var reports []Report
+			for _, root := range loaded {
+				reports = append(reports, missingMarkers(root)...)
+			}
+			return inSourceOrder(reports), errors.New(p.ID + " doesn't compile; fix that first:\n" + p.Errors[0].Error())
 		}
 	}
 	graph, err := checker.Analyze(Analyzers(), loaded, nil)
@@ -49,8 +54,12 @@ func Run(patterns ...string) ([]Report, error) {
 			reports = append(reports, Report{at.Filename, at.Line, at.Column, action.Analyzer.Name, d.Message})
 		}
 	}
+	return inSourceOrder(reports), nil
+}
+
+func inSourceOrder(reports []Report) []Report {
 	slices.SortFunc(reports, func(a, b Report) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line, a.Column-b.Column, cmp.Compare(a.Check, b.Check))
 	})
-	return slices.Compact(reports), nil // a package with tests is checked twice
+	return slices.Compact(reports) // a package with tests is checked twice
 }

@@ -15,13 +15,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestEachMistakeIsReportedAndNothingElse(t *testing.T) {
-	reports, err := Run("./testdata/mistakes")
-	require.NoError(t, err)
+const guide = "../../../../docs/guides/common-mistakes.md"
 
+// requireWanted compares reports with the "want" comments in folder, and returns their positions
+// and checks.
+func requireWanted(t *testing.T, folder string, reports []Report) []string {
+	t.Helper()
 	var want, got []string
 	expectation, texts := regexp.MustCompile(`// want (\w+) "(.*)"`), map[string]string{}
-	files, err := filepath.Glob("testdata/mistakes/*.go")
+	files, err := filepath.Glob(folder + "/*.go")
 	require.NoError(t, err)
 	for _, file := range files {
 		source, err := os.ReadFile(file)
@@ -40,8 +42,15 @@ func TestEachMistakeIsReportedAndNothingElse(t *testing.T) {
 	for i, r := range reports {
 		require.Contains(t, r.Message, texts[got[i]], got[i])
 	}
+	return got
+}
 
-	page, err := os.ReadFile("../../../../docs/guides/common-mistakes.md")
+func TestEachMistakeIsReportedAndNothingElse(t *testing.T) {
+	reports, err := Run("./testdata/mistakes")
+	require.NoError(t, err)
+	got := requireWanted(t, "testdata/mistakes", reports)
+
+	page, err := os.ReadFile(guide)
 	require.NoError(t, err)
 	require.NoError(t, analysis.Validate(Analyzers()))
 	for _, a := range Analyzers() {
@@ -53,4 +62,15 @@ func TestEachMistakeIsReportedAndNothingElse(t *testing.T) {
 func TestAMissingPackageIsAnError(t *testing.T) {
 	_, err := Run("./testdata/missing")
 	require.ErrorContains(t, err, "testdata/missing")
+}
+
+func TestMissingMarkersAreExplained(t *testing.T) {
+	reports, failure := Run("./testdata/markers")
+	require.ErrorContains(t, failure, "doesn't compile")
+	requireWanted(t, "testdata/markers", reports)
+
+	page, err := os.ReadFile(guide)
+	require.NoError(t, err)
+	require.Contains(t, string(page), reports[0].Message)
+	require.Contains(t, string(page), reports[1].Message)
 }
