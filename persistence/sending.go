@@ -3,7 +3,6 @@ package persistence
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
@@ -168,8 +167,8 @@ func (s *storage) encodeCommand(to outbox.Receiver, id string, command any) (out
 	if err != nil {
 		return outbox.Encoded{}, fmt.Errorf("it could not be read again: %w", err)
 	}
-	if t := reflect.TypeOf(read); t == nil || !t.AssignableTo(to.Commands) {
-		return outbox.Encoded{}, fmt.Errorf("%w: a %T is no %v, which the entity takes", ErrInvalid, read, to.Commands)
+	if err := to.CheckCommand(read); err != nil {
+		return outbox.Encoded{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	return outbox.Encoded{Name: name, Payload: payload}, nil
 }

@@ -1,9 +1,14 @@
 package persistencetest
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"reflect"
 	"testing"
 
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
@@ -21,6 +26,14 @@ type Step[S, E any] struct {
 	// Deleted reports that the command deleted the entity's events and state. Stashed and Unhandled
 	// report that the command was stashed or not handled, and Stopped that it stopped the actor.
 	Deleted, Stashed, Unhandled, Stopped bool
+	// Err is the error with which the command is refused, or nil. It is also in Replies, as an
+	// actor.Failure.
+	Err error
+	// Reminders are the reminders that the command's effect sets, as they were passed to Remind.
+	Reminders []persistence.Reminder
+	// CancelledReminders are the names that were passed to CancelReminder. They don't include
+	// reminders that end by themselves, after their delivery or with a deletion.
+	CancelledReminders []string
 }
 
 // Played is the result of running a list of commands with [Play].
@@ -38,10 +51,15 @@ type Played[S, E any] struct {
 
 // Play runs commands through the behaviour b in order, without an actor, journal or clock. As in an
 // actor, a stashed command is processed again when a later command unstashes it, and no command is
-// processed after a stop. Functions passed to Effect.Then are not run.
+// processed after a stop. Functions passed to Effect.Then are not run, and reminders never
+// become due: pass the command of a due reminder like any other.
 //
 // Play fails the test if it finds that Decide or Evolve isn't pure: calling Decide twice must
 // produce the same events and messages, and replaying all events must produce the same state.
+//
+// Play also fails the test if a command that is passed to Message.IfRefused isn't a C, because the
+// entity could never receive it. As in an actor, that step is refused with an error that wraps
+// [persistence.ErrInvalid], and has no other effect.
 //
 // If C is an interface, pass a slice, because Go doesn't infer an interface from arguments of
 // concrete types:
@@ -62,10 +80,15 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 		if !reflect.DeepEqual(effect.Messages(), again.Messages()) {
 			t.Errorf("deciding %+v twice sends %+v and %+v: Decide is not pure", command, effect.Messages(), again.Messages())
 		}
+		if err := checkIfRefused(effect.Messages(), reflect.TypeFor[C]()); err != nil {
+			t.Errorf("deciding %+v: %v; pass IfRefused a command of the sender, not of the receiver", command, err)
+			effect = persistence.Effects[S, E]{}.Refuse(err)
+		}
 		step := Step[S, E]{
 			Events: effect.Events(), Messages: effect.Messages(),
 			Deleted: effect.Deletes(), Stashed: effect.Stashes(), Unhandled: effect.IsUnhandled(), Stopped: effect.Stops(),
 		}
+		step.Reminders, step.CancelledReminders = effect.Reminders()
 		if step.Stashed {
 			stash = append(stash, command)
 		}
@@ -78,6 +101,7 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 		p.Events = append(p.Events, step.Events...)
 		p.Messages = append(p.Messages, step.Messages...)
 		step.State, step.Replies = p.State, effect.Replies(p.State)
+		step.Err = refusalIn(step.Replies)
 		p.Steps = append(p.Steps, step)
 		if effect.Unstashes() {
 			queue, stash = append(stash, queue...), nil
@@ -90,6 +114,33 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 		t.Errorf("replaying the events leads to %+v, the commands led to %+v: Evolve is not pure", replayed, p.State)
 	}
 	return p
+}
+
+// checkIfRefused returns an error if one of the messages would return a command that its sender
+// doesn't accept. commands is the sender's command type.
+func checkIfRefused(messages []persistence.Message, commands reflect.Type) error {
+	sender := outbox.Receiver{Commands: commands}
+	for _, m := range messages {
+		if m.Refused == nil {
+			continue
+		}
+		if err := sender.CheckCommand(m.Refused); err != nil {
+			return fmt.Errorf("the message %T isn't stored: IfRefused: %w: %w", m.Command, persistence.ErrInvalid, err)
+		}
+	}
+	return nil
+}
+
+var errNoCause = errors.New("the command is refused with a nil error")
+
+// refusalIn returns the error of the first reply, if that is a failure. An ask ignores later replies.
+func refusalIn(replies []any) error {
+	if len(replies) > 0 {
+		if failure, ok := replies[0].(actor.Failure); ok {
+			return cmp.Or(failure.Err, errNoCause)
+		}
+	}
+	return nil
 }
 
 // Replay applies events to the initial state of b, as a recovery would, and returns the resulting

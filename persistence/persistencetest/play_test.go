@@ -1,7 +1,9 @@
 package persistencetest_test
 
 import (
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -92,4 +94,44 @@ func TestPlayCatchesImpureBehaviours(t *testing.T) {
 		require.Len(t, caught, 1)
 		require.Contains(t, caught[0], c)
 	}
+}
+
+// obedient counts its events. Each command is the effect to carry out.
+type obedient struct {
+	persistence.Effects[int, string]
+}
+
+type instruction = persistence.Effect[int, string]
+
+func (obedient) Decide(_ int, c instruction) instruction { return c }
+func (obedient) Evolve(events int, _ string) int         { return events + 1 }
+
+func TestPlayShowsRemindersAndErrors(t *testing.T) {
+	var b obedient
+	due, errLate := persistence.Reminder{Name: "due", After: time.Hour}, errors.New("late")
+	steps := persistencetest.Play(t, b, b.Persist("lent").Remind(due).CancelReminder("idle"), b.Refuse(errLate), b.Refuse(nil),
+		persistence.Reply(b.None(), count{}, 1)).Steps
+	require.Equal(t, []persistence.Reminder{due}, steps[0].Reminders)
+	require.Equal(t, []string{"idle"}, steps[0].CancelledReminders)
+	require.NoError(t, steps[0].Err)
+	require.Same(t, errLate, steps[1].Err)
+	require.Empty(t, steps[1].Reminders)
+	require.Error(t, steps[2].Err)
+	require.NoError(t, steps[3].Err)
+}
+
+func TestPlayRejectsAWrongIfRefusedCommand(t *testing.T) {
+	var b obedient
+	var p persistencetest.Played[int, string]
+	m := persistence.Outbox[string]{}.To("ada", "pay")
+	wrong := b.Persist("wrong").Send(m, m.IfRefused("pay")).Remind(persistence.Reminder{Name: "due"}).ThenStop()
+	right := b.Persist("right").Send(m, m.IfRefused(b.None()))
+	caught := catch(func(t testing.TB) { p = persistencetest.Play(t, b, wrong, right) })
+	require.Len(t, caught, 1)
+	require.Contains(t, caught[0], "a string is no persistence.Effect")
+	err := p.Steps[0].Err
+	require.ErrorIs(t, err, persistence.ErrInvalid)
+	require.Equal(t, persistencetest.Step[int, string]{Err: err, Replies: []any{actor.Failure{Err: err}}}, p.Steps[0])
+	require.Equal(t, []string{"right"}, p.Events)
+	require.Equal(t, right.Messages(), p.Messages)
 }
