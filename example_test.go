@@ -88,7 +88,7 @@ func startTotals(n *troupe.Node, accounts *troupe.Entities[Command]) error {
 	_, err = troupe.SQLProjection(n, "movements", accounts, func(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
 		for _, e := range events {
 			if changed, ok := e.Value.(Changed); ok {
-				if _, err := tx.ExecContext(ctx, "INSERT INTO movement VALUES ($1, $2)", e.PersistenceID, changed.By); err != nil {
+				if _, err := tx.ExecContext(ctx, "INSERT INTO movement VALUES ($1, $2)", e.EntityID(), changed.By); err != nil {
 					return err
 				}
 			}

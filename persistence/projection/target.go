@@ -20,6 +20,17 @@ type Event struct {
 	Value any
 }
 
+// EntityID returns the id of the entity or saga that stored the event, such as "ada" for the
+// persistence id "customer/ada". It removes the kind (see [persistence.KindOf]) and one separator,
+// so an id that contains slashes is returned whole. A persistence id without a kind, such as the
+// name of a singleton, is returned unchanged.
+func (e Event) EntityID() string {
+	if kind := persistence.KindOf(e.PersistenceID); kind != "" {
+		return e.PersistenceID[len(kind)+1:]
+	}
+	return e.PersistenceID
+}
+
 // Progress is the stored state of a projection: its offset in the journal, and whether it is
 // paused.
 type Progress struct {
