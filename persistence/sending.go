@@ -126,7 +126,12 @@ func (e *entity) addMessages(ctx *actor.Context, w *write) error {
 // encodeMessage returns the stored form of m. It fails if no outbox is declared for the receiver's
 // type, if the receiver couldn't accept the command, or if the message is too large.
 func (s *storage) encodeMessage(m Message) (record outbox.Message, err error) {
-	kind, id, _ := strings.Cut(s.cfg.ID, "/")
+	kind, id, isEntity := strings.Cut(s.cfg.ID, "/")
+	// A singleton may have the name of an entity type, but that type's courier wouldn't read its events.
+	if !isEntity {
+		return record, fmt.Errorf("%w: %q has no outbox, because only entities can send durable messages: "+
+			"use an entity with a fixed id, and call troupe.Outbox in setup", ErrInvalid, s.cfg.ID)
+	}
 	var receiver outbox.Receiver
 	declared := outbox.Of(s.sys, kind)
 	if declared != nil {
