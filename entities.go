@@ -313,7 +313,8 @@ func (n *Node) checkTypeCall(name string, configs int, nameInConfig *string, has
 	return nil
 }
 
-// storedType describes how the entities of one persistent type are stored.
+// storedType describes how the entities of one persistent type, or a persistent singleton, are
+// stored.
 type storedType struct {
 	name         string
 	eventSourced bool
@@ -334,7 +335,7 @@ func newStoredType(name string, state, event reflect.Type, cfg persistence.Confi
 func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 	own := s.config.Journal
 	if n.hosts(role, proxyOnly) {
-		if err := s.fillStores(n); err != nil {
+		if err := s.fillEntityStores(n); err != nil {
 			return entitiesError(s.name, err)
 		}
 	}
@@ -345,9 +346,18 @@ func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 		s.reminders = t.reminders
 	}
 	if !s.eventSourced {
-		return reading.DeclareRedactor(n.System(), s.name, reading.Redactor{State: s.state, Adapters: s.config.Adapters})
+		return reading.DeclareRedactor(n.System(), s.name, s.redactor())
 	}
 	return nil
+}
+
+// redactor returns the description that the management API needs to hide the private fields of
+// stored states. Events need none.
+func (s *storedType) redactor() reading.Redactor {
+	if s.eventSourced {
+		return reading.Redactor{}
+	}
+	return reading.Redactor{State: s.state, Adapters: s.config.Adapters}
 }
 
 // declareCommands informs sharding whether the type's entities on this node deduplicate commands.
@@ -374,15 +384,23 @@ func hasCommandID(msg any) bool {
 	return ok && command.CommandID().Key != ""
 }
 
-// fillStores sets the default journal and snapshot store, and validates the config. An invalid
-// config thus fails the node's start, instead of the start of every entity.
-func (s *storedType) fillStores(n *Node) error {
-	c := &s.config
-	switch {
+// fillEntityStores is like fillStores, but first rejects the fields that differ between entities.
+func (s *storedType) fillEntityStores(n *Node) error {
+	switch c := &s.config; {
 	case c.ID != "" || !c.Epoch.IsZero():
 		return errors.New("each entity gets its own ID and Epoch: leave both fields empty")
 	case c.Reminders != persistence.Reminders{}:
 		return errors.New("each entity gets its own Reminders: leave that field empty, and call troupe.Reminders first")
+	}
+	return s.fillStores(n, s.name+"/id")
+}
+
+// fillStores sets the default journal and snapshot store, and validates the config with the
+// persistence id sampleID. An invalid config thus fails the node's start, instead of the start of
+// every actor.
+func (s *storedType) fillStores(n *Node, sampleID string) error {
+	c := &s.config
+	switch {
 	case c.Journal == nil && n.backend.Store == nil:
 		return errNoStore
 	case !s.eventSourced && (c.Snapshots != nil || c.SnapshotEvery > 0):
@@ -396,7 +414,7 @@ func (s *storedType) fillStores(n *Node) error {
 		}
 	}
 	sample := *c
-	sample.ID = s.name + "/id"
+	sample.ID = sampleID
 	return sample.Validate()
 }
 

@@ -77,6 +77,25 @@ func ExampleEntityConfig() {
 	})
 }
 
+func ExampleEventSourcedSingleton() {
+	troupe.Main("bank", troupe.Options{ /* Drivers */ }, func(n *troupe.Node) error {
+		if err := register(n); err != nil {
+			return err
+		}
+		var cfg troupe.SingletonConfig[Account, Command]
+		cfg.Singleton.Role = "ledger"
+		cfg.Persistence.SnapshotEvery = 100
+		reserve, err := troupe.EventSourcedSingleton(n, "reserve", Accounts{}, cfg)
+		if err != nil {
+			return err
+		}
+		return n.Serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			account, err := actor.Ask(r.Context(), reserve, Change{})
+			troupe.Statuses{}.Respond(w, r, account, err)
+		}))
+	})
+}
+
 func startTotals(n *troupe.Node, accounts *troupe.Entities[Command]) error {
 	db, err := n.DB()
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// hostedType names a persistent entity type or saga type that this node hosts, together with its
-// stores.
+// hostedType names a persistent entity type, saga type or singleton that this node hosts, together
+// with its stores.
 type hostedType struct {
 	kind      string
 	journal   persistence.Journal       // the type's own journal; nil if it uses the node's store

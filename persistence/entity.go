@@ -74,6 +74,7 @@ func (e *entity) start(ctx *actor.Context) error {
 		return err
 	}
 	e.store.checkHooks()
+	e.store.checkEpoch(ctx.Self())
 	begin := func(c context.Context, done func(*recovered, error)) {
 		e.store.beginRecovery(provisional.With(c, &e.claim), done)
 	}

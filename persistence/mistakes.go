@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
@@ -34,6 +35,32 @@ func (s *storage) checkHooks() {
 	if !s.mixedCommands {
 		s.checkIdentified(commands)
 	}
+}
+
+// checkEpoch warns if self is a singleton or a sharded entity that writes without an epoch. The
+// journal then can't distinguish a replaced instance from its successor.
+func (s *storage) checkEpoch(self actor.PID) {
+	if !s.cfg.Epoch.IsZero() || s.readOnly() {
+		return
+	}
+	if fix := epochFix(self.Path()); fix != "" {
+		s.counts.mistakes.Report(mistake.Unfenced, reflect.TypeOf(s.hooks),
+			"%T is stored without an epoch, so an instance that the cluster has replaced can still write: %s", s.hooks, fix)
+	}
+}
+
+// epochFix returns advice on how the actor at path obtains its epoch, or "" if that actor is neither
+// a singleton nor an entity. Unlike the actor's type, the path is the same if a program wraps the
+// actor. Children are left out, because their persistence ids may be local to one instance.
+func epochFix(path string) string {
+	switch depth := strings.Count(path, "/"); {
+	case depth == 3 && strings.HasPrefix(path, "/system/singleton-"): // followed by NAME/instance
+		return "start it with troupe.EventSourcedSingleton or troupe.DurableStateSingleton and the same Persistence.ID, " +
+			"or set persistence.Config.Epoch to the argument of singleton.Config.NewWithEpoch"
+	case depth == 4 && strings.HasPrefix(path, "/system/sharding-"): // followed by TYPE/SHARD/ID
+		return "set persistence.Config.Epoch to Entity.Epoch(), or in a daemon to Worker.Epoch"
+	}
+	return ""
 }
 
 // checkIdentified warns if the type command has a CommandID method that can have no effect. It

@@ -19,6 +19,7 @@ const (
 	KeptContext  Kind = "kept-context"
 	NoAnswer     Kind = "no-answer"
 	CommandID    Kind = "command-id"
+	Unfenced     Kind = "unfenced"
 )
 
 // Reporter reports each kind of mistake once per type, so its memory is bounded by the program's

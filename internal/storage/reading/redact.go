@@ -32,12 +32,23 @@ func DeclareRedactor(sys *actor.System, name string, k Redactor) error {
 	return component.Put(sys, name, k)
 }
 
-// RedactorOf returns the [Redactor] that was declared for the type of persistenceID, or the zero
-// Redactor if none was. It fails only if the registry of kinds is unavailable.
+// DeclareRedactorOfID records k as the description of one persistence id, such as a singleton's.
+func DeclareRedactorOfID(sys *actor.System, persistenceID string, k Redactor) error {
+	return component.Put(sys, keyOfID(persistenceID), k)
+}
+
+// keyOfID returns a registry key that differs from all names of types, which contain no slash.
+func keyOfID(persistenceID string) string { return "/" + persistenceID }
+
+// RedactorOf returns the [Redactor] that was declared for persistenceID or else for its type, or the
+// zero Redactor if none was. It fails only if the registry of kinds is unavailable.
 func RedactorOf(sys *actor.System, persistenceID string) (Redactor, error) {
 	kinds, err := component.RegistryOf[Redactor](sys)
 	if err != nil {
 		return Redactor{}, err
+	}
+	if k, ok := kinds.Get(keyOfID(persistenceID)); ok {
+		return k, nil
 	}
 	name, _, _ := strings.Cut(persistenceID, "/")
 	k, _ := kinds.Get(name)

@@ -78,6 +78,11 @@ func (p *program) isLost(f *ast.FuncDecl, w write) bool {
 	return len(w.steps) > 0 && !indirect(w.steps) && !p.escapesAfter(f, w.root, w.at.End()) && !p.clones(w) && len(p.readsAfter(w)) == 0
 }
 
+// unsharedBehaviours lists the functions of package troupe that use a behaviour for one actor only.
+var unsharedBehaviours = []string{
+	"troupe.EventSourcedFunc", "troupe.DurableStateFunc", "troupe.EventSourcedSingleton", "troupe.DurableStateSingleton",
+}
+
 // mayBeTransient reports whether the write w, which changes a field of a persistent behaviour, may
 // be deliberate even though the field is never stored. It assumes so in any of these cases:
 //
@@ -96,8 +101,7 @@ func (p *program) mayBeTransient(decide *ast.FuncDecl, w write) bool {
 		return named(t) != nil && named(t).Obj() == named(w.root.Type()).Obj()
 	}
 	return slices.ContainsFunc(everywhere[*ast.CallExpr](p), func(call *ast.CallExpr) bool {
-		name := p.callee(call)
-		perEntity := name == "troupe.EventSourcedFunc" || name == "troupe.DurableStateFunc" || p.callsInto(call, module+"/persistence")
+		perEntity := slices.Contains(unsharedBehaviours, p.callee(call)) || p.callsInto(call, module+"/persistence")
 		return perEntity && slices.ContainsFunc(call.Args, isBehaviour)
 	})
 }
