@@ -30,4 +30,5 @@ func TestVetExplainsACompileErrorAndStillFails(t *testing.T) {
 	require.Equal(t, 1, run(sh, []string{"vet", "./internal/vet/testdata/markers"}))
 	require.Contains(t, out.String(), "embed actor.MessageOf[Command] in it (marker)")
 	require.Contains(t, complaints.String(), "doesn't compile")
+	require.NotContains(t, complaints.String(), "\uFFFD")
 }

@@ -37,7 +37,9 @@ func Run(patterns ...string) ([]Report, error) {
 			for _, root := range loaded {
 				reports = append(reports, missingMarkers(root)...)
 			}
-			return inSourceOrder(reports), errors.New(p.ID + " doesn't compile; fix that first:\n" + p.Errors[0].Error())
+			// The compiler indents with tabs, which the command would mask as control characters.
+			cause := strings.ReplaceAll(p.Errors[0].Error(), "\t", "    ")
+			return inSourceOrder(reports), errors.New(p.ID + " doesn't compile; fix that first:\n" + cause)
 		}
 	}
 	graph, err := checker.Analyze(Analyzers(), loaded, nil)
