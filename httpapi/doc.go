@@ -12,10 +12,11 @@
 // [Mount] adds the routes to your own http.ServeMux, and [Describe] returns the document without a
 // node. The guide docs/guides/http-api.md has a complete program, and docs/reference/http-api.md
 // lists the struct tags and the error responses.
-//
+package httpapi
+
 // # Design
 //
-// A declaration examines the Go types once, and builds a route (route.go, the file to read first).
+// A declaration examines the Go types once, and builds a route.
 // The generic functions only supply those types and one closure, so they add little code to the
 // user's package. Routes are immutable once they are mounted, and requests share no lock.
 //
@@ -28,4 +29,5 @@
 // corrects the schemas where they would differ from the behaviour of encoding/json. Routes are
 // plain http.Handlers instead of huma operations, because an operation needs its input as a
 // compile-time type, whereas the fields that a client may set differ from route to route.
-package httpapi
+//
+// Read route.go first, and then input.go and checker.go.

@@ -32,7 +32,8 @@ type idempotency struct {
 func (rt *route) findKey() (err error) {
 	in, k := rt.input, &rt.key
 	k.identified = in.typ.Implements(reflect.TypeFor[persistence.Identified]())
-	if k.header = in.parameter(inHeader, keyHeader); k.header != nil {
+	k.header = in.parameter(inHeader, keyHeader)
+	if k.header != nil {
 		in.parameters = slices.DeleteFunc(in.parameters, func(p *parameter) bool { return p == k.header })
 	} else if keys := in.keyFields(); len(keys) == 1 {
 		if k.header, err = newParameter(keys[0], inHeader, keyHeader, rt.service.requests); err != nil {
@@ -76,7 +77,8 @@ func (in *input) keyFields() (keys []field) {
 			}
 		} else if f.Type.Kind() == reflect.Struct {
 			for _, inner := range fieldsOf(f.Type) {
-				if inner.Index = slices.Concat(f.Index, inner.Index); !inner.readOnly && !inner.viaPointer {
+				inner.Index = slices.Concat(f.Index, inner.Index)
+				if !inner.readOnly && !inner.viaPointer {
 					queue = append(queue, inner)
 				}
 			}
@@ -105,7 +107,8 @@ func (in *input) makeOptional(f field) {
 	for _, p := range in.parameters {
 		p.required = p.required && !isF(p.field)
 	}
-	if schema := in.body.schema; slices.ContainsFunc(in.body.fields, isF) {
+	if slices.ContainsFunc(in.body.fields, isF) {
+		schema := in.body.schema
 		schema.Required = slices.DeleteFunc(schema.Required, func(name string) bool { return name == f.jsonName })
 		schema.PrecomputeMessages()
 	}

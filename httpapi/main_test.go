@@ -123,7 +123,8 @@ func start(t testing.TB, more func(*charity, *httpapi.API)) (*troupetest.Node, *
 	return troupetest.Start(t, func(n *troupe.Node) error {
 		c.startFunds(n)
 		return httpapi.Serve(n, config, func(api *httpapi.API) {
-			if c.routes(api); more != nil {
+			c.routes(api)
+			if more != nil {
 				more(c, api)
 			}
 		})

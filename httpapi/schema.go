@@ -105,7 +105,8 @@ func (s *schemas) ofContainer(t reflect.Type) *huma.Schema {
 	} else {
 		schema = huma.SchemaFromType(s, t)
 	}
-	if schema.Nullable = t.Kind() != reflect.Array; !schema.Nullable {
+	schema.Nullable = t.Kind() != reflect.Array
+	if t.Kind() == reflect.Array {
 		schema.MinItems, schema.MaxItems = new(t.Len()), new(t.Len())
 	}
 	schema.PrecomputeMessages()

@@ -58,7 +58,8 @@ func (c SimulatedCaller) Call(client *simtest.Client, method, target, body strin
 
 // withHeader returns a copy of header, which may be nil, in which name has the given value.
 func withHeader(header http.Header, name, value string) http.Header {
-	if header = header.Clone(); header == nil {
+	header = header.Clone()
+	if header == nil {
 		header = http.Header{}
 	}
 	header.Set(name, value)
