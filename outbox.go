@@ -7,6 +7,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -15,11 +16,12 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// OutboxConfig configures an [Outbox]. The zero value is suitable for production.
+// OutboxConfig configures an [Outbox] or a [SagaOutbox]. The zero value is suitable for production.
 type OutboxConfig struct {
 	// LagMax limits how far the delivery of durable messages may fall behind. Once the lag has
 	// exceeded LagMax for 3 s, the sending entities refuse commands that would send further
@@ -47,11 +49,26 @@ func Outbox[C any](n *Node, from, to string, cfg ...OutboxConfig) (persistence.O
 	return persistence.Outbox[C]{Type: to}, n.declareOutbox(declaredOutbox{from: from, to: to, commands: reflect.TypeFor[C]()}, cfg)
 }
 
-// declaredOutbox records the arguments of one call of [Outbox], until the couriers start.
+// SagaOutbox declares that the entity type named from begins sagas of the type named to, or sends
+// them signals, with durable messages; see [saga.Outbox]. S is the sagas' state type. Pass the
+// result to the senders' behaviour. The setup function must start both types, before or after this
+// call. Neither the state nor the signals need to be registered.
+//
+//	sales, err := troupe.SagaOutbox[Sale](n, "auction", "sale")
+//
+// As with [Outbox], each of the two types has a courier, so every node with the role of either type
+// must call SagaOutbox. Tools for operators show the sagas as the entity type "saga-<to>".
+func SagaOutbox[S any](n *Node, from, to string, cfg ...OutboxConfig) (saga.Outbox[S], error) {
+	return saga.Outbox[S]{Name: to}, n.declareOutbox(declaredOutbox{from: from, to: sagaPrefix + to, sagaState: reflect.TypeFor[S]()}, cfg)
+}
+
+// declaredOutbox records the arguments of one call of [Outbox] or [SagaOutbox], until the couriers
+// start.
 type declaredOutbox struct {
-	from, to string
-	commands reflect.Type
-	lagMax   time.Duration
+	from, to  string
+	commands  reflect.Type // the receivers' command type; nil if they are sagas
+	sagaState reflect.Type // the receivers' state type if they are sagas, and otherwise nil
+	lagMax    time.Duration
 }
 
 func (o declaredOutbox) wrap(err error) error {
@@ -108,16 +125,44 @@ func (n *Node) journalsWithMessages() (all []courier.Journal) {
 	return all
 }
 
+// checkStoresMessages returns an error unless the named entity type can store durable messages, and
+// its decisions about those that it receives.
+func (n *Node) checkStoresMessages(name string) error {
+	switch t := n.types[name]; {
+	case t == nil && cmp.Or(n.sagasOf(name), n.sagasOf(sagaPrefix+name)) != nil:
+		return fmt.Errorf("%q is a saga type, which can only receive durable messages: pass its name to SagaOutbox, after that of the senders", name)
+	case t == nil || !t.started:
+		return fmt.Errorf("setup has started no entities named %q: correct the name, or start them on this node too", name)
+	case !t.persistent:
+		return fmt.Errorf("the entities %q can't store durable messages or decisions: start them with EventSourced or DurableState", name)
+	case t.ignoresState:
+		return fmt.Errorf("the durable state %q must be stored again with each message, but SkipRecovery hides it: leave that setting out", name)
+	}
+	return nil
+}
+
+// sagasOf returns the sagas whose entity type is named kind, or nil if there are none.
+func (n *Node) sagasOf(kind string) *outbox.Sagas { return outbox.SagasOf(n.System(), kind) }
+
+func (n *Node) checkReceivingSagas(o declaredOutbox) error {
+	switch sagas := n.sagasOf(o.to); {
+	case sagas == nil:
+		return fmt.Errorf("setup has started no sagas named %q: correct the name, or call Saga on this node too", strings.TrimPrefix(o.to, sagaPrefix))
+	case sagas.State != o.sagaState:
+		return fmt.Errorf("the state of the sagas is a %v, not a %v: call SagaOutbox[%[1]v]", sagas.State, o.sagaState)
+	}
+	return nil
+}
+
 func (n *Node) checkOutbox(o declaredOutbox) error {
-	for _, name := range []string{o.from, o.to} {
-		switch t := n.types[name]; {
-		case t == nil || !t.started:
-			return fmt.Errorf("setup has started no entities named %q: correct the name, or start them on this node too", name)
-		case !t.persistent:
-			return fmt.Errorf("the entities %q can't store durable messages or decisions: start them with EventSourced or DurableState", name)
-		case t.ignoresState:
-			return fmt.Errorf("the durable state %q must be stored again with each message, but SkipRecovery hides it: leave that setting out", name)
-		}
+	if err := n.checkStoresMessages(o.from); err != nil {
+		return err
+	}
+	if o.sagaState != nil {
+		return n.checkReceivingSagas(o)
+	}
+	if err := n.checkStoresMessages(o.to); err != nil {
+		return err
 	}
 	if taken := n.types[o.to].commands; !o.commands.AssignableTo(taken) {
 		return fmt.Errorf("the receivers take a %v, which a %v isn't: call Outbox[%[1]v]", taken, o.commands)
@@ -128,7 +173,7 @@ func (n *Node) checkOutbox(o declaredOutbox) error {
 // startCourier starts the courier of the named entity type, and then allows the type's entities to
 // send through the given outboxes.
 func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) {
-	role := n.types[name].role
+	role, journal := n.roleAndJournal(name)
 	cfg := courier.Config{Senders: name, Cluster: n.cluster, Entity: n.receiverAt, LagMax: -1}
 	declaration := &outbox.Declaration{Self: n.receiverNamed(name), Receivers: map[string]outbox.Receiver{}}
 	for _, o := range outboxes {
@@ -138,7 +183,7 @@ func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) 
 		}
 	}
 	if n.HasRole(role) {
-		if cfg.Journal, cfg.Reader, err = n.journalOfSenders(n.types[name]); err != nil {
+		if cfg.Journal, cfg.Reader, err = n.journalOfSenders(journal); err != nil {
 			return err
 		}
 	}
@@ -157,21 +202,33 @@ func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) 
 var errUnreadableJournal = errors.New("the journal of the entities isn't a persistence.ReadJournal, so no courier can read their messages: " +
 	"let the type that wraps the store embed a persistence.Store")
 
-func (n *Node) journalOfSenders(t *entityType) (persistence.Journal, persistence.ReadJournal, error) {
-	if t.journal == nil && n.backend.Store == nil {
+// roleAndJournal returns the role and the journal of the named entity type, which may be that of
+// sagas. A nil journal stands for the node's store.
+func (n *Node) roleAndJournal(name string) (string, persistence.Journal) {
+	if sagas := n.sagasOf(name); sagas != nil {
+		return sagas.Role, sagas.Journal.(persistence.Journal)
+	}
+	return n.types[name].role, n.types[name].journal
+}
+
+func (n *Node) journalOfSenders(own persistence.Journal) (persistence.Journal, persistence.ReadJournal, error) {
+	if own == nil && n.backend.Store == nil {
 		return nil, nil, errNoStore
 	}
-	if t.journal == nil {
+	if own == nil {
 		return n.backend.Store, n.backend.Store, nil
 	}
-	reader, ok := journals.UnwrapBreakers(t.journal).(persistence.ReadJournal)
+	reader, ok := journals.UnwrapBreakers(own).(persistence.ReadJournal)
 	if !ok {
 		return nil, nil, errUnreadableJournal
 	}
-	return t.journal, reader, nil
+	return own, reader, nil
 }
 
 func (n *Node) receiverNamed(name string) outbox.Receiver {
+	if sagas := n.sagasOf(name); sagas != nil {
+		return sagas.Receiver
+	}
 	t := n.types[name]
 	return outbox.Receiver{Commands: t.commands, CheckID: func(id string) error {
 		if t.entities.ShardOf(id) < 0 || persistence.CheckID(name+"/"+id) != nil {
@@ -182,11 +239,14 @@ func (n *Node) receiverNamed(name string) outbox.Receiver {
 }
 
 // receiverAt returns the ref of the entity that a durable message is addressed to. It accepts every
-// persistent type on the node, so that pending messages are still delivered after their outbox has
-// been removed from the program.
+// persistent type and saga type on the node, so that pending messages are still delivered after
+// their outbox has been removed from the program.
 func (n *Node) receiverAt(to outbox.Address) (actor.PID, error) {
 	t := n.types[to.Type]
 	if t == nil || !t.started || !t.persistent {
+		if sagas := n.sagasOf(to.Type); sagas != nil {
+			return sagas.Entity(to.ID), nil
+		}
 		return actor.PID{}, fmt.Errorf("the courier's node has started no persistent entities named %q: start them in setup, "+
 			"or reject the messages if the type is retired", to.Type)
 	}

@@ -3,12 +3,15 @@ package troupe_test
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/reminder"
+	"github.com/troupe-go/troupe/saga"
 )
 
 func TestTheStartChecksAnOutbox(t *testing.T) {
@@ -45,6 +48,22 @@ func TestTheStartChecksAnOutbox(t *testing.T) {
 	} {
 		_, err := attach(t, troupe.Backend{Store: &persistence.Memory{}}, troupe.Settings{}, func(n *troupe.Node) error {
 			return errors.Join(setup(n), declare(n))
+		})
+		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestTheStartChecksASagaOutbox(t *testing.T) {
+	errorOf := func(_ any, err error) error { return err }
+	for want, declare := range map[string]func(n *troupe.Node) error{
+		`no entities named "acount"`: func(n *troupe.Node) error { return errorOf(troupe.SagaOutbox[int](n, "acount", "sale")) },
+		`no sagas named "account"`:   func(n *troupe.Node) error { return errorOf(troupe.SagaOutbox[int](n, "account", "account")) },
+		`call SagaOutbox[int]`:       func(n *troupe.Node) error { return errorOf(troupe.SagaOutbox[*int](n, "account", "sale")) },
+		`"sale" is a saga type`:      func(n *troupe.Node) error { return errorOf(troupe.SagaOutbox[int](n, "sale", "account")) },
+		`"saga-sale" is a saga type`: func(n *troupe.Node) error { return errorOf(troupe.Outbox[any](n, "account", "saga-sale")) },
+	} {
+		_, err := attach(t, troupe.Backend{Store: &persistence.Memory{}, Reminders: &reminder.Memory{}}, troupe.Settings{}, func(n *troupe.Node) error {
+			return errors.Join(setup(n), declare(n), errorOf(troupe.Saga(n, "sale", []saga.Step[int]{saga.Sleep[int]("sleep", time.Hour)})))
 		})
 		require.ErrorContains(t, err, want)
 	}

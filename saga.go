@@ -11,11 +11,14 @@ import (
 	"github.com/troupe-go/troupe/sharding/remember"
 )
 
+// sagaPrefix precedes the name of a saga type in the name of its entity type.
+const sagaPrefix = "saga-"
+
 // Saga starts a saga type with the state type S; see package saga. The name must never change. In
 // the config, leave Name and Steps empty; Journal and Reminders default to the node's stores. The
 // sagas' sharding settings are under the key "saga-<name>" in [Settings].EntityTypes. Saga needs a
 // store on every node that calls it. Sagas set reminders, so a store without SQL may also need
-// [StoreSettings].SQL.
+// [StoreSettings].SQL. To begin sagas from an entity, see [SagaOutbox].
 func Saga[S any](n *Node, name string, steps []saga.Step[S], cfg ...saga.Config[S]) (*saga.Sagas[S], error) {
 	c, err := componentConfig(n, cfg)
 	if err == nil {
@@ -58,7 +61,7 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 	if entities.Remember == nil {
 		entities.Remember = remember.New(*journal)
 	}
-	if err := n.nameSharding("saga-"+name, &entities.Name, entities.New != nil); err != nil {
+	if err := n.nameSharding(sagaPrefix+name, &entities.Name, entities.New != nil); err != nil {
 		return err
 	}
 	entities = config.Entities(entities, n.settings.Config)
@@ -70,5 +73,5 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 	if !n.hosts(entities.Role, entities.ProxyOnly) {
 		return nil
 	}
-	return n.reportJournal(hostedType{kind: "saga-" + name, journal: own})
+	return n.reportJournal(hostedType{kind: sagaPrefix + name, journal: own})
 }

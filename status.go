@@ -26,7 +26,7 @@ type Statuses map[error]int
 //   - the code of the entry in s that err wraps, or the lowest code if it wraps several. The error
 //     of a parked saga doesn't match the entry for its cause, because the saga's steps haven't been
 //     undone;
-//   - 400 for an invalid entity id or a command key that is too long;
+//   - 400 for an invalid entity id, a command key that is too long, or saga.ErrInvalidValue;
 //   - 413 if a message, or the state or signal of a saga, is too large;
 //   - 404 for an unknown saga, and 409 for a saga that was compensated or whose status doesn't
 //     allow the call;
@@ -147,6 +147,8 @@ func (s Statuses) classify(err error) (status int, text string) {
 		return http.StatusConflict, "the operation has failed, and was undone"
 	case errors.Is(err, saga.ErrStatus):
 		return http.StatusConflict, saga.ErrStatus.Error()
+	case errors.Is(err, saga.ErrInvalidValue):
+		return http.StatusBadRequest, saga.ErrInvalidValue.Error()
 	case errors.Is(err, saga.ErrNotFound):
 		return http.StatusNotFound, "not found"
 	case errors.Is(err, persistence.ErrRepeated):

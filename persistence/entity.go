@@ -116,6 +116,9 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	e.snapshots.warnOfIgnored(ctx)
 	store.logFields(ctx, zerolog.InfoLevel, r.obsolete, obsoleteMessage)
 	store.logLost(ctx, r.lost, r.lostBy)
+	if observer, ok := store.hooks.(journals.DeletionObserver); ok && r.deletion > 0 {
+		observer.RecoveredDeletion(journals.Deletion{})
+	}
 	e.signal(ctx, RecoveryCompleted{Seq: r.seq, Snapshot: r.snapshot})
 	if cfg.SnapshotEvery > 0 && r.seq-r.snapshot >= uint64(cfg.SnapshotEvery) {
 		e.saveSnapshot(ctx) // the last due snapshot is missing or unusable

@@ -25,7 +25,7 @@ func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 	}
 	if declared == nil && c.refuses {
 		ctx.Log().Warn().Str("id", e.store.cfg.ID).Msg("a durable message is refused on a node that has no outbox for this type; " +
-			"the refusal waits for a release that calls troupe.Outbox with the type")
+			"the refusal waits for a release that calls troupe.Outbox or troupe.SagaOutbox with the type")
 	}
 	c.outboxReady, c.marksSender = true, !e.feeds.known.hasSent()
 	senders := e.store.becomeSender()
@@ -138,8 +138,13 @@ func (s *storage) encodeMessage(m Message) (record outbox.Message, err error) {
 		receiver = declared.Receivers[m.Type]
 	}
 	if receiver.Commands == nil {
-		return record, fmt.Errorf("%w: this node has no outbox from %q to %q: call troupe.Outbox in setup, and give its result to the behaviour",
-			ErrInvalid, kind, m.Type)
+		return record, fmt.Errorf("%w: this node has no outbox from %q to %q: call troupe.Outbox in setup, and give its result to the behaviour "+
+			"(for sagas, call troupe.SagaOutbox)", ErrInvalid, kind, m.Type)
+	}
+	if receiver.Convert != nil {
+		if m.Command, err = receiver.Convert(m.Command); err != nil {
+			return record, err
+		}
 	}
 	record.To = outbox.Address{Type: m.Type, ID: m.ID}
 	if record.Command, err = s.encodeCommand(receiver, m.ID, m.Command); err != nil {

@@ -8,7 +8,8 @@
 // compensation; [Sleep], [SleepUntil] and [Await] return steps that wait. The step fields If, Next,
 // Choose and OnTimeout create branches and loops. [Start] returns a [Sagas], with which the
 // application begins sagas and waits for their results. [Send] delivers a [Signal] to a saga. Tools
-// for operators use [Type]; [Types] lists the started types.
+// for operators use [Type]; [Types] lists the started types. A persistent entity begins and
+// signals sagas with the durable messages of an [Outbox].
 //
 // Each saga is an event-sourced entity. While it is working, it is a remembered entity, so sharding
 // restarts it after a crash. When it waits, it leaves memory, and a reminder wakes it. A saga that
@@ -97,6 +98,9 @@ package saga
 // A branching saga also has a path, the list of its visits, and an inbox for its signals. It stores
 // extra events so that Troupe 0.5, which knows only linear sagas, parks it instead of running it
 // wrongly; see mirror.go.
+//
+// Durable messages use the deduplication of package persistence, so a saga's history may contain
+// bookkeeping records between its events, or even before its first event; see durable.go.
 //
 // An entity's state needs no lock. The sagas of one type on a node share the types local, limiter
 // and failing, each of which has its own mutex.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -63,16 +64,19 @@ func (behaviour) Decide(_ progress, c commit) commit { return c }
 
 func (behaviour) Evolve(p progress, e event) progress { return p.evolve(e) }
 
+// RecoveredDeletion implements [journals.DeletionObserver]. A history without saga events doesn't
+// prove a deletion, because a saga that hasn't begun stores its refusals of durable messages.
+func (b behaviour) RecoveredDeletion(journals.Deletion) { b.entity.deleted = true }
+
 // Signal handles the lifecycle notifications of package persistence, which are unrelated to a
 // saga's [Signal]. When the recovery has completed, it initialises the entity from the progress p
 // and resumes the saga. It ignores all other notifications.
 func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
-	recovery, ok := signal.(persistence.RecoveryCompleted)
-	if !ok {
+	if _, ok := signal.(persistence.RecoveryCompleted); !ok {
 		return
 	}
 	e := b.entity
-	e.progress, e.deleted = p, recovery.Seq > 0 && !p.exists()
+	e.progress, e.deleted = p, (e.deleted || p.version > 0) && !p.exists()
 	// Starting an attempt stores no event, so one may have been running.
 	e.doubt = p.exists() && (p.parking == "" || p.inDoubt)
 	e.local.set(e, p.status())
@@ -107,6 +111,10 @@ func (e *entity) PostStop(ctx *actor.Context) {
 
 // Receive handles a message. The event-sourced actor holds messages back during a recovery or a write.
 func (e *entity) Receive(ctx *actor.Context, msg any) {
+	if step := relay.OwnStep(ctx); step != nil && step.Durable() != nil {
+		e.receiveDurable(ctx, step, msg)
+		return
+	}
 	switch m := msg.(type) {
 	case request:
 		e.passivation.used, e.passivation.unasked = ctx.Now(), false
@@ -243,7 +251,13 @@ func (e *entity) advance(ctx *actor.Context) {
 		e.erase(ctx, nil)
 		return
 	}
-	if at := e.reconcile(ctx, now); !at.IsZero() && (e.timer.IsZero() || at.Before(e.timer)) {
+	e.advanceBy(ctx, now, e.reconcile(ctx, now))
+}
+
+// advanceBy sets the timer so that [entity.advance] runs at the time at, or earlier. It does nothing
+// if at is zero.
+func (e *entity) advanceBy(ctx *actor.Context, now, at time.Time) {
+	if !at.IsZero() && (e.timer.IsZero() || at.Before(e.timer)) {
 		e.timer = at
 		ctx.Schedule(actor.Schedule{Key: tick{}, First: max(0, at.Sub(now)), Propagate: true}, tick{})
 	}

@@ -15,6 +15,9 @@ var (
 	// ErrStatus means that the call isn't possible in the saga's current status, such as sending a
 	// signal to a finished saga.
 	ErrStatus = codec.NewError("troupe.saga.Status", "not possible in this status")
+	// ErrInvalidValue means that a state or a signal contains a value that JSON can't represent,
+	// such as text that isn't UTF-8, or NaN.
+	ErrInvalidValue = codec.NewError("troupe.saga.InvalidValue", "a value can't be stored, such as text that isn't UTF-8")
 	// ErrCompensated means that the saga has failed, and its steps have been compensated. The error
 	// also wraps the cause if that is [ErrTimeout], [ErrDeadline], [ErrMaxVisits], [ErrCancelled],
 	// or an error named with codec.NewError or codec.RegisterError.

@@ -190,6 +190,8 @@ func Register(reg *codec.Registry) error {
 		reminder.Register(reg),
 		codec.Register[event](reg, journals.SagaProgress, codec.PermissionMember),
 		codec.Register[request](reg, "troupe.saga.Request.v1", codec.PermissionMember),
+		codec.Register[storedBegin](reg, "troupe.saga.Begin.v1", codec.PermissionMember),
+		codec.Register[storedSignal](reg, "troupe.saga.Signal.v1", codec.PermissionMember),
 		codec.Register[answer](reg, "troupe.saga.Answer.v1", codec.PermissionMember),
 		codec.Register[findLocal](reg, "troupe.saga.FindLocal.v1", codec.PermissionMember),
 		codec.Register[foundLocal](reg, "troupe.saga.FoundLocal.v1", codec.PermissionMember),

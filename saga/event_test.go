@@ -2,11 +2,13 @@ package saga
 
 import (
 	"encoding/hex"
+	"reflect"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/persistence"
 )
 
 // Commit 37a328f1, before release 0.3, wrote these bytes.
@@ -22,4 +24,29 @@ func TestAStoredFirstEventKeepsItsOmittableFields(t *testing.T) {
 	require.Equal(t, []string{"Coupon"}, p.omittable)
 	require.Equal(t, []planned{{Name: "charge", Compensates: true}}, p.plan)
 	require.JSONEq(t, `{"Price":5}`, string(p.state))
+}
+
+// Release 0.7 first stored these commands, in the histories of the entities that send them.
+func TestTheCommandsOfDurableMessagesKeepTheirStoredForm(t *testing.T) {
+	reg := codec.NewRegistry()
+	require.NoError(t, Register(reg))
+	sagas := &Type{release: &release{state: reflect.TypeFor[[]int](), signals: []string{"paid"}}}
+	to, paid := Outbox[[]int]{}, Signal[int]("paid").With(7)
+	for _, golden := range []struct {
+		message       persistence.Message
+		name, payload string
+	}{
+		{to.Begin("1", []int{5}), "troupe.saga.Begin.v1", "\x81\xa5state\xc4\x03[5]"},
+		{to.Signal("1", paid), "troupe.saga.Signal.v1", "\x82\xa4name\xa4paid\xa5value\xc4\x017"},
+		{to.SignalWithKey("1", paid, "k"), "troupe.saga.Signal.v1", "\x83\xa4name\xa4paid\xa5value\xc4\x017\xa5token\xd9\x24key-1373efa54462b453dd1afc4515c0bc7b"},
+	} {
+		command, err := sagas.convert(golden.message.Command)
+		require.NoError(t, err)
+		name, payload, err := reg.Encode(codec.Scope{}, nil, command)
+		require.NoError(t, err)
+		require.Equal(t, []string{golden.name, golden.payload}, []string{name, string(payload)})
+		read, err := reg.Decode(codec.Scope{}, golden.name, []byte(golden.payload))
+		require.NoError(t, err)
+		require.Equal(t, command, read)
+	}
 }

@@ -130,6 +130,7 @@ func (t *Type) read(ctx context.Context, id string, visit func(event)) (p progre
 	}
 	ctx, end := t.limited(ctx, storeTimeout)
 	defer end()
+	var records uint64 // bookkeeping records of durable messages, which lie between the saga's events
 	for stored, err := range t.journal.Replay(ctx, t.persistenceID(id), 1, persistence.SeqMax) {
 		if err != nil {
 			return progress{}, err
@@ -137,9 +138,13 @@ func (t *Type) read(ctx context.Context, id string, visit func(event)) (p progre
 		if stored.Name == persistence.DeletedName {
 			return progress{}, errDeleted
 		}
+		if stored.Name == persistence.HandledName {
+			records++
+			continue
+		}
 		value, err := t.sys.Registry().Decode(t.sys.Scope(), stored.Name, stored.Payload)
 		e, ok := value.(event)
-		if err == nil && (!ok || stored.Seq != uint64(p.version)+1) {
+		if err == nil && (!ok || stored.Seq != uint64(p.version)+records+1) {
 			err = fmt.Errorf("it is a %s, and %d events of the saga precede it", stored.Name, p.version)
 		}
 		if err != nil {

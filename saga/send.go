@@ -41,11 +41,17 @@ func SendWithKey[S, T any](ctx context.Context, to *Sagas[S], id string, signal 
 	return to.sendSignal(ctx, id, string(signal), &value, key)
 }
 
-func (t *Type) sendSignal(ctx context.Context, id, signal string, value any, key string) error {
+// encodeSignal returns the JSON encoding of *value. It fails if no step awaits the signal.
+func (t *Type) encodeSignal(signal string, value any) ([]byte, error) {
 	stored, err := encode(value, maxSignal)
 	if err == nil && !slices.Contains(t.release.signals, signal) {
 		err = fmt.Errorf("%w: no step waits for this signal; add one with Await", persistence.ErrInvalid)
 	}
+	return stored, err
+}
+
+func (t *Type) sendSignal(ctx context.Context, id, signal string, value any, key string) error {
+	stored, err := t.encodeSignal(signal, value)
 	if err == nil {
 		// The token is needed even if this release has no loop, because a saga keeps the steps with
 		// which it began.

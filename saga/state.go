@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -42,6 +43,9 @@ func decode(stored []byte, into any) (err error) {
 func encode(pointer any, most int) ([]byte, error) {
 	typ := reflect.TypeOf(pointer).Elem()
 	stored, err := guarded(func() ([]byte, error) { return codec.JSON{}.Append(codec.Scope{}, nil, pointer) })
+	if _, unsupported := errors.AsType[*json.UnsupportedValueError](err); unsupported {
+		err = errclass.Mark(err, ErrInvalidValue)
+	}
 	if err == nil && len(stored) > most {
 		err = fmt.Errorf("it has %d bytes as JSON; want at most %d, so store large data elsewhere", len(stored), most)
 		err = errclass.Mark(err, errTooLarge)

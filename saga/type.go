@@ -84,7 +84,7 @@ func Start[S any](cl *cluster.Cluster, cfg Config[S]) (*Sagas[S], error) {
 }
 
 func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
-	sys, kind := cl.System(), "saga-"+cfg.Name
+	sys, kind := cl.System(), kindOf(cfg.Name)
 	types, err := component.RegistryOf[*Type](sys)
 	if err = cmp.Or(err, cfg.validate(), Register(sys.Registry())); err != nil {
 		return nil, err
@@ -128,6 +128,9 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	if !entities.ProxyOnly && (entities.Role == "" || slices.Contains(t.cluster.Config().Roles, entities.Role)) {
 		ledger.Start(func(id string) actor.PID { return t.entities.Ref(id).PID() })
 	}
+	if err := t.declareReceiver(entities.Role); err != nil {
+		return err
+	}
 	if err := t.reminders.Start(t.cluster, t.entities.Ref); err != nil {
 		return err
 	}
@@ -137,6 +140,9 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 
 // Types returns the types of sagas that were started on a system, sorted by name.
 func Types(sys *actor.System) []*Type { return component.All[*Type](sys) }
+
+// kindOf returns the name of the entity type of the sagas with the given name.
+func kindOf(name string) string { return "saga-" + name }
 
 func (t *Type) persistenceID(id string) string { return t.index.kind + "/" + id }
 

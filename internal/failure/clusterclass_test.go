@@ -106,7 +106,7 @@ actor.ReplyTypeError actor.WatchConflictError cluster.ErrIncompatible cluster.Er
 codec.ErrMalformed codec.ErrTooDeep codec.ErrTooLarge codec.ErrUnregistered codec.DeniedError codec.UnregisteredError
 ddata.ErrDeleted delivery.ErrRefused feed.ErrPermanent feed.ErrSkip fencing.ErrFull persistence.ErrInvalid persistence.ErrOffsetAhead
 persistence.ErrRejected persistence.ErrRepeated postgres.SchemaError pubsub.ErrClosed repair.ErrProblems router.ErrNoKey saga.ErrCancelled
-sqlite.IncompleteBackupError
+sqlite.IncompleteBackupError saga.ErrInvalidValue
 saga.ErrCompensated saga.ErrDeadline saga.ErrMaxVisits saga.ErrParked saga.ErrTimeout stream.ErrCanceled stream.ErrClosed stream.ErrExpired
 stream.ErrUnhandled stream.ErrUsed transport.ErrRevoked transport.ErrTLS`
 

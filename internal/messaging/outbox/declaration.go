@@ -30,7 +30,31 @@ type Receiver struct {
 	Commands reflect.Type
 	// CheckID returns an error if id is not a valid entity id for the receiving type.
 	CheckID func(id string) error
+	// Convert validates the command of a message, and returns the value to store in its place. If
+	// Convert is nil, commands are stored as they are.
+	Convert func(command any) (any, error)
 }
+
+// Sagas describes a saga type as a receiver of durable messages. Package saga provides it, so that
+// a node can connect couriers to the sagas without exported access to their entities.
+type Sagas struct {
+	Receiver
+	// State is the Go type of the sagas' state.
+	State reflect.Type
+	// Role is the role of the nodes that host the sagas, or "" for all nodes.
+	Role string
+	// Journal is the sagas' persistence.Journal. This package can't import that type.
+	Journal any
+	// Entity returns the ref of a saga.
+	Entity func(id string) actor.PID
+}
+
+// DeclareSagas records s as the description of the sagas whose entity type is named kind.
+func DeclareSagas(sys *actor.System, kind string, s *Sagas) error { return component.Put(sys, kind, s) }
+
+// SagasOf returns the description of the sagas whose entity type is named kind, or nil if the
+// system hasn't started such sagas.
+func SagasOf(sys *actor.System, kind string) *Sagas { return lookUp[Sagas](sys, kind) }
 
 // Declare records d as the declaration of the entity type named senders. The caller must already
 // have arranged that this type's events aren't deleted before its courier has handled them.
@@ -40,11 +64,13 @@ func Declare(sys *actor.System, senders string, d *Declaration) error {
 
 // Of returns the durable-message declaration of the entity type named senders, or nil if there is
 // none.
-func Of(sys *actor.System, senders string) *Declaration {
-	all, err := component.RegistryOf[*Declaration](sys)
+func Of(sys *actor.System, senders string) *Declaration { return lookUp[Declaration](sys, senders) }
+
+func lookUp[T any](sys *actor.System, name string) *T {
+	all, err := component.RegistryOf[*T](sys)
 	if err != nil {
 		return nil
 	}
-	d, _ := all.Get(senders)
+	d, _ := all.Get(name)
 	return d
 }

@@ -93,6 +93,15 @@ func (m *DurableBatch) DecodeWire(s codec.Scope, b []byte) error {
 // record.
 func (s *Step) Durable() *outbox.Posted { return s.run.items[s.index].Durable }
 
+// Detach makes [OwnStep] return nil for s from now on. An entity calls it after it has stored its
+// decision about the message, if it stores further events while s is still the current sender.
+// Package persistence would otherwise drop those writes as duplicates of the message.
+func (s *Step) Detach() {
+	s.run.inlet.mu.Lock()
+	defer s.run.inlet.mu.Unlock()
+	s.detached = true
+}
+
 // Blame records whether a failure of the entity from now on should be attributed to this step's
 // durable message; see [Inlet.TakeBlame]. It has no effect for a feed record.
 func (s *Step) Blame(isCause bool) {

@@ -95,8 +95,9 @@ type Step struct {
 	run   *run
 	index int
 	// promise receives replies from other nodes. It is zero until [Step.Actor] creates it.
-	promise actor.Promise
-	hold    holdState
+	promise  actor.Promise
+	hold     holdState
+	detached bool // set by [Step.Detach]
 }
 
 // NewInlet returns the inlet of an entity.
@@ -203,7 +204,7 @@ func OwnStep(ctx *actor.Context) *Step {
 	in, self := s.run.inlet, ctx.Self()
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.known != self && !in.entity.Runs(self) {
+	if s.detached || in.known != self && !in.entity.Runs(self) {
 		return nil
 	}
 	in.known = self
