@@ -10,7 +10,7 @@ quick_sections='gofmt rules records build vet staticcheck test modules tools qui
 # --full continues with these sections, which run alone ...
 first_sections='integration'
 # ... then with those that mostly wait for real processes, and beside them those that only compute ...
-waiting_sections='install upgrade runbooks deploy kills drill scaling kafka cassandra'
+waiting_sections='install openapi upgrade runbooks deploy kills drill scaling kafka cassandra'
 computing_sections='troupevet workflows api msgpack racebuild simulation matrix'
 # ... and ends with those that need an idle machine.
 last_sections='race limits multinode overload manual'
@@ -160,6 +160,13 @@ section_limits() {
 section_api() { batch .ci/api; }
 
 section_msgpack() { .ci/msgpack; }
+
+# A generated client and Schemathesis use the OpenAPI document of a running example.
+section_openapi() {
+	command -v curl >/dev/null || packages curl
+	python3 -c 'import ensurepip' 2>/dev/null || packages python3-venv
+	.ci/openapi
+}
 
 section_install() {
 	command -v curl >/dev/null || packages curl

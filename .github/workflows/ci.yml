@@ -27,7 +27,7 @@ jobs:
           - { name: simulation, sections: "simulation,matrix,kills" }
           - { name: drill, sections: "drill,multinode,overload" }
           - { name: scaling, sections: "scaling" }
-          - { name: manual, sections: "manual" }
+          - { name: manual, sections: "manual,openapi" }
           - { name: kafka, sections: "kafka" }
           - { name: cassandra, sections: "cassandra" }
           - { name: platforms, sections: "platforms" }
