@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/big"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,8 +36,8 @@ type checker struct {
 	depth int
 
 	errors []FieldError
-	// completed is data[:copied] with the defaults of absent fields inserted. It is nil as long as
-	// no default is needed.
+	// completed is data[:copied] with the defaults of absent fields inserted, and with integers in
+	// their plain form. It is nil as long as no such change is needed.
 	completed []byte
 	copied    int
 }
@@ -64,6 +66,8 @@ func (c *checker) check(schema *huma.Schema) {
 	case schema.Type != got && schema.Type != "" && (schema.Type != huma.TypeInteger || got != huma.TypeNumber):
 		c.fail("", fmt.Sprintf("expected %s, not %s", schema.Type, got))
 		c.skip()
+	case schema.Type == huma.TypeInteger:
+		c.checkInteger()
 	case got != huma.TypeObject && got != huma.TypeArray:
 		c.skip()
 	case c.depth == nestingMax:
@@ -78,6 +82,24 @@ func (c *checker) check(schema *huma.Schema) {
 		c.validate(schema, got, c.data[start:c.pos])
 	}
 }
+
+// checkInteger moves past the next number. A schema counts numbers such as 5.0 and 1e3 as integers,
+// and some clients send them, so it rewrites them in the form that encoding/json requires. Decoding
+// reports the numbers that remain unsuitable.
+func (c *checker) checkInteger() {
+	start := c.pos
+	number := c.skip()
+	if !slices.ContainsFunc(number, func(b byte) bool { return b == '.' || b > '9' }) || !modestNumber.Match(number) {
+		return
+	}
+	if exact, ok := new(big.Rat).SetString(string(number)); ok && exact.IsInt() {
+		c.completed, c.copied = append(c.completed, c.data[c.copied:start]...), c.pos
+		c.completed = exact.Num().Append(c.completed, 10)
+	}
+}
+
+// modestNumber matches the numbers that are short enough to be converted exactly at little cost.
+var modestNumber = regexp.MustCompile(`^-?[0-9.]{1,40}([eE][+-]?[01]?[0-9])?$`)
 
 // checkArray checks the items of the next array, and returns their number.
 func (c *checker) checkArray(schema *huma.Schema) (count int) {

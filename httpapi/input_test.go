@@ -138,7 +138,7 @@ func TestNestedAndEmbeddedFieldsFollowTheSameRules(t *testing.T) {
 		keep := func(_ context.Context, in *order) (bool, error) { got = in; return true, nil }
 		httpapi.Func(api, "POST /orders", keep, httpapi.Set("Identity", func(*http.Request) (*Identity, error) { return &Identity{User: "ada"}, nil }))
 	})
-	require.Equal(t, "200 true", node.Request("POST", "/orders", `{"note":"hi","number":9007199254740993,"lines":{"a":[{"count":2,"next":{"next":null}}]}}`).String())
+	require.Equal(t, "200 true", node.Request("POST", "/orders", `{"note":"hi","number":9007199254740993.0,"lines":{"a":[{"count":0.2e1,"next":{"next":null}}]}}`).String())
 	require.Equal(t, &order{
 		Identity: &Identity{User: "ada"}, stamped: stamped{"hi"}, Number: 9007199254740993,
 		Lines: map[string][]line{"a": {{Count: 2, Next: &line{Count: 1}}}},

@@ -26,7 +26,7 @@ func TestAStoredFirstEventKeepsItsOmittableFields(t *testing.T) {
 	require.JSONEq(t, `{"Price":5}`, string(p.state))
 }
 
-// Release 0.7 first stored these commands, in the histories of the entities that send them.
+// Commit 0e9df265 first stored these commands, in the histories of the entities that send them.
 func TestTheCommandsOfDurableMessagesKeepTheirStoredForm(t *testing.T) {
 	reg := codec.NewRegistry()
 	require.NoError(t, Register(reg))
