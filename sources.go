@@ -96,7 +96,7 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 		return invocation{}, err
 	}
 	// The document doesn't depend on the settings, so a build can print it without having any.
-	if on, _ := strconv.ParseBool(given["openapi"]); on {
+	if on, _ := strconv.ParseBool(given["openapi"]); on && o.OpenAPI != nil {
 		return invocation{settings: s.clone(), printsOpenAPI: true}, nil
 	}
 	if dir, ok := given["backup"]; ok && setting.Trim(dir) == "" {

@@ -168,6 +168,10 @@ func TestTheFlagOpenAPINeedsNoSettingsAndStartsNoNode(t *testing.T) {
 	o := troupe.Options{Args: []string{"-openapi"}, Configure: func(*troupe.Settings) error { return errConfigured }}
 	require.ErrorContains(t, troupe.Run(t.Context(), "bank", o, setup), "flag provided but not defined")
 
+	own := o
+	own.Flags = func(flags *flag.FlagSet) { flags.Bool("openapi", false, "the program's own flag") }
+	require.ErrorContains(t, troupe.Run(t.Context(), "bank", own, setup), errConfigured.Error())
+
 	o.OpenAPI = func() ([]byte, error) { return nil, errDescribed }
 	require.ErrorIs(t, troupe.Run(t.Context(), "bank", o, setup), errDescribed)
 	_, err := troupe.Start(t.Context(), "bank", o, setup)
