@@ -364,8 +364,7 @@ func (s *storedType) redactor() reading.Redactor {
 // If resend is set, it also allows sharding to resend commands that have an id, or returns an error
 // if the type can't deduplicate them.
 func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type, hosts bool) error {
-	c := failover.Commands{Deduplicated: s.config.RememberCommands > 0}
-	c.IgnoresIDs = hosts && !c.Deduplicated
+	c := s.commands(hosts)
 	switch {
 	case !resend:
 	case c.IgnoresIDs:
@@ -377,6 +376,12 @@ func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type
 	}
 	failover.SetCommands(n.System(), s.name, c)
 	return nil
+}
+
+// commands describes how the actors treat a repeated command. hosts is set if they run on this node.
+func (s *storedType) commands(hosts bool) failover.Commands {
+	remembers := s.config.RememberCommands > 0
+	return failover.Commands{Deduplicated: remembers, IgnoresIDs: hosts && !remembers}
 }
 
 func hasCommandID(msg any) bool {

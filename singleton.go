@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/storage/reading"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/singleton"
@@ -102,7 +103,11 @@ func startPersistentSingleton[S, C any](n *Node, name string, optional []Singlet
 	if err != nil {
 		return actor.Ref[C]{}, singletonError(name, err)
 	}
-	return singleton.Start(n.cluster, c)
+	ref, err := singleton.Start(n.cluster, c)
+	if err == nil {
+		failover.SetCommands(n.System(), ref.Path(), stored.commands(n.HasRole(c.Role))) // for module httpapi
+	}
+	return ref, err
 }
 
 // completeSingleton fills in and validates the config of a singleton that runs on the nodes with the

@@ -23,6 +23,10 @@ type carrying[T any] struct {
 	Load T
 }
 
+type selfDecoding struct{ Lines []line }
+
+func (*selfDecoding) UnmarshalJSON([]byte) error { return nil }
+
 func routeCarrying[T any](pattern string, options ...httpapi.Option) func(*httpapi.API) {
 	return func(api *httpapi.API) { httpapi.Command[carrying[T]](api, pattern, new(charity).funds, options...) }
 }
@@ -44,6 +48,16 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 		}
 		password struct {
 			A string `writeOnly:"true"`
+		}
+		unusedKey struct {
+			carrying[int]
+			Key string `header:"Idempotency-Key"`
+		}
+		session struct {
+			A string `cookie:"a"`
+		}
+		day struct {
+			A time.Time `format:"date"`
 		}
 		quoted struct {
 			A int `json:",string" minimum:"1"`
@@ -79,6 +93,13 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 		{"result of the state's Inspect method", state("GET /x/{id}", wholeState)},
 		{"method GET", state(post)},
 		{"no fields to Set", state("GET /x/{id}", httpapi.Set("Donor", userOf))},
+		{"would take effect twice", func(api *httpapi.API) { httpapi.Command[unusedKey](api, post, new(charity).funds) }},
+		{"panics for a command with unset fields", routeEcho[scoped]},
+		{"isn't read from the wildcard", func(api *httpapi.API) { httpapi.Func(api, "GET /x/{user}", echo[Identity]) }},
+		{"in a nested struct", routeCarrying[misspelt](post)},
+		{"can't be validated or protected", routeCarrying[[]selfDecoding](post)},
+		{"no tag cookie", routeEcho[session]},
+		{"only the format date-time", routeEcho[day]},
 		{"use a struct", routeEcho[[]int]},
 		{"decodes itself", routeEcho[struct{ time.Time }]},
 		{"unexported type", routeEcho[struct{ *stamped }]},

@@ -41,7 +41,7 @@ func (s *service) describeProblems() {
 	causes := map[int][]string{
 		http.StatusBadRequest:            {"the JSON is malformed, or the id or the idempotency key is invalid"},
 		http.StatusNotFound:              {ErrNotFound.Error()},
-		http.StatusConflict:              {"the request conflicts with an earlier one"},
+		http.StatusConflict:              {"the request conflicts with an earlier one", "an earlier attempt has succeeded (the outcome is then done)"},
 		http.StatusRequestEntityTooLarge: {"the request is too large"},
 		http.StatusUnprocessableEntity:   {"a field is unknown, missing or invalid"},
 		http.StatusInternalServerError:   {"internal error"},

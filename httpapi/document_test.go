@@ -68,6 +68,7 @@ type (
 		Time    *time.Time
 		Masked  masked
 		Colour  *string `enum:"red"`
+		Size    string  `enum:"S,L" format:"email"`
 		Ignored func()  `json:"-"`
 	}
 )
@@ -79,10 +80,10 @@ func TestSchemasDescribeWhatEncodingJSONWrites(t *testing.T) {
 		httpapi.Func(api, "GET /x", func(context.Context, struct{}) (assorted, error) { return assorted{}, nil })
 	})
 	response := node.Request("GET", "/x", "").Body
-	require.JSONEq(t, `{"Note":"","Bytes":null,"Array":[0,0],"Next":null,"Tree":null,"Quoted":"0","Big":0,"IP":"","Time":null,"Masked":"***","Colour":null}`, response)
+	require.JSONEq(t, `{"Note":"","Bytes":null,"Array":[0,0],"Next":null,"Tree":null,"Quoted":"0","Big":0,"IP":"","Time":null,"Masked":"***","Colour":null,"Size":""}`, response)
 	schema := lookUp(t, node.Request("GET", "/openapi.json", "").Body, "components", "schemas", "Assorted")
 	require.JSONEq(t, `{
-		"Note": {"type":"string"}, "User": {"type":"string"}, "Role": {"type":"string"},
+		"Note": {"type":"string"}, "Size": {"type":"string"}, "User": {"type":"string"}, "Role": {"type":"string"},
 		"Map": {"type":["object","null"], "additionalProperties":{"type":"integer","format":"int32","minimum":-128,"maximum":127}},
 		"Bytes": {"type":["string","null"], "contentEncoding":"base64"},
 		"Array": {"type":"array", "minItems":2, "maxItems":2, "items":{"type":"integer","format":"int32","minimum":0,"maximum":255}},

@@ -56,7 +56,7 @@ func collectFields(t reflect.Type, outer field, enclosing []reflect.Type) (all [
 		name, _, _ := strings.Cut(tag, ",")
 		f := field{
 			StructField: sf, jsonName: cmp.Or(name, sf.Name), tagged: name != "", viaPointer: outer.viaPointer,
-			readOnly: outer.readOnly || sf.Tag.Get("readOnly") == "true" || slices.Contains(filledByTroupe, base),
+			readOnly: outer.readOnly || cmp.Or(sf.Tag.Get("readOnly"), sf.Tag.Get("readonly")) == "true" || slices.Contains(filledByTroupe, base),
 		}
 		if tag == "-" {
 			f.jsonName = ""

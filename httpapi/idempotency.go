@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -22,83 +21,80 @@ type idempotency struct {
 	header     *parameter // decodes the header into its field; nil if no field receives it
 	required   bool       // whether the key must be present, in the header or in its field
 	identified bool       // whether the input has a CommandID method
+	parts      []keyField // the optional fields that form the key, if none of them receives the header
 	// deduplicated is set if the target is known or declared to recognise a repeated key.
 	deduplicated bool
 	// harmless is set if every request is safe to repeat, with or without a key.
 	harmless bool
 }
 
-// findKey determines which field of the input receives the header Idempotency-Key, if any.
-func (rt *route) findKey() (err error) {
+// findKey determines which field of the input receives the header Idempotency-Key, if any, and
+// which requests are safe to repeat.
+func (rt *route) findKey() error {
 	in, k := rt.input, &rt.key
 	k.identified = in.typ.Implements(reflect.TypeFor[persistence.Identified]())
 	k.header = in.parameter(inHeader, keyHeader)
-	if k.header != nil {
-		in.parameters = slices.DeleteFunc(in.parameters, func(p *parameter) bool { return p == k.header })
-	} else if keys := in.keyFields(); len(keys) == 1 {
-		if k.header, err = newParameter(keys[0], inHeader, keyHeader, rt.service.requests); err != nil {
+	in.parameters = slices.DeleteFunc(in.parameters, func(p *parameter) bool { return p == k.header })
+	if k.header == nil && k.identified {
+		if err := rt.findUntaggedKey(); err != nil {
 			return err
 		}
-		// The key may be in the header or in the field's usual place, so neither is required.
-		k.header.required = k.header.required && keys[0].jsonName == ""
-		in.makeOptional(keys[0])
 	}
 	k.required = k.header != nil && k.header.field.isRequired()
 	empty, _ := in.newValue()
 	k.harmless = rt.pattern.method == http.MethodGet || actor.TraitsOf(empty.Elem().Interface()).ReadOnly || rt.idempotent && k.header == nil
 	k.deduplicated = rt.idempotent
-	if n := rt.service.node; n != nil && rt.target.kind == entityTarget && k.identified && !rt.idempotent {
-		commands := failover.CommandsOf(n.System(), rt.target.entities.Name())
-		if commands.IgnoresIDs && k.header != nil && !k.harmless {
-			return fmt.Errorf("a repeated %s would take effect twice, because the entities %q remember no commands: "+
-				"set Persistence.RememberCommands in their config", keyHeader, rt.target.entities.Name())
-		}
-		k.deduplicated = commands.Deduplicated
+	if k.harmless || rt.target.protocol == nil {
+		return nil
 	}
+	return rt.checkDeduplication()
+}
+
+// findUntaggedKey lets the header fill the one field on which the command's key depends.
+func (rt *route) findUntaggedKey() (err error) {
+	k, keys := &rt.key, rt.input.keyFields()
+	if slices.ContainsFunc(keys, func(f keyField) bool { return f.influence == undetermined }) {
+		return fmt.Errorf("the CommandID method of %v panics for a command with unset fields: check for nil in it, "+
+			"or tag the key's field `header:%q`", rt.input.typ, keyHeader)
+	}
+	// If a part of the key is required in the body or hidden from it, such as the order in
+	// "ship/" + Order, it has a meaning of its own, and an arbitrary text must not replace it.
+	if len(keys) != 1 || keys[0].influence == partOfKey && (keys[0].isRequired() || keys[0].jsonName == "") {
+		k.parts = slices.DeleteFunc(keys, func(f keyField) bool { return f.jsonName == "" || f.Tag.Get("required") != "" })
+		return nil
+	}
+	if k.header, err = newParameter(keys[0].field, inHeader, keyHeader, rt.service.requests); err != nil {
+		return err
+	}
+	// The key may be in the header or in the field's usual place, so neither is required.
+	k.header.required = k.header.required && keys[0].jsonName == ""
+	rt.input.makeOptional(keys[0].field)
 	return nil
 }
 
-// sampleKey is JSON that both strings and the usual UUID types accept.
-const sampleKey = `"7d9f4c1e-52b3-4a86-9e0d-3c6b1f8a2e54"`
-
-// keyFields returns the unbound text fields on which the key of the input's CommandID depends.
-// CommandID is an arbitrary method, so this sets one field at a time and watches the result.
-func (in *input) keyFields() (keys []field) {
-	if !in.typ.Implements(reflect.TypeFor[persistence.Identified]()) {
+// checkDeduplication determines whether the receiver recognises a repeated command. It returns an
+// error if the route would accept a key that has no effect.
+func (rt *route) checkDeduplication() error {
+	const twice = "a request with a repeated " + keyHeader + " would take effect twice"
+	k := &rt.key
+	if k.header != nil && (!k.identified || rt.input.influenceOf(k.header.field) == noInfluence) {
+		if rt.idempotent {
+			return nil
+		}
+		return fmt.Errorf("%s: give %v a CommandID method with a value receiver that uses the field %s, "+
+			"or add the option Idempotent if the actor checks the key itself", twice, rt.input.typ, k.header.field.Name)
+	}
+	if rt.service.node == nil {
 		return nil
 	}
-	empty, _ := in.newValue()
-	for queue := slices.Clone(in.unbound); len(queue) > 0; queue = queue[1:] {
-		f := queue[0]
-		pointer, fields := in.newValue()
-		if json.Unmarshal([]byte(sampleKey), fields.FieldByIndex(f.Index).Addr().Interface()) == nil {
-			if trialKey(pointer) != trialKey(empty) {
-				keys = append(keys, f)
-			}
-		} else if f.Type.Kind() == reflect.Struct {
-			for _, inner := range fieldsOf(f.Type) {
-				inner.Index = slices.Concat(f.Index, inner.Index)
-				if !inner.readOnly && !inner.viaPointer {
-					queue = append(queue, inner)
-				}
-			}
-		}
+	commands := failover.CommandsOf(rt.service.node.System(), rt.target.name())
+	if commands.IgnoresIDs && k.header != nil {
+		return fmt.Errorf("%s, because the receiver remembers no commands: set Persistence.RememberCommands in its config", twice)
 	}
-	return keys
-}
-
-// trialKey is like commandKey, but returns "" if CommandID panics because a field is still nil.
-func trialKey(pointer reflect.Value) string {
-	defer func() { _ = recover() }()
-	return commandKey(pointer)
-}
-
-// commandKey returns the key of the command that pointer points to, which must have an id.
-func commandKey(pointer reflect.Value) string {
-	if pointer.Elem().Kind() == reflect.Pointer {
-		pointer = pointer.Elem()
-	}
-	return pointer.Interface().(persistence.Identified).CommandID().Key
+	// If the server chooses the entity or the whole key, it may choose another for a retry.
+	serverChooses := rt.id != nil || k.header == nil && len(rt.setters) > 0
+	k.deduplicated = rt.idempotent || commands.Deduplicated && !serverChooses
+	return nil
 }
 
 // makeOptional lets clients omit the field f from the body or the query.
@@ -137,11 +133,14 @@ func (k *idempotency) apply(pointer, fields reflect.Value, r *http.Request) (rep
 	if k.header != nil && !hasKey && (k.required || key != "") {
 		return false, invalid(FieldError{k.header.location(), "the request needs a key: send a unique text in this header"})
 	}
+	if i := slices.IndexFunc(k.parts, func(f keyField) bool { return fields.FieldByIndex(f.Index).IsZero() }); i >= 0 && key != "" {
+		return false, invalid(FieldError{"body." + k.parts[i].jsonName, "the field is required, because it identifies the request"})
+	}
 	// Troupe reserves some keys that begin with a zero byte.
 	if len(key) > persistence.IDMax || strings.HasPrefix(key, "\x00troupe") {
-		return false, refuse(http.StatusBadRequest, "the idempotency key is invalid: want a text of at most %d bytes", persistence.IDMax)
+		return false, refuse(http.StatusBadRequest, "the idempotency key is invalid: want a short text, such as a UUID")
 	}
-	return k.harmless || k.deduplicated && (key != "" || hasKey && !k.identified), nil
+	return k.harmless || k.deduplicated && (key != "" || hasKey), nil
 }
 
 // decodeHeader stores the header's value, if there is one, in the key's field.

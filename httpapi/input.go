@@ -42,6 +42,9 @@ func newInput(t reflect.Type, p pattern, setters []setter, schemas *schemas) (*i
 		if f.readOnly || in.isSetByServer(f) {
 			continue
 		}
+		if f.Tag.Get("cookie") != "" {
+			return nil, fmt.Errorf("the field %s of %v: there is no tag cookie; read the cookie with the option Set", f.Name, base)
+		}
 		place, name := parameterTag(f)
 		if place == "" {
 			in.unbound = append(in.unbound, f)

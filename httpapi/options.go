@@ -61,7 +61,8 @@ func Authorize(check func(r *http.Request) error) Option {
 // Set fills a field of the command on the server, typically from the caller's identity. field is
 // the Go name of the field; the declaration fails if there is none that can hold a T. The field
 // doesn't appear in the document, and a body that contains it is refused. If value returns an
-// error, the request is refused, as with [Authorize].
+// error, the request is refused, as with [Authorize]. If the command's CommandID uses the field,
+// value must return the same result for a repeated request.
 func Set[T any](field string, value func(r *http.Request) (T, error)) Option {
 	set := setter{field: field, typ: reflect.TypeFor[T](), value: func(r *http.Request) (any, error) { return value(r) }}
 	return set.option(value != nil)
@@ -73,6 +74,9 @@ func (set setter) option(valid bool) Option {
 
 // ID computes the entity's id from the request, instead of taking it from the pattern's wildcard.
 // Use it for a route such as "GET /my/wallet", or to combine a tenant and a name.
+//
+// An Idempotency-Key works only if id returns the same result for a repeated request. Add the
+// option [Idempotent] to declare that it does.
 func ID(id func(r *http.Request) (string, error)) Option {
 	return newOption(id != nil, "the function of ID is nil", func(s *settings) { s.id = id })
 }
@@ -103,7 +107,7 @@ func Status(code int) Option {
 }
 
 // AskTimeout sets how long each ask of the route waits for its reply. The default is the ask
-// timeout of the actor system.
+// timeout of the actor system. It doesn't affect [State] and [Live], which read from the store.
 func AskTimeout(d time.Duration) Option {
 	return newOption(d > 0, fmt.Sprintf("the AskTimeout is %v: want a positive time", d), func(s *settings) { s.askTimeout = d })
 }

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -48,7 +49,11 @@ func newParameter(f field, place place, name string, schemas *schemas) (*paramet
 	p := &parameter{field: f, place: place, name: name, required: place == inPath || f.isRequired(), schemas: schemas}
 	p.schema = huma.SchemaFromField(schemas, f.StructField, f.Name)
 	p.schema.Nullable = false // a parameter is absent instead of null
-	if !slices.Contains(scalarTypes, p.itemType()) {
+	if withoutPointers(f.Type) == reflect.TypeFor[time.Time]() && p.schema.Format == "date-time-http" {
+		p.schema.Format = "date-time" // huma assumes another format for headers
+	}
+	checkConstraints(f, p.schema)
+	if !slices.Contains(scalarTypes, p.itemType()) && !implements[json.Unmarshaler](withoutPointers(f.Type)) {
 		return nil, fmt.Errorf("a %v can't be a %s parameter: use a string, a number or a boolean, or put the field into the body of a POST", f.Type, place)
 	}
 	return p, nil
@@ -75,6 +80,9 @@ func (p *parameter) textsIn(r *http.Request, query url.Values) (texts []string) 
 	case inPath:
 		return []string{r.PathValue(p.name)}
 	case inHeader:
+		if strings.EqualFold(p.name, "Host") { // net/http removes it from the other headers
+			return []string{r.Host}
+		}
 		return r.Header.Values(p.name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {

@@ -8,6 +8,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/persistence"
 )
 
 // These errors are for the functions of routes and options. They have a status without an entry in
@@ -94,7 +97,7 @@ func (rt *route) explain(header http.Header, r *http.Request, err error, p progr
 		problem = Problem{Status: refused.status, Detail: refused.detail, Errors: refused.fields, Outcome: OutcomeNotDone}
 	} else {
 		problem.Status, problem.Detail = rt.service.cfg.Statuses.Explain(header, r, err)
-		ofAsk := Outcome(header.Get(outcomeHeader))
+		ofAsk := cmp.Or(Outcome(header.Get(outcomeHeader)), outcomeOfError(err))
 		problem.Outcome = p.outcomeOf(problem.Status, ofAsk)
 		// Troupe's text states the outcome of a single ask, which may differ from the request's.
 		if problem.Status == http.StatusServiceUnavailable && problem.Outcome != ofAsk && !rt.service.isMapped(err) {
@@ -103,6 +106,9 @@ func (rt *route) explain(header http.Header, r *http.Request, err error, p progr
 	}
 	problem.Title = http.StatusText(problem.Status)
 	problem.Retryable = slices.Contains(temporaryStatuses, problem.Status) && (p.repeatable || problem.Outcome == OutcomeNotDone)
+	if problem.Retryable && header.Get("Retry-After") == "" {
+		header.Set("Retry-After", "1")
+	}
 	if problem.Outcome != "" {
 		header.Set(outcomeHeader, string(problem.Outcome))
 	}
@@ -110,6 +116,20 @@ func (rt *route) explain(header http.Header, r *http.Request, err error, p progr
 		header.Set("WWW-Authenticate", fmt.Sprintf("%s realm=%q", scheme, rt.service.cfg.Title))
 	}
 	return problem
+}
+
+// outcomeOfError returns the outcome that one of Troupe's errors implies, whichever status the
+// program has mapped it to. For other errors it returns "".
+func outcomeOfError(err error) Outcome {
+	switch {
+	case errors.Is(err, persistence.ErrRepeated):
+		return OutcomeDone
+	case troupe.NotDone(err):
+		return OutcomeNotDone
+	case troupe.Statuses{}.Of(err) == http.StatusServiceUnavailable:
+		return OutcomeUnknown
+	}
+	return ""
 }
 
 // outcomeOf returns the outcome of a request that has failed with the given status. ofAsk is the

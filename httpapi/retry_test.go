@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -40,21 +41,33 @@ func TestTheIdempotencyKeyIsTheCommandsID(t *testing.T) {
 
 // scoped is a command whose key is in a nested struct, and is specific to its user.
 type scoped struct {
-	User string
+	User *string
 	Meta struct{ Trace, Attempt string }
 }
 
 func (s scoped) CommandID() persistence.CommandID {
-	return persistence.CommandID{Key: s.User + "/" + s.Meta.Attempt}
+	return persistence.CommandID{Key: *s.User + "/" + s.Meta.Attempt}
+}
+
+// shipment is a command that its own data identifies.
+type shipment struct{ Order, Parcel string }
+
+func (s shipment) CommandID() persistence.CommandID {
+	return persistence.CommandID{Key: s.Order + "/" + s.Parcel}
 }
 
 func TestAKeyThatIsOnlyPartOfTheIDIsRequired(t *testing.T) {
 	node, _ := start(t, func(_ *charity, api *httpapi.API) {
-		httpapi.Func(api, "POST /x", echo[scoped], httpapi.Set("User", userOf))
+		httpapi.Func(api, "POST /x", echo[scoped], httpapi.Set("User", func(r *http.Request) (*string, error) { return new(r.Header.Get("User")), nil }))
+		httpapi.Func(api, "POST /shipments", echo[shipment])
 	})
 	ada := node.WithHeader("User", "ada")
 	require.Equal(t, `200 {"User":"ada","Meta":{"Trace":"","Attempt":"k"}}`, ada.WithHeader(key, "k").Request("POST", "/x", "").String())
 	requireProblem(t, ada.Request("POST", "/x", ""), 422, "needs a key")
+
+	requireProblem(t, node.Request("POST", "/shipments", `{"order":"7"}`), 422, "body.Parcel: the field is required")
+	requireProblem(t, node.WithHeader(key, "k").Request("POST", "/shipments", `{"order":"7"}`), 400, "doesn't support")
+	require.Equal(t, 200, node.Request("POST", "/shipments", `{"order":"7","parcel":"1"}`).Status)
 }
 
 func TestAKeyIsRefusedForEntitiesThatWouldIgnoreIt(t *testing.T) {
@@ -62,6 +75,14 @@ func TestAKeyIsRefusedForEntitiesThatWouldIgnoreIt(t *testing.T) {
 		c := &charity{forgetful: true}
 		c.startFunds(n)
 		require.ErrorContains(t, httpapi.Serve(n, config, c.routes), "set Persistence.RememberCommands")
+		one := troupe.Must(troupe.DurableStateSingleton(n, "one", Funds{}))
+		cfg := troupe.SingletonConfig[Fund, FundCommand]{Persistence: persistence.Config[Fund]{RememberCommands: 1}}
+		two := troupe.Must(troupe.DurableStateSingleton(n, "two", Funds{}, cfg))
+		err := httpapi.Serve(n, config, func(api *httpapi.API) {
+			httpapi.Call[Donate](api, "POST /one", one, httpapi.Idempotent())
+			httpapi.Call[Donate](api, "POST /two", two)
+		})
+		require.Regexp(t, `^route "POST /one": .*RememberCommands in its config$`, fmt.Sprint(err))
 		return nil
 	})
 }
@@ -76,6 +97,9 @@ func TestAProblemStatesWhetherARetryIsSafe(t *testing.T) {
 			httpapi.Func(api, "POST /panic", func(context.Context, struct{}) (int, error) { panic("a secret") })
 			httpapi.Command[Donate](api, "POST /before/{id}", c.funds, httpapi.Authorize(func(*http.Request) error { return actor.ErrTimeout }))
 			httpapi.Command[Donate](api, "POST /after/{id}", c.funds, httpapi.View(func(*http.Request, int) (int, error) { return 0, actor.ErrOverloaded }))
+			random := func(*http.Request) (string, error) { return rand.Text(), nil }
+			httpapi.Command[Donate](api, "POST /new", c.funds, httpapi.ID(random))
+			httpapi.Command[Donate](api, "POST /keyed/{id}", c.funds, httpapi.Set("Token", random))
 			httpapi.Command[Donate](api, "POST /patient/{id}", c.funds, httpapi.AskTimeout(time.Minute))
 		})
 		for _, c := range []struct {
@@ -87,6 +111,8 @@ func TestAProblemStatesWhetherARetryIsSafe(t *testing.T) {
 			{"POST", "/funds/a", `{"cents":666}`, 402, "", false},
 			{"POST", "/funds/a", `{"cents":777}`, 503, httpapi.OutcomeUnknown, false},
 			{"POST", "/funds/a", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, true},
+			{"POST", "/new", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, false},
+			{"POST", "/keyed/a", `{"cents":777}`, 503, httpapi.OutcomeUnknown, false},
 			{"POST", "/func", "", 503, httpapi.OutcomeUnknown, false},
 			{"GET", "/func", "", 503, httpapi.OutcomeUnknown, true},
 			{"PUT", "/func", "", 503, httpapi.OutcomeUnknown, true},
@@ -104,6 +130,19 @@ func TestAProblemStatesWhetherARetryIsSafe(t *testing.T) {
 		began := time.Now()
 		node.Request("POST", "/patient/a", `{"cents":777}`)
 		require.InDelta(t, time.Minute, time.Since(began), float64(time.Second))
+	})
+}
+
+func TestAnErrorOfTroupeKeepsItsOutcomeUnderAnotherStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := troupetest.Start(t, func(n *troupe.Node) error {
+			c := new(charity)
+			c.startFunds(n)
+			return httpapi.Serve(n, httpapi.Config{Statuses: troupe.Statuses{actor.ErrTimeout: 408}}, c.routes)
+		})
+		got := node.WithHeader(key, "k").Request("POST", "/funds/a", `{"cents":777}`)
+		require.Equal(t, httpapi.OutcomeUnknown, requireProblem(t, got, 408, "").Outcome)
+		require.Equal(t, "1", got.Header.Get("Retry-After"))
 	})
 }
 

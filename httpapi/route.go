@@ -42,7 +42,7 @@ func newRoute(s *service, text string, t target, options []Option) (_ *route, er
 	if rt.input, err = newInput(t.input, rt.pattern, rt.setters, s.requests); err != nil {
 		return nil, err
 	}
-	return rt, errors.Join(rt.findID(), rt.findKey())
+	return rt, errors.Join(rt.findID(), rt.checkWildcards(), rt.findKey())
 }
 
 // checkTarget returns an error if the target can't be exposed, or doesn't suit the options.
@@ -56,6 +56,8 @@ func (rt *route) checkTarget() error {
 		return errors.New("a route that reads states has no fields to Set: use Authorize or ID")
 	case rt.id != nil && !t.needsID():
 		return errors.New("the target isn't an entity: remove the option ID")
+	case rt.view != nil && rt.status == http.StatusNoContent:
+		return errors.New("a response with the Status 204 has no body: remove the option View")
 	case t.protocol == nil:
 		return nil
 	case !t.input.AssignableTo(t.protocol):
@@ -78,6 +80,22 @@ func (rt *route) findID() error {
 			"or compute the id with the option ID")
 	}
 	rt.idWildcard = candidates[0]
+	return nil
+}
+
+// checkWildcards returns an error if a wildcard and a field have the same name, but no tag connects
+// them. A check of the path would then authorize one value, and the target would receive another.
+func (rt *route) checkWildcards() error {
+	for _, name := range rt.pattern.wildcards {
+		if name == rt.idWildcard || rt.input.parameter(inPath, name) != nil {
+			continue
+		}
+		for _, f := range rt.input.unbound {
+			if strings.EqualFold(f.jsonName, name) {
+				return fmt.Errorf("the field %s isn't read from the wildcard {%s}: tag it `path:%[2]q`, or rename the wildcard", f.Name, name)
+			}
+		}
+	}
 	return nil
 }
 

@@ -58,7 +58,10 @@ func (s *schemas) Schema(t reflect.Type, allowRef bool, hint string) *huma.Schem
 	if schema == nil {
 		panic(fmt.Errorf("a %v has no JSON form: use another type, or tag the field `json:\"-\"`", t))
 	}
-	if t.Kind() == reflect.Uint32 { // huma's format int32 covers only half of the range
+	switch t.Kind() { // huma's signed formats cover only half of these ranges
+	case reflect.Uint, reflect.Uint64:
+		schema.Format = "uint64"
+	case reflect.Uint32:
 		schema.Format, schema.Maximum = "int64", new(float64(math.MaxUint32))
 	}
 	schema.PrecomputeMessages()
@@ -79,6 +82,9 @@ func (s *schemas) ofCustomEncoding(t reflect.Type) *huma.Schema {
 	case t == reflect.TypeFor[json.Number]():
 		return &huma.Schema{Type: huma.TypeNumber}
 	case asJSON:
+		if s.forRequests {
+			checkSelfDecoding(t, t, map[reflect.Type]bool{})
+		}
 		return &huma.Schema{} // the method may use any JSON value
 	case asText:
 		return &huma.Schema{Type: huma.TypeString}
@@ -158,7 +164,7 @@ func (s *schemas) object(fields []field, owner string) *huma.Schema {
 		}
 		required := !f.viaPointer && !f.hasOption("omitempty") && !f.hasOption("omitzero")
 		if s.forRequests {
-			checkRequestField(f, fields)
+			checkBodyField(f, fields)
 			required = f.isRequired()
 		} else {
 			f.Tag = responseTag(f)
@@ -176,44 +182,25 @@ func (s *schemas) object(fields []field, owner string) *huma.Schema {
 	return object
 }
 
-// checkRequestField panics if the name of f can be confused with that of another of the fields.
-func checkRequestField(f field, fields []field) {
-	for _, other := range fields {
-		if other.jsonName != f.jsonName && strings.EqualFold(other.jsonName, f.jsonName) {
-			panic(fmt.Errorf("the JSON names %q and %q differ only in case, which requests ignore: rename one", f.jsonName, other.jsonName))
-		}
-	}
-}
-
-// responseTag returns the tags of f that describe it, without those that constrain requests.
-// Responses aren't validated, so a zero value would contradict a constraint such as minLength.
-func responseTag(f field) (tag reflect.StructTag) {
-	if f.Tag.Get("writeOnly") == "true" {
-		panic(fmt.Errorf("the response would reveal the writeOnly field %s: use a View that omits it", f.Name))
-	}
-	for _, key := range []string{"json", "doc", "example", "deprecated", "enum", "format"} {
-		if value, ok := f.Tag.Lookup(key); ok {
-			tag += reflect.StructTag(fmt.Sprintf("%s:%q ", key, value))
-		}
-	}
-	return tag
-}
-
 func (s *schemas) ofField(f field, owner string) *huma.Schema {
 	schema := huma.SchemaFromField(s, f.StructField, owner+f.Name)
 	if f.hasOption("string") && slices.Contains(scalarTypes, schema.Type) && schema.Type != huma.TypeString {
-		for _, key := range []string{"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf", "enum", "default"} {
-			if s.forRequests && f.Tag.Get(key) != "" {
-				panic(fmt.Errorf("the field %s is a string in JSON, so its tag %s has no effect: remove it, and check the value in Go", f.Name, key))
-			}
+		if s.forRequests && (schema.Enum != nil || schema.Default != nil) {
+			panic(fmt.Errorf("the field %s is a string in JSON, so the tags enum and default have no effect: remove them", f.Name))
 		}
-		return &huma.Schema{Type: huma.TypeString, Nullable: schema.Nullable, Description: schema.Description}
+		schema = &huma.Schema{Type: huma.TypeString, Nullable: schema.Nullable, Description: schema.Description}
+	}
+	if s.forRequests {
+		checkConstraints(f, schema)
 	}
 	// A nil value is left out of a response by omitempty, and doesn't satisfy the tag required.
 	if s.forRequests && f.isRequired() && f.Tag.Get("nullable") == "" || !s.forRequests && f.hasOption("omitempty") && f.Type.Kind() != reflect.Pointer {
 		schema.Nullable = false
 		if ref := nullableStruct(schema); ref != nil {
 			return &huma.Schema{Ref: ref.Ref, Description: schema.Description}
+		}
+		if s.forRequests && schema.Type == "" && schema.Ref == "" && schema.Not == nil {
+			schema.Not = &huma.Schema{Type: huma.TypeNull}
 		}
 	}
 	if schema.Nullable && len(schema.Enum) > 0 {

@@ -38,7 +38,7 @@ func Command[C actor.RequestOf[M, R], M, R any](api *API, pattern string, entiti
 func Call[C actor.RequestOf[M, R], M, R any](api *API, pattern string, to actor.Ref[M], options ...Option) {
 	api.declare(pattern, target{
 		kind: refTarget, input: reflect.TypeFor[C](), output: reflect.TypeFor[R](), protocol: reflect.TypeFor[M](),
-		missing: to.IsZero(),
+		missing: to.IsZero(), ref: to.PID(),
 		call: func(ctx context.Context, _ string, input any) (any, error) {
 			return actor.Call[M, R](ctx, to, *input.(*C))
 		},
@@ -97,6 +97,7 @@ type target struct {
 	output   reflect.Type // type of the reply, result or state
 	protocol reflect.Type // message type of the receiver; nil unless the target is an actor
 	missing  bool         // whether the program passed nil or a zero value, as Describe allows
+	ref      actor.PID    // set only for a refTarget
 	// entities is set only for an entityTarget.
 	entities interface {
 		Name() string
@@ -118,6 +119,14 @@ const (
 	stateTarget
 	liveTarget
 )
+
+// name returns the name under which the node records how the receiver treats repeated commands.
+func (t *target) name() string {
+	if t.kind == entityTarget {
+		return t.entities.Name()
+	}
+	return t.ref.Path()
+}
 
 func (t *target) readsStates() bool { return t.kind == stateTarget || t.kind == liveTarget }
 

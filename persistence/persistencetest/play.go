@@ -81,7 +81,7 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 			t.Errorf("deciding %+v twice sends %+v and %+v: Decide is not pure", command, effect.Messages(), again.Messages())
 		}
 		if err := checkIfRefused(effect.Messages(), reflect.TypeFor[C]()); err != nil {
-			t.Errorf("deciding %+v: %v; pass IfRefused a command of the sender, not of the receiver", command, err)
+			t.Errorf("deciding %+v: %v; pass IfRefused a command of the sender", command, err)
 			effect = persistence.Effects[S, E]{}.Refuse(err)
 		}
 		step := Step[S, E]{

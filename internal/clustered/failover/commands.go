@@ -22,7 +22,7 @@ type Commands struct {
 }
 
 // SetCommands registers c for the entity type named kind. Call it before that type's sharding
-// starts.
+// starts. For a persistent singleton, kind is the path of its ref.
 func SetCommands(sys *actor.System, kind string, c Commands) {
 	// Ignore the error, which occurs only if the wait for the registry's creation times out.
 	_ = component.Put(sys, kind, c)
