@@ -364,10 +364,10 @@ func (s *storedType) redactor() reading.Redactor {
 // If resend is set, it also allows sharding to resend commands that have an id, or returns an error
 // if the type can't deduplicate them.
 func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type, hosts bool) error {
-	c := s.commands(hosts)
+	c := s.commands()
 	switch {
 	case !resend:
-	case c.IgnoresIDs:
+	case hosts && !c.Deduplicated:
 		return errors.New("ResendCommands: a command that comes again would take effect twice: set Persistence.RememberCommands")
 	case commands.Kind() != reflect.Interface && !commands.Implements(reflect.TypeFor[persistence.Identified]()):
 		return fmt.Errorf("ResendCommands: a %v has no id: give it the method CommandID of persistence.Identified", commands)
@@ -378,10 +378,10 @@ func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type
 	return nil
 }
 
-// commands describes how the actors treat a repeated command. hosts is set if they run on this node.
-func (s *storedType) commands(hosts bool) failover.Commands {
+// commands describes how the actors treat a repeated command.
+func (s *storedType) commands() failover.Commands {
 	remembers := s.config.RememberCommands > 0
-	return failover.Commands{Deduplicated: remembers, IgnoresIDs: hosts && !remembers}
+	return failover.Commands{Deduplicated: remembers, IgnoresIDs: !remembers}
 }
 
 func hasCommandID(msg any) bool {

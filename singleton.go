@@ -105,7 +105,7 @@ func startPersistentSingleton[S, C any](n *Node, name string, optional []Singlet
 	}
 	ref, err := singleton.Start(n.cluster, c)
 	if err == nil {
-		failover.SetCommands(n.System(), ref.Path(), stored.commands(n.HasRole(c.Role))) // for module httpapi
+		failover.SetCommands(n.System(), ref.Path(), stored.commands()) // for module httpapi
 	}
 	return ref, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/httpapi"
 	"github.com/troupe-go/troupe/stream"
 	"github.com/troupe-go/troupe/testkit/troupetest"
@@ -92,7 +93,7 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 		{"but receives a int", routeCarrying[int](post, wholeState)},
 		{"result of the state's Inspect method", state("GET /x/{id}", wholeState)},
 		{"method GET", state(post)},
-		{"no fields to Set", state("GET /x/{id}", httpapi.Set("Donor", userOf))},
+		{"isn't read from the wildcard", routeCarrying[int]("POST /x/{load}")},
 		{"would take effect twice", func(api *httpapi.API) { httpapi.Command[unusedKey](api, post, new(charity).funds) }},
 		{"panics for a command with unset fields", routeEcho[scoped]},
 		{"isn't read from the wildcard", func(api *httpapi.API) { httpapi.Func(api, "GET /x/{user}", echo[Identity]) }},
@@ -123,6 +124,24 @@ func TestAWrongConfigIsRefused(t *testing.T) {
 		_, err := httpapi.Describe(cfg, new(charity).routes)()
 		require.ErrorContains(t, err, mistake)
 	}
+}
+
+func TestAFieldThatTheEncodingOmitsIsRefused(t *testing.T) {
+	type signed struct {
+		actor.MessageOf[FundCommand]
+		actor.Returns[int]
+		User string `json:"-"`
+	}
+	troupetest.Start(t, func(n *troupe.Node) error {
+		c := new(charity)
+		c.startFunds(n)
+		troupe.MustSucceed(n.Register(troupe.Named[signed]("test.Signed.v1", codec.By(codec.JSON{}))))
+		err := httpapi.Serve(n, config, func(api *httpapi.API) {
+			httpapi.Command[signed](api, "POST /{id}", c.funds, httpapi.Set("User", userOf))
+		})
+		require.ErrorContains(t, err, "would be lost between nodes")
+		return nil
+	})
 }
 
 // doubler answers with twice the number in its request.

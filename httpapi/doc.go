@@ -16,7 +16,7 @@ package httpapi
 
 // # Design
 //
-// A declaration examines the Go types once, and builds a route.
+// A declaration examines the Go types once, and builds a route (declaration.go).
 // The generic functions only supply those types and one closure, so they add little code to the
 // user's package. Routes are immutable once they are mounted, and requests share no lock.
 //

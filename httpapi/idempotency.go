@@ -57,10 +57,8 @@ func (rt *route) findUntaggedKey() (err error) {
 		return fmt.Errorf("the CommandID method of %v panics for a command with unset fields: check for nil in it, "+
 			"or tag the key's field `header:%q`", rt.input.typ, keyHeader)
 	}
-	// If a part of the key is required in the body or hidden from it, such as the order in
-	// "ship/" + Order, it has a meaning of its own, and an arbitrary text must not replace it.
-	if len(keys) != 1 || keys[0].influence == partOfKey && (keys[0].isRequired() || keys[0].jsonName == "") {
-		k.parts = slices.DeleteFunc(keys, func(f keyField) bool { return f.jsonName == "" || f.Tag.Get("required") != "" })
+	if len(keys) != 1 || !keys[0].acceptsHeader() {
+		k.parts = slices.DeleteFunc(keys, func(f keyField) bool { return f.jsonName == "" && f.bound == nil || f.Tag.Get("required") != "" })
 		return nil
 	}
 	if k.header, err = newParameter(keys[0].field, inHeader, keyHeader, rt.service.requests); err != nil {
@@ -89,10 +87,10 @@ func (rt *route) checkDeduplication() error {
 	}
 	commands := failover.CommandsOf(rt.service.node.System(), rt.target.name())
 	if commands.IgnoresIDs && k.header != nil {
-		return fmt.Errorf("%s, because the receiver remembers no commands: set Persistence.RememberCommands in its config", twice)
+		return fmt.Errorf("%s, because the receiver remembers no commands: set Persistence.RememberCommands in its config, also on nodes that only send to it", twice)
 	}
-	// If the server chooses the entity or the whole key, it may choose another for a retry.
-	serverChooses := rt.id != nil || k.header == nil && len(rt.setters) > 0
+	// If the server chooses the key, it may choose another for a retry.
+	serverChooses := k.header == nil && len(rt.setters) > 0
 	k.deduplicated = rt.idempotent || commands.Deduplicated && !serverChooses
 	return nil
 }
@@ -126,7 +124,7 @@ func (k *idempotency) apply(pointer, fields reflect.Value, r *http.Request) (rep
 	}
 	var key string
 	if k.identified {
-		key = commandKey(pointer)
+		key = commandID(pointer).Key
 	}
 	// A CommandID such as Bidder + "/" + Key isn't empty without a key. All requests without one
 	// would then count as repetitions of the first, and be lost.
@@ -134,7 +132,7 @@ func (k *idempotency) apply(pointer, fields reflect.Value, r *http.Request) (rep
 		return false, invalid(FieldError{k.header.location(), "the request needs a key: send a unique text in this header"})
 	}
 	if i := slices.IndexFunc(k.parts, func(f keyField) bool { return fields.FieldByIndex(f.Index).IsZero() }); i >= 0 && key != "" {
-		return false, invalid(FieldError{"body." + k.parts[i].jsonName, "the field is required, because it identifies the request"})
+		return false, invalid(FieldError{k.parts[i].location(), "the field is required and must not be zero, because it identifies the request"})
 	}
 	// Troupe reserves some keys that begin with a zero byte.
 	if len(key) > persistence.IDMax || strings.HasPrefix(key, "\x00troupe") {
@@ -168,7 +166,7 @@ func (k *idempotency) decodeHeader(texts []string, variable reflect.Value) error
 // explainReuse returns err, the error of an ask, or a refusal if err shows that the client has
 // reused the key of another kind of command. The entity then answers with that command's reply.
 func (k *idempotency) explainReuse(pointer reflect.Value, err error) error {
-	if _, wrongReply := errors.AsType[*actor.ReplyTypeError](err); wrongReply && k.identified && commandKey(pointer) != "" {
+	if _, wrongReply := errors.AsType[*actor.ReplyTypeError](err); wrongReply && k.identified && commandID(pointer).Key != "" {
 		return refuse(http.StatusConflict, "the idempotency key was already used for a different request: send a new key")
 	}
 	return err

@@ -32,6 +32,9 @@ func newInput(t reflect.Type, p pattern, setters []setter, schemas *schemas) (*i
 	if err := in.checkStruct(base); err != nil {
 		return nil, err
 	}
+	if t == nil { // the setters have nothing to fill, but can still refuse a request
+		in.setters, setters = setters, nil
+	}
 	for _, s := range setters {
 		if err := in.addSetter(base, s); err != nil {
 			return nil, err
@@ -154,7 +157,7 @@ func (in *input) fillFromServer(fields reflect.Value, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		if value != nil {
+		if value != nil && s.index != nil {
 			fields.FieldByIndex(s.index).Set(reflect.ValueOf(value))
 		}
 	}

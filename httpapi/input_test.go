@@ -73,6 +73,7 @@ func TestTheServerAuthorizesAndSetsFields(t *testing.T) {
 		}))
 		httpapi.Command[Donate](own, "POST /mine", c.funds)
 		httpapi.State(own, "GET /mine", c.reader)
+		httpapi.State(api.With(httpapi.Set("Donor", userOf)), "GET /members/{id}", c.reader)
 		httpapi.Live(own, "GET /mine/live", c.reader)
 	})
 	anonymous := node.Request("POST", "/funds/ada/signed", "malformed")
@@ -85,6 +86,8 @@ func TestTheServerAuthorizesAndSetsFields(t *testing.T) {
 	require.Zero(t, c.decisions.Load())
 
 	require.Equal(t, "201 5", ada.Request("POST", "/funds/ada/signed?donor=eve", `{"cents":5}`).String())
+	requireProblem(t, node.Request("GET", "/members/ada", ""), 401, "credentials")
+	require.Equal(t, 200, eve.Request("GET", "/members/ada", "").Status)
 	require.Equal(t, `200 {"cents":5,"donor":"ada"}`, ada.Request("GET", "/mine", "").String())
 }
 
@@ -94,13 +97,14 @@ func TestParametersFillFields(t *testing.T) {
 		Limit  int        `json:"limit" default:"10" maximum:"50"`
 		Tags   []string   `query:"tag" json:",omitempty"`
 		Since  *time.Time `json:",omitempty"`
+		Lent   bool       `json:",omitempty"`
 		Locale string     `header:"accept-language" required:"true"`
 	}
 	node, _ := start(t, func(_ *charity, api *httpapi.API) { httpapi.Func(api, "get  /shelves/{shelf}", echo[search]) })
 	caller := node.WithHeader("Accept-Language", "de")
 	require.Equal(t, `200 {"Shelf":3,"limit":10,"Locale":"de"}`, caller.Request("GET", "/shelves/3?shelf=4", "").String())
-	require.Equal(t, `200 {"Shelf":3,"limit":0,"Tags":["1","b"],"Since":"2030-01-02T03:04:05Z","Locale":"de"}`,
-		caller.Request("GET", "/shelves/3?limit=0&tag=1&tag=b&since=2030-01-02T03:04:05Z", "").String())
+	require.Equal(t, `200 {"Shelf":3,"limit":0,"Tags":["1","b"],"Since":"2030-01-02T03:04:05Z","Lent":true,"Locale":"de"}`,
+		caller.Request("GET", "/shelves/3?limit=0&lent=True&tag=1&tag=b&since=2030-01-02T03:04:05Z", "").String())
 	for target, cause := range map[string]string{
 		"300": "path.shelf", "x": "path.shelf: expected integer", "3?limit=51": "query.limit", "3?limit=null": "not null",
 		"3?limit=1&LIMIT=2": "more than once", "3?since=today": "query.Since", "3?tag=%ff": "UTF-8",

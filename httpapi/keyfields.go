@@ -18,7 +18,7 @@ const sampleKey = "7d9f4c1e-52b3-4a86-9e0d-3c6b1f8a2e54"
 type influence int
 
 const (
-	notText      influence = iota // the field doesn't accept the sample, so nothing is known
+	unsampled    influence = iota // the field is neither text nor a number, so nothing is known
 	undetermined                  // CommandID panics on the sample
 	noInfluence
 	partOfKey
@@ -29,25 +29,59 @@ const (
 type keyField struct {
 	field
 	influence influence
+	bound     *parameter // the parameter to which a tag binds the field, if any
 }
 
-// keyFields returns the unbound text fields, including those in nested structs, on which the key of
-// the input depends or may depend. The input must have a CommandID method.
+// keyFields returns the fields that a client may omit, and on which the id of the input depends or
+// may depend. That includes fields in nested structs. The input must have a CommandID method.
 func (in *input) keyFields() (keys []keyField) {
-	for queue := slices.Clone(in.unbound); len(queue) > 0; queue = queue[1:] {
-		switch f, influence := queue[0], in.influenceOf(queue[0]); {
-		case influence == notText && f.Type.Kind() == reflect.Struct && f.jsonName != "":
-			for _, inner := range fieldsOf(f.Type) {
-				inner.Index = slices.Concat(f.Index, inner.Index)
-				if !inner.readOnly && !inner.viaPointer {
-					queue = append(queue, inner)
-				}
-			}
-		case influence != notText && influence != noInfluence:
-			keys = append(keys, keyField{f, influence})
+	for _, p := range in.parameters {
+		if place, _ := parameterTag(p.field); place == inQuery || place == inHeader {
+			keys = append(keys, keyField{p.field, in.influenceOf(p.field), p})
 		}
 	}
-	return keys
+	for queue := slices.Clone(in.unbound); len(queue) > 0; queue = queue[1:] {
+		f := keyField{field: queue[0], influence: in.influenceOf(queue[0])}
+		keys = append(keys, f)
+		if f.influence != unsampled || f.Type.Kind() != reflect.Struct || f.jsonName == "" {
+			continue
+		}
+		for _, inner := range fieldsOf(f.Type) {
+			inner.Index = slices.Concat(f.Index, inner.Index)
+			optionalNumber := f.Type == reflect.TypeFor[persistence.CommandID]() && inner.Name == "Number"
+			if !inner.readOnly && !inner.viaPointer && !optionalNumber {
+				queue = append(queue, inner)
+			}
+		}
+	}
+	return slices.DeleteFunc(keys, func(f keyField) bool { return f.influence == unsampled || f.influence == noInfluence })
+}
+
+// acceptsHeader reports whether an arbitrary idempotency key may fill f, the only field on which
+// the command's id depends. If a mere part of the key is required in the body or hidden from it,
+// such as the order in "ship/" + Order, that part has a meaning of its own.
+func (f keyField) acceptsHeader() bool {
+	if f.bound != nil || !setSampleText(reflect.New(f.Type).Elem()) {
+		return false
+	}
+	return f.influence == wholeKey || !f.isRequired() && f.jsonName != ""
+}
+
+func (f keyField) location() string {
+	if f.bound != nil {
+		return f.bound.location()
+	}
+	return "body." + f.jsonName
+}
+
+// setSampleText stores sampleKey in a variable, and reports whether its type allows that.
+func setSampleText(variable reflect.Value) bool {
+	return json.Unmarshal([]byte(`"`+sampleKey+`"`), variable.Addr().Interface()) == nil
+}
+
+// setSample is like setSampleText, but also accepts a variable for a number.
+func setSample(variable reflect.Value) bool {
+	return setSampleText(variable) || json.Unmarshal([]byte("7"), variable.Addr().Interface()) == nil
 }
 
 func (in *input) influenceOf(f field) influence {
@@ -60,31 +94,31 @@ func (in *input) influenceOf(f field) influence {
 			v.SetString("sample")
 		}
 	}
-	before, _ := trialKey(pointer)
-	if json.Unmarshal([]byte(`"`+sampleKey+`"`), fields.FieldByIndex(f.Index).Addr().Interface()) != nil {
-		return notText
+	before, _ := trialID(pointer)
+	if !setSample(fields.FieldByIndex(f.Index)) {
+		return unsampled
 	}
-	switch after, ok := trialKey(pointer); {
+	switch after, ok := trialID(pointer); {
 	case !ok:
 		return undetermined
 	case after == before:
 		return noInfluence
-	case after == sampleKey:
+	case after.Key == sampleKey:
 		return wholeKey
 	}
 	return partOfKey
 }
 
-// trialKey is like commandKey, but returns false if CommandID panics, as it may for a nil field.
-func trialKey(pointer reflect.Value) (key string, ok bool) {
+// trialID is like commandID, but returns false if CommandID panics, as it may for a nil field.
+func trialID(pointer reflect.Value) (id persistence.CommandID, ok bool) {
 	defer func() { _ = recover() }()
-	return commandKey(pointer), true
+	return commandID(pointer), true
 }
 
-// commandKey returns the key of the command that pointer points to, which must have an id.
-func commandKey(pointer reflect.Value) string {
+// commandID returns the id of the command that pointer points to, which must have one.
+func commandID(pointer reflect.Value) persistence.CommandID {
 	if pointer.Elem().Kind() == reflect.Pointer {
 		pointer = pointer.Elem()
 	}
-	return pointer.Interface().(persistence.Identified).CommandID().Key
+	return pointer.Interface().(persistence.Identified).CommandID()
 }

@@ -62,7 +62,8 @@ func Authorize(check func(r *http.Request) error) Option {
 // the Go name of the field; the declaration fails if there is none that can hold a T. The field
 // doesn't appear in the document, and a body that contains it is refused. If value returns an
 // error, the request is refused, as with [Authorize]. If the command's CommandID uses the field,
-// value must return the same result for a repeated request.
+// value must return the same result for a repeated request. On a [State] or [Live] route, Set only
+// refuses requests, so that such routes can share an [API.With] group with commands.
 func Set[T any](field string, value func(r *http.Request) (T, error)) Option {
 	set := setter{field: field, typ: reflect.TypeFor[T](), value: func(r *http.Request) (any, error) { return value(r) }}
 	return set.option(value != nil)
@@ -75,8 +76,8 @@ func (set setter) option(valid bool) Option {
 // ID computes the entity's id from the request, instead of taking it from the pattern's wildcard.
 // Use it for a route such as "GET /my/wallet", or to combine a tenant and a name.
 //
-// An Idempotency-Key works only if id returns the same result for a repeated request. Add the
-// option [Idempotent] to declare that it does.
+// An Idempotency-Key works only if id returns the same result for a repeated request. After a
+// failed ask, id is called again, and the response allows a retry only if the result is the same.
 func ID(id func(r *http.Request) (string, error)) Option {
 	return newOption(id != nil, "the function of ID is nil", func(s *settings) { s.id = id })
 }

@@ -27,8 +27,8 @@ func (rt *route) responseType() reflect.Type {
 
 // checkView returns an error if the route's view doesn't accept the values that it would receive.
 func (rt *route) checkView() error {
-	if rt.view == nil {
-		return nil
+	if rt.view == nil || rt.target.output.Kind() == reflect.Interface {
+		return nil // for an interface, only render sees the concrete type and its Inspect method
 	}
 	if !rt.hidesState() {
 		return rt.checkViewAccepts(rt.target.output)
@@ -54,6 +54,9 @@ func (rt *route) checkViewAccepts(given reflect.Type) error {
 // render returns the JSON that the client receives for a state, a reply or a function's result.
 func (rt *route) render(r *http.Request, value any) (_ []byte, err error) {
 	if rt.target.readsStates() {
+		if v := reflect.ValueOf(value); v.Kind() == reflect.Pointer && v.IsNil() {
+			value = nil // an initial state, on which Inspect would probably panic
+		}
 		if value, err = reading.Redact(value); err != nil {
 			return nil, err
 		}

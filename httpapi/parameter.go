@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -53,7 +54,11 @@ func newParameter(f field, place place, name string, schemas *schemas) (*paramet
 		p.schema.Format = "date-time" // huma assumes another format for headers
 	}
 	checkConstraints(f, p.schema)
-	if !slices.Contains(scalarTypes, p.itemType()) && !implements[json.Unmarshaler](withoutPointers(f.Type)) {
+	item := withoutPointers(f.Type)
+	if p.isList() && item.Kind() == reflect.Slice {
+		item = item.Elem()
+	}
+	if !slices.Contains(scalarTypes, p.itemType()) && !implements[json.Unmarshaler](item) {
 		return nil, fmt.Errorf("a %v can't be a %s parameter: use a string, a number or a boolean, or put the field into the body of a POST", f.Type, place)
 	}
 	return p, nil
@@ -101,6 +106,12 @@ func (p *parameter) decode(texts []string, into reflect.Value) error {
 		switch {
 		case !utf8.ValidString(text):
 			return invalid(FieldError{p.location(), "expected UTF-8"})
+		case p.itemType() == huma.TypeBoolean:
+			value, err := strconv.ParseBool(text) // clients also write True or 1
+			if err != nil {
+				return invalid(FieldError{p.location(), "expected true or false"})
+			}
+			items[i] = value
 		case p.itemType() != huma.TypeString && json.Valid([]byte(text)):
 			items[i] = json.RawMessage(text)
 		default:

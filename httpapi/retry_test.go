@@ -50,10 +50,14 @@ func (s scoped) CommandID() persistence.CommandID {
 }
 
 // shipment is a command that its own data identifies.
-type shipment struct{ Order, Parcel string }
+type shipment struct {
+	Order  string
+	Parcel int
+	Depot  string `query:"depot"`
+}
 
 func (s shipment) CommandID() persistence.CommandID {
-	return persistence.CommandID{Key: s.Order + "/" + s.Parcel}
+	return persistence.CommandID{Key: s.Order + "/" + s.Depot, Number: uint64(s.Parcel)}
 }
 
 func TestAKeyThatIsOnlyPartOfTheIDIsRequired(t *testing.T) {
@@ -65,9 +69,10 @@ func TestAKeyThatIsOnlyPartOfTheIDIsRequired(t *testing.T) {
 	require.Equal(t, `200 {"User":"ada","Meta":{"Trace":"","Attempt":"k"}}`, ada.WithHeader(key, "k").Request("POST", "/x", "").String())
 	requireProblem(t, ada.Request("POST", "/x", ""), 422, "needs a key")
 
-	requireProblem(t, node.Request("POST", "/shipments", `{"order":"7"}`), 422, "body.Parcel: the field is required")
+	requireProblem(t, node.Request("POST", "/shipments?depot=a", `{"order":"7"}`), 422, "body.Parcel: the field is required")
 	requireProblem(t, node.WithHeader(key, "k").Request("POST", "/shipments", `{"order":"7"}`), 400, "doesn't support")
-	require.Equal(t, 200, node.Request("POST", "/shipments", `{"order":"7","parcel":"1"}`).Status)
+	requireProblem(t, node.Request("POST", "/shipments", `{"order":"7","parcel":1}`), 422, "query.depot")
+	require.Equal(t, 200, node.Request("POST", "/shipments?depot=a", `{"order":"7","parcel":1}`).Status)
 }
 
 func TestAKeyIsRefusedForEntitiesThatWouldIgnoreIt(t *testing.T) {
@@ -75,14 +80,16 @@ func TestAKeyIsRefusedForEntitiesThatWouldIgnoreIt(t *testing.T) {
 		c := &charity{forgetful: true}
 		c.startFunds(n)
 		require.ErrorContains(t, httpapi.Serve(n, config, c.routes), "set Persistence.RememberCommands")
-		one := troupe.Must(troupe.DurableStateSingleton(n, "one", Funds{}))
+		var elsewhere troupe.SingletonConfig[Fund, FundCommand]
+		elsewhere.Singleton.Role = "host"
+		one := troupe.Must(troupe.DurableStateSingleton(n, "one", Funds{}, elsewhere))
 		cfg := troupe.SingletonConfig[Fund, FundCommand]{Persistence: persistence.Config[Fund]{RememberCommands: 1}}
 		two := troupe.Must(troupe.DurableStateSingleton(n, "two", Funds{}, cfg))
 		err := httpapi.Serve(n, config, func(api *httpapi.API) {
 			httpapi.Call[Donate](api, "POST /one", one, httpapi.Idempotent())
 			httpapi.Call[Donate](api, "POST /two", two)
 		})
-		require.Regexp(t, `^route "POST /one": .*RememberCommands in its config$`, fmt.Sprint(err))
+		require.Regexp(t, `^route "POST /one": .*RememberCommands .*$`, fmt.Sprint(err))
 		return nil
 	})
 }
@@ -97,6 +104,7 @@ func TestAProblemStatesWhetherARetryIsSafe(t *testing.T) {
 			httpapi.Func(api, "POST /panic", func(context.Context, struct{}) (int, error) { panic("a secret") })
 			httpapi.Command[Donate](api, "POST /before/{id}", c.funds, httpapi.Authorize(func(*http.Request) error { return actor.ErrTimeout }))
 			httpapi.Command[Donate](api, "POST /after/{id}", c.funds, httpapi.View(func(*http.Request, int) (int, error) { return 0, actor.ErrOverloaded }))
+			httpapi.Command[Donate](api, "POST /fixed", c.funds, httpapi.ID(func(*http.Request) (string, error) { return "a", nil }))
 			random := func(*http.Request) (string, error) { return rand.Text(), nil }
 			httpapi.Command[Donate](api, "POST /new", c.funds, httpapi.ID(random))
 			httpapi.Command[Donate](api, "POST /keyed/{id}", c.funds, httpapi.Set("Token", random))
@@ -111,6 +119,7 @@ func TestAProblemStatesWhetherARetryIsSafe(t *testing.T) {
 			{"POST", "/funds/a", `{"cents":666}`, 402, "", false},
 			{"POST", "/funds/a", `{"cents":777}`, 503, httpapi.OutcomeUnknown, false},
 			{"POST", "/funds/a", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, true},
+			{"POST", "/fixed", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, true},
 			{"POST", "/new", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, false},
 			{"POST", "/keyed/a", `{"cents":777}`, 503, httpapi.OutcomeUnknown, false},
 			{"POST", "/func", "", 503, httpapi.OutcomeUnknown, false},

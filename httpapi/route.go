@@ -1,11 +1,9 @@
 package httpapi
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -21,82 +19,6 @@ type route struct {
 	input      *input
 	key        idempotency
 	idWildcard string // name of the wildcard with the entity's id; empty if there is none
-}
-
-func newRoute(s *service, text string, t target, options []Option) (_ *route, err error) {
-	rt := &route{service: s, target: t, settings: settings{status: http.StatusOK}}
-	if rt.pattern, err = parsePattern(text); err != nil {
-		return nil, err
-	}
-	for _, option := range options {
-		if option.apply == nil {
-			return nil, errors.New("an Option is the zero value: create it with a function such as Authorize")
-		}
-		if err := option.apply(&rt.settings); err != nil {
-			return nil, err
-		}
-	}
-	if err := errors.Join(rt.checkTarget(), rt.checkView()); err != nil {
-		return nil, err
-	}
-	if rt.input, err = newInput(t.input, rt.pattern, rt.setters, s.requests); err != nil {
-		return nil, err
-	}
-	return rt, errors.Join(rt.findID(), rt.checkWildcards(), rt.findKey())
-}
-
-// checkTarget returns an error if the target can't be exposed, or doesn't suit the options.
-func (rt *route) checkTarget() error {
-	switch t := &rt.target; {
-	case t.missing && rt.service.node != nil:
-		return errors.New("the target is nil or a zero value: start the component before you declare its routes")
-	case t.readsStates() && (rt.pattern.method != http.MethodGet || rt.status != http.StatusOK):
-		return errors.New("a route that reads states must have the method GET, and no Status option")
-	case t.readsStates() && len(rt.setters) > 0:
-		return errors.New("a route that reads states has no fields to Set: use Authorize or ID")
-	case rt.id != nil && !t.needsID():
-		return errors.New("the target isn't an entity: remove the option ID")
-	case rt.view != nil && rt.status == http.StatusNoContent:
-		return errors.New("a response with the Status 204 has no body: remove the option View")
-	case t.protocol == nil:
-		return nil
-	case !t.input.AssignableTo(t.protocol):
-		return fmt.Errorf("the receiver accepts a %v, which a %v isn't: route another type, or add the missing methods", t.protocol, t.input)
-	}
-	return checkNoRef(rt.target.input)
-}
-
-// findID determines which wildcard is the entity's id.
-func (rt *route) findID() error {
-	if !rt.target.needsID() || rt.id != nil {
-		return nil
-	}
-	candidates := rt.pattern.wildcards
-	if len(candidates) > 1 {
-		candidates = slices.DeleteFunc(slices.Clone(candidates), func(name string) bool { return rt.input.parameter(inPath, name) != nil })
-	}
-	if len(candidates) != 1 {
-		return errors.New("exactly one wildcard must be the entity's id: bind the others to fields with the tag `path:\"name\"`, " +
-			"or compute the id with the option ID")
-	}
-	rt.idWildcard = candidates[0]
-	return nil
-}
-
-// checkWildcards returns an error if a wildcard and a field have the same name, but no tag connects
-// them. A check of the path would then authorize one value, and the target would receive another.
-func (rt *route) checkWildcards() error {
-	for _, name := range rt.pattern.wildcards {
-		if name == rt.idWildcard || rt.input.parameter(inPath, name) != nil {
-			continue
-		}
-		for _, f := range rt.input.unbound {
-			if strings.EqualFold(f.jsonName, name) {
-				return fmt.Errorf("the field %s isn't read from the wildcard {%s}: tag it `path:%[2]q`, or rename the wildcard", f.Name, name)
-			}
-		}
-	}
-	return nil
 }
 
 // progress records how far a request has got, which determines what an error response may claim.
@@ -148,6 +70,11 @@ func (rt *route) serve(w http.ResponseWriter, r *http.Request, p *progress) (err
 	}
 	result, err := rt.target.call(ctx, id, pointer.Interface())
 	if err != nil {
+		if p.repeatable && !rt.key.harmless && rt.id != nil {
+			// A key protects only one entity, so it is useless if the option ID is random.
+			again, _ := rt.id(r)
+			p.repeatable = again == id
+		}
 		return rt.key.explainReuse(pointer, err)
 	}
 	p.outcome = OutcomeDone

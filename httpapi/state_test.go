@@ -12,7 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/httpapi"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
 // smallAmounts is a view that shows only the amount, and only while it is small.
@@ -79,4 +82,32 @@ func TestALiveRouteFailsBehindMiddlewareThatCannotFlush(t *testing.T) {
 	w := httptest.NewRecorder()
 	node.Handler().ServeHTTP(struct{ http.ResponseWriter }{w}, httptest.NewRequest("GET", "/funds/a/live", nil))
 	require.Equal(t, http.StatusInternalServerError, w.Code)
+}
+
+// lazyFunds is a behaviour whose state S, a pointer or an interface, is nil before the first event.
+type lazyFunds[S any] struct{ persistence.Effects[S, Fund] }
+
+func (b lazyFunds[S]) Decide(_ S, c FundCommand) persistence.Effect[S, Fund] {
+	return persistence.Reply(b.Persist(Fund{Cents: 5, PIN: "1234"}), c.(Dissolve), true)
+}
+
+func (lazyFunds[S]) Evolve(_ S, f Fund) S { return any(&f).(S) }
+
+func TestInspectAppliesToPointerAndInterfaceStates(t *testing.T) {
+	t.Run("pointer", testLazyState[*Fund])
+	t.Run("interface", testLazyState[any])
+}
+
+func testLazyState[S any](t *testing.T) {
+	node := troupetest.Start(t, func(n *troupe.Node) error {
+		new(charity).startFunds(n) // registers the types
+		funds := troupe.Must(troupe.EventSourced(n, "lazy", lazyFunds[S]{}))
+		return httpapi.Serve(n, config, func(api *httpapi.API) {
+			httpapi.Command[Dissolve](api, "POST /{id}", funds)
+			httpapi.State(api, "GET /{id}", troupe.Must(troupe.NewReader[S, Fund](n, funds)), smallAmounts, httpapi.ShowInitial())
+		})
+	})
+	require.Equal(t, "200 0", node.Request("GET", "/a", "").String())
+	require.Equal(t, "200 true", node.Request("POST", "/a", "").String())
+	require.Equal(t, "200 5", node.Request("GET", "/a", "").String())
 }

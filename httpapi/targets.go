@@ -21,8 +21,9 @@ import (
 // parameter. The other fields are read from the JSON body, or from the query if the method is GET
 // or DELETE. Clients can't set the fields that [Set] or Troupe fills in, and C must contain no ref.
 //
-// If C has a CommandID method whose key depends on one of the client's fields, the header
-// Idempotency-Key fills that field. If it depends on several, tag one `header:"Idempotency-Key"`.
+// If C has a CommandID method, the header Idempotency-Key fills the field that has the tag
+// `header:"Idempotency-Key"`, or else the one text field that the method returns as the key.
+// docs/reference/http-api.md has the rules for keys that consist of several parts.
 func Command[C actor.RequestOf[M, R], M, R any](api *API, pattern string, entities *troupe.Entities[M], options ...Option) {
 	api.declare(pattern, target{
 		kind: entityTarget, input: reflect.TypeFor[C](), output: reflect.TypeFor[R](), protocol: reflect.TypeFor[M](),

@@ -13,8 +13,8 @@ type Commands struct {
 	// Deduplicated reports whether the entities on this node recognise a command that they receive
 	// twice.
 	Deduplicated bool
-	// IgnoresIDs reports that this node hosts the entities, and that they are known not to recognise
-	// such a command. Both fields are false if the node doesn't know.
+	// IgnoresIDs reports that the entities, as this node has configured them, don't recognise such
+	// a command. Both fields are false if the node doesn't know.
 	IgnoresIDs bool
 	// HasID reports whether msg is a command with an id for deduplication. If HasID is nil, this
 	// node never resends commands.
