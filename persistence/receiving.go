@@ -4,9 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -70,7 +68,8 @@ func (e *entity) receiveOtherType(ctx *actor.Context) bool {
 	if _, absent := ctx.Message().(relay.NoCommand); absent {
 		e.receive(ctx)
 	} else {
-		step.Fail(fmt.Errorf("%w: a %T is no %v, which the entity takes in this release", ErrInvalid, ctx.Message(), e.currentCommand().Type()))
+		step.Fail(fmt.Errorf("%w: the command has the type %T, but in this release the entity accepts only %v",
+			ErrInvalid, ctx.Message(), e.currentCommand().Type()))
 	}
 	return true
 }
@@ -111,10 +110,7 @@ func isBadData(err error) bool {
 	// A value that JSON lacks, such as NaN.
 	_, unencodable := errors.AsType[*json.UnsupportedValueError](err)
 	if marshaler, ok := errors.AsType[*json.MarshalerError](err); ok {
-		// These methods depend only on their value. A program's own method may fail for other reasons.
-		for _, t := range []reflect.Type{reflect.TypeFor[time.Time](), reflect.TypeFor[json.RawMessage]()} {
-			unencodable = unencodable || marshaler.Type == t || marshaler.Type == reflect.PointerTo(t)
-		}
+		unencodable = unencodable || outbox.IsCausedByValue(marshaler)
 	}
 	return unencodable || errors.Is(err, errclass.ErrBadData) || errors.Is(err, codec.ErrTooLarge) || errors.Is(err, codec.ErrTooDeep)
 }

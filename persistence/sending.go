@@ -104,7 +104,7 @@ func (e *entity) addMessages(ctx *actor.Context, w *write) error {
 	for _, m := range w.plan.messages() {
 		record, err := e.store.encodeMessage(m)
 		if err != nil {
-			return fmt.Errorf("the message %T to %.200q isn't stored: %w", m.Command, m.Type+"/"+m.ID, err)
+			return fmt.Errorf("the message %s to %.200q isn't stored: %w", outbox.CommandName(m.Command), m.Type+"/"+m.ID, err)
 		}
 		record.Carried = carried
 		add(record)

@@ -84,7 +84,7 @@ func (t *Type) convert(command any) (stored any, err error) {
 	}
 	// The sender's command may itself be a durable message. The mark returns that message to its
 	// own sender, because no retry can succeed.
-	if errors.Is(err, errTooLarge) {
+	if errors.Is(err, errTooLarge) || errors.Is(err, ErrInvalidValue) {
 		err = errclass.Mark(err, errclass.ErrBadData)
 	}
 	return stored, err
@@ -104,8 +104,15 @@ func (t *Type) convertSignal(c signalCommand) (s storedSignal, err error) {
 		return s, fmt.Errorf("%w: the SignalValue is zero; create it with Signal.With", persistence.ErrInvalid)
 	}
 	s.Name = c.signal.name
-	if s.Value, err = t.encodeSignal(s.Name, c.signal.value.pointer()); err != nil {
+	value := c.signal.value.pointer()
+	if s.Value, err = t.encodeSignal(s.Name, value); err != nil {
 		return s, fmt.Errorf("signal %.80q: %w", s.Name, err)
+	}
+	// A value that the step can't decode would park the saga.
+	sent, awaited := reflect.TypeOf(value).Elem(), t.release.steps[t.release.index[s.Name]].valueType
+	if !sent.AssignableTo(awaited) {
+		return s, fmt.Errorf("%w: the value of signal %q has the type %v, but the Await step expects %v; use the same saga.Signal for both",
+			persistence.ErrInvalid, s.Name, sent, awaited)
 	}
 	if c.key != "" {
 		s.Token = t.tokenFor(s.Name, c.key)
@@ -129,7 +136,9 @@ func (e *entity) receiveDurable(ctx *actor.Context, step *relay.Step, msg any) {
 	}
 	var effects persistence.Effects[progress, event]
 	switch events, err := e.decide(now, command.request(step.Durable())); {
-	case err != nil: // errInboxFull is temporary, so it leads to a redelivery instead of a refusal
+	case errors.Is(err, errInboxFull): // temporary, so it leads to a redelivery instead of a refusal
+		e.store.Receive(ctx, effects.Refuse(errclass.Mark(err, relay.ErrQueueFull)))
+	case err != nil:
 		e.store.Receive(ctx, effects.Refuse(err))
 	case events == nil:
 		e.store.Receive(ctx, effects.None())

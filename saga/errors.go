@@ -16,7 +16,7 @@ var (
 	// signal to a finished saga.
 	ErrStatus = codec.NewError("troupe.saga.Status", "not possible in this status")
 	// ErrInvalidValue means that a state or a signal contains a value that JSON can't represent,
-	// such as text that isn't UTF-8, or NaN.
+	// such as text that isn't UTF-8, NaN, or a time after the year 9999.
 	ErrInvalidValue = codec.NewError("troupe.saga.InvalidValue", "a value can't be stored, such as text that isn't UTF-8")
 	// ErrCompensated means that the saga has failed, and its steps have been compensated. The error
 	// also wraps the cause if that is [ErrTimeout], [ErrDeadline], [ErrMaxVisits], [ErrCancelled],

@@ -2,7 +2,6 @@ package saga
 
 import (
 	"encoding/hex"
-	"reflect"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,7 +29,8 @@ func TestAStoredFirstEventKeepsItsOmittableFields(t *testing.T) {
 func TestTheCommandsOfDurableMessagesKeepTheirStoredForm(t *testing.T) {
 	reg := codec.NewRegistry()
 	require.NoError(t, Register(reg))
-	sagas := &Type{release: &release{state: reflect.TypeFor[[]int](), signals: []string{"paid"}}}
+	cfg := Config[[]int]{Steps: []Step[[]int]{Await[[]int](Signal[int]("paid"), 0, nil)}}
+	sagas := &Type{release: releaseOf(cfg.settings())}
 	to, paid := Outbox[[]int]{}, Signal[int]("paid").With(7)
 	for _, golden := range []struct {
 		message       persistence.Message

@@ -12,7 +12,12 @@ import "github.com/troupe-go/troupe/persistence"
 //
 // The sender's own command is refused, with nothing stored, if the saga's id is invalid, if the
 // state or the signal's value is too large or can't be stored as JSON, or if no step awaits the
-// signal.
+// signal with that value type. If that command is itself a durable message, it is returned only if
+// it has an IfRefused command and the id or the data is at fault. Otherwise it is parked and
+// retried, which delays later messages to its receiver. A reminder is retried too.
+//
+// A refusal is stored under the saga's id. If the saga never begins, or was already deleted, neither
+// [Type.Delete] nor [Config].KeepFor removes that record.
 type Outbox[S any] struct {
 	// Name is the name of the saga type.
 	Name string
@@ -29,11 +34,19 @@ func (o Outbox[S]) Begin(id string, state S) persistence.Message {
 //	sales.Signal(id, Paid.With(receipt))
 //
 // The saga refuses the message if it hasn't begun, was deleted, or will never wait for the signal.
-// Outside loops, a saga uses each signal only once, and accepts further values without using them.
+// A signal that it accepts may never be used, for example if an earlier step fails. The sender
+// isn't told about that.
+//
+// An Await step counts as part of a loop if the saga could return to it. That is always so if it, or
+// a step that can follow it, has [Step].Choose. Any other Await step uses only the first value. The
+// saga accepts further values without using them, but a branching saga refuses them while 16 are
+// queued.
 //
 // In a loop, each message counts as one signal, however often it is redelivered, and a message that
-// arrives after the loop has ended is refused. While the loop's queue is full, the message is
-// retried, and later messages from the sender's entity type to this saga wait behind it.
+// arrives after the loop has ended is refused. A loop queues up to 16 values of a signal, from all
+// senders together. While the queue is full, the message is retried about once a second, and later
+// messages from the sender's entity type to this saga wait behind it. If the saga needs one of those
+// messages first, it is blocked until its Await step times out.
 func (o Outbox[S]) Signal(id string, signal SignalValue) persistence.Message {
 	return o.SignalWithKey(id, signal, "")
 }
@@ -68,6 +81,12 @@ type (
 		key    string
 	}
 )
+
+// OutboxMethod returns the name that errors show in place of the private type.
+func (beginCommand) OutboxMethod() string { return "Begin" }
+
+// OutboxMethod returns the name that errors show in place of the private type.
+func (signalCommand) OutboxMethod() string { return "Signal" }
 
 // encodable is a state or the value of a signal.
 type encodable interface {

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -42,16 +43,24 @@ func decode(stored []byte, into any) (err error) {
 // that isn't UTF-8, or a large integer in a field of type any.
 func encode(pointer any, most int) ([]byte, error) {
 	typ := reflect.TypeOf(pointer).Elem()
-	stored, err := guarded(func() ([]byte, error) { return codec.JSON{}.Append(codec.Scope{}, nil, pointer) })
-	if _, unsupported := errors.AsType[*json.UnsupportedValueError](err); unsupported {
-		err = errclass.Mark(err, ErrInvalidValue)
-	}
+	stored, err := guarded(func() ([]byte, error) {
+		stored, err := codec.JSON{}.Append(codec.Scope{}, nil, pointer)
+		// The type was checked at the start, so the value is at fault, unless the error comes from
+		// one of the application's own methods.
+		if marshaler, ok := errors.AsType[*json.MarshalerError](err); !ok || outbox.IsCausedByValue(marshaler) {
+			err = errclass.Mark(err, ErrInvalidValue)
+		}
+		return stored, err
+	})
 	if err == nil && len(stored) > most {
 		err = fmt.Errorf("it has %d bytes as JSON; want at most %d, so store large data elsewhere", len(stored), most)
 		err = errclass.Mark(err, errTooLarge)
 	}
 	if err == nil {
 		err = decode(stored, reflect.New(typ).Interface())
+		if _, mismatch := errors.AsType[*json.UnmarshalTypeError](err); mismatch { // such as 1e999 in an any
+			err = errclass.Mark(err, ErrInvalidValue)
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: a %v can't be stored: %w", persistence.ErrInvalid, typ, err)

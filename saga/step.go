@@ -79,8 +79,9 @@ type action func(ctx context.Context, call Call, state any) error
 
 // waiting describes a step that sleeps or awaits a signal. It is zero for an action.
 type waiting struct {
-	kind    stepKind
-	expires bool // the step awaits a signal with a timeout
+	kind      stepKind
+	expires   bool         // the step awaits a signal with a timeout
+	valueType reflect.Type // type of the awaited signal's value
 	// until returns the end of a sleep, or the time limit of a wait for a signal.
 	until func(now time.Time, state any) time.Time
 	// receive decodes a signal's value, and returns a function that applies the value to the saga's
@@ -214,7 +215,7 @@ func Await[S, T any](signal Signal[T], timeout time.Duration, apply func(state *
 // awaiting is the non-generic part of [Await], for a signal whose value has the type typ. apply
 // receives pointers to the state and to the value.
 func awaiting(typ reflect.Type, timeout time.Duration, apply func(state, value any) error) waiting {
-	w := waiting{kind: kindSignal, expires: timeout > 0, invalid: checkJSON(typ)}
+	w := waiting{kind: kindSignal, expires: timeout > 0, valueType: typ, invalid: checkJSON(typ)}
 	if timeout < 0 {
 		w.invalid = fmt.Errorf("its timeout is %v; want more than 0, or 0 for no limit", timeout)
 	}

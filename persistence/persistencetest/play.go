@@ -125,7 +125,7 @@ func checkIfRefused(messages []persistence.Message, commands reflect.Type) error
 			continue
 		}
 		if err := sender.CheckCommand(m.Refused); err != nil {
-			return fmt.Errorf("the message %T isn't stored: IfRefused: %w: %w", m.Command, persistence.ErrInvalid, err)
+			return fmt.Errorf("the message %s isn't stored: IfRefused: %w: %w", outbox.CommandName(m.Command), persistence.ErrInvalid, err)
 		}
 	}
 	return nil

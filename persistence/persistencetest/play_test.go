@@ -128,7 +128,7 @@ func TestPlayRejectsAWrongIfRefusedCommand(t *testing.T) {
 	right := b.Persist("right").Send(m, m.IfRefused(b.None()))
 	caught := catch(func(t testing.TB) { p = persistencetest.Play(t, b, wrong, right) })
 	require.Len(t, caught, 1)
-	require.Contains(t, caught[0], "a string is no persistence.Effect")
+	require.Contains(t, caught[0], "the command has the type string, but the entity accepts only persistence.Effect")
 	err := p.Steps[0].Err
 	require.ErrorIs(t, err, persistence.ErrInvalid)
 	require.Equal(t, persistencetest.Step[int, string]{Err: err, Replies: []any{actor.Failure{Err: err}}}, p.Steps[0])

@@ -31,6 +31,10 @@ const (
 	// minRetry and maxRetry are the initial and the maximum backoff before a failed delivery to a
 	// receiver is retried.
 	minRetry, maxRetry = 50 * time.Millisecond, 30 * time.Second
+	// maxRetryIfFull replaces maxRetry while a saga's queue of signals is full. The saga can drain
+	// that queue at any moment, and its Await step would then time out during a long backoff. With
+	// jitter, the backoff stays below a second.
+	maxRetryIfFull = 800 * time.Millisecond
 	// lastSaveWithin is the timeout for saving the progress when a courier stops. It can be short:
 	// if that save fails, the next courier merely resends more messages.
 	lastSaveWithin = time.Second
@@ -183,7 +187,11 @@ func (d *dispatcher) carryOut(ctx *actor.Context, effect core.Effect) {
 	case core.Save:
 		d.save(ctx, e)
 	case core.Pause:
-		ctx.AfterKey(e.To, actor.Backoff{Min: minRetry, Max: maxRetry}.Delay(e.Failures-1, d.random), e.Due)
+		backoff := actor.Backoff{Min: minRetry, Max: maxRetry}
+		if errors.Is(e.Cause, relay.ErrQueueFull) {
+			backoff.Max = maxRetryIfFull
+		}
+		ctx.AfterKey(e.To, backoff.Delay(e.Failures-1, d.random), e.Due)
 	case core.Stuck:
 		ctx.Log().Warn().Str("senders", d.store.cfg.Senders).Stringer("receiver", e.To).Err(e.Cause).
 			Msg("a receiver of durable messages is stuck; its messages are parked and retried. Deploy a fix, or use troupe outbox reject")

@@ -460,14 +460,14 @@ func TestAMessageThatCannotBeDeliveredRefusesItsCommand(t *testing.T) {
 	converse(t, func(c *conversation, from, to string) {
 		box := persistence.Outbox[wordCommand]{Type: to}
 		for want, m := range map[string]persistence.Message{
-			"call troupe.Outbox":      persistence.Outbox[wordCommand]{}.To("id", say{}),
-			"unregisteredWord":        box.To("id", unregisteredWord{}),
-			"1 to 170 bytes":          box.To("", say{}),
-			"without zero bytes":      box.To("a\x00", say{}),
-			"<nil>":                   box.To("id", nil),
-			"IfRefused: invalid":      box.To("id", say{}).IfRefused(words{}),
-			"at most 1000000":         box.To("id", say{Word: strings.Repeat("x", 600_000)}).IfRefused(say{Word: strings.Repeat("x", 600_000)}),
-			"is no courier_test.word": {Type: to, ID: "id", Command: words{}},
+			"call troupe.Outbox":     persistence.Outbox[wordCommand]{}.To("id", say{}),
+			"unregisteredWord":       box.To("id", unregisteredWord{}),
+			"1 to 170 bytes":         box.To("", say{}),
+			"without zero bytes":     box.To("a\x00", say{}),
+			"<nil>":                  box.To("id", nil),
+			"IfRefused: invalid":     box.To("id", say{}).IfRefused(words{}),
+			"at most 1000000":        box.To("id", say{Word: strings.Repeat("x", 600_000)}).IfRefused(say{Word: strings.Repeat("x", 600_000)}),
+			"only courier_test.word": {Type: to, ID: "id", Command: words{}},
 		} {
 			c.prepared = m
 			_, err := actor.Ask(c.t.Context(), c.types[from].Ref("sender"), sendOnly{})

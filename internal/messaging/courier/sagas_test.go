@@ -28,11 +28,31 @@ import (
 // courier's components are derived from it.
 const tours = "tours-with-the-longest-name-ever"
 
-const visa saga.Signal[string] = "visa"
+const (
+	visa       saga.Signal[string] = "visa"
+	attachment saga.Signal[any]    = "attachment"
+)
+
+// unstorable holds values that can't be stored as JSON. A letter selects one with its Value.
+var unstorable = map[string]any{
+	"integer": int64(1<<62 + 1), "time": time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC), "raw": json.RawMessage("{"),
+	"number": json.Number("x"), "overflow": json.Number("1e999"), "error": errors.New("lost"),
+	"deep": json.RawMessage(strings.Repeat("[", 2000) + strings.Repeat("]", 2000)), "sealed": sealed{},
+}
+
+// sealed fails to encode for a reason other than its value.
+type sealed struct{}
+
+func (sealed) MarshalJSON() ([]byte, error) { return nil, errors.New("the key service is down") }
+
+func (*sealed) UnmarshalJSON([]byte) error { return nil }
 
 type (
 	// trip is the state of a saga.
-	trip struct{ Log []string }
+	trip struct {
+		Log   []string
+		Extra any `json:",omitempty"`
+	}
 	step = saga.Step[trip]
 	// letter describes a durable message to a saga. Without a Signal, it begins the saga.
 	letter struct {
@@ -82,9 +102,12 @@ func (a *agency) Decide(c clerk, command any) persistence.Effect[clerk, clerk] {
 	}
 	effect := a.Persist(clerk{Sent: p.Letters})
 	for _, l := range p.Letters {
-		m := a.toTrips.Begin(l.To, trip{Log: []string{l.Value}})
+		m := a.toTrips.Begin(l.To, trip{Log: []string{l.Value}, Extra: unstorable[l.Value]})
 		if l.Signal != "" {
 			m = a.toTrips.SignalWithKey(l.To, saga.Signal[string](l.Signal).With(l.Value), l.Key)
+		}
+		if l.Signal == string(attachment) {
+			m = a.toTrips.Signal(l.To, attachment.With(unstorable[l.Value]))
 		}
 		if l.Indirect {
 			l.Indirect = false
@@ -163,6 +186,11 @@ func (o *office) requireSaga(id string, status saga.Status, log ...string) {
 	require.Equal(o.t, status, got)
 }
 
+// storedVisa returns the msgpack payload of a signal with a short ASCII value.
+func storedVisa(value string) string {
+	return fmt.Sprintf("\x82\xa4name\xa4visa\xa5value\xc4%c%q", len(value)+2, value)
+}
+
 // deliver sends one message to a saga as a courier does.
 func (o *office) deliver(id string, offset uint64, name, payload string) relay.Result {
 	sys, result := o.node.System(), make(chan relay.Result, 1)
@@ -210,13 +238,15 @@ func TestParkedSagasKeepOnlyTheSignalsThatTheyMayNeed(t *testing.T) {
 
 		o.cfg.Steps = []step{pay, saga.Await[trip](saga.Signal[int](visa), 0, nil)}
 		o.node.Restart()
-		require.Empty(t, o.send(visaFor("incompatible", "a")))
+		// The previous release has stored these messages. This one would refuse to send them.
+		require.NoError(t, o.deliver("incompatible", 1, "troupe.saga.Signal.v1", storedVisa("a")).Err)
+		time.Sleep(15 * time.Second)
 		o.requireSaga("incompatible", saga.Parked, "begun")
 		details, err := o.trips.Inspect(t.Context(), "incompatible")
 		require.NoError(t, err)
 		signalled := details.History[len(details.History)-2]
 		require.Equal(t, signalled.Time, details.Updated, "the write that follows a message must not be dropped as its duplicate")
-		require.Empty(t, o.send(visaFor("incompatible", "last")))
+		require.NoError(t, o.deliver("incompatible", 2, "troupe.saga.Signal.v1", storedVisa("last")).Err)
 		o.cfg.Steps = []step{pay, visaLoop()}
 		o.node.Restart()
 		time.Sleep(time.Minute)
@@ -240,7 +270,7 @@ func TestALoopCountsEachMessageAndEachKeyOnce(t *testing.T) {
 func TestARedeliveryIsNeverDecidedAgain(t *testing.T) {
 	inOffice(t, []step{visaLoop()}, func(t *testing.T, o *office) {
 		signal := func(offset uint64) relay.Result {
-			return o.deliver("1", offset, "troupe.saga.Signal.v1", "\x82\xa4name\xa4visa\xa5value\xc4\x06\"last\"")
+			return o.deliver("1", offset, "troupe.saga.Signal.v1", storedVisa("last"))
 		}
 		decided, duplicate := relay.Result{Confirmed: 1}, relay.Result{Confirmed: 1, Duplicates: 1}
 		require.Equal(t, decided, signal(1))
@@ -290,6 +320,47 @@ func TestAMessageThatNoSagaAcceptsRefusesTheSendersCommand(t *testing.T) {
 		require.Empty(t, o.send(letter{To: "1", Value: "valid", Indirect: true}, beginning(large[:170])))
 		o.requireSaga("1", saga.Waiting, "valid")
 		o.requireSaga(large[:170], saga.Waiting, "begun")
+	})
+}
+
+func TestAValueThatJSONCannotStoreIsBadData(t *testing.T) {
+	inOffice(t, []step{saga.Await[trip](attachment, 0, nil)}, func(t *testing.T, o *office) {
+		for _, value := range []string{"integer", "time", "raw", "number", "overflow", "error", "deep"} {
+			for _, l := range []letter{{To: "1", Value: value}, {To: "1", Signal: string(attachment), Value: value}} {
+				_, err := actor.Ask(t.Context(), o.clerks.Ref("ada"), post{Letters: []letter{l}})
+				require.Equal(t, http.StatusBadRequest, troupe.Statuses{}.Of(err), err)
+				require.NotRegexp(t, "beginCommand|signalCommand", err.Error())
+				l.Indirect = true
+				require.Contains(t, o.send(l), "can't be stored", value)
+			}
+			require.ErrorIs(t, o.trips.Begin(t.Context(), "1", trip{Extra: unstorable[value]}), saga.ErrInvalidValue)
+		}
+		require.Empty(t, o.send(letter{To: "1", Value: "sealed", Indirect: true}), "a retry may succeed")
+	})
+}
+
+func TestASignalOfTheWrongTypeRefusesTheSendersCommand(t *testing.T) {
+	inOffice(t, []step{saga.Await[trip](saga.Signal[int](visa), 0, nil)}, func(t *testing.T, o *office) {
+		_, err := actor.Ask(t.Context(), o.clerks.Ref("ada"), post{Letters: []letter{beginning("1"), visaFor("1", "text")}})
+		require.ErrorIs(t, err, persistence.ErrInvalid)
+		require.ErrorContains(t, err, "has the type string, but the Await step expects int")
+	})
+}
+
+func TestALoopDoesNotTimeOutWhileSignalsWaitForItsQueue(t *testing.T) {
+	loop := saga.Await(visa, 2*time.Second, func(s *trip, value string) error {
+		s.Log = []string{value}
+		return nil
+	})
+	loop.Choose = visaLoop().Choose
+	inOffice(t, []step{saga.Sleep[trip]("sleep", 70*time.Second), loop}, func(t *testing.T, o *office) {
+		letters := []letter{beginning("1")}
+		for i := range 20 {
+			letters = append(letters, visaFor("1", fmt.Sprint(i)))
+		}
+		require.Empty(t, o.send(append(letters, visaFor("1", "last"))...))
+		time.Sleep(time.Minute)
+		o.requireSaga("1", saga.Completed, "last")
 	})
 }
 

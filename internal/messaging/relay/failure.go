@@ -8,6 +8,10 @@ import (
 // ErrTemporary marks an error after which a record is tried again.
 var ErrTemporary = errclass.ErrTemporary
 
+// ErrQueueFull marks the temporary error of a saga whose queue of signals is full. The courier keeps
+// its backoff short for this error.
+var ErrQueueFull = codec.NewError("troupe.outbox.QueueFull", "the receiver's queue is full")
+
 // ErrMoved is the error of a batch whose entity has moved to another node.
 var ErrMoved = codec.NewError("troupe.feed.Moved", "the entity has moved")
 

@@ -235,7 +235,7 @@ func (c *Core) sent(now time.Time, l *lane, s Sent) {
 	}
 	c.attempts++
 	l.delivery, l.attempt = pausing, c.attempts
-	c.effects = append(c.effects, Pause{Due{l.to, l.attempt}, l.failures})
+	c.effects = append(c.effects, Pause{Due{l.to, l.attempt}, l.failures, l.cause})
 }
 
 // release frees the messages in l, the queue for one receiver, up to and including the given

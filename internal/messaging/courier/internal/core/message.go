@@ -102,6 +102,7 @@ type Save struct {
 type Pause struct {
 	Due
 	Failures int
+	Cause    error // error of the latest attempt
 }
 
 // Stuck announces that the messages for a failing receiver are about to be parked.
