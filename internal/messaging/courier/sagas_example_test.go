@@ -72,26 +72,17 @@ type auctionHouse struct {
 }
 
 func (h *auctionHouse) setup(n *troupe.Node) error {
-	err := n.Register(troupe.Named[Changed]("house.Changed.v1"), troupe.Named[Close]("house.Close.v1"),
-		troupe.Named[Pay]("house.Pay.v1"), troupe.Named[PaymentRefused]("house.PaymentRefused.v1"))
-	if err != nil {
-		return err
-	}
-	toSales, err := troupe.SagaOutbox[Sale](n, "auction", "sale")
-	if err != nil {
-		return err
-	}
-	h.auctions, err = troupe.EventSourcedFunc(n, "auction", func(e *troupe.Entity) Auctions {
+	troupe.MustSucceed(n.Register(troupe.Named[Changed]("house.Changed.v1"), troupe.Named[Close]("house.Close.v1"),
+		troupe.Named[Pay]("house.Pay.v1"), troupe.Named[PaymentRefused]("house.PaymentRefused.v1")))
+	toSales := troupe.Must(troupe.SagaOutbox[Sale](n, "auction", "sale"))
+	h.auctions = troupe.Must(troupe.EventSourcedFunc(n, "auction", func(e *troupe.Entity) Auctions {
 		return Auctions{id: e.ID(), sales: toSales}
-	})
-	if err != nil {
-		return err
-	}
-	h.sales, err = troupe.Saga(n, "sale", []saga.Step[Sale]{
+	}))
+	h.sales = troupe.Must(troupe.Saga(n, "sale", []saga.Step[Sale]{
 		saga.Await(Paid, 72*time.Hour, keepReceipt),
 		{Name: "ship", Do: ship},
-	})
-	return err
+	}))
+	return nil
 }
 
 func keepReceipt(s *Sale, receipt string) error {
