@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/clustered/failover"
+	"github.com/troupe-go/troupe/internal/ops/routebridge"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -85,13 +85,13 @@ func (rt *route) checkDeduplication() error {
 	if rt.service.node == nil {
 		return nil
 	}
-	commands := failover.CommandsOf(rt.service.node.System(), rt.target.name())
-	if commands.IgnoresIDs && k.header != nil {
+	remembers, known := routebridge.RemembersCommands(rt.service.node.System(), rt.target.name())
+	if known && !remembers && k.header != nil {
 		return fmt.Errorf("%s, because the receiver remembers no commands: set Persistence.RememberCommands in its config, also on nodes that only send to it", twice)
 	}
 	// If the server chooses the key, it may choose another for a retry.
 	serverChooses := k.header == nil && len(rt.setters) > 0
-	k.deduplicated = rt.idempotent || commands.Deduplicated && !serverChooses
+	k.deduplicated = rt.idempotent || remembers && !serverChooses
 	return nil
 }
 

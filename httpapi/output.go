@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"reflect"
 
-	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/ops/routebridge"
 )
 
 // hidesState reports whether the route reads states whose type has an Inspect method.
 func (rt *route) hidesState() bool {
-	return rt.target.readsStates() && reading.Redactor{State: rt.target.output}.Hides()
+	return rt.target.readsStates() && routebridge.HasInspect(rt.target.output)
 }
 
 // responseType returns the Go type of the values that the client receives.
@@ -35,7 +35,7 @@ func (rt *route) checkView() error {
 	}
 	// Only a call reveals the type that Inspect returns. If the zero state doesn't reveal it, the
 	// check in render still applies.
-	sample, _ := reading.Redact(reflect.Zero(rt.target.output).Interface())
+	sample, _ := routebridge.Redact(reflect.Zero(rt.target.output).Interface())
 	return rt.checkViewAccepts(reflect.TypeOf(sample))
 }
 
@@ -57,7 +57,7 @@ func (rt *route) render(r *http.Request, value any) (_ []byte, err error) {
 		if v := reflect.ValueOf(value); v.Kind() == reflect.Pointer && v.IsNil() {
 			value = nil // an initial state, on which Inspect would probably panic
 		}
-		if value, err = reading.Redact(value); err != nil {
+		if value, err = routebridge.Redact(value); err != nil {
 			return nil, err
 		}
 	}

@@ -70,6 +70,8 @@ var layers = map[string]int{
 
 	".": 10, // the root package assembles all below it
 
+	"internal/ops/routebridge": 10, // for module httpapi
+
 	"httpapi":                     11,
 	"kafka":                       11,
 	"testkit/troupetest":          11,
