@@ -11,8 +11,8 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270101044107-75c879f3c0f2
-	github.com/troupe-go/troupe/httpapi v0.0.0
+	github.com/troupe-go/troupe v0.0.0-20270101075810-e2671439ba4e
+	github.com/troupe-go/troupe/httpapi v0.0.0-20270101075812-e43f96691495
 	github.com/troupe-go/troupe/kafka v0.0.0-20270101025621-78497dd1d0f1
 	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270101025621-78497dd1d0f1
 	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270101044237-db365849c89f
@@ -32,6 +32,7 @@ require (
 
 require (
 	github.com/apache/cassandra-gocql-driver/v2 v2.1.2 // indirect
+	github.com/danielgtaylor/huma/v2 v2.40.0 // indirect
 	gopkg.in/inf.v0 v0.9.1 // indirect
 )
 
@@ -57,7 +58,7 @@ require (
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/puddle/v2 v2.2.3 // indirect
 	github.com/klauspost/compress v1.20.5 // indirect
-	github.com/mattn/go-colorable v0.1.14 // indirect
+	github.com/mattn/go-colorable v0.1.16 // indirect
 	github.com/mitchellh/go-wordwrap v1.0.1 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
 	github.com/ncruces/go-strftime v1.0.0 // indirect
