@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -36,8 +38,8 @@ type checker struct {
 	depth int
 
 	errors []FieldError
-	// completed is data[:copied] with the defaults of absent fields inserted, and with integers in
-	// their plain form. It is nil as long as no such change is needed.
+	// completed is data[:copied] with the defaults of absent fields inserted, and with integers and
+	// times in their standard form. It is nil as long as no such change is needed.
 	completed []byte
 	copied    int
 }
@@ -68,6 +70,8 @@ func (c *checker) check(schema *huma.Schema) {
 		c.skip()
 	case schema.Type == huma.TypeInteger:
 		c.checkInteger()
+	case schema.Format == "date-time" && c.schemas.times[schema]:
+		c.checkTime()
 	case got != huma.TypeObject && got != huma.TypeArray:
 		c.skip()
 	case c.depth == nestingMax:
@@ -93,9 +97,32 @@ func (c *checker) checkInteger() {
 		return
 	}
 	if exact, ok := new(big.Rat).SetString(string(number)); ok && exact.IsInt() {
-		c.completed, c.copied = append(c.completed, c.data[c.copied:start]...), c.pos
-		c.completed = exact.Num().Append(c.completed, 10)
+		c.rewrite(start, exact.Num().Append(nil, 10))
 	}
+}
+
+// checkTime moves past the next string, which is meant for a time.Time, and rewrites it in UTC. A
+// message from another node arrives with its times in UTC, so an offset would make the command, and
+// perhaps its id, depend on the node that has received the request.
+func (c *checker) checkTime() {
+	start := c.pos
+	var t time.Time
+	if t.UnmarshalText(unquote(c.skip())) != nil {
+		c.fail("", "expected a time such as 2030-01-31T12:00:00Z")
+		return
+	}
+	inUTC, err := t.UTC().MarshalJSON()
+	if err != nil { // no response could contain the time
+		c.fail("", "expected a time whose year in UTC is from 0 to 9999")
+	} else if !bytes.Equal(inUTC, c.data[start:c.pos]) {
+		c.rewrite(start, inUTC)
+	}
+}
+
+// rewrite replaces the JSON from start to the scanner's position, in the text that will be decoded.
+func (c *checker) rewrite(start int, replacement []byte) {
+	c.completed = append(append(c.completed, c.data[c.copied:start]...), replacement...)
+	c.copied = c.pos
 }
 
 // modestNumber matches the numbers that are short enough to be converted exactly at little cost.
@@ -172,12 +199,12 @@ func (c *checker) checkAbsent(schema *huma.Schema, present []*huma.Schema, empty
 		if property.Default == nil || slices.Contains(present, property) {
 			continue
 		}
-		c.completed, c.copied = append(c.completed, c.data[c.copied:c.pos]...), c.pos
 		if !empty {
-			c.completed = append(c.completed, ',')
+			c.rewrite(c.pos, []byte(","))
 		}
 		object, _ := json.Marshal(map[string]any{name: property.Default}) // it was encoded for the document
-		c.completed, empty = append(c.completed, object[1:len(object)-1]...), false
+		c.rewrite(c.pos, object[1:len(object)-1])
+		empty = false
 	}
 }
 
@@ -221,7 +248,9 @@ func parseValue(jsonType string, data []byte) (any, error) {
 		return strconv.ParseFloat(string(data), 64)
 	}
 	var value any
-	err := json.Unmarshal(data, &value)
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber() // as float64, large ids that differ would violate uniqueItems
+	err := decoder.Decode(&value)
 	return value, err
 }
 

@@ -61,8 +61,8 @@ func (rt *route) findID() error {
 		candidates = slices.DeleteFunc(slices.Clone(candidates), func(name string) bool { return rt.input.parameter(inPath, name) != nil })
 	}
 	if len(candidates) != 1 {
-		return errors.New("exactly one wildcard must be the entity's id: bind the others to fields with the tag `path:\"name\"`, " +
-			"or compute the id with the option ID")
+		return errors.New("exactly one wildcard must be the entity's id: compute the id with the option ID, for example from a tenant " +
+			"and a name, or bind the wildcards that don't identify the entity to a command's fields with the tag path")
 	}
 	rt.idWildcard = candidates[0]
 	return nil

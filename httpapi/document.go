@@ -21,8 +21,8 @@ const securityName = "authorization"
 // beginDocument creates the OpenAPI document with the parts that all routes share.
 func (s *service) beginDocument() {
 	named := huma.NewMapRegistry(schemaPrefix, huma.DefaultSchemaNamer)
-	s.requests = &schemas{Registry: named, names: map[reflect.Type]string{}, forRequests: true}
-	s.responses = &schemas{Registry: named, names: map[reflect.Type]string{}}
+	s.requests = newSchemas(named, true)
+	s.responses = newSchemas(named, false)
 	s.document = &huma.OpenAPI{
 		OpenAPI: "3.1.0", Info: &huma.Info{Title: s.cfg.Title, Version: s.cfg.Version},
 		Components: &huma.Components{Schemas: named, Responses: map[string]*huma.Response{}},

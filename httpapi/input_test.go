@@ -104,10 +104,11 @@ func TestParametersFillFields(t *testing.T) {
 	caller := node.WithHeader("Accept-Language", "de")
 	require.Equal(t, `200 {"Shelf":3,"limit":10,"Locale":"de"}`, caller.Request("GET", "/shelves/3?shelf=4", "").String())
 	require.Equal(t, `200 {"Shelf":3,"limit":0,"Tags":["1","b"],"Since":"2030-01-02T03:04:05Z","Lent":true,"Locale":"de"}`,
-		caller.Request("GET", "/shelves/3?limit=0&lent=True&tag=1&tag=b&since=2030-01-02T03:04:05Z", "").String())
+		caller.Request("GET", "/shelves/03?limit=0&lent=True&tag=1&tag=b&since=2030-01-01T22:04:05-05:00", "").String())
 	for target, cause := range map[string]string{
 		"300": "path.shelf", "x": "path.shelf: expected integer", "3?limit=51": "query.limit", "3?limit=null": "not null",
 		"3?limit=1&LIMIT=2": "more than once", "3?since=today": "query.Since", "3?tag=%ff": "UTF-8",
+		"3?since=9999-12-31T23:59:59-05:00": "year in UTC",
 	} {
 		requireProblem(t, caller.Request("GET", "/shelves/"+target, ""), 422, cause)
 	}
@@ -131,6 +132,7 @@ type (
 		stamped
 		reminder.Delivery
 		Number int64
+		IDs    []int64  `uniqueItems:"true"`
 		Sizes  []string `minItems:"1" uniqueItems:"true" enum:"S,L"`
 		Lines  map[string][]line
 	}
@@ -142,9 +144,9 @@ func TestNestedAndEmbeddedFieldsFollowTheSameRules(t *testing.T) {
 		keep := func(_ context.Context, in *order) (bool, error) { got = in; return true, nil }
 		httpapi.Func(api, "POST /orders", keep, httpapi.Set("Identity", func(*http.Request) (*Identity, error) { return &Identity{User: "ada"}, nil }))
 	})
-	require.Equal(t, "200 true", node.Request("POST", "/orders", `{"note":"hi","number":9007199254740993.0,"lines":{"a":[{"count":0.2e1,"next":{"next":null}}]}}`).String())
+	require.Equal(t, "200 true", node.Request("POST", "/orders", `{"note":"hi","ids":[9007199254740992,9007199254740993],"number":9007199254740993.0,"lines":{"a":[{"count":0.2e1,"next":{"next":null}}]}}`).String())
 	require.Equal(t, &order{
-		Identity: &Identity{User: "ada"}, stamped: stamped{"hi"}, Number: 9007199254740993,
+		Identity: &Identity{User: "ada"}, stamped: stamped{"hi"}, Number: 9007199254740993, IDs: []int64{1 << 53, 1<<53 + 1},
 		Lines: map[string][]line{"a": {{Count: 2, Next: &line{Count: 1}}}},
 	}, got)
 	for body, cause := range map[string]string{

@@ -18,7 +18,7 @@ const sampleKey = "7d9f4c1e-52b3-4a86-9e0d-3c6b1f8a2e54"
 type influence int
 
 const (
-	unsampled    influence = iota // the field is neither text nor a number, so nothing is known
+	unsampled    influence = iota // the field isn't a text, a number or a time, so nothing is known
 	undetermined                  // CommandID panics on the sample
 	noInfluence
 	partOfKey
@@ -79,9 +79,11 @@ func setSampleText(variable reflect.Value) bool {
 	return json.Unmarshal([]byte(`"`+sampleKey+`"`), variable.Addr().Interface()) == nil
 }
 
-// setSample is like setSampleText, but also accepts a variable for a number.
+// setSample is like setSampleText, but also accepts a variable for a number or a time.
 func setSample(variable reflect.Value) bool {
-	return setSampleText(variable) || json.Unmarshal([]byte("7"), variable.Addr().Interface()) == nil
+	return setSampleText(variable) || slices.ContainsFunc([]string{`7`, `"2031-07-09T10:11:12Z"`, `"2031-07-09"`}, func(sample string) bool {
+		return json.Unmarshal([]byte(sample), variable.Addr().Interface()) == nil
+	})
 }
 
 func (in *input) influenceOf(f field) influence {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,6 +65,9 @@ func newParameter(f field, place place, name string, schemas *schemas) (*paramet
 	return p, nil
 }
 
+// paddedInteger matches a number with leading zeros, such as the month in /2030/03.
+var paddedInteger = regexp.MustCompile(`^0+([0-9]+)$`)
+
 var scalarTypes = []string{huma.TypeString, huma.TypeInteger, huma.TypeNumber, huma.TypeBoolean}
 
 // isList reports whether the parameter may be repeated, as in ?tag=a&tag=b.
@@ -112,7 +116,9 @@ func (p *parameter) decode(texts []string, into reflect.Value) error {
 				return invalid(FieldError{p.location(), "expected true or false"})
 			}
 			items[i] = value
-		case p.itemType() != huma.TypeString && json.Valid([]byte(text)):
+		case p.itemType() == huma.TypeInteger && paddedInteger.MatchString(text):
+			items[i] = json.RawMessage(paddedInteger.ReplaceAllString(text, "$1"))
+		case p.itemType() != huma.TypeString && withoutPointers(p.field.Type).Kind() != reflect.String && json.Valid([]byte(text)):
 			items[i] = json.RawMessage(text)
 		default:
 			items[i] = text

@@ -60,9 +60,16 @@ func (s shipment) CommandID() persistence.CommandID {
 	return persistence.CommandID{Key: s.Order + "/" + s.Depot, Number: uint64(s.Parcel)}
 }
 
+type fee struct{ Month time.Time }
+
+func (f fee) CommandID() persistence.CommandID {
+	return persistence.CommandID{Key: f.Month.Format("2006-01")}
+}
+
 func TestAKeyThatIsOnlyPartOfTheIDIsRequired(t *testing.T) {
 	node, _ := start(t, func(_ *charity, api *httpapi.API) {
 		httpapi.Func(api, "POST /x", echo[scoped], httpapi.Set("User", func(r *http.Request) (*string, error) { return new(r.Header.Get("User")), nil }))
+		httpapi.Func(api, "POST /fees", echo[fee])
 		httpapi.Func(api, "POST /shipments", echo[shipment])
 	})
 	ada := node.WithHeader("User", "ada")
@@ -72,6 +79,7 @@ func TestAKeyThatIsOnlyPartOfTheIDIsRequired(t *testing.T) {
 	requireProblem(t, node.Request("POST", "/shipments?depot=a", `{"order":"7"}`), 422, "body.Parcel: the field is required")
 	requireProblem(t, node.WithHeader(key, "k").Request("POST", "/shipments", `{"order":"7"}`), 400, "doesn't support")
 	requireProblem(t, node.Request("POST", "/shipments", `{"order":"7","parcel":1}`), 422, "query.depot")
+	requireProblem(t, node.Request("POST", "/fees", ""), 422, "body.Month")
 	require.Equal(t, 200, node.Request("POST", "/shipments?depot=a", `{"order":"7","parcel":1}`).Status)
 }
 

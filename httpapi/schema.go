@@ -27,7 +27,12 @@ type schemas struct {
 	forRequests   bool
 	hasDefaults   bool // whether any field has a default value
 	names         map[reflect.Type]string
-	expanding     []reflect.Type // the maps and slices whose schemas are being generated
+	times         map[*huma.Schema]bool // the schemas of time.Time values, as opposed to formatted strings
+	expanding     []reflect.Type        // the maps and slices whose schemas are being generated
+}
+
+func newSchemas(named huma.Registry, forRequests bool) *schemas {
+	return &schemas{Registry: named, forRequests: forRequests, names: map[reflect.Type]string{}, times: map[*huma.Schema]bool{}}
 }
 
 // Schema returns a new schema for t. For a struct, that is a reference to a named schema, and hint
@@ -77,7 +82,11 @@ func (s *schemas) ofCustomEncoding(t reflect.Type) *huma.Schema {
 	switch {
 	case t.Kind() == reflect.Interface:
 		return nil
-	case implements[huma.SchemaProvider](t) || t == reflect.TypeFor[time.Time]():
+	case t == reflect.TypeFor[time.Time]():
+		schema := huma.SchemaFromType(s, t)
+		s.times[schema] = true
+		return schema
+	case implements[huma.SchemaProvider](t):
 		return new(*huma.SchemaFromType(s, t)) // a copy, because a provider may return a shared value
 	case t == reflect.TypeFor[json.Number]():
 		return &huma.Schema{Type: huma.TypeNumber}

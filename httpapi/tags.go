@@ -17,6 +17,7 @@ import (
 var constraintTags = []struct{ tags, types []string }{
 	{[]string{"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"}, []string{huma.TypeInteger, huma.TypeNumber}},
 	{[]string{"minLength", "maxLength", "pattern"}, []string{huma.TypeString}},
+	{[]string{"format"}, scalarTypes},
 	{[]string{"minItems", "maxItems", "uniqueItems"}, []string{huma.TypeArray}},
 	{[]string{"minProperties", "maxProperties"}, []string{huma.TypeObject}},
 }
