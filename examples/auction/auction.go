@@ -48,7 +48,8 @@ type Open struct {
 	GraceSeconds int    `json:"graceSeconds" minimum:"0" maximum:"3600"`
 }
 
-// Bid is answered with the offer's number. The offer counts once the bidder's wallet has reserved the money.
+// Bid is answered with the offer's number. The offer counts once the bidder's wallet has reserved
+// the money.
 type Bid struct {
 	actor.MessageOf[AuctionCommand]
 	actor.Returns[int]
