@@ -87,7 +87,6 @@ func startPersistentSingleton[S, C any](n *Node, name string, optional []Singlet
 	newActor func(persistence.Config[S]) actor.Receiver[C]) (actor.Ref[C], error) {
 	cfg, err := componentConfig(n, optional)
 	c := cfg.Singleton
-	//lint:ignore SA1019 the deprecated factory would otherwise be ignored silently
 	if c.New != nil || c.NewWithEpoch != nil || c.NewFenced != nil {
 		err = errSingletonFactory
 	}

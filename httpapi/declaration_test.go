@@ -135,7 +135,7 @@ func TestAFieldThatTheEncodingOmitsIsRefused(t *testing.T) {
 	troupetest.Start(t, func(n *troupe.Node) error {
 		c := new(charity)
 		c.startFunds(n)
-		troupe.MustSucceed(n.Register(troupe.Named[signed]("test.Signed.v1", codec.By(codec.JSON{}))))
+		troupe.MustSucceed(n.Register(troupe.Named[signed]("test.Signed.v1", codec.WithSerializer(codec.JSON{}))))
 		err := httpapi.Serve(n, config, func(api *httpapi.API) {
 			httpapi.Command[signed](api, "POST /{id}", c.funds, httpapi.Set("User", userOf))
 		})
