@@ -11,8 +11,8 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270101082914-38b958d76972
-	github.com/troupe-go/troupe/httpapi v0.0.0-20270101084001-b3bd26cef588
+	github.com/troupe-go/troupe v0.0.0-20270101090039-53d6e2a9d669
+	github.com/troupe-go/troupe/httpapi v0.0.0-20270101090041-3041c7e269db
 	github.com/troupe-go/troupe/kafka v0.0.0-20270101025621-78497dd1d0f1
 	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270101025621-78497dd1d0f1
 	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270101044237-db365849c89f
