@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/troupe-go/troupe/cluster/membership"
 )
 
 // Chaos runs the world for the duration d, and injects random faults into the given nodes, as
@@ -96,7 +98,9 @@ func (c *chaos) families() []family {
 			w.serviceOutage(w.services[c.r.IntN(len(w.services))], c.upTo(s.OutageMax))
 		}})
 	}
-	return append(all, family{"burst", s.Burst, func() { w.Burst(c.node(), c.upTo(s.BurstMax)) }})
+	return append(all,
+		family{"burst", s.Burst, func() { w.Burst(c.node(), c.upTo(s.BurstMax)) }},
+		family{"change", s.CutAtChange, c.cutAtChange})
 }
 
 // begin schedules the first random fault of each enabled kind. In a shrunk run that has a list of
@@ -236,11 +240,27 @@ func (c *chaos) cutFor(d time.Duration, links [][2]*Node, format string, args ..
 func (c *chaos) partition() {
 	a, b := c.sides()
 	d := c.upTo(c.w.swarm.CutMax)
-	c.splitFor(d)
 	c.cutFor(d, across(a, b), "partition %v | %v", a, b)
 }
 
-func (c *chaos) splitFor(d time.Duration) {
+// cutAtChange asks a random node to leave, after which it restarts and joins again. At a random
+// step of that cycle, just after the first process has seen the step, the network is partitioned.
+func (c *chaos) cutAtChange() {
+	a, b := c.sides()
+	steps := []membership.Status{membership.Leaving, membership.Exiting, membership.Joining, membership.Up}
+	step, delay, d := steps[c.r.IntN(len(steps))], c.upTo(2*c.w.swarm.LatencyBase), c.upTo(c.w.swarm.CutMax)
+	c.w.Members().onStatus = func(m membership.Member) {
+		if m.Status != step {
+			return
+		}
+		c.w.Members().onStatus = nil
+		c.w.after(delay, kindFault, "cut at a change", 0, func() {
+			if c.on {
+				c.cutFor(d, across(a, b), "partition %v | %v as %s becomes %v", a, b, m.Addr, step)
+			}
+		})
+	}
+	c.leave()
 }
 
 func (c *chaos) reject() {
@@ -254,7 +274,6 @@ func (c *chaos) killProxy() {
 		return
 	}
 	n, d := proxied[c.r.IntN(len(proxied))], max(c.upTo(c.w.swarm.CutMax), 1)
-	c.splitFor(d)
 	c.w.KillProxy(n, d)
 }
 

@@ -34,6 +34,9 @@ type Membership struct {
 	last     membership.View // the latest view of any process
 	count    int             // number of views checked so far, used for sampling
 	downed   *Downed         // checker of downed processes; set only by World.Members
+	// onStatus, if set, is called when a process that is already a member sees a new member, or a
+	// member's new status.
+	onStatus func(membership.Member)
 	err      error
 }
 
@@ -141,6 +144,9 @@ func (m *Membership) statuses(w *viewHistory, v membership.View) error {
 			return fmt.Errorf("MB-1: %v went from %v to %v", member.Node, before, member.Status)
 		}
 		w.latest[member.Node] = member.Status
+		if m.onStatus != nil && w.begun && before != member.Status {
+			m.onStatus(member)
+		}
 	}
 	for n := range w.latest {
 		if !present[n] {

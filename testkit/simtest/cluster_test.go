@@ -186,7 +186,7 @@ func TestWhoLeftWasNotDead(t *testing.T) {
 // again.
 func TestClustersSurviveChaos(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
-		w.SetSwarm(sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm"))))
+		w.SetSwarm(sometimesCutAtChange(w, sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm")))))
 		w.RequireMajority()
 		nodes := fleet(w, 5, simtest.Clustered{})
 		w.Chaos(2*time.Minute, nodes...)

@@ -79,7 +79,7 @@ func TestAMinorityGoesOnWithTheLease(t *testing.T) {
 // end all nodes are in one cluster again.
 func TestTheLeaseInChaos(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
-		w.SetSwarm(sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm"))))
+		w.SetSwarm(sometimesCutAtChange(w, sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm")))))
 		nodes := fleet(w, 5, leased())
 		w.Chaos(2*time.Minute, nodes...)
 		w.Until("all in one cluster", 5*time.Minute, w.AllUp(nodes...))

@@ -90,6 +90,10 @@ type Swarm struct {
 	// blocks only one direction between two groups. Partial cuts random individual links. Swizzle
 	// cuts the links between two groups one by one, and restores them in another order.
 	Partition, OneWay, Partial, Swizzle, CutMax time.Duration
+	// CutAtChange is the mean interval between partitions that begin just as a member joins,
+	// becomes Up or leaves, so that the two sides disagree about its status. Each lasts up to
+	// CutMax. [DrawSwarm] leaves it at zero.
+	CutAtChange time.Duration
 	// Clog is the mean interval between faults in which a link holds back all bytes for a while,
 	// and then delivers them together.
 	Clog time.Duration
@@ -204,7 +208,7 @@ func (s Swarm) String() string {
 // OnlyCrashes returns s without the faults that can hide a living process from the
 // others. Crashes, graceful stops and faults of the database and of services remain.
 func (s Swarm) OnlyCrashes() Swarm {
-	return s.without([]string{"Pause", "Sever", "Partition", "OneWay", "Partial", "Swizzle", "Clog", "Refuse", "Reject", "ProxyEnd", "Stall"})
+	return s.without([]string{"Pause", "Sever", "Partition", "OneWay", "Partial", "Swizzle", "CutAtChange", "Clog", "Refuse", "Reject", "ProxyEnd", "Stall"})
 }
 
 // quiet returns s with its latencies and limits but without its faults.
