@@ -14,7 +14,6 @@ type assessment struct {
 	graph     *graph
 	pairs     [][2]membership.Node // broken links between active members, sorted
 	counted   []membership.Node    // active members, sorted by node
-	downed    int                  // number of members declared dead but not removed yet
 	decision  Decision
 	survivors []membership.Node // active members that the strategy would keep
 	loses     bool              // whether this node is active and would be downed
@@ -30,7 +29,7 @@ func (r *Resolver) assess(v membership.View) assessment {
 		return r.seen
 	}
 	g := newGraph(v, "")
-	s := assessment{graph: g, pairs: g.pairs(), counted: g.counted(), downed: len(g.downed)}
+	s := assessment{graph: g, pairs: g.pairs(), counted: g.counted()}
 	if g.whole() || !g.has(v.Self) {
 		return s
 	}
@@ -77,10 +76,12 @@ func (r *Resolver) cannotSurvive(g *graph, v membership.View) bool {
 }
 
 // equal reports whether s and o have the same members, statuses and broken links, so that a
-// strategy would treat them alike.
+// strategy would treat them alike. The links of joining members matter too: a joining member that
+// is cut off may be Up on the other side, and give that side the majority.
 func (s assessment) equal(o assessment) bool {
-	return s.downed == o.downed && slices.Equal(s.pairs, o.pairs) &&
-		slices.EqualFunc(s.graph.members, o.graph.members, func(a, b membership.Member) bool { return a.Node == b.Node && a.Status == b.Status })
+	same := func(a, b membership.Member) bool { return a.Node == b.Node && a.Status == b.Status }
+	return slices.EqualFunc(s.graph.view.Members(), o.graph.view.Members(), same) &&
+		slices.EqualFunc(s.graph.broken, o.graph.broken, slices.Equal[[]int])
 }
 
 // delays reports whether to restart the timer that must expire before a downing decision. before is

@@ -32,8 +32,8 @@ type Resolver struct {
 	// askedFor lists the members, all proven dead, that this node wanted to down when it last
 	// requested the downing lease. It prevents a second request for the same members.
 	askedFor []membership.Node
-	// cutOffJoiners maps each Joining or WeaklyUp member that has a broken link to the time since
-	// which it has had one.
+	// cutOffJoiners maps each Joining or WeaklyUp member that the strategy would down to the time
+	// since which that has been so.
 	cutOffJoiners map[membership.Node]time.Time
 }
 
@@ -189,13 +189,13 @@ func (r *Resolver) decide(now time.Time, v membership.View) Decision {
 	return d
 }
 
-// trackCutOffJoiners records since when each Joining or WeaklyUp member has had a broken link. Such
-// members don't delay a decision, but each of them is still allowed StableAfter to recover before
-// it is downed.
+// trackCutOffJoiners records since when the strategy would down each Joining or WeaklyUp member.
+// Such members don't delay a decision, but each of them is still allowed StableAfter to recover
+// before it is downed.
 func (r *Resolver) trackCutOffJoiners(now time.Time, g *graph) {
 	cutOffJoiners := map[membership.Node]time.Time{}
 	for i, m := range g.members {
-		if g.counts[i] || len(g.broken[i]) == 0 {
+		if g.counts[i] || !slices.Contains(r.seen.decision.Down, m.Node) {
 			continue
 		}
 		cutOffJoiners[m.Node] = now
