@@ -42,6 +42,18 @@ func (c *contacts) sent(seq uint64) {
 	last.seq, last.at = seq, c.clock.Now()
 }
 
+// sentAt returns the send time of the heartbeats with the number seq. If that is forgotten, it
+// returns the send time of the oldest heartbeat that is remembered.
+func (c *contacts) sentAt(seq uint64) time.Time {
+	at := c.clock.Now()
+	for _, last := range c.last {
+		if last.seq >= seq && last.at.Before(at) {
+			at = last.at
+		}
+	}
+	return at
+}
+
 // answered records that n has answered the heartbeat seq. The contact is dated at the heartbeat's
 // send time, because the answer may have waited in a buffer while this process was paused.
 func (c *contacts) answered(n membership.Node, seq uint64) {

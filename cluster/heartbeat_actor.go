@@ -152,7 +152,11 @@ func (h *heartbeatActor) checkLinks(now time.Time) {
 }
 
 func (h *heartbeatActor) heard(ctx *actor.Context, n membership.Node, seq uint64) {
-	interval := h.state.heard(ctx.Now(), n, seq)
+	if !h.state.awaits(n, seq) {
+		return
+	}
+	interval := h.state.fd.Silence(n, ctx.Now())
+	h.state.heard(h.state.creditedAt(ctx.Now(), n, h.c.contacts.sentAt(seq)), n, seq)
 	if h.state.fd.Late(interval) && ctx.Now().Sub(h.late) >= lateEvery {
 		h.late = ctx.Now()
 		ctx.Log().Warn().Stringer("node", n).Stringer("after", interval).

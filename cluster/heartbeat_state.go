@@ -24,8 +24,10 @@ type heartbeatState struct {
 	// its silence is measured from about that time.
 	expected map[membership.Node]time.Time
 	answered map[membership.Node]uint64 // highest heartbeat number that each node has answered
-	lastBeat time.Time
-	lastReap time.Time
+	// roundTrips holds the time that each node's answers are allowed to take; see creditedAt.
+	roundTrips map[membership.Node]roundTrip
+	lastBeat   time.Time
+	lastReap   time.Time
 	// gracePeriodEnd is the time until which this node reports no member as unreachable, because
 	// its own process was paused.
 	gracePeriodEnd time.Time
@@ -37,7 +39,7 @@ type heartbeatState struct {
 func newHeartbeatState(cfg Heartbeat, self membership.Node) *heartbeatState {
 	return &heartbeatState{
 		cfg: cfg, self: self, view: membership.ViewOf(membership.State{}, self),
-		expected: map[membership.Node]time.Time{}, answered: map[membership.Node]uint64{},
+		expected: map[membership.Node]time.Time{}, answered: map[membership.Node]uint64{}, roundTrips: map[membership.Node]roundTrip{},
 		// Both sides of a partition must detect it at about the same time, whatever their heartbeat
 		// history. A short interruption that only one side saw must not make that side's detector
 		// slower.
@@ -82,6 +84,7 @@ func (p *heartbeatState) forget(n membership.Node) {
 	p.fd.Remove(n)
 	delete(p.expected, n)
 	delete(p.answered, n)
+	delete(p.roundTrips, n)
 }
 
 // active returns all nodes to which this node sends heartbeats.
@@ -137,11 +140,43 @@ func (p *heartbeatState) answers(n membership.Node) bool {
 // ignores duplicate and outdated answers, and answers from nodes that aren't monitored, and returns
 // 0 for them.
 func (p *heartbeatState) heard(now time.Time, n membership.Node, seq uint64) time.Duration {
-	if !slices.Contains(p.targets, n) && !slices.Contains(p.formerTargets, n) || seq <= p.answered[n] {
+	if !p.awaits(n, seq) {
 		return 0
 	}
 	p.answered[n] = seq
 	return p.fd.Heartbeat(n, now)
+}
+
+// awaits reports whether n is monitored, and hasn't answered the heartbeat seq or a later one yet.
+func (p *heartbeatState) awaits(n membership.Node, seq uint64) bool {
+	return (slices.Contains(p.targets, n) || slices.Contains(p.formerTargets, n)) && seq > p.answered[n]
+}
+
+// roundTrip is how much of its round trip a node's latest answer was credited with, and when that
+// answer arrived.
+type roundTrip struct {
+	credited  time.Duration
+	arrivedAt time.Time
+}
+
+// creditedAt returns the time at which n counts as heard, if it now answers a heartbeat from the
+// time sentAt. That is now, unless the answer has taken much longer than the one before.
+//
+// An answer that was stuck in the network doesn't show that the link works now. If it counted in
+// full, this node would notice a partition seconds after the other side, or take the link for
+// recovered, and outlive the removal margin. The round trip may therefore grow only by the time that
+// the margin allows for a first answer. Further growth needs further answers, spread over time, so
+// a link that is merely slow keeps working.
+func (p *heartbeatState) creditedAt(now time.Time, n membership.Node, sentAt time.Time) time.Time {
+	last := p.roundTrips[n]
+	growth := min(now.Sub(last.arrivedAt), p.cfg.FirstAnswer+p.cfg.Every)
+	credited := min(now.Sub(sentAt), last.credited+growth)
+	p.roundTrips[n] = roundTrip{credited, now}
+	age := now.Sub(sentAt) - credited
+	if p.fd.Monitoring(n) {
+		age = min(age, p.fd.Silence(n, now)) // the detector's time must not go backwards
+	}
+	return now.Add(-age)
 }
 
 // reap consults each node's failure detector (phi accrual by default), and returns the nodes to
