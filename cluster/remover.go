@@ -30,7 +30,7 @@ func newRemover(c *Cluster, step func(*actor.Context, membership.Input)) remover
 		return r
 	}
 	r.guard = removal.New(removal.Settings{
-		Self: c.self, Pause: c.cfg.Heartbeat.AcceptablePause, Timing: c.cfg.downing().Timing(),
+		Self: c.self, Pause: c.cfg.Heartbeat.AcceptablePause, Timing: c.cfg.downing().Timing(), Strategy: c.cfg.downing(),
 		Skew: lag.sum(), Margin: lag.defaultMargin(), AnswerWithin: reportsWithin, LastHeartbeat: c.contacts.lastHeartbeat,
 	})
 	return r

@@ -6,7 +6,8 @@
 // much later. The leader therefore asks all members when they last answered a heartbeat from the
 // downed member, and waits as if a partition had begun at the latest of those times. Other downed
 // members can't be asked. Each of them is assumed to have answered until its own last heartbeat,
-// unless its link to the member broke earlier.
+// unless its link to the member broke earlier. That contact is ignored if the strategy would make
+// the downed members stop even together.
 //
 // # Guarantees
 //
@@ -17,8 +18,8 @@
 //   - The removal of a member without a broken link isn't delayed, because that member is expected
 //     to learn that it was downed.
 //   - A member that has crashed or lost all links at once is removed after one round trip, even if
-//     an operator downs it early. The exception is a member that already had a broken link, for
-//     example to a member that crashed earlier.
+//     an operator downs it early. The exception is a member that already had a broken link to a
+//     member that the survivors could still reach.
 //   - A member that doesn't answer the leader, such as a node of release 0.5, delays the removal by
 //     at most [Settings].AnswerWithin. Its contacts with the downed member then remain unknown.
 //   - The protocol is deterministic.

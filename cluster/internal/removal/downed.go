@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
@@ -48,7 +49,8 @@ func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.
 		d.downAt = now
 	}
 	for _, l := range g.broken {
-		if (l.observer == m.Node || l.subject == m.Node) && (d.brokenAt.IsZero() || l.since.Before(d.brokenAt)) {
+		own := l.observer == m.Node && !g.explained(l, l.subject) || l.subject == m.Node && !g.explained(l, l.observer)
+		if own && (d.brokenAt.IsZero() || l.since.Before(d.brokenAt)) {
 			d.brokenAt = l.since
 		}
 	}
@@ -60,8 +62,54 @@ func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.
 	return d
 }
 
+// explained reports whether the failure of peer, which is one end of the link l, explains why l is
+// broken: a survivor lost peer before, or at about the same time. Such a link says nothing about the
+// member at its other end, which has merely noticed the same failure as everybody else.
+func (g *Guard) explained(l link, peer membership.Node) bool {
+	return slices.ContainsFunc(g.broken, func(o link) bool {
+		return o.subject == peer && !o.since.After(l.since.Add(g.Skew)) && g.survives(o.observer)
+	})
+}
+
+// survives reports whether n is an active member that no running member reports as unreachable.
+func (g *Guard) survives(n membership.Node) bool {
+	m, _ := g.view.Member(n)
+	return counts(m) && len(g.view.AccusedBy(n)) == 0
+}
+
+// survivorsPrevail reports whether the strategy would keep the survivors in a partition between them
+// and all other members, including the downed ones. A member that is cut off from the survivors then
+// stops in time, whichever other members it still reaches.
+func (g *Guard) survivorsPrevail() bool {
+	if g.Strategy == nil || !g.survives(g.Self) {
+		return false
+	}
+	members := slices.Clone(g.view.Members())
+	var survivors, others []membership.Node
+	for i, m := range members {
+		if g.survives(m.Node) {
+			survivors = append(survivors, m.Node)
+			continue
+		}
+		others = append(others, m.Node)
+		if m.Status == membership.Down {
+			members[i].Status = membership.Up // as that member may still see itself
+		}
+	}
+	var broken [][2]membership.Node
+	for _, survivor := range survivors {
+		for _, other := range others {
+			broken = append(broken, [2]membership.Node{survivor, other})
+		}
+	}
+	verdict := g.Strategy.Decide(membership.ViewOf(membership.Assemble(g.view.Created, members, broken...), g.Self)).Verdict
+	// With a lease, the losing side learns its fate from the lease store, whatever its links do.
+	return verdict == downing.DownOthers || verdict == downing.AskLease
+}
+
 // indirectContact estimates the last time at which the downed member n may have been in contact
-// with another downed member. It returns the zero time if there can't have been such contact.
+// with another downed member. It returns the zero time if there can't have been such contact, or if
+// the contact can't have kept n running for longer.
 //
 // Downed members can't be asked when they last answered a heartbeat from n. So each is assumed to
 // have answered until the earlier of two times: its last heartbeat to this node, and the moment its
@@ -81,6 +129,9 @@ func (g *Guard) indirectContact(n membership.Node) (last time.Time) {
 		if at.After(last) {
 			last = at
 		}
+	}
+	if !last.IsZero() && g.survivorsPrevail() {
+		return time.Time{}
 	}
 	return last
 }

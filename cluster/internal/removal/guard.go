@@ -16,6 +16,9 @@ type Settings struct {
 	// downing strategy then waits before it decides.
 	Pause  time.Duration
 	Timing downing.Timing
+	// Strategy, if not nil, is the downing strategy. It shows whether the downed members must stop
+	// even if they still reach each other.
+	Strategy downing.Strategy
 	// Skew is how much later than the survivors the losing side of a clean partition may decide.
 	// Margin is the default removal margin, which is at least Skew.
 	Skew, Margin time.Duration
