@@ -114,6 +114,10 @@ func (c Config) downing() downing.Strategy {
 	if c.Downing == nil {
 		return downing.KeepMajority{}
 	}
+	// The lease store is consulted only for the value, so a pointer would never down anybody.
+	if leased, ok := c.Downing.(*downing.LeaseMajority); ok && leased != nil {
+		return *leased
+	}
 	return c.Downing
 }
 

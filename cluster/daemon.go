@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
+	"github.com/troupe-go/troupe/cluster/internal/expulsion"
 	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -93,7 +94,7 @@ func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
 	if d.downer, err = newDowner(c, core, d.prover); err != nil {
 		return nil, err
 	}
-	d.downer.step, d.downer.arm = d.step, d.arm
+	d.downer.step, d.downer.expeller.resolve = d.step, d.resolve
 	return d, nil
 }
 
@@ -183,8 +184,6 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		}
 	case heartbeatStopped:
 		d.c.silent.Open()
-	case leaseRefused:
-		d.downer.answered(ctx, errTooLate)
 	case quarantineDue:
 		d.c.remote.Quarantine(m.node.Addr, m.node.UID)
 	case giveUp:
@@ -209,6 +208,7 @@ func (d *daemon) tick(ctx *actor.Context) {
 	if !d.over {
 		d.prover.apply(ctx, proof.Tick{})
 		d.remover.apply(ctx, removal.Tick{})
+		d.downer.expeller.apply(ctx, expulsion.Tick{})
 	}
 	d.step(ctx, membership.Tick{})
 }
@@ -330,6 +330,7 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 	if !d.core.Ended() && slices.ContainsFunc(effects, isChange) {
 		d.prover.setView(ctx, d.core.View())
 		d.remover.apply(ctx, removal.ViewChanged{View: d.core.View()})
+		d.downer.expeller.apply(ctx, expulsion.ViewChanged{View: d.core.View()})
 	}
 	d.resolve(ctx)
 }
@@ -352,7 +353,7 @@ func (d *daemon) resolve(ctx *actor.Context) {
 // if there is none.
 func (d *daemon) arm(ctx *actor.Context) {
 	next := d.core.Next()
-	for _, at := range []time.Time{d.downer.resolver.Next(), d.zones.Next(), d.remover.next(), d.prover.next()} {
+	for _, at := range []time.Time{d.downer.resolver.Next(), d.downer.expeller.next(), d.zones.Next(), d.remover.next(), d.prover.next()} {
 		if !at.IsZero() && (next.IsZero() || at.Before(next)) && !d.core.Ended() {
 			next = at
 		}
@@ -473,8 +474,6 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	event := membership.Ended{Reason: reason, Detail: detail}
 	concurrent.Store(&d.c.last, &event) // from here on, the heartbeat actor neither sends nor answers
 	d.heartbeats.Tell(actor.PoisonPill{})
-	// Don't release the downing lease. The nodes that this node has downed may not have made their
-	// own decision yet, and must not be able to acquire it.
 	logEvent(ctx, event)
 	d.tell(Change{View: d.c.emptyView(), Events: []membership.Event{event}})
 	if reason == membership.Downed {

@@ -1,38 +1,36 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/cluster/internal/expulsion"
 	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/concurrent"
-	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
-// downer drives the downing resolver, and acquires and releases the cluster's lease on its behalf.
-// It is used only within the turns of the cluster daemon.
+// downer drives the downing resolver, and carries out its decisions. It is used only within
+// the turns of the cluster daemon.
 type downer struct {
 	c        *Cluster
 	core     *membership.Core
 	resolver *downing.Resolver
 	prover   *prover
-	lease    *owner.Client // client for the downing lease, or nil without Lease.Store
-	// step passes an input to the membership core; arm sets the daemon's timer.
+	expeller *expeller
+	// step passes an input to the membership core.
 	step func(*actor.Context, membership.Input)
-	arm  func(*actor.Context)
 }
 
 func newDowner(c *Cluster, core *membership.Core, p *prover) (d *downer, err error) {
 	d = &downer{c: c, core: core, prover: p, resolver: downing.NewResolver(c.cfg.downing())}
-	if l := c.cfg.Lease; l.Store != nil {
-		d.lease, err = owner.NewClient(c.sys, l.Store, l.settings(c.Scope(), c.self))
+	if d.expeller, err = newExpeller(c); err != nil {
+		return nil, err
 	}
-	return d, err
+	d.expeller.decided = d.storeDecided
+	return d, nil
 }
 
 // update passes the current view to the resolver and carries out its decision. It reports whether
@@ -72,9 +70,7 @@ func (d *downer) decide(ctx *actor.Context, decision downing.Decision) bool {
 	switch {
 	case decision.Verdict == downing.AskLease:
 		d.report(ctx, decision, d.cause(decision)+"; the lease decides which side survives")
-		d.acquireLease(ctx, decision.Down)
-	case decision.Verdict == downing.FreeLease:
-		d.releaseLease(ctx)
+		d.expeller.apply(ctx, expulsion.Request{Losers: decision.Down})
 	case len(decision.Down) > 0:
 		d.report(ctx, decision, d.cause(decision))
 		if d.isProven(decision) {
@@ -106,57 +102,39 @@ func (d *downer) report(ctx *actor.Context, decision downing.Decision, text stri
 	ctx.System().Publish(decision)
 }
 
-// errTooLate is the reason given when a node doesn't request the downing lease, because it has been
-// out of contact for too long, for example during a process pause.
-var errTooLate = errors.New("this node was silent for so long that the other side may have had the lease and given it back")
-
-// leaseRefused is a message from the daemon to itself. It fails a request for the downing lease
-// with errTooLate, without contacting the store.
-type leaseRefused struct{}
-
-// acquireLease makes one asynchronous attempt to acquire the lease, which this node needs before it
-// may down the given nodes.
-func (d *downer) acquireLease(ctx *actor.Context, nodes []membership.Node) {
-	majority, _ := d.c.cfg.downing().(downing.LeaseMajority)
-	kept := cmp.Or(majority.ReleaseAfter, downing.ReleaseAfter)
-	// After such a long silence, the other side may have won the lease and released it again.
-	// Acquiring it at this point would let both sides survive.
-	if slices.ContainsFunc(nodes, func(n membership.Node) bool { return d.c.contacts.lost(n, kept) }) {
-		ctx.Self().Tell(leaseRefused{})
-		return
-	}
-	d.lease.Acquire(ctx, owner.Request{
-		Granted: func(*owner.Hold) { d.answered(ctx, nil) },
-		Failed:  func(err error) { d.answered(ctx, err) },
-	})
-}
-
-// answered passes the outcome of a lease request to the resolver, and carries out the resulting
-// decision. err is nil if the lease was granted.
-func (d *downer) answered(ctx *actor.Context, err error) {
-	if concurrent.Load(&d.c.last) != nil {
-		return // this node's membership has ended
-	}
-	answer := downing.Granted
-	if err != nil {
-		ctx.Log().Warn().Err(err).Msg("the lease was not granted")
-		answer = downing.Refused
-		if held, ok := errors.AsType[*lease.HeldError](err); ok {
+// storeDecided carries out what the lease store has decided under [downing.LeaseMajority].
+func (d *downer) storeDecided(ctx *actor.Context, e expulsion.Effect) {
+	switch e := e.(type) {
+	case expulsion.Expelled:
+		verdict := downing.DownOthers
+		if slices.Contains(e.Nodes, d.c.self) {
+			verdict = downing.DownOwn
+		}
+		d.restart(ctx)
+		d.decide(ctx, downing.Decision{Verdict: verdict, Down: e.Nodes, Why: "the lease store records them as expelled"})
+	case expulsion.Withdrawn:
+		d.restart(ctx)
+	case expulsion.Refused:
+		ctx.Log().Warn().Err(e.Err).Msg("the lease was not granted")
+		answer := downing.Refused
+		if held, ok := errors.AsType[*lease.HeldError](e.Err); ok {
 			answer = downing.RefusedFor(held.Owner)
 		}
-	}
-	if !d.decide(ctx, d.resolver.Answer(ctx.Now(), d.core.View(), answer)) {
-		d.arm(ctx)
+		d.decide(ctx, d.resolver.Answer(ctx.Now(), d.core.View(), answer))
+	case expulsion.Unconfirmed:
+		ctx.Log().Warn().Err(e.Err).Msg("the lease was not granted")
+		d.decide(ctx, downing.Decision{
+			Verdict: downing.DownOwn, Down: []membership.Node{d.c.self},
+			Why: "another side may have expelled this node, and the lease store hasn't ruled that out",
+		})
 	}
 }
 
-func (d *downer) releaseLease(ctx *actor.Context) {
-	if d.lease == nil || !d.lease.Held() {
-		return
-	}
-	d.lease.Release(ctx, func(err error) {
-		if err != nil {
-			ctx.Log().Warn().Err(err).Msg("the lease could not be given back; it is free after its TTL")
-		}
-	})
+// restart replaces the resolver, so that it waits anew before it decides about any links that are
+// still broken. That is safe because the expeller stops this node if it is expelled meanwhile. The
+// resolver isn't told that a request was granted: it would then act as the holder of a lock, and
+// skip MinorityDelay in the next partition.
+func (d *downer) restart(ctx *actor.Context) {
+	d.resolver = downing.NewResolver(d.c.cfg.downing())
+	d.resolver.Step(ctx.Now(), d.core.View()) // the first step never decides
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -30,6 +31,8 @@ func (l Lease) timeout() time.Duration { return lease.Settings{TTL: l.TTL}.OrDef
 func (l Lease) settings(cluster string, self membership.Node) lease.Settings {
 	return lease.Settings{Name: owner.DowningLease(l.Name, cluster), Owner: self.String(), TTL: l.TTL}
 }
+
+func (c Config) downingStore(sys *actor.System) lease.Store { return c.Lease.Store }
 
 // validate returns an error if the strategy s needs a lease and no store is configured.
 func (l Lease) validate(s downing.Strategy) error {

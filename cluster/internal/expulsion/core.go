@@ -1,0 +1,295 @@
+package expulsion
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+const (
+	// readsPerGrace is how often the record is read within Grace while links are broken. Several
+	// reads can thus fail before this node has to stop.
+	readsPerGrace = 7
+	// attemptsPerRequest is how often a request is attempted if the store fails at once each time.
+	attemptsPerRequest = 20
+)
+
+// phase says what the core is waiting for.
+type phase uint8
+
+const (
+	outside phase = iota // this node hasn't joined, or has been downed
+	resting              // the next read is due at Core.readAt
+	reading
+	writing
+)
+
+// Core keeps one node in agreement with the record of expelled members. It is not safe for
+// concurrent use.
+type Core struct {
+	Settings
+	view membership.View
+	// broken is the number of reports of broken links between members that can still be downed.
+	broken int
+	// decidableAt is the time from which a side may decide about the links that are broken now. It is
+	// zero if no link is broken.
+	decidableAt time.Time
+
+	phase   phase
+	op      uint64    // number of the current operation; the results of earlier ones are ignored
+	opAt    time.Time // when the current operation began
+	readAt  time.Time
+	failure error // why the latest operation didn't show that this node may keep running, or nil
+	// confirmedAt is the start of the latest operation that showed this node not to be expelled.
+	confirmedAt time.Time
+
+	record  lease.Record
+	seenAt  time.Time // when this node first saw record
+	entries list      // the members that record lists
+	held    bool      // whether record names a holder instead
+
+	request  *Request // the pending request, or nil
+	giveUpAt time.Time
+	effects  []Effect
+}
+
+// New returns a core that has seen no view yet.
+func New(s Settings) *Core { return &Core{Settings: s} }
+
+// Step handles one input, and returns the effects to carry out.
+func (c *Core) Step(now time.Time, in Input) []Effect {
+	switch in := in.(type) {
+	case ViewChanged:
+		c.setView(now, in.View)
+	case Request:
+		c.request, c.giveUpAt = &in, now.Add(c.Lease.Timeout)
+		c.read(now) // don't wait for an earlier operation, which may hang
+	case Done:
+		if in.Op == c.op && c.phase != outside {
+			c.done(now, in)
+		}
+	}
+	switch stopAt := c.stopAt(); {
+	case !stopAt.IsZero() && !now.Before(stopAt):
+		c.phase = outside
+		c.effects = nil // a node that stops must not go on to expel the others
+		c.conclude(Unconfirmed{cmp.Or(c.failure, errSlow)})
+	case c.phase == resting && !now.Before(c.readAt):
+		c.read(now)
+	}
+	effects := c.effects
+	c.effects = nil
+	return effects
+}
+
+// Next returns when a [Tick] is due. The zero time means never.
+func (c *Core) Next() time.Time {
+	stopAt := c.stopAt()
+	if c.phase == resting && (stopAt.IsZero() || c.readAt.Before(stopAt)) {
+		return c.readAt
+	}
+	return stopAt
+}
+
+// stopAt returns when this node must stop unless the store confirms again that it isn't expelled,
+// or the zero time. Another side can have expelled it only after both decidableAt and confirmedAt.
+func (c *Core) stopAt() time.Time {
+	switch {
+	case c.phase == outside || c.decidableAt.IsZero():
+		return time.Time{}
+	case c.confirmedAt.After(c.decidableAt):
+		return c.confirmedAt.Add(c.Grace)
+	}
+	return c.decidableAt.Add(c.Grace)
+}
+
+func (c *Core) setView(now time.Time, v membership.View) {
+	c.holdAges(now) // for members that the new view has removed
+	before := c.broken
+	c.view, c.broken = v, 0
+	for _, r := range v.Reachability().Records() {
+		if c.undecided(r.Observer) && c.undecided(r.Subject) {
+			c.broken++
+		}
+	}
+	switch {
+	case c.broken == 0:
+		c.decidableAt = time.Time{}
+	case c.decidableAt.IsZero():
+		c.decidableAt, c.readAt = now.Add(c.Timing.OrDefaults(activeMembers(v)).StableAfter), now
+	}
+	switch self := v.SelfMember().Status; {
+	case self == membership.Removed || self == membership.Down:
+		c.phase = outside
+	case c.phase == outside:
+		c.phase, c.readAt = resting, now
+	}
+	// A request is outdated once a link has recovered, or one of its losers has been dealt with.
+	settled := func(n membership.Node) bool { return !c.undecided(n) }
+	if c.request != nil && (c.broken < before || slices.ContainsFunc(c.request.Losers, settled)) {
+		c.conclude(Withdrawn{})
+	}
+}
+
+func activeMembers(v membership.View) (n int) {
+	for _, m := range v.Members() {
+		if m.Status.IsUp() || m.Status == membership.Leaving {
+			n++
+		}
+	}
+	return n
+}
+
+// undecided reports whether n is a member that a downing decision can apply to.
+func (c *Core) undecided(n membership.Node) bool {
+	m, ok := c.view.Member(n)
+	return ok && m.Status != membership.Down && m.Status != membership.Exiting
+}
+
+// conclude emits an effect that ends the pending request, if there is one.
+func (c *Core) conclude(e Effect) { c.request, c.effects = nil, append(c.effects, e) }
+
+func (c *Core) read(now time.Time) {
+	c.phase, c.op, c.opAt = reading, c.op+1, now
+	c.effects = append(c.effects, Read{c.op})
+}
+
+// write replaces the Owner of the record that was just read. Release 0.6 takes a list for the name
+// of a holder that never renews the lease, so the TTL must outlast ReleaseAfter.
+func (c *Core) write(now time.Time, owner string) {
+	next := lease.Record{Version: c.record.Version + 1, Owner: owner, Token: c.record.Token + 1, TTL: c.ReleaseAfter + c.Lease.TTL}
+	c.phase, c.op, c.opAt = writing, c.op+1, now
+	c.effects = append(c.effects, Write{c.op, c.record, next})
+}
+
+// done handles the outcome of the current operation, and schedules the next read.
+func (c *Core) done(now time.Time, d Done) {
+	wrote := c.phase == writing
+	c.phase, c.failure, c.readAt = resting, d.Err, now.Add(c.Lease.RenewEvery)
+	if !c.decidableAt.IsZero() {
+		c.readAt = c.opAt.Add(c.Grace / readsPerGrace)
+	}
+	switch {
+	case d.Err == nil:
+		c.remember(now, d.Record)
+		c.act(now, wrote)
+	case c.request == nil:
+	case !now.Before(c.giveUpAt):
+		c.conclude(Refused{d.Err})
+	default:
+		c.readAt = c.opAt.Add(c.Lease.Timeout / attemptsPerRequest)
+	}
+}
+
+// remember makes r the current record.
+func (c *Core) remember(now time.Time, r lease.Record) {
+	if r != c.record {
+		entries, isList := parseList(r.Owner, now)
+		c.record, c.seenAt, c.entries, c.held = r, now, entries, !isList
+	}
+	c.holdAges(now)
+}
+
+// holdAges keeps the entries of members from aging until those members have been removed.
+func (c *Core) holdAges(now time.Time) {
+	for _, m := range c.listed() {
+		c.entries[c.entries.index(idOf(m.Node))].since = now
+	}
+}
+
+// listed returns the members that the record lists.
+func (c *Core) listed() (members []membership.Member) {
+	if len(c.entries) == 0 {
+		return nil
+	}
+	for _, m := range c.view.Members() {
+		if c.entries.index(idOf(m.Node)) >= 0 {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
+// act decides what follows from the record that was just read or, if wrote is true, written.
+func (c *Core) act(now time.Time, wrote bool) {
+	holder := c.holder()
+	if holder == "" || c.reaches(holder) {
+		c.confirmedAt = c.opAt
+	} else {
+		c.failure = &lease.HeldError{Owner: holder} // that node may have downed this one
+	}
+	var expelled []membership.Node
+	for _, m := range c.listed() {
+		if c.undecided(m.Node) || m.Node == c.Self {
+			expelled = append(expelled, m.Node)
+		}
+	}
+	switch {
+	case len(expelled) > 0:
+		// This is how a request succeeds. It also ends a request whose own side has a listed member.
+		c.conclude(Expelled{expelled})
+	case c.request == nil:
+		c.release(now, holder)
+	case holder != "" && holder != c.Self.String():
+		c.conclude(Refused{&lease.HeldError{Owner: holder}})
+	case holder != "" && wrote:
+		c.conclude(Expelled{c.request.Losers})
+	case slices.ContainsFunc(c.request.Losers, c.OutOfContact):
+		c.conclude(Refused{errTooLate})
+	default:
+		c.write(now, c.withLosers(now, holder))
+	}
+}
+
+// holder returns the owner that may still hold the lease as a lock, or "".
+func (c *Core) holder() string {
+	// Measure up to the start of the operation. If the result was delayed, the holder may have renewed
+	// the lease since it was read.
+	if !c.held || c.opAt.Sub(c.seenAt) >= c.record.TTL || c.HasStopped(c.record.Owner) {
+		return ""
+	}
+	return c.record.Owner
+}
+
+// reaches reports whether holder is a member with a working link to this node. Such a member tells
+// this node if it downs it.
+func (c *Core) reaches(holder string) bool {
+	reach := c.view.Reachability()
+	return slices.ContainsFunc(c.view.Members(), func(m membership.Member) bool {
+		return m.Node.String() == holder && reach.Status(c.Self, m.Node) == membership.Reachable && reach.Status(m.Node, c.Self) == membership.Reachable
+	})
+}
+
+// recent returns the entries that must stay in the record.
+func (c *Core) recent(now time.Time) list {
+	return slices.DeleteFunc(slices.Clone(c.entries), func(e entry) bool { return now.Sub(e.since) >= c.ReleaseAfter })
+}
+
+// withLosers returns the Owner of a record that also expels the losers of the pending request.
+//
+// If the list would be too long, this node holds the lease instead, which keeps all other sides out
+// without naming them. It can't return to a list before the lease has expired, because the list
+// would lack the members that were downed meanwhile.
+func (c *Core) withLosers(now time.Time, holder string) string {
+	entries := c.recent(now)
+	for _, n := range c.request.Losers {
+		entries = append(entries, entry{idOf(n), now})
+	}
+	owner := entries.format(now)
+	if holder != "" || len(owner) > ownerMax {
+		return c.Self.String()
+	}
+	return owner
+}
+
+// release makes the leader empty a record that has served its purpose. After a rollback, nodes of
+// release 0.6 would otherwise find the lease taken for ever.
+func (c *Core) release(now time.Time, holder string) {
+	leader, _ := c.view.Leader()
+	if leader.Node == c.Self && c.record.Owner != "" && holder == "" && len(c.recent(now)) == 0 {
+		c.write(now, "")
+	}
+}
