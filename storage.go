@@ -15,8 +15,10 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -33,6 +35,7 @@ type storage struct {
 	pools       pools // SQL pools of the store's database, or of the -sql database
 	separate    separateSQL
 	driver, url string
+	owner       string // effective value of Store.Owner
 	journalKey  string // key of the cluster setting that holds the journal's id
 	// stamp is the formation time of the newest cluster that had written to the journal when this
 	// node opened it.
@@ -114,6 +117,7 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 // must close st, even after an error.
 func (st *storage) openStore(ctx context.Context, driver persistence.Driver, at persistence.Location) error {
 	st.driver, st.url = fmt.Sprintf("%T", driver), at.URL
+	st.owner = at.Owner
 	at.OnChange = st.logChange
 	store, err := driver.OpenStore(ctx, at)
 	if err != nil {
@@ -163,11 +167,11 @@ func describeStore(url string) string {
 }
 
 func explainOwner(err error) error {
-	owner, ok := errors.AsType[*persistence.OwnerError](err)
+	cause, ok := errors.AsType[*persistence.OwnerError](err)
 	if !ok {
 		return err
 	}
-	return foreignStore{owner}
+	return foreignStore{cause}
 }
 
 // foreignStore wraps the error that a store belongs to another cluster. Its message names the flags
@@ -205,6 +209,24 @@ func (st *storage) configure(s *Settings, journalKey string) {
 	m.CreatedAfter = max(m.CreatedAfter, int64(min(st.stamp, math.MaxInt64)))
 	m.Settings = append(m.Settings, membership.Setting{Key: journalKey, Value: st.store.ID()})
 	st.separate.configure(m)
+}
+
+// offerRoll makes the node on sys ask the journal's database before it forms a cluster, if that
+// database stores leases and belongs to this cluster alone.
+func (st *storage) offerRoll(sys *actor.System) error {
+	provider, ok := st.store.(lease.StoreProvider)
+	if !ok || !st.exclusive {
+		return nil
+	}
+	leases := provider.Leases()
+	if isNil(leases) {
+		return nil
+	}
+	// Members read the roll every second, which would keep a serverless database awake.
+	if s, ok := leases.(interface{ LetsDatabaseSleep() bool }); !ok || !s.LetsDatabaseSleep() {
+		owner.SetRoll(sys, owner.Roll{Store: leases, Owner: st.owner})
+	}
+	return nil
 }
 
 // backend returns the stores for the node that runs on sys. It also logs which databases are open,

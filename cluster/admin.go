@@ -64,6 +64,9 @@ func (c *Cluster) IsAvailable() bool {
 // Join asks the member at addr to admit this node, and keeps asking in the background until the
 // node is admitted. If addr is this node's own address, the node forms a new cluster. Join is
 // intended for nodes with [Config.JoinLater], and does nothing once the node has joined.
+//
+// A node that package troupe has started with a store first asks the database whether a cluster is
+// running, and doesn't form another while one is.
 func (c *Cluster) Join(addr string) error {
 	if err := membership.ValidAddr(addr); err != nil {
 		return fmt.Errorf("join: %w", err)

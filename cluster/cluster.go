@@ -139,6 +139,10 @@ type Cluster struct {
 	// obstacle describes the members that this node must reach to be admitted, but can't. It is
 	// empty if there are none.
 	obstacle concurrent.Pointer[string]
+	// rollWait explains why the roll keeps this node from forming a cluster, or is empty.
+	rollWait concurrent.Pointer[string]
+	// offRoll opens when this node no longer uses the roll, or at once if it keeps none.
+	offRoll actor.Latch
 	// bootstrapStatus explains why Config.Bootstrap hasn't joined a cluster yet. It is nil if
 	// Config.Bootstrap isn't set.
 	bootstrapStatus func() string

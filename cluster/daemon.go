@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/expulsion"
 	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/internal/removal"
+	"github.com/troupe-go/troupe/cluster/internal/roll"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
@@ -33,6 +34,7 @@ type daemon struct {
 	remover    remover
 	prover     *prover
 	admitter   admitter
+	roll       *rollKeeper
 	cfg        Config
 	heartbeats actor.PID
 	tickAt     time.Time
@@ -87,6 +89,7 @@ func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
 		return nil, err
 	}
 	var err error
+	d.roll = newRollKeeper(c, core, d.step)
 	d.remover = newRemover(c, d.step)
 	if d.prover, err = newProver(c, d.proven); err != nil {
 		return nil, err
@@ -130,6 +133,7 @@ func (d *daemon) PostStop(ctx *actor.Context) {
 	if !d.over {
 		d.finish(ctx, membership.Failed, "the cluster daemon has stopped")
 	}
+	d.c.offRoll.Open()
 	d.c.silent.Open()
 	d.c.stopped.Open()
 }
@@ -154,6 +158,8 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.step(ctx, m)
 	case Command:
 		d.execute(ctx, m)
+	case rollDue, rollTimeout, roll.Input:
+		d.roll.receive(ctx, m)
 	case tick:
 		d.tick(ctx)
 	case removal.Input, proof.Notice, ended.Departure, lifeline.Ended:
@@ -217,6 +223,7 @@ func (d *daemon) tick(ctx *actor.Context) {
 // release 0.4, goes through the admission check first.
 func (d *daemon) received(ctx *actor.Context, m membership.Message) {
 	d.noteReceived(ctx, m)
+	d.roll.receive(ctx, m)
 	if join, ok := m.(membership.Join); ok {
 		d.admitter.stepSponsor(ctx, admission.PlainJoin{Join: join})
 		return
@@ -326,6 +333,7 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 	for _, e := range effects {
 		d.carryOut(ctx, e)
 	}
+	d.roll.update(ctx, effects)
 	d.converged(ctx.Now())
 	if !d.core.Ended() && slices.ContainsFunc(effects, isChange) {
 		d.prover.setView(ctx, d.core.View())
@@ -468,8 +476,9 @@ func (d *daemon) replaced(n membership.Node) {
 func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail string) {
 	d.over = true
 	if reason == membership.NotJoined {
-		detail = cmp.Or(*concurrent.Load(&d.c.obstacle), detail)
+		detail = cmp.Or(d.c.joinObstacle(), detail)
 	}
+	d.roll.receive(ctx, roll.Ended{})
 	d.admitter.endApplication()
 	event := membership.Ended{Reason: reason, Detail: detail}
 	concurrent.Store(&d.c.last, &event) // from here on, the heartbeat actor neither sends nor answers

@@ -65,6 +65,7 @@ func (c *Cluster) addLeaveTasks() error {
 			// Stop the heartbeat actor first: if its parent stopped it, the messages in
 			// its mailbox would become dead letters.
 			err := c.sys.Wait(ctx, &c.silent)
+			c.awaitOffRoll(ctx)
 			c.sys.StopActor(c.daemon)
 			err = errors.Join(err, c.sys.Wait(ctx, &c.stopped))
 			c.awaitLastReceipt(ctx)
@@ -89,6 +90,16 @@ func (c *Cluster) addLeaveTasks() error {
 		}
 	}
 	return nil
+}
+
+// offRollWithin is the longest time that a stopping node waits for the deletion of its entry from
+// the roll. An entry that stays behind only delays the next cluster by a few seconds.
+const offRollWithin = time.Second
+
+func (c *Cluster) awaitOffRoll(ctx context.Context) {
+	if !c.offRoll.IsOpen() {
+		await.Within(ctx, c.sys, &c.offRoll, min(offRollWithin, c.sys.PhaseTimeout(actor.PhaseClusterShutdown)/2))
+	}
 }
 
 // lastReceiptWithin is the longest time that a downed node waits for other members to acknowledge

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -57,7 +58,7 @@ func (c *Cluster) ReadyWhen(name string, check func() error) {
 // notUp returns an error that explains why this node isn't Up. It assumes that the node's
 // membership hasn't ended.
 func (c *Cluster) notUp() error {
-	obstacle := *concurrent.Load(&c.obstacle)
+	obstacle := c.joinObstacle()
 	switch status := c.State().SelfMember().Status; {
 	case status == membership.Removed && obstacle != "":
 		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, obstacle)
@@ -72,4 +73,10 @@ func (c *Cluster) notUp() error {
 	default:
 		return fmt.Errorf("node %v is %v: it waits for the members to agree, or for Membership.Minimum", c.self, status)
 	}
+}
+
+// joinObstacle explains why the admission check or the roll keeps this node out of a cluster. It
+// returns "" if neither does.
+func (c *Cluster) joinObstacle() string {
+	return cmp.Or(*concurrent.Load(&c.rollWait), *concurrent.Load(&c.obstacle))
 }

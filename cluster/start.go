@@ -65,6 +65,7 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 	c.view.Store(&none)
 	concurrent.Store(&c.pending, new(string))
 	concurrent.Store(&c.obstacle, new(string))
+	concurrent.Store(&c.rollWait, new(string))
 	mcfg := cfg.membership(name, c.self)
 	mcfg.Rand = random
 	core, err := membership.New(mcfg)
@@ -119,6 +120,7 @@ func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 	if err != nil {
 		concurrent.Store(&c.last, &membership.Ended{Reason: membership.Failed, Detail: err.Error()})
 		c.ended.Open()
+		c.offRoll.Open()
 		c.silent.Open()
 		c.stopped.Open()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
+	"github.com/troupe-go/troupe/cluster/internal/roll"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/ops/platform"
 )
@@ -31,6 +32,8 @@ type discoverer struct {
 	random *rand.Rand
 	failed int // how many lookups have failed in a row
 	logged pending
+	// revoked is set while the daemon has been told not to carry out a decision to form a cluster.
+	revoked bool
 
 	surveyAt time.Time // when the leader next searches for a second cluster
 }
@@ -144,10 +147,23 @@ func (s *discoverer) decide(ctx *actor.Context) {
 		err = s.b.cl.JoinSeeds(d.Seeds...)
 	case core.Form:
 		ctx.Log().Info().Str("seen", s.core.Seen()).Msg("bootstrap forms a cluster")
+		s.review(now) // first, so that the roll knows which nodes are in no cluster
 		err = s.b.cl.Join(s.b.cl.Self().Addr)
 	}
 	if err != nil {
 		ctx.Log().Error().Err(err).Msg("bootstrap can't join")
+	}
+	if d.Action != core.Form {
+		s.review(now)
+	}
+}
+
+// review tells the cluster's daemon whether the last decision to form a cluster still holds.
+func (s *discoverer) review(now time.Time) {
+	outside, revoked := s.core.Review(now)
+	if revoked != s.revoked || len(outside) > 0 {
+		s.revoked = revoked
+		s.b.cl.AdminRef(s.b.cl.Self().Addr).PID().Tell(roll.Discovery{Outside: outside, Revoked: revoked})
 	}
 }
 

@@ -26,6 +26,7 @@ type Core struct {
 	warned time.Time
 
 	seeding       seeding
+	hold          HoldForming    // the latest such input
 	formed        time.Time      // when the cluster was formed, by the local clock; zero if unknown
 	watch         []watched      // other seeds, which are probed while they aren't reachable members
 	invited       []invitedNode  // non-members that this node has sent an Invite
@@ -115,6 +116,8 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		c.joinNode(in.Addr)
 	case JoinSeeds:
 		c.joinSeeds(in.Addrs)
+	case HoldForming:
+		c.hold = in
 	case SetVersion:
 		c.setVersion(in.AppVersion)
 	case AddSetting:

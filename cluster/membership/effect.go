@@ -18,6 +18,12 @@ type (
 	// JoinSeeds tells the core to join through the seeds in Addrs instead of the configured ones.
 	// It is ignored once the node has joined.
 	JoinSeeds struct{ Addrs []string }
+	// HoldForming keeps the core from forming a cluster while Held is set; see [Core.WantsToForm].
+	// The node keeps trying to join. Config.GiveUpAfter doesn't end this wait unless Refused is set,
+	// which means that a cluster is known to be running.
+	//
+	// HoldForming is for Troupe's own packages.
+	HoldForming struct{ Held, Refused bool }
 	// SetVersion sets the version of the application. It is ignored once the node has
 	// started to join.
 	SetVersion struct{ AppVersion string }
@@ -99,6 +105,7 @@ func (Tick) input()            {}
 func (Start) input()           {}
 func (JoinNode) input()        {}
 func (JoinSeeds) input()       {}
+func (HoldForming) input()     {}
 func (SetVersion) input()      {}
 func (AddSetting) input()      {}
 func (Received) input()        {}

@@ -25,6 +25,9 @@ type seeding struct {
 	// referred is true if the join request has been redirected to another member, which happens at
 	// most once per attempt.
 	referred bool
+	// toldToForm is true if this node was told to join its own address while forming was held. It
+	// then doesn't wait for Config.ListenFor.
+	toldToForm bool
 
 	answers  []answer  // latest answer of each other seed, in the configured order
 	inviters []inviter // members that have invited this node to join, newest last
@@ -75,8 +78,8 @@ func (s seeding) next(cfg Config, now time.Time) time.Time {
 	if heard := s.since.Add(cfg.ListenFor); s.phase == joinAsking && s.first && heard.After(now) {
 		next = earliest(next, heard)
 	}
-	if cfg.GiveUpAfter > 0 {
-		next = earliest(next, s.begun.Add(cfg.GiveUpAfter))
+	if limit := s.begun.Add(cfg.GiveUpAfter); cfg.GiveUpAfter > 0 && limit.After(now) {
+		next = earliest(next, limit)
 	}
 	return next
 }
@@ -118,11 +121,18 @@ func (c *Core) joinSeeds(seeds []string) {
 // joinNode joins through the member at addr. If that is this node's own address, it forms
 // a cluster.
 func (c *Core) joinNode(addr string) {
-	if addr == c.me.Addr && !c.joined() {
+	switch {
+	case addr != c.me.Addr || c.joined():
+		c.joinSeeds([]string{addr})
+	case !c.hold.Held:
 		c.form()
-		return
+	case !c.seeding.toldToForm:
+		// Wait as the only seed would, so that a member's invitation can still be accepted.
+		next := newSeeding(c.me.Node, []string{addr})
+		next.begun, next.toldToForm = c.seeding.begun, true
+		c.seeding = next
+		c.startSeeding()
 	}
-	c.joinSeeds([]string{addr})
 }
 
 // setVersion sets the version of the application, which this node announces when it joins.
@@ -172,7 +182,9 @@ func (c *Core) seed() {
 	if c.joined() || c.ended {
 		return
 	}
-	if c.seeding.phase != joinIdle && c.cfg.GiveUpAfter > 0 && !c.now.Before(c.seeding.begun.Add(c.cfg.GiveUpAfter)) {
+	// A node that gave up during a hold would be held again after each restart, and never start.
+	aboutToForm := c.WantsToForm() && !c.hold.Refused
+	if !aboutToForm && c.seeding.phase != joinIdle && c.cfg.GiveUpAfter > 0 && !c.now.Before(c.seeding.begun.Add(c.cfg.GiveUpAfter)) {
 		c.end(NotJoined, fmt.Sprintf("after %v: %s", c.cfg.GiveUpAfter, c.seeding.pending()))
 		return
 	}
@@ -183,7 +195,7 @@ func (c *Core) seed() {
 		c.startSeeding()
 		c.invitedBy(chosen)
 	}
-	if c.seeding.phase == joinAsking && c.mayForm() {
+	if c.WantsToForm() && !c.hold.Held {
 		c.form()
 		return
 	}
@@ -205,6 +217,9 @@ func (c *Core) seed() {
 	}
 }
 
+// WantsToForm reports whether only [HoldForming] kept the last step from forming a cluster.
+func (c *Core) WantsToForm() bool { return !c.ended && c.seeding.phase == joinAsking && c.mayForm() }
+
 // ask sends an [InitJoin] with this node's settings to the given node. The reply shows whether that
 // node is in a cluster and, if so, includes its settings.
 func (c *Core) ask(to Node) {
@@ -223,7 +238,8 @@ func (c *Core) ask(to Node) {
 // In both cases, the node first waits for ListenFor, so that the members of an existing cluster can
 // find it and invite it.
 func (c *Core) mayForm() bool {
-	return c.seeding.first && c.enoughIdle() && !c.now.Before(c.seeding.since.Add(c.cfg.ListenFor)) && len(c.freshInviters()) == 0
+	listened := c.seeding.toldToForm || !c.now.Before(c.seeding.since.Add(c.cfg.ListenFor))
+	return c.seeding.first && c.enoughIdle() && listened && len(c.freshInviters()) == 0
 }
 
 // enoughIdle reports whether enough seeds are known to be in no cluster for this node to form one;

@@ -17,6 +17,10 @@ func (s *Store) Leases() lease.Store { return leases{s} }
 
 type leases struct{ *Store }
 
+// LetsDatabaseSleep reports whether Config.CheckEvery is negative. Package troupe then doesn't poll
+// the leases for nodes that are about to form a second cluster.
+func (l leases) LetsDatabaseSleep() bool { return l.cfg.letsSleep() }
+
 func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 	if err := lease.ValidName(name); err != nil {
 		return lease.Record{}, err

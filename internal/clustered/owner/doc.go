@@ -21,6 +21,10 @@
 // A node keeps this status even if it later stops being ready. Readiness often fails on all nodes
 // at once, for instance when their database fails, and moving work at that moment would only make
 // things worse.
+//
+// # The owner of a journal
+//
+// [SetRoll] tells package cluster where the cluster that owns the journal lists its members.
 package owner
 
 // Design

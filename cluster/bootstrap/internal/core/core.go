@@ -59,6 +59,7 @@ type Core struct {
 	// node forms no cluster until Config.Margin has passed since then.
 	changed     time.Time
 	lastAttempt time.Time // when this node last tried to join or form a cluster
+	forming     bool      // whether that attempt was to form one
 }
 
 // New returns the core of a node that has found nothing yet.

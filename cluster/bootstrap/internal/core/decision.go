@@ -102,6 +102,7 @@ func (c *Core) joinable(seeds []string) []string {
 
 // Decide returns whether the node should wait, join a cluster or form one. After it has returned
 // Join or Form, it returns Wait for twice the stable margin, to give that attempt time to succeed.
+// But a node that still waits to form a cluster joins one as soon as it finds one.
 func (c *Core) Decide(now time.Time) Decision {
 	c.forget(now)
 	s := c.probeResults(now)
@@ -109,6 +110,8 @@ func (c *Core) Decide(now time.Time) Decision {
 	switch addressConflict := c.addressConflict(s.nodes); {
 	case addressConflict != "":
 		d.Why = addressConflict
+	case c.forming && len(s.seeds) > 0:
+		d.Action, d.Seeds = Join, s.seeds
 	case !c.lastAttempt.IsZero() && now.Sub(c.lastAttempt) < 2*c.cfg.Margin:
 		d.Why = "it is joining a cluster"
 	case len(s.seeds) > 0:
@@ -121,8 +124,27 @@ func (c *Core) Decide(now time.Time) Decision {
 	}
 	if d.Action != Wait {
 		c.lastAttempt = now
+		c.forming = d.Action == Form
 	}
 	return d
+}
+
+// Review checks the last decision to form a cluster, which the node may not have carried out yet
+// because it is asking its database. If the decision still holds, Review returns the addresses of
+// the nodes that answer, none of which is in a cluster. Otherwise revoked is set: another node may
+// now be entitled to form the cluster. Both results are zero unless the last attempt was to form.
+func (c *Core) Review(now time.Time) (outside []string, revoked bool) {
+	if !c.forming {
+		return nil, false
+	}
+	s := c.probeResults(now)
+	if len(s.seeds) > 0 || c.whyNotForm(now, s) != "" {
+		return nil, true
+	}
+	for _, n := range s.nodes {
+		outside = append(outside, n.Addr)
+	}
+	return outside, false
 }
 
 // whyNotForm returns why this node doesn't form a cluster, or "" if it should.

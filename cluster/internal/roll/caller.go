@@ -1,0 +1,144 @@
+package roll
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/lease"
+)
+
+const (
+	// heardFor is how long a node is believed to be in no cluster after it has shown that. A
+	// joining node repeats its request twice a second.
+	heardFor = 1500 * time.Millisecond
+	// pausedAfter is the age of a result at which this process must have been paused.
+	pausedAfter = Timeout + time.Second
+)
+
+// caller is the state of a node that is in no cluster yet.
+type caller struct {
+	intent  Intent
+	revoked bool                 // see Discovery.Revoked
+	heardAt map[string]time.Time // when each entry's node last showed that it is in no cluster
+
+	call         lease.Record  // the marked roll, as last read or written; zero if there is no call
+	unanswered   time.Duration // how long the database has been seen to hold that call
+	seenAt       time.Time     // when the call was last seen; zero after an error
+	failingSince time.Time     // since when every round has failed, or zero
+}
+
+func (c *Core) hear(now time.Time, addrs ...string) {
+	if c.state >= Member {
+		return
+	}
+	c.caller.expire(now)
+	for _, addr := range addrs {
+		c.caller.heardAt[entryOf(addr)] = now
+	}
+}
+
+func (k *caller) expire(now time.Time) {
+	maps.DeleteFunc(k.heardAt, func(_ string, at time.Time) bool { return now.Sub(at) > heardFor })
+}
+
+func (c *Core) completeAsCaller(now time.Time, op operation, r Result) Effect {
+	k := &c.caller
+	if c.state != Refused {
+		c.due = now.Add(callEvery)
+	}
+	switch {
+	case errors.Is(r.Err, lease.ErrChanged):
+		k.failingSince = time.Time{}
+		if op == marking {
+			k.call = lease.Record{}
+		}
+	case !c.Blocks():
+	case now.Sub(c.startedAt) > pausedAfter:
+		// After a pause, a record may be outdated, and a timeout isn't the database's fault.
+	case r.Err != nil:
+		return c.failed(now)
+	case op == reading:
+		c.observe(now, r.Record)
+		return c.decide(now, r.Record)
+	case op == marking:
+		k.seenAt, k.failingSince = now, time.Time{}
+	case op == claiming:
+		k.call = lease.Record{}
+		return Permit{}
+	}
+	return nil
+}
+
+// failed decides whether the node may form a cluster without the database. A service must be able
+// to start during an outage, but the more the roll has revealed, the less an error counts.
+func (c *Core) failed(now time.Time) Effect {
+	k := &c.caller
+	k.seenAt = time.Time{} // the members probably can't answer either, so this time doesn't count
+	if k.failingSince.IsZero() {
+		k.failingSince = c.startedAt
+	}
+	if c.state == Outside || c.state == Calling && now.Sub(k.failingSince) >= CallFor {
+		return Permit{}
+	}
+	return nil
+}
+
+// observe compares the roll r with the current call, to find an answer or to measure the silence.
+func (c *Core) observe(now time.Time, r lease.Record) {
+	k, called := &c.caller, decode(r).called
+	if called && r.Version == k.call.Version {
+		if !k.seenAt.IsZero() {
+			// The database may have been down during a long gap between two reads.
+			k.unanswered += min(now.Sub(k.seenAt), Timeout)
+		}
+		k.seenAt = now
+		return
+	}
+	// The same text in a later version means that another node has called again after an answer.
+	if k.call.Version > 0 && r.Version > k.call.Version && (!called || r.Owner == k.call.Owner) {
+		c.state = Refused
+		clear(k.heardAt) // one of these nodes may just have formed a cluster
+	}
+	k.call, k.unanswered, k.seenAt = lease.Record{}, 0, now
+	if called {
+		k.call = r
+	}
+}
+
+// decide claims the roll r, marks it, or keeps waiting.
+func (c *Core) decide(now time.Time, r lease.Record) Effect {
+	k, roll := &c.caller, decode(r)
+	wait := CallFor
+	if c.state == Refused {
+		wait = RecallFor
+	}
+	if k.unanswered >= wait || c.isVacant(now, roll.entries) {
+		// The swap fails if a member answers at the last moment, or another node claims first.
+		return c.write(now, claiming, r, content{entries: []string{c.self}}.after(r))
+	}
+	c.state = max(c.state, Calling)
+	if roll.called {
+		k.failingSince = time.Time{}
+		return nil
+	}
+	// Remember the call before it is confirmed: a write that reports an error may still be answered.
+	roll.called = true
+	k.call = roll.after(r)
+	return c.write(now, marking, r, k.call)
+}
+
+// isVacant reports whether a roll with these entries lets the node form a cluster without a call.
+func (c *Core) isVacant(now time.Time, entries []string) bool {
+	k := &c.caller
+	if k.intent.Alone && len(entries) == 1 {
+		// In the rolling update of a single replica, the old process stops only when the new one is
+		// ready, and the new one has no way to join it.
+		return true
+	}
+	k.expire(now)
+	mayBeMember := func(e string) bool { return e != c.self && k.heardAt[e].IsZero() }
+	// A full roll may omit members.
+	return len(entries) < maxEntries && !slices.ContainsFunc(entries, mayBeMember)
+}

@@ -1,0 +1,187 @@
+package roll
+
+import (
+	"errors"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/lease"
+)
+
+const (
+	// Timeout is the time after which the driver must report a database operation as failed.
+	Timeout = 2 * time.Second
+	// CallFor is how long a call must stay unanswered before the caller may form a cluster.
+	CallFor = 5 * time.Second
+	// RecallFor replaces CallFor once a member has answered. A cluster is then known to have been
+	// running, so silence more likely means that it is slow.
+	RecallFor = 15 * time.Second
+
+	readEvery = time.Second            // between the reads of a member, or of a refused node
+	callEvery = 250 * time.Millisecond // between the reads of a node that awaits its first answer
+)
+
+// State is a node's part in the protocol. It only ever changes to a later state.
+type State uint8
+
+// The states of a [Core].
+const (
+	Outside     State = iota // the node is in no cluster, and has seen no sign of one
+	Calling                  // the roll lists possible members, and none has answered yet
+	Refused                  // a member has answered
+	Member                   // the node is a member: it stays listed, and answers calls
+	Withdrawing              // its membership has ended, and it is deleting its entry
+	Done                     // it no longer uses the database
+)
+
+// Input is an event for a [Core].
+type Input interface{ input() }
+
+type (
+	// Tick lets the core start the read that is due at [Core.Next].
+	Tick struct{}
+	// Intent reports whether the node would form a cluster now if there were no roll. Alone is set
+	// if the node has neither other seeds nor discovery.
+	Intent struct{ Form, Alone bool }
+	// Heard reports that the node at Addr has just shown that it is in no cluster.
+	Heard struct{ Addr string }
+	// Discovery reports the findings of discovery, from its decision to form a cluster onwards.
+	Discovery struct {
+		Outside []string // addresses of the nodes that answer that they are in no cluster
+		Revoked bool     // set if the conditions of that decision no longer hold
+	}
+	// Members reports that the node is in a cluster whose members have these addresses.
+	Members struct{ Addrs []string }
+	// Ended reports that the node's membership, or its attempt to join, has ended.
+	Ended struct{}
+	// Result is the outcome of the last [Read] or [Write]. Only a Read yields a Record.
+	Result struct {
+		Record lease.Record
+		Err    error
+	}
+)
+
+func (Tick) input()      {}
+func (Intent) input()    {}
+func (Heard) input()     {}
+func (Discovery) input() {}
+func (Members) input()   {}
+func (Ended) input()     {}
+func (Result) input()    {}
+
+// Effect is an action that the driver of a [Core] must carry out.
+type Effect interface{ effect() }
+
+type (
+	// Read asks the driver to read the roll, and to pass a [Result].
+	Read struct{}
+	// Write asks the driver to swap the roll, and to pass a [Result].
+	Write struct{ Old, Next lease.Record }
+	// Permit allows the node to form a cluster at this moment, but not later.
+	Permit struct{}
+)
+
+func (Read) effect()   {}
+func (Write) effect()  {}
+func (Permit) effect() {}
+
+// operation is the purpose of a request to the database.
+type operation uint8
+
+const (
+	none     operation = iota
+	reading            // reading the roll
+	marking            // writing a call
+	claiming           // replacing all entries with this node's, in order to form a cluster
+	updating           // writing as a member or a former member
+)
+
+// Core is the roll's protocol on one node. It isn't safe for concurrent use.
+type Core struct {
+	self  string // this node's entry
+	state State
+
+	pending   operation // the operation in progress
+	startedAt time.Time // when that operation began
+	due       time.Time // the earliest time for the next read
+	err       error     // see Core.Err
+
+	caller caller
+	member member
+}
+
+// New returns the core of the node with the given address.
+func New(addr string) *Core {
+	return &Core{self: entryOf(addr), caller: caller{heardAt: map[string]time.Time{}}, member: member{deleteAt: map[string]time.Time{}}}
+}
+
+// State returns the current state.
+func (c *Core) State() State { return c.state }
+
+// Err returns the database's error in the last round, or nil. A round is a read, and the write that
+// may follow it.
+func (c *Core) Err() error { return c.err }
+
+// Blocks reports whether only the roll keeps the node from forming a cluster.
+func (c *Core) Blocks() bool { return c.state < Member && c.caller.intent.Form && !c.caller.revoked }
+
+// Next returns when the next [Tick] is due, or the zero time if none is needed.
+func (c *Core) Next() time.Time {
+	if !c.awaitsRead() {
+		return time.Time{}
+	}
+	return c.due
+}
+
+func (c *Core) awaitsRead() bool {
+	return c.pending == none && (c.Blocks() || c.state == Member || c.state == Withdrawing)
+}
+
+// Step handles one input, and returns the effect to carry out, or nil.
+func (c *Core) Step(now time.Time, in Input) Effect {
+	switch in := in.(type) {
+	case Intent:
+		c.caller.intent = in
+	case Heard:
+		c.hear(now, in.Addr)
+	case Discovery:
+		c.caller.revoked = in.Revoked
+		c.hear(now, in.Outside...)
+	case Members:
+		c.setMembers(now, in.Addrs)
+	case Ended:
+		c.end(now)
+	case Result:
+		if e := c.complete(now, in); e != nil {
+			return e
+		}
+	}
+	if !c.Blocks() {
+		c.caller.failingSince = time.Time{} // the database may recover while this node doesn't try it
+	}
+	if !c.awaitsRead() || now.Before(c.due) {
+		return nil
+	}
+	c.pending, c.startedAt = reading, now
+	return Read{}
+}
+
+// complete handles the result of the operation in progress.
+func (c *Core) complete(now time.Time, r Result) (e Effect) {
+	op := c.pending
+	c.pending, c.due = none, now.Add(readEvery)
+	switch c.state {
+	case Outside, Calling, Refused:
+		e = c.completeAsCaller(now, op, r)
+	case Member, Withdrawing:
+		e = c.completeAsMember(now, op, r)
+	}
+	if c.pending == none && !errors.Is(r.Err, lease.ErrChanged) {
+		c.err = r.Err
+	}
+	return e
+}
+
+func (c *Core) write(now time.Time, op operation, old, next lease.Record) Effect {
+	c.pending, c.startedAt = op, now
+	return Write{old, next}
+}

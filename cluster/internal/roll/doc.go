@@ -1,0 +1,19 @@
+// Package roll keeps a node from forming a second cluster on the database of a running cluster.
+//
+// The network can't tell a node whether a cluster exists, because a firewall that rejects
+// connections looks like a machine on which nothing runs. So the members list themselves in a
+// record of the journal's lease store, the roll, and read it every second. A node that is about to
+// form a cluster reads the roll first. If the roll lists nodes that may still be members, the node
+// marks it, which is a call. Any member that reads a call answers by removing the mark. The node
+// forms a cluster only if its call stays unanswered.
+//
+// [Core] is the protocol of one node, without I/O or a clock. It has these invariants:
+//
+//   - It only delays or forbids forming. It never stops a member or makes one unready.
+//   - It has at most one database operation in progress, and every write is a compare-and-swap.
+//   - While the members stay the same and nobody calls, it only reads.
+//   - It stores hashes, so no node can dial a listed address. Otherwise a node on a copy of the
+//     database would join the original cluster.
+//
+// Start reading with core.go, then caller.go and member.go. record.go defines the stored format.
+package roll

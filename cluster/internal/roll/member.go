@@ -1,0 +1,98 @@
+package roll
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/lease"
+)
+
+// strangerFor is how long a member keeps an entry that it doesn't know. The entry may belong to a
+// node that has joined on the other side of a partition. Without the delay, one node would delete
+// it every second, and the other would restore it.
+const strangerFor = 30 * time.Second
+
+// member is the state of a node that is or was in a cluster.
+type member struct {
+	view     []string             // the entries of the members that this node knows
+	deleteAt map[string]time.Time // when to delete each entry that isn't in view
+}
+
+func (c *Core) setMembers(now time.Time, addrs []string) {
+	if c.state > Member {
+		return
+	}
+	if c.state < Member {
+		c.state, c.due, c.caller = Member, now, caller{}
+	}
+	m := &c.member
+	if c.err != nil {
+		clear(m.deleteAt) // only a read prunes the map, so it would grow while the database fails
+	}
+	for _, e := range m.view {
+		m.deleteAt[e] = now
+	}
+	m.view = m.view[:0]
+	for _, addr := range addrs {
+		e := entryOf(addr)
+		m.view = append(m.view, e)
+		delete(m.deleteAt, e)
+	}
+}
+
+func (c *Core) end(now time.Time) {
+	if c.state == Member && c.err == nil { // a failing database must not delay the stop
+		c.state, c.due = Withdrawing, now
+	} else if c.state != Withdrawing {
+		c.state = Done
+	}
+}
+
+func (c *Core) completeAsMember(now time.Time, op operation, r Result) Effect {
+	if op == reading && r.Err == nil {
+		if next := c.revise(now, decode(r.Record)).after(r.Record); next.Owner != r.Record.Owner {
+			return c.write(now, updating, r.Record, next)
+		}
+	}
+	conflict := errors.Is(r.Err, lease.ErrChanged)
+	switch {
+	case c.state == Member && conflict:
+		c.due = now.Add(callEvery)
+	case c.state == Member:
+	case conflict || op != reading && r.Err == nil:
+		// Read again even after a successful write, which may date from the time as a member.
+		c.due = now
+	default:
+		c.state = Done
+	}
+	return nil
+}
+
+// revise returns the roll as this member, or former member, wants it.
+func (c *Core) revise(now time.Time, roll content) content {
+	m := &c.member
+	// An answer deletes unknown entries early. It has to write anyway, and a leftover entry would
+	// make a single replica look like a cluster of two to its successor.
+	answers := roll.called && c.state == Member
+	roll.entries = slices.DeleteFunc(roll.entries, func(e string) bool {
+		if e == c.self {
+			return c.state == Withdrawing
+		}
+		if slices.Contains(m.view, e) {
+			return false
+		}
+		if m.deleteAt[e].IsZero() {
+			m.deleteAt[e] = now.Add(strangerFor)
+		}
+		return answers || !now.Before(m.deleteAt[e])
+	})
+	// A deleted entry that reappears belongs to a running node, and counts as unknown from then on.
+	maps.DeleteFunc(m.deleteAt, func(e string, _ time.Time) bool { return !slices.Contains(roll.entries, e) })
+	if c.state == Member && !slices.Contains(roll.entries, c.self) && len(roll.entries) < maxEntries {
+		roll.entries = append(roll.entries, c.self)
+	}
+	roll.called = roll.called && !answers
+	return roll
+}
