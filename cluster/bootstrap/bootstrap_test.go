@@ -18,6 +18,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/memnet"
@@ -60,6 +62,8 @@ type town struct {
 	web  *web
 	logs *testkit.Logs
 	all  []*cluster.Cluster
+
+	leases lease.Store // if set, the nodes keep a roll there
 }
 
 func inTown(t *testing.T, f func(w *town)) {
@@ -82,6 +86,9 @@ func (w *town) start(cfg bootstrap.Config) *bootstrap.Bootstrap {
 	sys, err := actor.NewSystem("shop", actor.Config{Logger: w.logs.Logger()})
 	require.NoError(w.t, err)
 	cfg.Transport = w.web
+	if w.leases != nil {
+		owner.SetRoll(sys, owner.Roll{Store: w.leases, Owner: "shop"})
+	}
 	cl, err := cluster.Open(sys, cluster.Config{Listen: host + ":1", Bootstrap: cfg, Remote: remote.Config{Transport: w.net.Node(host + ":1")}})
 	require.NoError(w.t, err)
 	w.all = append(w.all, cl)

@@ -31,3 +31,13 @@ func TestAnIdleStoreNoticesThatItCannotWrite(t *testing.T) {
 	setReadOnly("off")
 	until(t, "the store writes again", func() bool { return store.Err() == nil })
 }
+
+// Package troupe looks for this method, so that its nodes don't keep the database awake.
+func TestLeasesReportWhetherTheDatabaseMustSleep(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	for _, every := range []time.Duration{0, -1} {
+		leases := open(t, url, postgres.Config{CheckEvery: every}).Leases()
+		require.Equal(t, every < 0, leases.(interface{ LetsDatabaseSleep() bool }).LetsDatabaseSleep())
+	}
+}

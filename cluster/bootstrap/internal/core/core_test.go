@@ -203,3 +203,16 @@ func TestTooManyContactPoints(t *testing.T) {
 	require.Equal(t, core.Wait, c.Decide(now).Action)
 	require.Contains(t, c.Seen(), "n106:8558 (no answer yet) and 490 more")
 }
+
+func TestANodeThatWaitsToFormJoinsAClusterThatItFinds(t *testing.T) {
+	c, now := core.New(core.Config{Self: node(1), Cluster: "shop", Required: 1, Margin: margin, Fresh: fresh}), time.Unix(1, 0)
+	for range 2 {
+		now = now.Add(margin)
+		c.Listed(now, []string{point(1)})
+		c.Answered(now, now, point(1), idle(1))
+	}
+	require.Equal(t, core.Form, c.Decide(now).Action)
+	c.Answered(now, now, point(2), member(2, node(2).Addr))
+	require.Equal(t, core.Join, c.Decide(now).Action)
+	require.Equal(t, core.Wait, c.Decide(now).Action)
+}
