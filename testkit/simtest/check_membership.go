@@ -24,6 +24,9 @@ import (
 //	MB-7  the encoded size of a view is bounded by its numbers of members, reachability
 //	      records and tombstones (checked for a sample)
 //	MB-9  a process belongs to at most one cluster during its life
+//	MB-11 a node of a service with a store forms a second cluster only if it can't use
+//	      the database, if no member can answer through the database, or if it is
+//	      the only seed and only one member can answer
 //
 // Pass every view of every node to [Membership.Saw].
 type Membership struct {
@@ -93,6 +96,9 @@ func (m *Membership) Saw(n *Node, v membership.View) {
 	if w == nil {
 		w = &viewHistory{latest: map[membership.Node]membership.Status{}, gone: map[membership.Node]bool{}}
 		m.views[p] = w
+		if p.roll != nil {
+			p.roll.ableSince = n.w.Elapsed()
+		}
 	}
 	if m.downed != nil {
 		m.downed.saw(p, w.latest, v)

@@ -49,6 +49,9 @@ func (c Clustered) boot(n *Node) error {
 		c.Adjust(n, &cfg)
 	}
 	cfg.Remote.Connections = cmp.Or(cfg.Remote.Connections, n.w.swarm.Connections)
+	if p.watchRoll(); p.roll != nil {
+		cfg.Membership.CreatedAfter = max(cfg.Membership.CreatedAfter, n.w.disk.stamps[p.roll.Owner])
+	}
 	cl, err := cluster.Open(sys, cfg)
 	if err != nil {
 		return err
@@ -56,6 +59,11 @@ func (c Clustered) boot(n *Node) error {
 	p.cluster, p.config, p.remote = cl, cfg, cl.Remote()
 	if err := n.w.Members().follow(n, cl); err != nil {
 		return err
+	}
+	if p.roll != nil {
+		if err := n.w.Members().followRoll(p); err != nil {
+			return err
+		}
 	}
 	if m := n.w.majority; m != nil {
 		if err := m.follow(p); err != nil {

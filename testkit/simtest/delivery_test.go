@@ -56,7 +56,7 @@ type trade struct {
 
 func newTrade(w *simtest.World, size int) *trade {
 	s := &trade{w: w, sent: map[uint64]string{}}
-	s.nodes = fleet(w, size, simtest.Clustered{Then: s.open})
+	s.nodes = fleet(w, size, simtest.Clustered{Adjust: keepsRoll, Then: s.open})
 	return s
 }
 

@@ -36,6 +36,10 @@ type disk struct {
 	clashes []func(Appended) // callbacks for appends with conflicting sequence numbers
 	stats   DiskStats
 
+	// stamps holds the stamp of the newest cluster that has written to the journal, for each owner of
+	// a roll. Services that share a world thus don't fence each other.
+	stamps map[string]int64
+
 	appended      int             // number of successful appends that contained events
 	reminderKinds map[string]bool // kinds of reminders set so far, except saga indexes
 }
@@ -81,13 +85,16 @@ type Appended struct {
 
 func newDisk(w *World) *disk {
 	return &disk{w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), leases: lease.NewMemory(), diskRecorder: newDiskRecorder(w),
-		reminderKinds: map[string]bool{}}
+		reminderKinds: map[string]bool{}, stamps: map[string]int64{}}
 }
 
 // OnAppend calls f for every append and claim, at the moment when it takes effect.
 func (w *World) OnAppend(f func(Appended)) { w.disk.appends = append(w.disk.appends, f) }
 
 func (d *disk) tell(a Appended) {
+	if owner := a.Node.storeOwner; owner != "" {
+		d.stamps[owner] = max(d.stamps[owner], int64(a.Epoch.Cluster))
+	}
 	if len(a.Events) > 0 {
 		d.appended++
 	}

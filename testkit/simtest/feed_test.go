@@ -105,7 +105,7 @@ func TestEachRecordOfAFeedHasOneEffectOrIsADeadLetter(t *testing.T) {
 		want, wantDead, dead := make([][]int, meters), map[int]bool{}, map[int]bool{}
 		m.deadLetters = simtest.NewService(w, "dead-letters", func(number int) (bool, error) { dead[number] = true; return true, nil })
 		m.deadLetters.Latency = 300 * time.Millisecond // so that faults interrupt the writes
-		nodes, number := w.Fleet(3, simtest.Clustered{Open: m.open}), 0
+		nodes, number := w.Fleet(3, simtest.Clustered{Adjust: keepsRoll, Open: m.open}), 0
 		w.Until("all are up", 2*time.Minute, w.AllUp(nodes...))
 		done := w.Load(simtest.Load{Rate: 3, For: 45 * time.Second, Clients: 4}, func(c *simtest.Client) {
 			id := c.Rand().IntN(meters)

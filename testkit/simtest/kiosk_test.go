@@ -231,7 +231,7 @@ func drawn(w *simtest.World) simtest.Swarm { return simtest.DrawSwarm(w.Rand("sw
 func shopping(f flaw, d time.Duration, swarm func(w *simtest.World) simtest.Swarm) func(w *simtest.World) {
 	return func(w *simtest.World) {
 		k := newKiosk(w, f)
-		nodes := w.Fleet(3, simtest.Clustered{Then: k.start})
+		nodes := w.Fleet(3, simtest.Clustered{Adjust: keepsRoll, Then: k.start})
 		w.Until("all up", time.Minute, w.AllUp(nodes...))
 		w.SetSwarm(swarm(w))
 		var orders []checkout

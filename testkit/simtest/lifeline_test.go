@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"io"
-	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -32,25 +31,6 @@ func sometimesFailover(w *simtest.World, s simtest.Swarm) simtest.Swarm {
 		return s.WithFailover(w.Rand("failover"))
 	}
 	return s
-}
-
-// unrefusedJoin turns the refusals of a firewall into timeouts until its node is Up. A first seed that all other seeds
-// refuse forms a second cluster, with or without proof of death. That cluster fences the first one, and a service
-// recovers from that only if it follows the journal's stamp, as package troupe does.
-type unrefusedJoin struct {
-	transport.Transport
-	w    *simtest.World
-	node *simtest.Node
-}
-
-func (u unrefusedJoin) Dial(addr string, done func(transport.Conn, error)) func() {
-	return u.Transport.Dial(addr, func(c transport.Conn, err error) {
-		runs := slices.ContainsFunc(u.w.Nodes(), func(n *simtest.Node) bool { return n.Addr() == addr && n.Alive() })
-		if cl := u.node.Cluster(); errors.Is(err, syscall.ECONNREFUSED) && runs && (cl == nil || !cl.Up().IsOpen()) {
-			err = syscall.ETIMEDOUT
-		}
-		done(c, err)
-	})
 }
 
 // monitored is a world in which node a keeps a lifeline to node b.

@@ -34,6 +34,8 @@ type Node struct {
 	poweredOff   bool          // the machine is powered off, and sends no TCP resets
 	crashed      time.Duration // virtual time of the last crash or power-off; 0 if none
 	wall         time.Duration // offset of the node's wall clock, from World.SetWall
+
+	storeOwner string // owner of the roll that the node keeps, or ""
 }
 
 // NodeOption is one of the options of [World.Node]: [Boot], [Clustered], [Relaunch] or

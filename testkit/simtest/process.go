@@ -25,6 +25,7 @@ type process struct {
 	cluster *cluster.Cluster // cluster handle; nil unless the node is Clustered
 	config  cluster.Config   // configuration with which the cluster was opened
 	remote  *remote.Remote   // remoting layer, for the leak check; nil if not registered
+	roll    *rollAccess      // nil unless the process asks the database before it forms a cluster
 	rng     *rand.Rand
 	born    int64
 	skew    time.Duration

@@ -209,7 +209,7 @@ func TestANewFieldSurvivesARollback(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		r := &rollback{w: w, taxis: map[*simtest.Node]*taxi{}, acknowledged: map[string]int{}}
 		for _, name := range taxiNodes {
-			r.nodes = append(r.nodes, w.Node(name, simtest.Clustered{Seeds: taxiNodes, Open: r.open}))
+			r.nodes = append(r.nodes, w.Node(name, simtest.Clustered{Adjust: keepsRoll, Seeds: taxiNodes, Open: r.open}))
 		}
 		w.Until("all are up", 2*time.Minute, w.AllUp(r.nodes...))
 		done := w.Load(simtest.Load{Rate: 2, For: 2 * time.Minute}, r.operate)

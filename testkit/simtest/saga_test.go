@@ -217,7 +217,7 @@ func simulateJourneys(t *testing.T, branches bool) {
 		swarm := w.Swarm()
 		swarm.RequestLost, swarm.RequestLate, swarm.AnswerLost = 0.05, 0.05, 0.1
 		w.SetSwarm(swarm)
-		nodes, begun := w.Fleet(3, simtest.Clustered{Open: a.open}), map[string]bool{}
+		nodes, begun := w.Fleet(3, simtest.Clustered{Adjust: keepsRoll, Open: a.open}), map[string]bool{}
 		w.Until("all are up", 2*time.Minute, w.AllUp(nodes...))
 		done := w.Load(simtest.Load{Rate: 1, For: 40 * time.Second, Clients: 32}, func(c *simtest.Client) { a.travel(c, begun) })
 		w.Chaos(50 * time.Second)

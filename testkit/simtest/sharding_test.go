@@ -87,9 +87,7 @@ func newService(w *simtest.World, size int) *service {
 }
 
 func (s *service) configure(n *simtest.Node, cfg *cluster.Config) {
-	if s.w.Swarm().Reject > 0 || s.w.Swarm().ProxyEnd > 0 {
-		cfg.Remote.Transport = unrefusedJoin{cfg.Remote.Transport, s.w, n}
-	}
+	keepsRoll(n, cfg)
 	if s.adjust != nil {
 		s.adjust(n, cfg)
 	}

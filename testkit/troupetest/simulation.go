@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -59,11 +60,15 @@ func (s *Simulation) Fleet(size int, roles ...string) (nodes []*simtest.Node) {
 	return nodes
 }
 
-func (s *Simulation) adjust(_ *simtest.Node, simulated *cluster.Config) {
+func (s *Simulation) adjust(node *simtest.Node, simulated *cluster.Config) {
 	c := s.cfg.Settings.Cluster
 	c.Listen, c.Advertise, c.Roles, c.Remote.Transport = simulated.Listen, "", simulated.Roles, simulated.Remote.Transport
 	c.Seeds, c.Bootstrap, c.JoinLater, c.Membership.CreatedAfter = slices.Clone(s.seeds), nil, true, int64(s.stamp)
 	*simulated = c
+	if s.cfg.hasStore(c.Roles...) && c.Zone == "" && s.cfg.Settings.Store.Owner != troupe.None {
+		// Simulations that share a world are separate clusters, so each needs an owner of its own.
+		owner.SetRoll(node.System(), owner.Roll{Store: node.Store().Leases(), Owner: s.seeds[0]})
+	}
 }
 
 func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {

@@ -34,11 +34,7 @@ func TestTransfersKeepTheSumOfMoney(t *testing.T) {
 		nodes := b.service.Fleet(3)
 		w.Until("all nodes are up", time.Minute, w.AllUp(nodes...))
 
-		// A first seed that all others refuse forms a second cluster, which fences the first. A real service then follows the journal's
-		// stamp, but a simulated service doesn't.
-		swarm := simtest.DrawSwarm(w.Rand("swarm"))
-		swarm.Refuse = 0
-		w.SetSwarm(swarm)
+		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")).WithFailover(w.Rand("failover")))
 		done := w.Load(simtest.Load{Rate: 6, For: chaos}, b.operate)
 		w.Chaos(chaos)
 		w.Until("the clients have finished", time.Minute, done)

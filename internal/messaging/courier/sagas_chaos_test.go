@@ -30,10 +30,7 @@ func TestDurableMessagesReachSagasExactlyOnce(t *testing.T) {
 		nodes := []*simtest.Node{s.service.Add("a", "clerks"), s.service.Add("b", "sagas"), s.service.Add("c", "clerks", "sagas")}
 		w.Until("all nodes are up", time.Minute, w.AllUp(nodes...))
 
-		// A first seed that all others refuse would form a second cluster, which fences the first.
-		swarm := simtest.DrawSwarm(w.Rand("swarm"))
-		swarm.Refuse = 0
-		w.SetSwarm(swarm)
+		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")).WithFailover(w.Rand("failover")))
 		done := w.Load(simtest.Load{Rate: 3, For: chaos}, s.operate)
 		w.Chaos(chaos)
 		w.Until("the clients have finished", time.Minute, done)

@@ -33,9 +33,7 @@ func TestReadersSeeOnlyStoredStates(t *testing.T) {
 		nodes := append(simulation.Fleet(2, "host"), simulation.Add("front"))
 		w.Until("all nodes are up", time.Minute, w.AllUp(nodes...))
 
-		swarm := simtest.DrawSwarm(w.Rand("swarm"))
-		swarm.Refuse = 0 // a simulated service doesn't recover from a second cluster
-		w.SetSwarm(swarm)
+		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")).WithFailover(w.Rand("failover")))
 		done := w.Load(simtest.Load{Rate: 5, For: chaos}, func(c *simtest.Client) {
 			id := followedIDs[c.Rand().IntN(len(followedIDs))]
 			command := count{Words: []string{"x"}, Key: fmt.Sprint(c.Rand().Uint64()), Delete: c.Rand().IntN(25) == 0}
