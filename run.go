@@ -154,7 +154,7 @@ func (p *process) run(ctx context.Context, name string, o Options, signals bool)
 	p.warnings = append(p.warnings, s.reserveShutdown()...)
 
 	runner := cluster.Runner{Name: name, System: s.System, Cluster: s.Cluster, Signals: signals, Open: p.open, Up: p.up}
-	runner.Prepare = p.storage.offerRoll
+	runner.Prepare = p.storage.offerLeases
 	// Keep the runner from joining at once. p.start joins after the setup function has succeeded.
 	if s.Cluster.Bootstrap == nil {
 		runner.Cluster.JoinLater = true

@@ -211,15 +211,20 @@ func (st *storage) configure(s *Settings, journalKey string) {
 	st.separate.configure(m)
 }
 
-// offerRoll makes the node on sys ask the journal's database before it forms a cluster, if that
-// database stores leases and belongs to this cluster alone.
-func (st *storage) offerRoll(sys *actor.System) error {
+// offerLeases lets the cluster node on sys use the leases of the journal's database, if there are
+// any. They decide partitions under the strategy LeaseMajority. If the database belongs to this
+// cluster alone, the node also asks it before forming a cluster.
+func (st *storage) offerLeases(sys *actor.System) error {
 	provider, ok := st.store.(lease.StoreProvider)
-	if !ok || !st.exclusive {
+	if !ok {
 		return nil
 	}
 	leases := provider.Leases()
 	if isNil(leases) {
+		return nil
+	}
+	owner.SetJournalLeases(sys, leases)
+	if !st.exclusive {
 		return nil
 	}
 	// Members read the roll every second, which would keep a serverless database awake.

@@ -30,9 +30,8 @@
 //   - When the downing strategy downs a node, the node's work starts elsewhere only after the node
 //     must have stopped itself, even if its links broke one after another. This assumes that no
 //     process is paused, that the members answer the leader within a second, and that no member
-//     runs release 0.5. In two cases, the cluster waits only for the removal margin: when a node
-//     loses all links at once and is downed early, and, under downing.LeaseMajority, when the links
-//     within the losing side keep breaking. See docs/concepts/split-brain.md.
+//     runs release 0.5. The cluster waits only for the removal margin when a node loses all links at
+//     once and is downed early. See docs/concepts/split-brain.md.
 //   - With [Config.ProofOfDeath], a member whose process has exited is removed at once, provided
 //     that the strategy would down no other member. Silence, a connection reset and a refused
 //     connection never count as proof.

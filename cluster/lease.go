@@ -17,11 +17,14 @@ type Lease struct {
 	// Store is the external store that keeps the lease. All nodes must use the same store, and must
 	// be able to reach it even when they can't reach each other. With any downing strategy, setting
 	// Store also keeps a second cluster of the same name from becoming ready while the first is
-	// running.
+	// running. Default: with [downing.LeaseMajority], a node that package troupe has started uses its
+	// journal's database.
 	Store lease.Store
 	// Name is the name of the lease. Default: the name of the cluster and "-downing".
 	Name string
-	// TTL is how long the lease remains held after its holder has died. Default 30 s.
+	// TTL sets the pace of the lease. Each member reads the lease ten times in a TTL, and the store
+	// has a sixth of it, at most 5 s, to answer. A lease that a node of release 0.6 holds expires one
+	// TTL after that node has died. Default 30 s.
 	TTL time.Duration
 }
 
@@ -32,12 +35,21 @@ func (l Lease) settings(cluster string, self membership.Node) lease.Settings {
 	return lease.Settings{Name: owner.DowningLease(l.Name, cluster), Owner: self.String(), TTL: l.TTL}
 }
 
-func (c Config) downingStore(sys *actor.System) lease.Store { return c.Lease.Store }
+// downingStore returns the store of the downing lease for a node on sys, or nil if there is none.
+// The journal's store isn't copied to Lease.Store, because that would also turn on the record that
+// keeps a cluster unready for ten seconds after its predecessor has crashed.
+func (c Config) downingStore(sys *actor.System) lease.Store {
+	if _, leased := c.downing().(downing.LeaseMajority); leased && c.Lease.Store == nil {
+		return owner.JournalLeases(sys)
+	}
+	return c.Lease.Store
+}
 
 // validate returns an error if the strategy s needs a lease and no store is configured.
 func (l Lease) validate(s downing.Strategy) error {
 	if _, needed := s.(downing.LeaseMajority); needed && l.Store == nil {
-		return fmt.Errorf("Downing is %v and Lease.Store is nil: set it to the store that all nodes share", s)
+		return fmt.Errorf("Downing is %v and Lease.Store is nil: set it to the store that all nodes share, "+
+			"or run the node with package troupe and a journal whose database stores leases", s)
 	}
 	return nil
 }

@@ -43,7 +43,9 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 		name = sys.Name()
 	}
 	cfg = cfg.canonical()
-	if err := cfg.Validate(); err != nil {
+	checked := cfg
+	checked.Lease.Store = cfg.downingStore(sys)
+	if err := checked.Validate(); err != nil {
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
 	random := sys.Rand("cluster/membership")

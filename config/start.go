@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -33,7 +35,9 @@ func (d *decoder) checkStart(whole *value) {
 	}
 	c := d.config()
 	d.checkSection("system", whole, func() error { return c.System.Validate() })
-	d.checkSection("cluster", whole, func() error { return errors.Join(validateCluster(c.Cluster), validateBootstrap(c.Cluster)) })
+	d.checkSection("cluster", whole, func() error {
+		return errors.Join(validateCluster(d.withJournalLeases(c.Cluster)), validateBootstrap(c.Cluster))
+	})
 	d.checkSection("cluster", whole, func() error { return dryRunRemoting(c.Cluster) })
 	d.checkSection("management", whole, func() error { return errors.Join(validateManagement(c.Management), validateServer(c)) })
 	for _, name := range slices.Sorted(maps.Keys(c.EntityTypes)) {
@@ -45,6 +49,27 @@ func (d *decoder) checkStart(whole *value) {
 		}
 	}
 	d.checkSection("sharding", whole, func() error { return validateEntities(c, Or(sharding.Config[any]{Name: "x"}, c.Sharding)) })
+}
+
+// withJournalLeases returns c with a stand-in for the lease store of the journal's database, if the
+// settings are those of a service with a store. Only opening that store shows whether it has leases.
+func (d *decoder) withJournalLeases(c cluster.Config) cluster.Config {
+	// This package can't import package troupe, which imports it, so it finds the setting by its path.
+	url := d.into
+	for _, name := range []string{"Store", "URL"} {
+		if url.Kind() != reflect.Struct {
+			return c
+		}
+		field, ok := url.Type().FieldByName(name)
+		if !ok {
+			return c
+		}
+		url, _ = url.FieldByIndexErr(field.Index) // the zero Value behind a nil pointer
+	}
+	if c.Lease.Store == nil && url.Kind() == reflect.String && url.String() != "none" {
+		c.Lease.Store = lease.NewMemory()
+	}
+	return c
 }
 
 // sectionOf returns the source position of the named entity type's section, or whole if there is no

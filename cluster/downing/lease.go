@@ -9,10 +9,12 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// LeaseMajority keeps the side of a partition that acquires the cluster's lease, which at most one
-// side can do. The majority requests the lease first and usually wins, but a minority survives if
-// the whole majority has crashed. All nodes must be able to reach the lease store even during a
-// partition, because a side that can't reach it downs itself.
+// LeaseMajority keeps the side of a partition that first records the other members as expelled in
+// the cluster's lease, which at most one side can do. The majority tries first and usually wins, but
+// a minority survives if the whole majority has crashed, so a cluster of two survives the loss of
+// either node. All nodes must be able to reach the lease store even during a partition, because a
+// node that can't reach it downs itself. With package troupe, that store defaults to the journal's
+// database.
 type LeaseMajority struct {
 	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
@@ -23,10 +25,10 @@ type LeaseMajority struct {
 	// Default [MinorityDelay]. With a lower value, a minority is more likely to overtake a
 	// majority whose leader decides late.
 	MinorityDelay time.Duration
-	// ReleaseAfter is how long the lease is kept after the members declared dead have been
+	// ReleaseAfter is how long the lease lists the expelled members after they have been
 	// removed. Default [ReleaseAfter]. It must be longer than the time that can pass between the
-	// decisions of two sides. With a higher value, another partition soon afterwards may
-	// find the lease still held by a node on one side.
+	// decisions of two sides. With a higher value, the list, which has room for about 40 members,
+	// fills up sooner.
 	ReleaseAfter time.Duration
 }
 

@@ -4,32 +4,23 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/downing"
-	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/actors/component"
-	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// probeIdle exercises components, such as singleton proxies and the downing lease store, whose
-// faults would otherwise go unnoticed on an idle node. The components report the results to the
-// system's [component.FaultBoard]. probeIdle blocks until the stores have responded or timed out.
+// probeIdle exercises components, such as singleton proxies, whose faults would otherwise go
+// unnoticed on an idle node. The components report the results to the system's
+// [component.FaultBoard]. probeIdle blocks until the stores have responded or timed out.
 func probeIdle(cl *cluster.Cluster) {
-	sys, cfg := cl.System(), cl.Config()
+	sys := cl.System()
 	if !cl.Up().IsOpen() || sys.Stopping() {
 		return
 	}
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	singleton.Instances(ended, sys) // don't wait: the proxies continue the lookup in the background
-
-	// Otherwise the lease store would be unused until a partition.
-	if _, leased := cfg.Downing.(downing.LeaseMajority); leased {
-		timeout := lease.Settings{TTL: cfg.Lease.TTL}.OrDefaults().Timeout
-		_, _ = lease.WithTimeout(sys, cfg.Lease.Store, timeout).Get(context.Background(), owner.DowningLease(cfg.Lease.Name, cl.Scope()))
-	}
 	storehealth.SampleConnections(sys)
 	courier.SearchStranded(sys)
 }

@@ -91,7 +91,7 @@ var downingRules = []rule{
 	}},
 	{"lease-long", false, "choose a TTL below a minute; the default is 30 s", func(f *facts) string {
 		if _, ok := f.config.Downing.(downing.LeaseMajority); ok && f.config.Lease.TTL > time.Minute {
-			return fmt.Sprintf("the Lease has a TTL of %v: if its owner dies, a partition within that time stops all members", f.config.Lease.TTL)
+			return fmt.Sprintf("the Lease has a TTL of %v: if a node dies while it holds the lease, a partition within that time stops all members", f.config.Lease.TTL)
 		}
 		return ""
 	}},

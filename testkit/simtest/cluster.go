@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
 // relaunchDefault is how long it takes to restart the process of a clustered node that
@@ -24,7 +25,8 @@ type Clustered struct {
 	Seeds []string
 	// Roles are the roles of the node.
 	Roles []string
-	// Adjust, if not nil, changes the configuration before it is used.
+	// Adjust, if not nil, changes the configuration before it is used. The strategy LeaseMajority
+	// uses the world's database, unless Adjust sets Lease.Store.
 	Adjust func(n *Node, cfg *cluster.Config)
 	// Open and Then are optional callbacks. Open is called as soon as the node has begun to join,
 	// and Then is called when the node is Up. If either returns an error, the process exits.
@@ -52,6 +54,7 @@ func (c Clustered) boot(n *Node) error {
 	if p.watchRoll(); p.roll != nil {
 		cfg.Membership.CreatedAfter = max(cfg.Membership.CreatedAfter, n.w.disk.stamps[p.roll.Owner])
 	}
+	owner.SetJournalLeases(sys, n.Store().Leases())
 	cl, err := cluster.Open(sys, cfg)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -109,6 +110,7 @@ func (n *Node) start() {
 	c := &s.Cluster
 	c.Listen, c.Advertise, c.Seeds, c.Bootstrap, c.JoinLater = address, address, nil, nil, true
 	c.Roles, c.Remote.Transport, c.Membership.CreatedAfter = slices.Concat(c.Roles, n.cfg.Roles), memnet.New().Node(address), n.created
+	owner.SetJournalLeases(sys, lease.NewMemory()) // for settings with the strategy LeaseMajority
 	cl, err := cluster.Open(sys, *c)
 	if err != nil {
 		t.Fatal(err)
