@@ -28,19 +28,19 @@ func TestLeaseMajority(t *testing.T) { // F-15
 		require.NoError(t, err)
 		return r.Owner
 	}
-	t.Run("the larger side gets it, and gives it back", func(t *testing.T) {
+	t.Run("the larger side expels the other, and empties the record later", func(t *testing.T) {
 		inCluster(t, func(t *testing.T, w *clustertest.World) {
 			store := lease.NewMemory()
 			w.Configure = settings(store)
 			nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1")
 			w.Stall(nodes[:3]...)
 			w.AwaitUp(15*time.Second, nodes[:3]...)
-			require.Equal(t, nodes[0].Self().String(), owner(t, store))
+			require.Regexp(t, `^expelled 0:.{6},.{6}$`, owner(t, store))
 			for _, n := range nodes[3:] {
 				<-n.Done()
 				require.ErrorIs(t, n.Err(), cluster.ErrDowned)
 			}
-			<-time.After(4 * time.Second)
+			<-time.After(7 * time.Second) // ReleaseAfter, and the time until the next read
 			require.Empty(t, owner(t, store))
 		})
 	})

@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
-	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
@@ -27,13 +26,7 @@ func sometimesCutAtChange(w *simtest.World, s simtest.Swarm) simtest.Swarm {
 
 // withStrategy returns the program of nodes that use a downing strategy.
 func withStrategy(s downing.Strategy) simtest.Clustered {
-	store := lease.NewMemory()
-	return simtest.Clustered{Adjust: func(_ *simtest.Node, cfg *cluster.Config) {
-		cfg.Downing = s
-		if _, leased := s.(downing.LeaseMajority); leased {
-			cfg.Lease.Store = store
-		}
-	}}
+	return simtest.Clustered{Adjust: func(_ *simtest.Node, cfg *cluster.Config) { cfg.Downing = s }}
 }
 
 // activeIn returns the nodes that are Up in the cluster with the creation stamp created.
@@ -88,7 +81,8 @@ func TestAPartitionAtAJoinOrLeaveKeepsAtMostOneSide(t *testing.T) {
 }
 
 // The links between two sides break one after another. In half of the worlds, links within the
-// sides keep breaking too, each of which postpones that side's decision.
+// sides keep breaking too, each of which postpones that side's decision. In a quarter, the database
+// fails meanwhile.
 func TestGradualCutsKeepAtMostOneSide(t *testing.T) {
 	for name, strategy := range map[string]downing.Strategy{"KeepMajority": downing.KeepMajority{}, "LeaseMajority": downing.LeaseMajority{}} {
 		t.Run(name, func(t *testing.T) {
@@ -99,6 +93,10 @@ func TestGradualCutsKeepAtMostOneSide(t *testing.T) {
 				w.Run(3 * time.Second)
 				nodes, at := shuffled(w, all), 1+r.IntN(len(all)-1)
 				w.Swizzle(time.Duration(1+r.IntN(15_000))*time.Millisecond, nodes[:at], nodes[at:])
+				if r.IntN(4) == 0 {
+					w.Run(time.Duration(r.IntN(15_000)) * time.Millisecond)
+					w.Outage(time.Duration(1+r.IntN(20_000)) * time.Millisecond)
+				}
 				for range 6 * r.IntN(2) {
 					w.Run(time.Duration(2000+r.IntN(2500)) * time.Millisecond)
 					pair := r.Perm(len(all))

@@ -80,9 +80,56 @@ func TestAMinorityGoesOnWithTheLease(t *testing.T) {
 func TestTheLeaseInChaos(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		w.SetSwarm(sometimesCutAtChange(w, sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm")))))
-		nodes := fleet(w, 5, leased())
+		// The lease is in the world's database, and so suffers its faults.
+		nodes := fleet(w, 2+w.Rand("size").IntN(4), withStrategy(downing.LeaseMajority{}))
 		w.Chaos(2*time.Minute, nodes...)
 		w.Until("all in one cluster", 5*time.Minute, w.AllUp(nodes...))
+	})
+}
+
+// Each survivor is the next to be lost, so no process lives for long. The record must drop old
+// entries nevertheless, because it has no room for all of them.
+func TestTwoNodesSurviveTheLossOfEither(t *testing.T) {
+	for name, strategy := range map[string]downing.Strategy{"value": downing.LeaseMajority{}, "pointer": &downing.LeaseMajority{}} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				nodes := fleet(w, 2, withStrategy(strategy))
+				for i := range 45 {
+					w.Until("both are up", 10*time.Second, w.AllUp(nodes...))
+					lost, survivor := nodes[i%2], nodes[1-i%2]
+					process := survivor.Process()
+					w.PowerOff(lost)
+					w.Until("the other goes on", 15*time.Second, w.AllUp(survivor))
+					require.Equal(w.T(), process, survivor.Process())
+					w.Restart(lost)
+				}
+			})
+		})
+	}
+}
+
+func TestTheLastWinnerHasNoAdvantageInTheNextPartition(t *testing.T) {
+	simtest.Run(t, 4, func(w *simtest.World) {
+		nodes := fleet(w, 5, leased())
+		w.Until("all up", time.Minute, w.AllUp(nodes...))
+		w.PowerOff(nodes[4])
+		w.Until("four go on", 15*time.Second, w.AllUp(nodes[:4]...))
+		w.Partition(nodes[:1], nodes[1:])
+		w.Until("the majority goes on", 15*time.Second, w.AllUp(nodes[1:4]...))
+		require.True(w.T(), same(nodes[1:4]))
+	})
+}
+
+func TestAShortOutageOfTheLeaseStoreStopsNoSurvivor(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		nodes := fleet(w, 2, withStrategy(downing.LeaseMajority{}))
+		w.Until("both are up", time.Minute, w.AllUp(nodes...))
+		w.Run(3 * time.Second)
+		w.PowerOff(nodes[1])
+		w.Run(8 * time.Second)
+		w.Outage(3 * time.Second)
+		w.Until("the other goes on", 10*time.Second, w.AllUp(nodes[0]))
+		require.True(w.T(), same(nodes[:1]))
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
@@ -81,6 +82,28 @@ func TestADownedNodeThatExpectsToWinIsNotReplacedWhileItRuns(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAnEarlierFailureDoesNotDelayAnOperatorsDown(t *testing.T) {
+	simtest.Run(t, 12, func(w *simtest.World) {
+		r := w.Rand("schedule")
+		all := fleet(w, 5, withStrategy([]downing.Strategy{downing.KeepMajority{}, downing.LeaseMajority{}}[r.IntN(2)]))
+		w.Until("all up", time.Minute, w.AllUp(all...))
+		w.Run(5 * time.Second)
+		nodes := shuffled(w, all)
+		w.PowerOff(nodes[0])
+		w.Run(time.Duration(r.IntN(8000)) * time.Millisecond)
+		w.PowerOff(nodes[1])
+		// A downed member is removed once it is unreachable, which takes about four seconds.
+		w.Run(time.Duration(2000+r.IntN(4000)) * time.Millisecond)
+		for _, i := range r.Perm(2) {
+			if _, member := nodes[2].Cluster().State().At(nodes[i].Addr()); member { // the strategy may have been faster
+				nodes[2].Do(func() { require.NoError(w.T(), nodes[2].Cluster().Down(nodes[i].Addr())) })
+			}
+			w.Run(time.Duration(r.IntN(100)) * time.Millisecond)
+		}
+		w.Until("both are removed", 2750*time.Millisecond, simtest.That(func() bool { return len(nodes[2].Cluster().State().Members()) == 3 }))
+	})
 }
 
 func TestOneBrokenLinkDoesNotDelayTheRemoval(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 )
@@ -151,6 +152,39 @@ func TestAnotherDownedMemberCountsAsAContact(t *testing.T) {
 			}
 			require.False(t, n.retains(x))
 		})
+	}
+}
+
+func TestADownedContactMattersOnlyIfTheDownedMembersCouldWin(t *testing.T) {
+	for strategy, retained := range map[downing.Strategy]bool{downing.KeepMajority{}: false, downing.StaticQuorum{Size: 3}: true} {
+		n := newBench(a)
+		n.Strategy, n.heard[y] = strategy, start.Add(3*sec)
+		n.others = []membership.Member{{Node: y, Status: membership.Down, UpNumber: 4}}
+		n.see(4*sec, membership.Up, [2]membership.Node{a, x})
+		n.see(5*sec, membership.Down, [2]membership.Node{a, x})
+		n.step(5*sec, Report{From: b, Subject: x})
+		require.Equal(t, retained, n.retains(x), "%v", strategy)
+	}
+}
+
+func TestReportingAFailedMemberIsNoBrokenLinkOfTheReporter(t *testing.T) {
+	for _, c := range []struct {
+		title    string
+		second   [2]membership.Node
+		at       time.Duration
+		retained bool
+	}{
+		{"a survivor has lost y too", [2]membership.Node{a, y}, 5 * sec, false},
+		{"a survivor has lost y much later", [2]membership.Node{a, y}, 8 * sec, true},
+		{"only x and y have lost each other", [2]membership.Node{y, x}, 5 * sec, true},
+	} {
+		n := newBench(a)
+		n.heard[x], n.others = start.Add(8*sec), []membership.Member{{Node: y, Status: membership.Up, UpNumber: 4}}
+		n.see(4*sec, membership.Up, [2]membership.Node{x, y})
+		n.see(c.at, membership.Up, [2]membership.Node{x, y}, c.second)
+		n.see(9*sec, membership.Down, [2]membership.Node{x, y}, c.second)
+		n.step(10*sec, Tick{})
+		require.Equal(t, c.retained, n.retains(x), c.title)
 	}
 }
 

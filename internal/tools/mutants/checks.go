@@ -12,6 +12,7 @@ var (
 	clusterTests     = check{"./cluster", 3 * time.Minute}
 	admissionTests   = check{"./cluster/internal/admission", time.Minute}
 	removalTests     = check{"./cluster/internal/removal", time.Minute}
+	expulsionTests   = check{"./cluster/internal/expulsion", time.Minute}
 	proofTests       = check{"./cluster/internal/proof", time.Minute}
 	phiTests         = check{"./internal/clustered/phi", time.Minute}
 	downingTests     = check{"./cluster/downing", 2 * time.Minute}

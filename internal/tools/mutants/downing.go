@@ -4,6 +4,11 @@ var downing = area{
 	name:   "downing",
 	checks: []check{downingTests, cutSim, chaos},
 	mutants: []mutant{{
+		name: "ignores-links-of-joiners", file: "cluster/downing/assessment.go",
+		old:    `slices.EqualFunc(s.graph.broken, o.graph.broken, slices.Equal[[]int])`,
+		new:    `slices.Equal(s.pairs, o.pairs)`,
+		breaks: "both sides survive a partition during a join",
+	}, {
 		name: "joining-node-decides", file: "cluster/downing/resolver.go",
 		old:    `return ok && leader.Node == v.Self && leader.Status != membership.Joining`,
 		new:    `return ok && leader.Node == v.Self`,

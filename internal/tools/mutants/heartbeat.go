@@ -4,6 +4,12 @@ var heartbeat = area{
 	name:   "heartbeat",
 	checks: []check{phiTests, clusterTests, crashSim, chaos},
 	mutants: []mutant{{
+		name: "stuck-answer-counts-as-fresh", file: "cluster/heartbeat_state.go",
+		old:    `return now.Add(-age)`,
+		new:    `return now.Add(-0 * age)`,
+		breaks: "an isolated node notices the partition late, and outlives the removal margin",
+		checks: []check{clusterTests},
+	}, {
 		name: "goes-on-from-the-past", file: "cluster/contacts.go",
 		old:    `return ok && c.deadAfter > 0 &&`,
 		new:    `return ok && c.deadAfter < 0 &&`,

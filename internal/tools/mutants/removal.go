@@ -4,6 +4,21 @@ var removal = area{
 	name:   "removal",
 	checks: []check{removalTests, removalSim},
 	mutants: []mutant{{
+		name: "later-failure-explains-a-link", file: "cluster/internal/removal/downed.go",
+		old:    ` && !o.since.After(l.since.Add(g.Skew))`,
+		new:    ``,
+		breaks: "a member that was downed for an old broken link is replaced while it runs",
+	}, {
+		name: "any-report-explains-a-link", file: "cluster/internal/removal/downed.go",
+		old:    ` && g.survives(o.observer)`,
+		new:    ``,
+		breaks: "a member whose links broke one by one is replaced while it runs",
+	}, {
+		name: "survivors-always-prevail", file: "cluster/internal/removal/downed.go",
+		old:    `return verdict == downing.DownOthers ||`,
+		new:    `return verdict != downing.Nothing ||`,
+		breaks: "downed members that keep each other running are replaced too early",
+	}, {
 		name: "leader-ignores-the-guard", file: "cluster/membership/core.go",
 		old:    `ch.To == Removed && slices.Contains(c.retained, ch.Node)`,
 		new:    `ch.To == Removed && len(c.retained) < 0`,

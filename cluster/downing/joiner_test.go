@@ -1,0 +1,26 @@
+package downing
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The nodes b and c first lose a, and then the joining d, which a may already have made Up.
+func TestALostJoinerChangesThePendingDecision(t *testing.T) {
+	start, r := time.Unix(1000, 0), NewResolver(KeepMajority{})
+	r.Step(start, view(t, sides("{b c a dj}"), 0, "", "ba ca"))
+	later := view(t, sides("{b c a dj}"), 0, "", "ba ca bd cd")
+	r.Step(start.Add(time.Second), later)
+	require.Equal(t, DownAll, r.Step(start.Add(5*time.Second), later).Verdict)
+}
+
+// Having reported the unreachable c doesn't use up the time that d has to recover from its own fault.
+func TestAJoinerGetsItsOwnTimeToRecover(t *testing.T) {
+	start, r := time.Unix(1000, 0), NewResolver(KeepMajority{})
+	r.Step(start, view(t, sides("{a b c dj}"), 0, "", "ac bc dc"))
+	later := view(t, sides("{a b c dj}"), 0, "", "ac bc dc ad bd")
+	r.Step(start.Add(4*time.Second), later)
+	require.Equal(t, "c", addrs(r.Step(start.Add(5*time.Second), later).Down))
+}
