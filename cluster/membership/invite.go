@@ -81,6 +81,9 @@ type watched struct {
 	addr string
 	due  time.Time // when to probe the seed's address next
 	met  Node      // non-member that was found at the seed's address, or zero
+	// disconnected is the former value of met, after the connection to that node has broken. The node
+	// may still be running, and reaching a known node again isn't reported as [Met].
+	disconnected Node
 	// lost is set when the connection to the seed node breaks. Until this time the seed is probed
 	// even if it is still a reachable member, because it may be restarting.
 	lost time.Time
@@ -119,7 +122,7 @@ func (c *Core) met(n Node) {
 		return
 	}
 	if w != nil {
-		w.lost = time.Time{}
+		w.lost, w.disconnected = time.Time{}, Node{}
 	}
 	switch {
 	case c.state.Buried(n):
@@ -149,7 +152,7 @@ func (c *Core) discovered(n Node) {
 func (c *Core) lost(addr string) {
 	if w := c.watchedAt(addr); w != nil {
 		if !w.met.IsZero() {
-			w.met, w.due = Node{}, c.now
+			w.disconnected, w.met, w.due = w.met, Node{}, c.now
 		}
 		w.lost = c.now.Add(lostFor)
 	}
@@ -215,11 +218,14 @@ func (c *Core) probeSeeds() {
 	for i := range c.watch {
 		w := &c.watch[i]
 		if m, member := c.state.At(w.addr); member && !c.now.Before(w.lost) && c.state.reach.Worst(m.Node) == Reachable {
-			w.due, w.met = time.Time{}, Node{}
+			w.due, w.met, w.disconnected = time.Time{}, Node{}, Node{}
 			continue
 		}
 		if c.now.Before(w.due) {
 			continue
+		}
+		if n := w.disconnected; !c.now.Before(w.lost) && !c.state.has(n) && !c.state.Buried(n) {
+			c.invite(n) // no probe has failed lately, and none has found another process
 		}
 		every := otherSeedProbeEvery
 		switch {
