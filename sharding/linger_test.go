@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -180,15 +181,22 @@ func TestAtALeaveEveryEntityGetsItsTime(t *testing.T) {
 				}
 				leaving := slices.DeleteFunc(first, func(id string) bool { return a.sh.Locate(id).Node != b.Self() })
 				require.Len(t, leaving, 50)
-				var left sync.WaitGroup
-				left.Go(func() { w.Stop(b.Cluster) })
-				for range 3 {
+				tellJobs := func() {
 					for _, id := range leaving {
 						b.sh.Ref(id).Tell(add{N: -7})
 					}
-					w.pass(2 * time.Second)
 				}
-				left.Wait()
+				// The first jobs must run before the stop begins. An idle node leaves at once, and
+				// the later jobs would be told to a system that has stopped.
+				tellJobs()
+				synctest.Wait()
+				require.EqualValues(t, len(leaving), j.started.Load())
+				awaitLeft := w.leave(b)
+				for range 2 {
+					w.pass(2 * time.Second)
+					tellJobs()
+				}
+				awaitLeft()
 				w.pass(10 * time.Second)
 				require.EqualValues(t, 3*len(leaving), j.finished.Load())
 			})
