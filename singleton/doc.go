@@ -22,12 +22,17 @@
 //     see package handoff. The hand-over first waits for the last messages of all senders. It loses
 //     messages only if a sender's node doesn't respond in time, or the time for the shutdown runs
 //     out.
+//   - A leaving host keeps the unhandled messages until the next host has confirmed them, also if
+//     the instance had failed. It resends those that were lost on the way, and turns to the
+//     following host if the next one dies or leaves. An ask that may have been lost isn't resent;
+//     it fails or times out. After five times the failure detector's timeout without progress,
+//     about 20 s, the messages become dead letters. Those that had been sent may still be handled.
 //   - When its node crashes, the next instance starts once the node has been declared dead and the
 //     removal margin has passed. An instance that stops by itself is restarted with backoff, and
 //     the next instance receives its unhandled messages.
 //   - Messages from one sender are delivered in order and at most once. A crash loses the messages
-//     in flight to the crashed node. If an instance has failed, and the next host leaves while it
-//     takes over, later messages may overtake the failed instance's unhandled messages.
+//     in flight to the crashed node. Later messages may overtake an instance's unhandled messages
+//     if the next host is leaving too, and either runs release 0.6 or doesn't know of its leave yet.
 //   - While the location of the instance is unknown, up to [Config].BufferMax messages are
 //     buffered. Tell blocks while that buffer or the connection is full. If the buffer makes no
 //     progress for 3 s and no hand-over is under way, Tell stops blocking and the oldest messages
@@ -66,8 +71,9 @@ package singleton
 //
 // In a hand-over, the leaving host asks all proxies to pause, and waits for their acknowledgements,
 // which arrive after their last messages. It then lets the instance finish its work, and sends the
-// unhandled messages and the instance's state to the next host (type transfer). Only after that
-// does it promise never to run the instance again, which allows the next host to start.
+// unhandled messages and the instance's state to the next host (types transfer and inheritance).
+// Only when that host has confirmed them, or the transfer has timed out, does it promise never to
+// run the instance again, which allows the next host to start.
 //
 // Four helpers cover special cases. The bridge holds messages back while the host is suspected. The
 // leaser acquires and releases the singleton's lease, if it has one. The fitness check gives up the

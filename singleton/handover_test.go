@@ -50,7 +50,7 @@ func TestWhatWasSentBeforeThePauseIsHandled(t *testing.T) {
 }
 
 func TestAHostWithoutAnInstanceKeepsItsBufferFromASilentSuccessor(t *testing.T) {
-	for answers, kept := range map[bool]int{true: 0, false: 1} {
+	for _, answers := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			c := core.New(core.Settings{Self: nodeA, Margin: simMargin, Retry: time.Second, PauseMax: time.Second, Backoff: actor.Backoff{Min: time.Hour, Max: time.Hour}})
 			m := newManager(&setup{
@@ -76,7 +76,7 @@ func TestAHostWithoutAnInstanceKeepsItsBufferFromASilentSuccessor(t *testing.T) 
 			}
 			time.Sleep(2 * time.Second)
 			synctest.Wait()
-			require.Equal(t, kept, m.proxy.buffer.Len())
+			require.Len(t, m.transfer.backlog, 1, "an answer to Pause confirms no message")
 		})
 	}
 }

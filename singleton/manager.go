@@ -86,7 +86,8 @@ type manager struct {
 	// host. From then on, starting an instance here is a restart, a move or a failover.
 	takesOver bool
 
-	transfer
+	transfer    transfer
+	inheritance inheritance
 
 	// arrivals detects whether data is still arriving from the nodes whose proxies haven't
 	// confirmed the pause of a hand-over.
@@ -97,19 +98,23 @@ type manager struct {
 	pausedAt   time.Time
 	leaves     owner.Leaves
 	handedOver bool // this node is leaving and has completed its hand-over
+	// flushBy is when this leaving node stops waiting for an instance to deliver its buffer to.
+	flushBy time.Time
 }
 
 var _ lifecycle.Host[actor.PID] = (*manager)(nil)
 
 func newManager(s *setup) *manager {
-	return &manager{
-		setup: s, transfer: transfer{of: s}, leaser: leaser{name: s.name, client: s.lease},
+	m := &manager{
+		setup: s, leaser: leaser{name: s.name, client: s.lease},
 		proxy: proxy{name: s.name, core: s.core, bufferMax: s.bufferMax},
 	}
+	m.transfer = transfer{of: s, proxy: &m.proxy}
+	return m
 }
 
 func (m *manager) PreStart(ctx *actor.Context) error {
-	m.proxy.buffer, m.unsent = newBuffer(ctx.System(), ctx.Self()), newUnsent(ctx)
+	m.proxy.buffer, m.transfer.unsent = newBuffer(ctx.System(), ctx.Self()), newUnsent(ctx)
 	// The manager has been restarted, which stopped its child, the instance. The core survived the
 	// restart and must be told.
 	if !m.core.Idle() {
@@ -131,9 +136,7 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 // PostStop turns the buffered messages into dead letters, and releases everyone who waits for the
 // manager: lookups, the node's shutdown and blocked senders.
 func (m *manager) PostStop(ctx *actor.Context) {
-	for _, e := range m.unsent.Remove(nil) {
-		refuse(ctx, m.name, e, errNodeEnded)
-	}
+	m.transfer.close(ctx)
 	m.proxy.close(ctx)
 	m.absence.end(ctx, m.name)
 	m.leaves.Complete()
@@ -186,7 +189,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 		m.core.Message(now, msg)
 	case carried:
 		m.proxy.accept(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: ref.PeekSender(ctx)})
-	case unhandled, succession, passOn, successionEnded, successionDue:
+	case unhandled, numbered, succession, core.TransferInput, transferResumes, requestFailed:
 		m.receiveSuccession(ctx)
 	case flush:
 		m.proxy.flushes = append(m.proxy.flushes, ctx.Sender())
@@ -239,6 +242,8 @@ func (m *manager) Receive(ctx *actor.Context) {
 func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	m.noteTransit(ctx)
 	m.core.Tick(now)
+	m.transfer.review(ctx)
+	m.inheritance.prune(&m.proxy)
 	m.balancer.tick(ctx)
 	m.proxy.reviewHost(ctx, m.proxy.bridge.peers.Review)
 	if !m.proxy.bridge.peers.IsStable(now) && m.proxy.bridge.kept.IsWaiting() {
@@ -265,7 +270,7 @@ func (m *manager) forceStop(ctx *actor.Context) {
 func (m *manager) forceLeave(ctx *actor.Context) {
 	m.leaves.Force()
 	m.stopHolding(ctx)
-	if !m.core.Idle() && !m.transferring {
+	if !m.core.Idle() && !m.transfer.isActive() {
 		m.stop(ctx, true)
 	}
 }
@@ -334,11 +339,15 @@ func (m *manager) carryOut(ctx *actor.Context) {
 }
 
 // endFlush lets a leaving node continue its shutdown although it may still have messages for the
-// next instance. If those messages are only waiting for a full connection, it extends the wait
-// instead.
+// next instance. It extends the wait instead if those messages are only waiting for a full
+// connection, or, until flushBy, for an instance that is restarting or moving.
 func (m *manager) endFlush(ctx *actor.Context) {
 	m.stopHolding(ctx)
-	if m.proxy.buffer.IsPaced() {
+	awaitsInstance := !m.proxy.located() && ctx.Now().Before(m.flushBy) && m.proxy.hasLiveMessages(ctx.Now())
+	if awaitsInstance {
+		m.leaves.Moved()
+	}
+	if awaitsInstance || m.proxy.buffer.IsPaced() {
 		ctx.After(m.core.Retry, flushExpired{})
 		return
 	}
@@ -376,7 +385,7 @@ func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 	case core.CheckFitness:
 		m.checkFitness(ctx, e.For)
 	case core.LeaveDone:
-		m.handedOver = true
+		m.handedOver, m.flushBy = true, ctx.Now().Add(m.successorTimeout())
 		ctx.After(max(3*m.core.Retry, m.silence+m.core.Retry), flushExpired{}) // the proxy looks for the next instance once per Retry
 	case core.PhaseChanged:
 		ctx.Log().Debug().Str("singleton", m.name).Stringer("from", e.From).Stringer("to", e.To).Msg("singleton manager changes phase")
@@ -398,6 +407,7 @@ func (m *manager) checkFitness(ctx *actor.Context, asker membership.Node) {
 
 // start starts the instance, once it has its lease if it needs one.
 func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
+	m.proxy.requeue(ctx, m.inheritance.takeUnconfirmed()...)
 	if m.lease == nil {
 		m.run(ctx, epoch)
 		return
@@ -455,7 +465,7 @@ func (m *manager) stop(ctx *actor.Context, now bool) {
 	// No instance runs: it has failed, or this node is waiting for the lease or for the next host's
 	// acknowledgement.
 	case l == nil:
-		m.endSuccession()
+		m.transfer.close(ctx)
 		m.core.Stopped(ctx.Now())
 	case now:
 		m.forced = true
@@ -487,7 +497,7 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	if _, unstarted := errors.AsType[*actor.StartError](failure); unstarted {
 		m.proxy.refuseAsks(ctx, &actor.DeadLetterError{Reason: actor.DropStopped, Cause: failure}, func(actor.PID) bool { return true })
 	}
-	next, direct, ok := m.core.Successor()
+	_, direct, ok := m.core.Successor()
 	if !ok {
 		m.proxy.requeue(ctx, l.unhandled...)
 		p := access.System(ctx.System()).Supervision.PanicOf(failure)
@@ -518,7 +528,7 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		m.core.Stopped(ctx.Now())
 		return
 	}
-	m.sendUnhandled(ctx, l.unhandled, passOn{next, s})
+	m.transfer.begin(ctx, l.unhandled, s)
 }
 
 // receiveSuccession handles the messages that transfer a stopped instance's state and unhandled
@@ -528,27 +538,28 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 	case unhandled:
 		m.front.moved.Add(1)
 		m.proxy.inherit(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: ref.PeekSender(ctx)})
+	case numbered:
+		m.front.moved.Add(1)
+		m.inheritance.add(msg, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: ref.PeekSender(ctx)})
 	case succession:
 		if !m.core.HasRun() { // if an instance has already run here, the received state is stale
 			m.predecessor = &msg
 		}
-		ctx.Reply(true)
-	case passOn:
-		m.passOn(ctx, msg)
-	case successionEnded:
-		m.finishTransfer(ctx, msg.err)
-	case successionDue:
-		m.finishTransfer(ctx, actor.ErrTimeout)
+		if msg.From == (membership.Node{}) {
+			ctx.Reply(true)
+			return
+		}
+		ctx.Reply(m.inheritance.confirm(ctx, &m.proxy, msg))
+	default:
+		m.transfer.receive(ctx)
 	}
 }
 
 // canHandOverBuffer reports whether this leaving host, which runs no instance, has buffered
-// messages or a state that it can send to the next host. It returns false if the next host hasn't
-// acknowledged the request to stop sending to the instance (Pause). That host may be dead, so the
-// messages stay buffered until the next instance is located.
+// messages or a state, and a next host to send them to.
 func (m *manager) canHandOverBuffer() bool {
-	next, _, ok := m.core.Successor()
-	return ok && !slices.Contains(m.core.Pausing(), next) && (m.proxy.buffer.Len() > 0 || m.postponed.State != nil)
+	_, _, ok := m.core.Successor()
+	return ok && (m.proxy.buffer.Len() > 0 || m.postponed.State != nil)
 }
 
 // handOverBuffer sends the buffered messages, and any saved state, to the next host. It is used
@@ -557,25 +568,8 @@ func (m *manager) handOverBuffer(ctx *actor.Context) {
 	if m.leaser.isWanted() {
 		m.release(ctx) // a lease that is granted late must not start an instance
 	}
-	next, direct, _ := m.core.Successor()
-	if !direct {
-		m.postponed.State = nil
-	}
 	buffered := slices.DeleteFunc(m.proxy.buffer.Remove(nil), func(e envelope) bool { return !m.proxy.bridge.pass(e) })
-	m.sendUnhandled(ctx, buffered, passOn{next, m.postponed})
-}
-
-// finishTransfer finishes the transfer to the next host, which allows that host to start its instance.
-// err is non-nil if the next host hasn't acknowledged the transfer; the error is only logged.
-func (m *manager) finishTransfer(ctx *actor.Context, err error) {
-	if !m.transferring {
-		return
-	}
-	if err != nil {
-		ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the next node hasn't confirmed the state and the unhandled messages of the instance")
-	}
-	m.endSuccession()
-	m.core.Stopped(ctx.Now())
+	m.transfer.begin(ctx, buffered, m.postponed)
 }
 
 // noteTransit extends the timeouts of a hand-over, and of the senders that it blocks, while
@@ -598,11 +592,11 @@ func (m *manager) noteTransit(ctx *actor.Context) {
 	}
 	arriving := m.arrivals.Changed(arrivals) && arrivals != 0
 	departing := m.departures.Changed(forward.DeparturesOf(ctx.System()).Load())
-	unread := m.successionRead != nil && !m.successionRead.IsOpen()
-	if departing && unread {
-		m.awaitConfirmation(ctx)
+	if departing && m.transfer.isActive() && (m.transfer.isUnread() || m.transfer.unsent.Len() > 0) {
+		m.transfer.step(ctx, core.Progressed{})
 	}
-	if arriving || departing && (unread || m.unsent.Len() > 0 || m.proxy.buffer.IsPaced()) {
+	// A transfer has its own timeout.
+	if arriving || m.transfer.isActive() || departing && m.proxy.buffer.IsPaced() {
 		m.front.moved.Add(1)
 		m.leaves.Moved()
 		m.core.Progress(ctx.Now(), arriving)

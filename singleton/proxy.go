@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -121,6 +122,9 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 	p.buffer.SetMax(limit)
 	if _, err := p.buffer.Push(e, false); err == nil { // a dropped message is already counted
 		p.core.Want(ctx.Now(), true)
+		if p.core.Oldest() {
+			p.core.KeepBacklog()
+		}
 	}
 }
 
@@ -153,6 +157,7 @@ func (p *proxy) inherit(ctx *actor.Context, e envelope) {
 // wantInstance has the core locate the instance, because messages are buffered. If this node is no
 // longer in the cluster, the messages become dead letters instead.
 func (p *proxy) wantInstance(ctx *actor.Context) {
+	p.core.KeepBacklog()
 	p.core.Want(ctx.Now(), true)
 	if p.core.Roster.SelfEnded() {
 		p.close(ctx)
@@ -167,8 +172,9 @@ func (p *proxy) refuseAsks(ctx *actor.Context, err error, match func(asker actor
 
 // Causes of refused messages.
 var (
-	errNodeEnded  = errors.New("this node is no longer in the cluster")
-	errHandedOver = errors.New("the instance has left this node")
+	errNodeEnded   = errors.New("this node is no longer in the cluster")
+	errNoSuccessor = errors.New("the instance has left this node, and the next host hasn't accepted its messages")
+	errHandedOver  = errors.New("the instance has left this node")
 )
 
 // refuse makes e a dead letter, because this node can't deliver it to the singleton called name. If
@@ -196,6 +202,14 @@ func (p *proxy) accept(ctx *actor.Context, e envelope) {
 	default:
 		refuse(ctx, p.name, e, errHandedOver)
 	}
+}
+
+// hasLiveMessages reports whether the buffer holds anything but asks that have timed out.
+func (p *proxy) hasLiveMessages(now time.Time) bool {
+	return slices.ContainsFunc(p.buffer.Messages(), func(e envelope) bool {
+		deadline, isAsk := actor.AskDeadline(e.from)
+		return !isAsk || now.Before(deadline)
+	})
 }
 
 // located reports whether the instance's node is known. If that is this node, the instance must

@@ -33,3 +33,8 @@ type setup struct {
 	options   []actor.SpawnOption
 	subscribe func(self actor.PID)
 }
+
+// successorTimeout returns how long a leaving node keeps messages for a next host that doesn't
+// respond. With the default settings it is about 20 s, which is enough for the cluster to detect,
+// down and replace a dead host.
+func (s *setup) successorTimeout() time.Duration { return 5 * max(s.silence, s.core.Retry) }

@@ -1,107 +1,242 @@
 package singleton
 
 import (
+	"errors"
 	"math"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
-// transfer sends a stopped instance's unhandled messages and state to the next host. It is used
-// only during the manager's turn.
+// transfer sends a stopped instance's unhandled messages and state to the next host, as directed by
+// a [core.Transfer]. It is used only during the manager's turn.
 type transfer struct {
-	of *setup
-	// transferring is set from the start of the transfer to the next host until that host
-	// acknowledges it or the wait is abandoned.
-	transferring bool
+	of    *setup
+	proxy *proxy
+	steps *core.Transfer // nil unless a transfer is under way
 
-	unsent *forward.Queue[envelope] // unhandled messages that wait for the connection to the successor
+	backlog []*backlogEntry // messages that the next host hasn't confirmed
+	last    succession      // carries the instance's state
+	// unsent holds the messages of the backlog that wait for the connection to the next host.
+	unsent *forward.Queue[*backlogEntry]
+	target forward.Target[*backlogEntry] // sends one message to the next host
 
-	confirmation *actor.Promise // receives the next host's acknowledgement; nil if none is expected
-	// successionRead opens when the final message of the transfer has arrived at the next host's
-	// node. It is nil if that message hasn't been sent.
-	successionRead *actor.Latch
+	answers []actor.Promise // one for each request for confirmation
+	// requestRead opens when the latest request has arrived at the next host's node, or is lost.
+	requestRead *actor.Latch
 }
 
-// passOn notifies the singleton's manager that the stopped instance's unhandled messages have all
-// been sent to the next host. The manager then sends the message in the field last, which carries
-// the instance's state.
-type passOn struct {
-	successor membership.Node
-	last      succession
+// backlogEntry is a message in a transfer.
+type backlogEntry struct {
+	envelope
+	index uint64
+	// sent is set once the message has been passed to the connection to the current successor.
+	sent bool
+	// dropped is set once the message has been reported as a dead letter.
+	dropped bool
 }
 
-// Messages that the manager sends to itself to end its wait for the next host's acknowledgement.
-type (
-	successionEnded struct{ err error }
-	// successionDue is the timeout for the next host's acknowledgement of a transfer. It is
-	// postponed while data is still being sent.
-	successionDue struct{}
-)
+// isSentAsk reports whether e is an ask that must not be sent again. If it didn't arrive, its asker
+// may already have been told that it wasn't done.
+func (e *backlogEntry) isSentAsk() bool { return e.sent && ref.IsAsker(e.from) }
 
 // newUnsent returns the queue in which a stopped instance's unhandled messages wait to be sent to
 // the next host. The queue needs no limit, because the messages were already in memory, in the
 // instance's mailbox.
-func newUnsent(ctx *actor.Context) *forward.Queue[envelope] {
+func newUnsent(ctx *actor.Context) *forward.Queue[*backlogEntry] {
+	self := ctx.Self()
+	return forward.New(forward.Config[*backlogEntry]{
+		System: ctx.System(), Max: math.MaxInt, Accepted: true,
+		// The message is still in the backlog, so it isn't a dead letter yet.
+		Drop:   func(_ *backlogEntry, reason actor.DropReason) error { return &actor.DeadLetterError{Reason: reason} },
+		Resume: func() { resume(self, transferResumes{}) },
+	})
+}
+
+// Messages that the manager sends to itself during a transfer.
+type (
+	// transferResumes reports that the connection to the next host has free capacity again.
+	transferResumes struct{}
+	// requestFailed reports that a request for confirmation won't be answered.
+	requestFailed struct{}
+)
+
+func (t *transfer) isActive() bool { return t.steps != nil }
+
+func (t *transfer) isUnread() bool { return t.requestRead != nil && !t.requestRead.IsOpen() }
+
+// begin starts to transfer messages, and the state in last.
+func (t *transfer) begin(ctx *actor.Context, messages []envelope, last succession) {
+	t.last = last
+	for i, e := range messages {
+		t.backlog = append(t.backlog, &backlogEntry{envelope: e, index: uint64(i)})
+	}
+	t.steps = &core.Transfer{Count: uint64(len(messages)), Retry: t.of.core.Retry, Timeout: t.of.successorTimeout()}
+	if len(messages) == 0 { // an instance can start without the state, so don't delay the shutdown
+		t.steps.Timeout = max(warm.Timeout, t.of.silence)
+	}
+	t.review(ctx)
+}
+
+// review lets the transfer react to the time and to changes of the membership.
+func (t *transfer) review(ctx *actor.Context) {
+	if t.isActive() {
+		outlook := t.of.core.Outlook(ctx.Now(), t.steps.To())
+		outlook.Unread = t.isUnread()
+		t.step(ctx, outlook)
+	}
+}
+
+// receive handles the messages that the transfer has sent to the manager.
+func (t *transfer) receive(ctx *actor.Context) {
+	if !t.isActive() {
+		return
+	}
+	switch msg := ctx.Message().(type) {
+	case core.TransferInput:
+		t.step(ctx, msg)
+	case transferResumes:
+		t.unsent.Open(t.target)
+	case requestFailed:
+		if len(t.backlog) == 0 { // otherwise the request is repeated
+			t.perform(ctx, core.Abandoned{})
+		}
+	}
+}
+
+func (t *transfer) step(ctx *actor.Context, in core.TransferInput) {
+	t.perform(ctx, t.steps.Step(ctx.Now(), in))
+}
+
+func (t *transfer) perform(ctx *actor.Context, effect core.TransferEffect) {
+	switch e := effect.(type) {
+	case core.RequestConfirmation:
+		t.request(ctx, e)
+	case core.SendBacklog:
+		t.send(ctx, e)
+	case core.Recall:
+		t.recall(ctx, e.Intact)
+		t.review(ctx)
+	case core.Confirmed:
+		if e.Missing > 0 { // the node that dropped them has counted them
+			ctx.Log().Warn().Str("singleton", t.of.name).Uint64("messages", e.Missing).
+				Msg("some unhandled messages of the instance couldn't be passed to the next node; see the dead letters of both nodes")
+		}
+		t.backlog = nil
+		t.finish(ctx)
+	case core.Returned:
+		var messages []envelope
+		for _, entry := range t.backlog {
+			if !entry.dropped {
+				messages = append(messages, entry.envelope)
+			}
+		}
+		t.backlog = nil
+		t.proxy.requeue(ctx, messages...)
+		t.proxy.flush(ctx)
+		t.finish(ctx)
+	case core.Abandoned:
+		ctx.Log().Warn().Str("singleton", t.of.name).Stringer("node", t.steps.To()).Int("messages", len(t.backlog)).
+			Msg("the next node hasn't confirmed the state and the unhandled messages of the instance")
+		t.finish(ctx)
+	}
+}
+
+// send sends the backlog to the next host as fast as the connection accepts it.
+func (t *transfer) send(ctx *actor.Context, s core.SendBacklog) {
+	self, to := ctx.Self(), managerAt(ctx.System(), t.steps.To(), t.of.name)
+	t.unsent.Hold()
+	for _, e := range t.backlog {
+		if !e.dropped && !e.isSentAsk() {
+			_, _ = t.unsent.Push(e, false) // can't fail: the queue is unbounded
+		}
+	}
+	t.target = func(e *backlogEntry, _ bool) (*actor.Latch, error) {
+		retry, err := actor.TellOrRetry(to, e.wrapped(func(msg any) any {
+			if s.Numbered {
+				return numbered{carried{msg}, t.of.core.Self.UID, e.index}
+			}
+			return unhandled{carried{msg}}
+		}), e.from, true)
+		if retry == nil {
+			e.sent, e.dropped = true, isUnsendable(err)
+		}
+		return retry, err
+	}
+	t.unsent.Open(t.target)
+	t.unsent.Barrier().Notify(func() { resume(self, core.BacklogSent{Round: s.Round}) })
+}
+
+// isUnsendable reports whether err, the error of a send, is caused by the message itself, so that
+// another attempt would only produce another dead letter.
+func isUnsendable(err error) bool {
+	letter, ok := errors.AsType[*actor.DeadLetterError](err)
+	return ok && (letter.Reason == actor.DropEncode || letter.Reason == actor.DropTooLarge)
+}
+
+// request asks the next host for its confirmation.
+func (t *transfer) request(ctx *actor.Context, r core.RequestConfirmation) {
 	sys, self := ctx.System(), ctx.Self()
-	return forward.New(forward.Config[envelope]{
-		System: sys, Max: math.MaxInt, Accepted: true,
-		Drop: func(e envelope, reason actor.DropReason) error {
-			sys.Drop(self, e.msg, e.from, reason)
-			return &actor.DeadLetterError{Reason: reason}
-		},
-	})
-}
-
-// sendUnhandled sends messages to the next host as fast as the connection accepts them, followed by
-// then.last, which carries the instance's state.
-func (t *transfer) sendUnhandled(ctx *actor.Context, messages []envelope, then passOn) {
-	t.transferring = true
-	self, to := ctx.Self(), managerAt(ctx.System(), then.successor, t.of.name)
-	for _, e := range messages {
-		_, _ = t.unsent.Push(e, false) // can't fail: the queue is unbounded
+	msg := t.last
+	if _, direct, _ := t.of.core.Successor(); r.Probe || !direct {
+		msg.State = nil
 	}
-	t.unsent.Open(func(e envelope, _ bool) (*actor.Latch, error) {
-		return actor.TellOrRetry(to, e.wrapped(func(msg any) any { return unhandled{carried{msg}} }), e.from, true)
-	})
-	if sent := t.unsent.Barrier(); sent.IsOpen() {
-		t.passOn(ctx, then)
-	} else {
-		sent.Notify(func() { resume(self, then) })
+	if len(t.backlog) > 0 {
+		msg.From, msg.Need = t.of.core.Self, r.Need
 	}
-}
-
-// passOn sends the final message of the transfer to the next host, and starts the timeout for its
-// acknowledgement.
-func (t *transfer) passOn(ctx *actor.Context, p passOn) {
-	self, to := ctx.Self(), managerAt(ctx.System(), p.successor, t.of.name)
-	sys := ctx.System()
-	answer := sys.Promise(transit.Max, func(v any, err error) {
-		if f, failed := v.(actor.Failure); failed {
-			err = f.Err
-		}
-		if !sys.Stopped().IsOpen() {
-			self.Tell(successionEnded{err})
+	answer := sys.Promise(transit.Max, func(v any, _ error) {
+		switch v := v.(type) {
+		case confirmation:
+			resume(self, core.Answered{Round: r.Round, Verdict: v.Verdict, Arrived: v.Arrived})
+		case bool:
+			resume(self, core.Answered{Round: r.Round, Verdict: core.Uncounted})
+		default:
+			resume(self, requestFailed{})
 		}
 	})
-	ctx.TellFrom(to, p.last, answer)
-	t.confirmation, t.successionRead = &answer, actor.Receipt(to)
-	t.awaitConfirmation(ctx)
+	to := managerAt(sys, t.steps.To(), t.of.name)
+	ctx.TellFrom(to, msg, answer)
+	t.answers, t.requestRead = append(t.answers, answer), actor.Receipt(to)
 }
 
-// awaitConfirmation starts or restarts the timeout for the next host's acknowledgement.
-func (t *transfer) awaitConfirmation(ctx *actor.Context) {
-	ctx.AfterKey(successionDue{}, max(warm.Timeout, t.of.silence), successionDue{})
-}
-
-// endSuccession stops waiting for the next host's acknowledgement, and fails the promise that was
-// to receive it.
-func (t *transfer) endSuccession() {
-	if t.confirmation != nil {
-		t.confirmation.Fail(actor.ErrStopped)
+// recall prepares the backlog for another successor. Unless intact is set, the asks that have
+// already been sent fail instead.
+func (t *transfer) recall(ctx *actor.Context, intact bool) {
+	t.unsent.Remove(nil)
+	t.unsent, t.requestRead = newUnsent(ctx), nil // the old queue may be waiting for a dead connection
+	for _, e := range t.backlog {
+		if e.isSentAsk() && !intact && !e.dropped {
+			e.dropped = true
+			refuse(ctx, t.of.name, e.envelope, errNoSuccessor)
+		}
+		e.sent = false
 	}
-	t.transferring, t.confirmation, t.successionRead = false, nil, nil
+}
+
+// finish ends the transfer, which allows the next host to start its instance.
+func (t *transfer) finish(ctx *actor.Context) {
+	t.close(ctx)
+	t.of.core.Stopped(ctx.Now())
+}
+
+// close stops the transfer, if there is one, and turns its unconfirmed messages into dead letters.
+func (t *transfer) close(ctx *actor.Context) {
+	t.unsent.Remove(nil)
+	for _, e := range t.backlog {
+		switch {
+		case e.dropped:
+		case e.sent: // it may have arrived, so its asker must not be told that it wasn't done
+			ctx.System().Drop(ctx.Self(), e.msg, actor.PID{}, actor.DropUnreachable)
+		default:
+			refuse(ctx, t.of.name, e.envelope, errNoSuccessor)
+		}
+	}
+	for _, answer := range t.answers {
+		answer.Fail(actor.ErrStopped)
+	}
+	t.steps, t.backlog, t.answers, t.requestRead = nil, nil, nil, nil
 }

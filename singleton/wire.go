@@ -29,14 +29,30 @@ type (
 	// it. Because it embeds carried instead of declaring a field of type any, it is classified as
 	// one of Troupe's own messages, which are exempt from that limit.
 	unhandled struct{ carried }
-	// succession carries the stopped instance's state to the next host, which replies true. It is
-	// sent after all unhandled messages. It is never resent, so the receiver must accept it even
-	// when low on memory.
+	// numbered replaces unhandled if the next host has answered with a confirmation, which release
+	// 0.6 doesn't. The number allows the message to be sent again.
+	numbered struct {
+		carried
+		From  uint64 // UID of the leaving host
+		Index uint64 // position of the message in the backlog
+	}
+	// confirmation is the reply to a succession that names its sender.
+	confirmation struct {
+		Verdict core.Verdict
+		Arrived uint64 // how many numbered messages have arrived
+	}
+	// succession carries the stopped instance's state to the next host, and asks that host to
+	// confirm the unhandled messages. The hand-over waits for the reply, so the receiver must accept
+	// it even when low on memory.
 	succession struct {
 		// Token is the token of the instance's lease; 0 if it has none.
 		Token lease.Token
 		// State is the instance's encoded state; it may be empty.
 		State []byte
+		// From is the leaving host, and Need is the number of messages to confirm. Both are omitted
+		// if there are no messages, and release 0.6 ignores them. In those cases the reply is true.
+		From membership.Node
+		Need uint64
 	}
 )
 
@@ -60,6 +76,8 @@ func Register(reg *codec.Registry) error {
 		codec.Register[carried](reg, "troupe.singleton.Carried.v1", codec.PermissionMember),
 		codec.Register[flush](reg, "troupe.singleton.Flush.v1", codec.PermissionMember),
 		codec.Register[unhandled](reg, "troupe.singleton.Unhandled.v1", codec.PermissionMember),
+		codec.Register[numbered](reg, "troupe.singleton.Numbered.v1", codec.PermissionMember),
+		codec.Register[confirmation](reg, "troupe.singleton.Confirmation.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[succession](reg, "troupe.singleton.Succession.v1", codec.PermissionMember, codec.HighPriority, codec.MaxSize(2*warm.SizeMax)),
 	} {
 		if err != nil {
@@ -83,12 +101,43 @@ func (flush) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil
 func (*flush) DecodeWire(codec.Scope, []byte) error { return nil }
 
 func (m succession) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendBytes(wire.AppendUvarint(b, uint64(m.Token)), m.State), nil
+	b = wire.AppendBytes(wire.AppendUvarint(b, uint64(m.Token)), m.State)
+	if m.From == (membership.Node{}) && m.Need == 0 {
+		return b, nil
+	}
+	b = wire.AppendUvarint(wire.AppendString(b, m.From.Addr), m.From.UID)
+	return wire.AppendUvarint(b, m.Need), nil
 }
 
 func (m *succession) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Token, m.State = lease.Token(r.Uvarint()), bytes.Clone(r.Bytes())
+	if r.Len() > 0 {
+		m.From, m.Need = membership.Node{Addr: string(r.Bytes()), UID: r.Uvarint()}, r.Uvarint()
+	}
+	return r.Err()
+}
+
+func (m numbered) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
+	return m.carried.AppendWire(s, wire.AppendUvarint(wire.AppendUvarint(b, m.From), m.Index))
+}
+
+func (m *numbered) DecodeWire(s codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.From, m.Index = r.Uvarint(), r.Uvarint()
+	if err := r.Err(); err != nil {
+		return err
+	}
+	return m.carried.DecodeWire(s, b[len(b)-r.Len():])
+}
+
+func (m confirmation) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return wire.AppendUvarint(append(b, byte(m.Verdict)), m.Arrived), nil
+}
+
+func (m *confirmation) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Verdict, m.Arrived = core.Verdict(r.Byte()), r.Uvarint()
 	return r.Err()
 }
 

@@ -31,12 +31,14 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Carried.v1", carried{"hi"}, "06737472696e67026869"},
 	{"troupe.singleton.Flush.v1", flush{}, ""},
 	{"troupe.singleton.Unhandled.v1", unhandled{carried{"hi"}}, "06737472696e67026869"},
-	{"troupe.singleton.Succession.v1", succession{3, []byte{7}}, "030107"},
+	{"troupe.singleton.Succession.v1", succession{Token: 3, State: []byte{7}, From: wireNode, Need: 4}, "03010703613a310204"},
 	{"troupe.singleton.Unfit.v1", core.Unfit{From: wireNode}, "03613a310000000000000002"},
 	{"troupe.singleton.Fitness.v1", core.Fitness{From: wireNode, Fit: true, Survey: true}, "03613a3100000000000000020101"},
 	{"troupe.singleton.Yielded.v1", core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}, For: wireNode}, "03613a310000000000000002030403613a310000000000000002"},
 	{"troupe.singleton.Claim.v1", core.Claim{From: wireNode, Load: component.Load{Instances: 5, WasReady: true}}, "03613a3100000000000000020501"},
 	{"troupe.singleton.Offer.v1", core.Offer{From: wireNode, Load: component.Load{Instances: 5}, Agreed: true}, "03613a310000000000000002050001"},
+	{"troupe.singleton.Numbered.v1", numbered{carried{"hi"}, 2, 3}, "020306737472696e67026869"},
+	{"troupe.singleton.Confirmation.v1", confirmation{core.Declined, 3}, "0203"},
 }
 
 func wireScope(t testing.TB) codec.Scope {
@@ -65,6 +67,13 @@ func TestAFitnessOfRelease04IsNoSurvey(t *testing.T) {
 	require.Equal(t, core.Fitness{From: wireNode, Fit: true}, msg)
 }
 
+func TestASuccessionOfRelease06NamesNoSender(t *testing.T) {
+	scope := wireScope(t)
+	msg, err := scope.Registry.Decode(scope, "troupe.singleton.Succession.v1", []byte{3, 1, 7})
+	require.NoError(t, err)
+	require.Equal(t, succession{Token: 3, State: []byte{7}}, msg)
+}
+
 func FuzzDecode(f *testing.F) { wiretest.Fuzz(f, wireScope(f), golden) }
 
 // The answer to pause says that no more messages follow, so it must not overtake them.
@@ -77,7 +86,7 @@ func TestPausedTravelsWithTheMessagesOfUsers(t *testing.T) {
 	}
 }
 
-// A node that is short of memory refuses requests without priority, and the former host doesn't repeat a succession.
+// A node that is short of memory refuses requests without priority, which would stall the hand-over.
 func TestASuccessionHasPriorityAndFollowsTheUnhandledMessages(t *testing.T) {
 	typ, err := wireScope(t).Registry.Of(succession{})
 	require.NoError(t, err)

@@ -43,5 +43,30 @@ var singleton = area{
 		old:    "m.run(ctx, epoch, m.leaser.guard())",
 		new:    "m.run(ctx, epoch)",
 		breaks: "after a pause, the instance handles messages although its lease has expired",
+	}, {
+		name: "backlog-goes-to-two-successors", file: "singleton/internal/core/transfer.go",
+		old:    `case bound && o.Gone:`,
+		new:    `case bound && o.Next != t.to:`,
+		breaks: "messages that a leaving successor has accepted are handled twice",
+	}, {
+		name: "backlog-dies-with-the-successor", file: "singleton/internal/core/transfer.go",
+		old:    `case bound && o.Gone:`,
+		new:    `case bound && o.Gone && o.Wait:`,
+		breaks: "the crash of the next host loses unconfirmed messages",
+	}, {
+		name: "backlog-is-sent-once", file: "singleton/internal/core/transfer.go",
+		old:    `case t.resent && a.Arrived <= t.arrived:`,
+		new:    `case a.Arrived < t.Count:`,
+		breaks: "a broken connection loses a part of the backlog",
+	}, {
+		name: "backlog-overtakes-an-older-host", file: "singleton/internal/core/transfer.go",
+		old:    `case o.Wait:`,
+		new:    `case o.Wait && bound:`,
+		breaks: "two hosts pass on the same messages",
+	}, {
+		name: "backlog-follows-the-promise", file: "singleton/internal/core/backlog.go",
+		old:    `(servesProxies || hasBacklog)`,
+		new:    `(servesProxies || hasBacklog && c.HasRun())`,
+		breaks: "later messages overtake those that a leaving successor has accepted",
 	}},
 }

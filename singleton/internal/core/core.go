@@ -68,6 +68,7 @@ type Core struct {
 	running running
 	epoch   actor.Epoch
 	leaving bool // the node's shutdown has reached the hand-over
+	backlog bool // see KeepBacklog
 	// cleared contains the hosts that have promised, with HandOverDone, never to run the instance
 	// again.
 	cleared map[membership.Node]bool
@@ -229,7 +230,8 @@ func isGone(s membership.Status) bool { return s == membership.Removed || s == m
 // is due.
 func (c *Core) Tick(now time.Time) {
 	c.advance(now)
-	if c.phase == phaseBecomingOldest && !now.Before(c.askAt) {
+	// A leaving host with a backlog waits for the older hosts too; see Outlook.
+	if (c.phase == phaseBecomingOldest || c.phase == phaseHandingOver && c.backlog) && !now.Before(c.askAt) {
 		c.ask(now)
 	}
 	c.announce(now)
@@ -280,9 +282,8 @@ func (c *Core) advance(now time.Time) {
 	}
 	c.yieldIfStopped(now)
 	next := c.nextPhase(now)
-	withoutInstance := next == phaseEnded && c.servesProxies()
-	// No instance runs, but proxies still send to this node. Their messages must be handed over as
-	// if an instance were running.
+	withoutInstance := next == phaseEnded && c.owesHandOver()
+	// No instance runs, but messages must be handed over as if one did.
 	if withoutInstance {
 		next, c.running = phaseHandingOver, isRunning
 	}
@@ -298,14 +299,7 @@ func (c *Core) advance(now time.Time) {
 		c.ask(now)
 	case phaseOldest:
 		c.startIfDue(now)
-	case phaseHandingOver:
-		if successor, _, ok := c.Successor(); ok && withoutInstance {
-			// Pause the successor too: its acknowledgement shows that it is alive and can receive
-			// the messages.
-			c.informedProxies[successor] = true
-		}
-		c.pauseProxies(now)
-	case phaseReverted:
+	case phaseHandingOver, phaseReverted:
 		c.pauseProxies(now)
 	case phaseStopping:
 		if c.running != isStopping {
@@ -316,12 +310,6 @@ func (c *Core) advance(now time.Time) {
 	case phaseEnded:
 		c.end()
 	}
-}
-
-// servesProxies reports whether proxies on other nodes still send messages to this node. They keep
-// doing so while a failed instance waits for its restart.
-func (c *Core) servesProxies() bool {
-	return len(c.informedProxies) > 0 && (c.phase == phaseOldest || c.phase == phaseWasOldest) && !c.Roster.SelfEnded()
 }
 
 // nextPhase computes the phase that this node should be in. That depends on the membership, on the
@@ -601,6 +589,7 @@ func (c *Core) forgetLocation(now time.Time) {
 // instance only while wanted is true.
 func (c *Core) Want(now time.Time, wanted bool) {
 	c.proxy.wanted = wanted
+	c.backlog = c.backlog && wanted
 	c.locate(now)
 }
 

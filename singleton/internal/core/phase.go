@@ -14,6 +14,7 @@ package core
 //	oldest       → wasOldest                           this node is leaving
 //	oldest | wasOldest → handingOver                   the shutdown has reached the hand-over: proxies pause, the instance stops
 //	oldest | wasOldest → handingOver                   this node is leaving and runs no instance, but proxies still send to it
+//	start | younger | becomingOldest → handingOver     this node is leaving, and has accepted the previous host's messages
 //	oldest       → reverted                            the instance must stop: an older host that never handed over is back, or this node yields
 //	oldest       → younger | becomingOldest            this node yields while it runs no instance
 //	reverted     → younger | becomingOldest            the instance has stopped
@@ -38,9 +39,9 @@ const (
 // transitions lists the phases that may follow each phase. A test checks random histories against
 // it.
 var transitions = map[phase][]phase{
-	phaseStart:          {phaseYounger, phaseBecomingOldest, phaseOldest, phaseEnded},
-	phaseYounger:        {phaseBecomingOldest, phaseOldest, phaseEnded},
-	phaseBecomingOldest: {phaseYounger, phaseOldest, phaseEnded},
+	phaseStart:          {phaseYounger, phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseEnded},
+	phaseYounger:        {phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseEnded},
+	phaseBecomingOldest: {phaseYounger, phaseOldest, phaseHandingOver, phaseEnded},
 	phaseOldest:         {phaseYounger, phaseBecomingOldest, phaseWasOldest, phaseHandingOver, phaseReverted, phaseStopping, phaseEnded},
 	phaseWasOldest:      {phaseHandingOver, phaseStopping, phaseEnded},
 	phaseHandingOver:    {phaseStopping, phaseEnded},
