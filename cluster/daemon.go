@@ -162,7 +162,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.roll.receive(ctx, m)
 	case tick:
 		d.tick(ctx)
-	case removal.Input, proof.Notice, ended.Departure, lifeline.Ended:
+	case removal.Input, proof.Input, ended.Departure, lifeline.Ended:
 		d.receiveEvidence(ctx)
 	case remote.NotConnected:
 		d.notConnected(ctx, m)
@@ -256,7 +256,7 @@ func (d *daemon) receiveEvidence(ctx *actor.Context) {
 		d.remover.apply(ctx, m)
 	case ended.Departure:
 		d.remover.apply(ctx, removal.Stopped{Node: m.Node})
-	case proof.Notice:
+	case proof.Input:
 		d.prover.apply(ctx, m)
 	case lifeline.Ended:
 		d.prover.apply(ctx, proof.LifelineEnded{Node: membership.Node{Addr: m.Addr, UID: m.UID}})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
+	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
@@ -50,6 +51,10 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 		return // a node whose membership has ended must not appear to be alive
 	}
 	now := ctx.Now()
+	if m, ok := ctx.Message().(heartbeatAck); ok && m.Seq >= firstProofSeq && m.Seq < firstCheckSeq {
+		h.daemon.Tell(proof.Answered{Node: m.From, Number: m.Seq - firstProofSeq})
+		return
+	}
 	if h.suspector.receive(now, ctx.Message(), h.state) {
 		return
 	}

@@ -67,6 +67,10 @@ func (p *prover) apply(ctx *actor.Context, in proof.Input) {
 			p.c.refTo(e.To, daemonPath).Tell(e.Notice)
 		case proof.Proven:
 			p.accept(ctx, e.Node)
+		case proof.Check:
+			p.c.refTo(e.Node, heartbeatPath).Tell(heartbeat{p.c.self, firstProofSeq + e.Number})
+		case proof.Refuted:
+			p.revoke(ctx, e)
 		}
 	}
 }
@@ -81,6 +85,21 @@ func (p *prover) accept(ctx *actor.Context, n membership.Node) {
 	known.Add(n)
 	ctx.Log().Warn().Stringer("node", n).Msg("the process of a member has ended")
 	p.proven(ctx, n)
+}
+
+// revoke withdraws any proof of death of a member that has turned out to be running, and replaces
+// the lifeline to it if that has closed.
+func (p *prover) revoke(ctx *actor.Context, r proof.Refuted) {
+	ended.Of(p.c.sys).Remove(r.Node)
+	if !r.Reopen {
+		return
+	}
+	ctx.Log().Warn().Stringer("node", r.Node).
+		Msg("a member seemed to have exited, but still answers: if a transparent proxy is between the nodes, turn ProofOfDeath off")
+	// A lifeline that has reported a death never dials again, so remove it and add a new one.
+	closed := lifeline.Peer{Addr: r.Node.Addr, UID: r.Node.UID}
+	p.lifelines.Keep(slices.DeleteFunc(slices.Clone(p.kept), func(peer lifeline.Peer) bool { return peer == closed }))
+	p.lifelines.Keep(p.kept)
 }
 
 // dead returns the members that are proven dead.

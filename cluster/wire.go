@@ -24,6 +24,10 @@ type heartbeat struct {
 // probeSeq marks the heartbeat with which a joining node probes a member; see package admission.
 const probeSeq = math.MaxUint64
 
+// firstProofSeq is added to the number of a [proof.Check] to form the Seq of its heartbeat. The
+// failure detector's heartbeats have lower numbers, and the suspector's have higher ones.
+const firstProofSeq = 1 << 62
+
 type heartbeatAck struct {
 	From membership.Node
 	Seq  uint64

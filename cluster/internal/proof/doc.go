@@ -13,6 +13,9 @@
 //     itself proven dead together with the member.
 //   - A lost notice only delays the proof, because notices are repeated until the dead node has
 //     been removed.
+//   - A node forgets the notices about a member that answers a heartbeat which the node sent after
+//     it had received them, unless the member is already Down. Copies of those notices never count
+//     again. The monitors open new lifelines, so that a later death can still be proven.
 //   - The protocol is deterministic.
 package proof
 

@@ -14,6 +14,10 @@ type Notice struct {
 	// Proven is true if the notice announces a complete proof instead of one closed lifeline: all
 	// monitors have reported Subject, and the sender is downing it.
 	Proven bool
+	// Serial counts the sender's lifelines to Subject that have closed, which distinguishes a new
+	// notice from a repeated one. It is 0 if Proven is set, and in the notices of release 0.6, which
+	// never opens a second lifeline.
+	Serial uint64
 }
 
 // Register registers the message with reg, under its name on the wire.
@@ -25,12 +29,19 @@ func Register(reg *codec.Registry) error {
 func (m Notice) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = nodewire.Append(b, m.From)
 	b = nodewire.Append(b, m.Subject)
-	return wire.AppendBool(b, m.Proven), nil
+	b = wire.AppendBool(b, m.Proven)
+	if m.Serial > 0 {
+		b = wire.AppendUvarint(b, m.Serial)
+	}
+	return b, nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Notice) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Notice{From: nodewire.Read(r), Subject: nodewire.Read(r), Proven: r.Bool()}
+	if r.Len() > 0 {
+		m.Serial = r.Uvarint()
+	}
 	return r.Err()
 }

@@ -22,8 +22,10 @@ func node(name rune) membership.Node {
 // bench has the tally of node a.
 type bench struct {
 	*Tally
-	proven string
-	sent   []Send
+	proven  string
+	sent    []Send
+	check   Check // the latest
+	refuted []Refuted
 }
 
 func newBench(monitoredBy int, members string) *bench {
@@ -38,6 +40,10 @@ func (n *bench) step(at time.Duration, in Input) {
 		switch e := e.(type) {
 		case Proven:
 			n.proven += e.Node.Addr[:1]
+		case Check:
+			n.check = e
+		case Refuted:
+			n.refuted = append(n.refuted, e)
 		case Send:
 			n.sent = append(n.sent, e)
 		}
@@ -105,7 +111,7 @@ func TestTheMonitorsAreThoseOfTheFirstNotice(t *testing.T) {
 func TestNoticesAreRepeatedUntilTheRemoval(t *testing.T) {
 	n := newBench(9, "a b c")
 	n.notices("ac")
-	want := []Send{{node('b'), Notice{From: node('a'), Subject: node('c')}}}
+	want := []Send{{node('b'), Notice{From: node('a'), Subject: node('c'), Serial: 1}}}
 	require.Equal(t, want, n.sent)
 	require.Equal(t, start.Add(time.Second), n.Next())
 	n.step(time.Second, Tick{})
@@ -128,7 +134,44 @@ func TestTheDecidingNodeSharesItsProof(t *testing.T) {
 	require.Equal(t, []Send{{node('b'), Notice{From: node('a'), Subject: node('c'), Proven: true}}}, n.sent)
 }
 
+func TestAnAnswerRefutesEarlierNotices(t *testing.T) {
+	n := newBench(9, "a b c")
+	n.notices("bc")
+	n.step(0, Answered(n.check))
+	n.notices("bc ac")
+	require.Empty(t, n.proven, "b has only repeated its notice")
+	n.step(0, Answered(n.check))
+	require.Equal(t, []Refuted{{node('c'), false}, {node('c'), true}}, n.refuted)
+	n.step(time.Second, Tick{})
+	require.Empty(t, n.sent)
+	require.Zero(t, n.Next())
+
+	n.notices("ac")
+	require.EqualValues(t, 2, n.sent[0].Notice.Serial)
+	n.step(0, Notice{From: node('b'), Subject: node('c'), Serial: 2})
+	require.Equal(t, "c", n.proven, "the new lifelines have closed too")
+	n.see("a b")
+	require.Empty(t, n.serials)
+}
+
+func TestWhichAnswersRevokeAProof(t *testing.T) {
+	for members, dead := range map[string]int{"a b c": 0, "a b c-": 1} {
+		n := newBench(9, "a b c")
+		n.notices("ac")
+		early := n.check
+		n.notices("bc")
+		n.step(time.Second, Answered(early))
+		require.Len(t, n.Dead(), 1, "the heartbeat was sent before the last notice")
+		n.see(members)
+		n.step(time.Second, Answered(n.check))
+		require.Len(t, n.Dead(), dead, members)
+	}
+}
+
 func TestWireForm(t *testing.T) {
+	numbered, err := Notice{From: node('a'), Subject: node('b'), Serial: 3}.AppendWire(codec.Scope{}, nil)
+	require.NoError(t, err)
+	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"0003", hex.EncodeToString(numbered))
 	encoded, err := Notice{From: node('a'), Subject: node('b'), Proven: true}.AppendWire(codec.Scope{}, nil)
 	require.NoError(t, err)
 	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"01", hex.EncodeToString(encoded))

@@ -1,6 +1,7 @@
 package proof
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -27,7 +28,12 @@ type (
 	// Downing reports that this node is downing Nodes because they are proven dead. The tally then
 	// announces the proof to all members.
 	Downing struct{ Nodes []membership.Node }
-	// Tick lets the tally repeat its notices. Pass it at the time that [Tally.Next] returns.
+	// Answered reports that Node has answered the heartbeat of the [Check] with the same Number.
+	Answered struct {
+		Node   membership.Node
+		Number uint64
+	}
+	// Tick lets the tally repeat its messages. Pass it at the time that [Tally.Next] returns.
 	Tick struct{}
 )
 
@@ -35,9 +41,10 @@ func (Notice) input()        {}
 func (ViewChanged) input()   {}
 func (LifelineEnded) input() {}
 func (Downing) input()       {}
+func (Answered) input()      {}
 func (Tick) input()          {}
 
-// Effect is an action that the owner of a [Tally] must carry out: [Send] or [Proven].
+// Effect is an action that the owner of a [Tally] must carry out.
 type Effect interface{ effect() }
 
 type (
@@ -49,10 +56,24 @@ type (
 	// Proven reports that the process of Node is proven to have exited. The node may already have
 	// been removed.
 	Proven struct{ Node membership.Node }
+	// Check sends a heartbeat to a member that has been reported dead. Pass its answer to the tally
+	// as [Answered].
+	Check struct {
+		Node   membership.Node
+		Number uint64
+	}
+	// Refuted reports that Node has outlived all notices about it, which revokes any [Proven].
+	// Reopen is set if this node's own lifeline to it has closed, and must be replaced.
+	Refuted struct {
+		Node   membership.Node
+		Reopen bool
+	}
 )
 
-func (Send) effect()   {}
-func (Proven) effect() {}
+func (Send) effect()    {}
+func (Proven) effect()  {}
+func (Check) effect()   {}
+func (Refuted) effect() {}
 
 // Tally collects the monitors' reports of closed lifelines on one node, and decides when a member
 // is proven dead. It is not safe for concurrent use.
@@ -62,7 +83,14 @@ type Tally struct {
 	subjects []*subject
 	repeatAt time.Time
 	effects  []Effect
+	// serials holds the highest Notice.Serial that has been counted for each lifeline. It outlives
+	// a refutation, so that repeated and delayed copies of a refuted notice are ignored.
+	serials map[link]uint64
+	checks  uint64 // number of the latest Check
 }
+
+// link identifies the lifelines from one monitor to one member.
+type link struct{ monitor, member membership.Node }
 
 // subject holds the evidence about a member that at least one [Notice] has reported as dead.
 type subject struct {
@@ -72,21 +100,29 @@ type subject struct {
 	monitors []membership.Node
 	noticed  []membership.Node // nodes that have reported a closed lifeline to the member
 	proven   bool
+	// check is the number of the Check that followed the latest notice. An answer to an earlier
+	// one refutes nothing, because the member may have died since.
+	check uint64
 }
 
 // New returns a tally that has seen no view yet.
-func New(s Settings) *Tally { return &Tally{Settings: s} }
+func New(s Settings) *Tally { return &Tally{Settings: s, serials: map[link]uint64{}} }
 
 // Step handles one input, and returns the effects to carry out.
 func (t *Tally) Step(now time.Time, in Input) []Effect {
 	switch in := in.(type) {
 	case ViewChanged:
 		t.view = in.View
+		maps.DeleteFunc(t.serials, func(l link, _ uint64) bool {
+			return t.status(l.monitor) == membership.Removed || t.status(l.member) == membership.Removed
+		})
 	case LifelineEnded:
-		t.receive(Notice{From: t.Self, Subject: in.Node})
+		t.receive(now, Notice{From: t.Self, Subject: in.Node, Serial: t.serials[link{t.Self, in.Node}] + 1})
 		t.repeatAt = now
 	case Notice:
-		t.receive(in)
+		t.receive(now, in)
+	case Answered:
+		t.refute(in)
 	case Downing:
 		for _, n := range in.Nodes {
 			t.broadcast(Notice{From: t.Self, Subject: n, Proven: true})
@@ -118,7 +154,7 @@ func (t *Tally) status(n membership.Node) membership.Status {
 	return m.Status
 }
 
-func (t *Tally) receive(m Notice) {
+func (t *Tally) receive(now time.Time, m Notice) {
 	sender := t.status(m.From)
 	if sender == membership.Removed || sender == membership.Down || m.Subject == t.Self || m.Subject == m.From {
 		return
@@ -129,13 +165,37 @@ func (t *Tally) receive(m Notice) {
 		}
 		return
 	}
+	if !m.Proven {
+		l := link{m.From, m.Subject}
+		if counted, ok := t.serials[l]; ok && m.Serial <= counted {
+			return
+		}
+		t.serials[l] = m.Serial
+	}
 	s := t.subjectOf(m.Subject)
+	t.checks++
+	s.check = t.checks
+	if t.repeatAt.IsZero() {
+		t.repeatAt = now
+	}
 	switch {
 	case m.Proven:
 		t.prove(s)
 	case !slices.Contains(s.noticed, m.From):
 		s.noticed = append(s.noticed, m.From)
 	}
+}
+
+// refute forgets the notices about a member that has answered a heartbeat sent after all of them.
+// Otherwise false notices would add up over months, until they formed a proof.
+func (t *Tally) refute(a Answered) {
+	i := slices.IndexFunc(t.subjects, func(s *subject) bool { return s.node == a.Node && s.check == a.Number })
+	// Downing can't be undone, and other nodes may already have taken over the member's work.
+	if i < 0 || t.status(a.Node) == membership.Down {
+		return
+	}
+	t.effects = append(t.effects, Refuted{Node: a.Node, Reopen: slices.Contains(t.subjects[i].noticed, t.Self)})
+	t.subjects = slices.Delete(t.subjects, i, i+1)
 }
 
 // subjectOf returns the entry that collects the notices about the member n, and creates it if
@@ -201,7 +261,8 @@ func (t *Tally) prove(s *subject) {
 	}
 }
 
-// repeat broadcasts this node's reports of closed lifelines, if their next repetition is due.
+// repeat broadcasts this node's reports of closed lifelines, and checks the reported members, if
+// the next repetition is due.
 func (t *Tally) repeat(now time.Time) {
 	if t.repeatAt.IsZero() || now.Before(t.repeatAt) {
 		return
@@ -209,9 +270,12 @@ func (t *Tally) repeat(now time.Time) {
 	t.repeatAt = time.Time{}
 	for _, s := range t.subjects {
 		if slices.Contains(s.noticed, t.Self) {
-			t.broadcast(Notice{From: t.Self, Subject: s.node})
-			t.repeatAt = now.Add(t.RepeatEvery)
+			t.broadcast(Notice{From: t.Self, Subject: s.node, Serial: t.serials[link{t.Self, s.node}]})
 		}
+		if t.status(s.node) != membership.Down {
+			t.effects = append(t.effects, Check{Node: s.node, Number: s.check})
+		}
+		t.repeatAt = now.Add(t.RepeatEvery)
 	}
 }
 

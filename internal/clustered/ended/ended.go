@@ -37,6 +37,15 @@ func (s *Set) Add(n membership.Node) {
 	s.names = append(s.names, n.String())
 }
 
+// Remove undoes [Set.Add] for a node that has turned out to be running.
+func (s *Set) Remove(n membership.Node) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.Index(s.names, n.String()); i >= 0 {
+		s.names = slices.Delete(s.names, i, i+1)
+	}
+}
+
 // Has reports whether the process of n is known to have exited.
 func (s *Set) Has(n membership.Node) bool { return s.HasOwner(n.String()) }
 

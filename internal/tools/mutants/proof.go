@@ -28,5 +28,25 @@ var proof = area{
 		old:    "\tif !answer.granted {",
 		new:    "\tif !answer.granted && len(ended) == 0 {",
 		breaks: "under LeaseMajority, one side of a partition survives although it was refused the lease",
+	}, {
+		name: "an-earlier-heartbeat-refutes", file: "cluster/internal/proof/tally.go",
+		old:    ` && s.check == a.Number`,
+		new:    ``,
+		breaks: "a late answer of a dead member erases the proof of its death",
+	}, {
+		name: "a-refuted-notice-counts-again", file: "cluster/internal/proof/tally.go",
+		old:    `ok && m.Serial <= counted`,
+		new:    `ok && m.Serial < counted`,
+		breaks: "repeated false notices add up to a proof",
+	}, {
+		name: "one-notice-for-ever", file: "cluster/internal/proof/tally.go",
+		old:    `t.serials[link{t.Self, in.Node}] + 1`,
+		new:    `1`,
+		breaks: "after a false notice, the real death can't be proven",
+	}, {
+		name: "refutes-after-the-downing", file: "cluster/internal/proof/tally.go",
+		old:    `i < 0 || t.status(a.Node) == membership.Down`,
+		new:    `i < 0`,
+		breaks: "a successor that has already started finds an older host again",
 	}},
 }
