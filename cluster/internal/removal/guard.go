@@ -1,6 +1,7 @@
 package removal
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -101,6 +102,7 @@ func New(s Settings) *Guard { return &Guard{Settings: s, stopping: map[membershi
 
 // Step handles one input, and returns the effects to carry out.
 func (g *Guard) Step(now time.Time, in Input) []Effect {
+	g.expireConfirmations(now)
 	switch in := in.(type) {
 	case ViewChanged:
 		g.setView(now, in.View)
@@ -228,6 +230,15 @@ func (g *Guard) confirm(now time.Time, n membership.Node) {
 	if leader, ok := g.view.Leader(); ok && leader.Node != g.Self && leader.Node != n && g.status(n) != membership.Exiting {
 		g.send(leader.Node, g.report(now, n))
 	}
+}
+
+// expireConfirmations forgets that a member is stopping if it still isn't Down long afterwards. The
+// confirmation may stem from a false proof of death, and must not shorten a later removal. If it was
+// true, the member has by now been silent for long enough to be removed without it.
+func (g *Guard) expireConfirmations(now time.Time) {
+	maps.DeleteFunc(g.stopping, func(n membership.Node, at time.Time) bool {
+		return g.find(n) == nil && now.Sub(at) > g.Pause+g.Timing.OrDefaults(counted(g.view)).StableAfter
+	})
 }
 
 // retain emits a [Retain] effect if the set of members that the leader must not remove from the

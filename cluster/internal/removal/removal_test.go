@@ -260,6 +260,16 @@ func TestAConfirmationEndsTheWait(t *testing.T) {
 	})
 }
 
+func TestAnOldConfirmationOfARunningMemberEndsNoWait(t *testing.T) {
+	n := newBench(a)
+	n.step(sec, Stopped{x})
+	n.heard[x] = start.Add(18 * sec)
+	n.see(14*sec, membership.Up, [2]membership.Node{b, x})
+	n.see(19*sec, membership.Down, [2]membership.Node{b, x})
+	n.step(20*sec, Tick{})
+	require.True(t, n.retains(x))
+}
+
 func TestAMemberReportsToTheLeader(t *testing.T) {
 	n := newBench(b)
 	n.heard[x] = start.Add(8 * sec)

@@ -4,6 +4,11 @@ var removal = area{
 	name:   "removal",
 	checks: []check{removalTests, removalSim},
 	mutants: []mutant{{
+		name: "false-proof-is-remembered", file: "cluster/internal/removal/guard.go",
+		old:    "\tg.expireConfirmations(now)\n",
+		new:    "",
+		breaks: "a member that was once falsely proven dead is replaced while it runs",
+	}, {
 		name: "later-failure-explains-a-link", file: "cluster/internal/removal/downed.go",
 		old:    ` && !o.since.After(l.since.Add(g.Skew))`,
 		new:    ``,
