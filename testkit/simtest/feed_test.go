@@ -127,6 +127,7 @@ func TestEachRecordOfAFeedHasOneEffectOrIsADeadLetter(t *testing.T) {
 				m.topic.SetDown(false)
 			}
 		})
+		w.SetSwarm(drawn(w))
 		w.Chaos(50 * time.Second)
 		w.Until("all are up again", 5*time.Minute, w.AllUp(nodes...))
 		w.Until("the producers have ended", 10*time.Minute, done)

@@ -215,6 +215,7 @@ func TestANewFieldSurvivesARollback(t *testing.T) {
 		done := w.Load(simtest.Load{Rate: 2, For: 2 * time.Minute}, r.operate)
 		r.roll(true)
 		r.roll(false)
+		w.SetSwarm(drawn(w))
 		w.Chaos(20 * time.Second)
 		w.Until("all are up again", 5*time.Minute, w.AllUp(r.nodes...))
 		r.roll(true)

@@ -214,7 +214,7 @@ func simulateJourneys(t *testing.T, branches bool) {
 		a.branches, a.reported = branches, map[string]saga.Status{}
 		a.service = simtest.NewService(w, "agency", a.handle)
 		a.service.Latency = time.Second // so that faults interrupt steps
-		swarm := w.Swarm()
+		swarm := drawn(w)
 		swarm.RequestLost, swarm.RequestLate, swarm.AnswerLost = 0.05, 0.05, 0.1
 		w.SetSwarm(swarm)
 		nodes, begun := w.Fleet(3, simtest.Clustered{Adjust: keepsRoll, Open: a.open}), map[string]bool{}
