@@ -1,0 +1,126 @@
+package main
+
+import "time"
+
+var (
+	rollTests = check{"./cluster/internal/roll", time.Minute}
+	rollSim   = scenarios(1, "TestARejectedFirstSeedWaitsForItsCluster|TestNoClusterFormsBesideARunningOne")
+)
+
+var roll = area{
+	name:   "roll",
+	checks: []check{rollTests},
+	mutants: []mutant{{
+		name: "forms-without-a-call", file: "cluster/internal/roll/caller.go",
+		old:    `return e != c.self && k.heardAt[e].IsZero()`,
+		new:    `return false`,
+		breaks: "a rejected first seed forms a second cluster",
+	}, {
+		name: "believes-old-statements", file: "cluster/internal/roll/caller.go",
+		old:    `now.Sub(at) > heardFor`,
+		new:    `false`,
+		breaks: "a node that has joined meanwhile counts as being in no cluster",
+	}, {
+		name: "trusts-a-full-roll", file: "cluster/internal/roll/caller.go",
+		old:    `len(entries) < maxEntries && `,
+		new:    ``,
+		breaks: "the unlisted members of a large cluster are never called",
+	}, {
+		name: "only-seed-ignores-all", file: "cluster/internal/roll/caller.go",
+		old:    `len(entries) == 1`,
+		new:    `len(entries) >= 1`,
+		breaks: "the only seed forms a second cluster beside any number of members",
+	}, {
+		name: "replica-waits", file: "cluster/internal/roll/caller.go",
+		old:    `k.intent.Alone && `,
+		new:    `false && `,
+		breaks: "the rolling update of a single replica hangs",
+	}, {
+		name: "error-outweighs-an-answer", file: "cluster/internal/roll/caller.go",
+		old:    `c.state == Calling && now`,
+		new:    `now`,
+		breaks: "an outage lets a refused node form a second cluster",
+	}, {
+		name: "one-error-ends-a-call", file: "cluster/internal/roll/caller.go",
+		old:    `now.Sub(k.failingSince) >= CallFor`,
+		new:    `true`,
+		breaks: "one failed query lets a calling node form a second cluster",
+	}, {
+		name: "outage-forbids", file: "cluster/internal/roll/caller.go",
+		old:    `c.state == Outside || `,
+		new:    ``,
+		breaks: "no cluster forms while the database is down",
+	}, {
+		name: "outage-is-silence", file: "cluster/internal/roll/caller.go",
+		old:    `k.seenAt = time.Time{} //`,
+		new:    `//`,
+		breaks: "time in which no member could answer counts as silence",
+	}, {
+		name: "pause-is-an-outage", file: "cluster/internal/roll/caller.go",
+		old:    `now.Sub(c.startedAt) > pausedAfter`,
+		new:    `false`,
+		breaks: "a paused node takes its timeout for an outage",
+	}, {
+		name: "pause-is-silence", file: "cluster/internal/roll/caller.go",
+		old:    `min(now.Sub(k.seenAt), Timeout)`,
+		new:    `now.Sub(k.seenAt)`,
+		breaks: "time in which the database was not observed counts as silence",
+	}, {
+		name: "short-recall", file: "cluster/internal/roll/caller.go",
+		old:    `wait = RecallFor`,
+		new:    `wait = CallFor`,
+		breaks: "a slow cluster that has answered is given up after 5 s",
+	}, {
+		name: "misses-a-shared-answer", file: "cluster/internal/roll/caller.go",
+		old:    ` || r.Owner == k.call.Owner`,
+		new:    ``,
+		breaks: "a second caller hides the answers from the first",
+	}, {
+		name: "ignores-discovery", file: "cluster/internal/roll/core.go",
+		old:    ` && !c.caller.revoked`,
+		new:    ``,
+		breaks: "a node forms a cluster after discovery has chosen another node",
+	}, {
+		name: "never-answers", file: "cluster/internal/roll/member.go",
+		old:    `roll.called && !answers`,
+		new:    `roll.called || answers`,
+		breaks: "a running cluster looks dead",
+	}, {
+		name: "former-member-answers", file: "cluster/internal/roll/member.go",
+		old:    `roll.called && c.state == Member`,
+		new:    `roll.called`,
+		breaks: "a stopping node delays the next cluster by 15 s",
+	}, {
+		name: "fights-over-entries", file: "cluster/internal/roll/member.go",
+		old:    `now.Add(strangerFor)`,
+		new:    `now`,
+		breaks: "members with different views write every second",
+	}, {
+		name: "overfills", file: "cluster/internal/roll/member.go",
+		old:    ` && len(roll.entries) < maxEntries`,
+		new:    ``,
+		breaks: "the record outgrows what a store must hold",
+	}, {
+		name: "stays-listed", file: "cluster/internal/roll/member.go",
+		old:    `return c.state == Withdrawing`,
+		new:    `return false`,
+		breaks: "a start after an orderly stop waits for 5 s",
+	}, {
+		name: "stop-awaits-a-failing-store", file: "cluster/internal/roll/member.go",
+		old:    `c.state == Member && c.err == nil`,
+		new:    `c.state == Member`,
+		breaks: "an outage delays every stop",
+	}, {
+		name: "seed-is-not-held", file: "cluster/membership/seed.go",
+		old:    `c.WantsToForm() && !c.hold.Held`,
+		new:    `c.WantsToForm()`,
+		breaks: "the first seed forms a cluster without asking the database",
+		checks: []check{rollSim},
+	}, {
+		name: "join-is-not-held", file: "cluster/membership/seed.go",
+		old:    `case !c.hold.Held:`,
+		new:    `case true:`,
+		breaks: "discovery and Join form a cluster without asking the database",
+		checks: []check{rollSim},
+	}},
+}
