@@ -3,6 +3,7 @@ package bootstrap_test
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -45,6 +46,7 @@ func TestDiscoveryWaitsForListedMembers(t *testing.T) {
 	inTown(t, func(w *town) {
 		w.startPair("old:1")
 		time.Sleep(9 * time.Second)
+		synctest.Wait()
 		require.ErrorContains(t, w.all[0].Ready(), "the database lists members")
 		w.within(5*time.Second, "the cluster has formed", w.together)
 	})
@@ -55,6 +57,7 @@ func TestDiscoveryFormsNoClusterBesideARunningOne(t *testing.T) {
 		w.startPair("old:1")
 		for range 40 {
 			time.Sleep(time.Second)
+			synctest.Wait()
 			w.answerAs("old:1", "old:1")
 		}
 		require.ErrorContains(t, w.all[0].Ready(), "a running cluster has answered")
@@ -64,6 +67,7 @@ func TestDiscoveryFormsNoClusterBesideARunningOne(t *testing.T) {
 		w.web.at["n1:8558"] = http.NotFoundHandler()
 		w.web.mu.Unlock()
 		time.Sleep(30 * time.Second)
+		synctest.Wait()
 		require.ErrorContains(t, w.all[0].Ready(), "no answer from n1:8558")
 	})
 }

@@ -51,7 +51,8 @@ func (c Clustered) boot(n *Node) error {
 		c.Adjust(n, &cfg)
 	}
 	cfg.Remote.Connections = cmp.Or(cfg.Remote.Connections, n.w.swarm.Connections)
-	if p.watchRoll(); p.roll != nil {
+	p.watchRoll()
+	if p.roll != nil {
 		cfg.Membership.CreatedAfter = max(cfg.Membership.CreatedAfter, n.w.disk.stamps[p.roll.Owner])
 	}
 	owner.SetJournalLeases(sys, n.Store().Leases())

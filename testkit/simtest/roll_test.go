@@ -193,7 +193,8 @@ func TestNoClusterFormsBesideARunningOne(t *testing.T) {
 				s := newSite(w, "a", "b")
 				s.adjust = func(cfg *cluster.Config) { cfg.JoinLater = joinsItself }
 				x := s.add("x", "y")[0]
-				if w.Run(time.Second); joinsItself {
+				w.Run(time.Second)
+				if joinsItself {
 					x.Do(func() { require.NoError(w.T(), x.Cluster().Join(x.Addr())) })
 				}
 				s.adjust = func(cfg *cluster.Config) { cfg.Membership.GiveUpAfter = 10 * time.Second }
