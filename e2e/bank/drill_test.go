@@ -39,6 +39,7 @@ const (
 	programKeeper       = "keeper"        // SEED DATA
 	programSecureKeeper = "secure-keeper" // SETTINGS, see secureSettings
 	programProxy        = "proxy"         // LISTEN TARGET
+	programSeed         = "seed"          // HOST ADMIN DATA
 )
 
 func runProcess(program string, args []string) error {
@@ -47,6 +48,8 @@ func runProcess(program string, args []string) error {
 		return keep(cluster.Config{Seeds: args[:1]}, args[1], func(*node) {})
 	case programSecureKeeper:
 		return keepSecurely(args[0])
+	case programSeed:
+		return runSeed(args[0], args[1], args[2])
 	case programProxy:
 		return proxy(args[0], args[1])
 	}
