@@ -316,7 +316,7 @@ func TestShardedPersistentEntitiesSurviveChaos(t *testing.T) {
 	defer func() { t.Log(u) }()
 	simtest.Run(t, 2, func(w *simtest.World) {
 		r := w.Rand("swarm")
-		swarm, strict := sometimesFailover(w, simtest.DrawSwarm(r)), r.IntN(5) == 0
+		swarm, strict := sometimesCutAtChange(w, sometimesFailover(w, simtest.DrawSwarm(r))), r.IntN(5) == 0
 		if strict {
 			swarm = swarm.OnlyCrashes()
 		}
@@ -336,7 +336,7 @@ func TestNothingRunsTwiceUnderCleanPartitions(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		swarm := sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm"))).OnlyCrashes()
 		swarm.Partition = 20 * time.Second
-		survive(w, u, swarm, true)
+		survive(w, u, sometimesCutAtChange(w, swarm), true)
 	})
 }
 

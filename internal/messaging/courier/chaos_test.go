@@ -34,7 +34,9 @@ func TestTransfersKeepTheSumOfMoney(t *testing.T) {
 		nodes := b.service.Fleet(3)
 		w.Until("all nodes are up", time.Minute, w.AllUp(nodes...))
 
-		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")).WithFailover(w.Rand("failover")))
+		swarm := simtest.DrawSwarm(w.Rand("swarm")).WithFailover(w.Rand("failover"))
+		swarm.CutAtChange = swarm.Partition
+		w.SetSwarm(swarm)
 		done := w.Load(simtest.Load{Rate: 6, For: chaos}, b.operate)
 		w.Chaos(chaos)
 		w.Until("the clients have finished", time.Minute, done)
