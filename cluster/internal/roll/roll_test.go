@@ -89,7 +89,8 @@ func addresses(n int) (all []string) {
 
 var form = Intent{Form: true}
 
-// Nodes of different releases share the record, so these values must never change.
+// Commit 3596c1cb first wrote this format. Nodes of different releases share the record, so these
+// values must never change.
 func TestTheStoredFormat(t *testing.T) {
 	require.Equal(t, "troupe-roll-e6744e2735dcb34c", Name("shop@10.0.0.1:2551"))
 	w := &world{now: time.Unix(1, 0)}
