@@ -67,15 +67,15 @@ package cluster
 // Design
 //
 // The protocols of a cluster are implemented as protocol cores, without I/O or clocks, in the
-// packages membership, downing, admission, removal, proof and roll. This package connects them to
-// remoting, to timers and to the coordinated shutdown. Two actors do most of that work.
+// packages membership, downing, admission, expulsion, removal, proof and roll. This package connects
+// them to remoting, to timers and to the coordinated shutdown. Two actors do most of that work.
 //
 // The daemon owns the membership core. It passes incoming messages to the core, carries out the
 // resulting effects in order, and publishes each new view. Six components run within its turns,
 // and therefore need no locks:
 //
 //   - admitter checks that a joining node can reach every member;
-//   - downer runs the split-brain resolver and acquires the lease for it;
+//   - downer runs the split-brain resolver, and consults the lease store through the expeller;
 //   - remover delays the removal of downed members that may still be running;
 //   - prover collects proof of death;
 //   - rollKeeper asks the database before this node forms a cluster, and answers as a member;

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
 // expeller drives an [expulsion.Core], and carries out its operations on the lease store. It is used
@@ -24,6 +25,16 @@ type expeller struct {
 	decided func(*actor.Context, expulsion.Effect)
 	// resolve makes the downing decision that is due, and sets the daemon's timer.
 	resolve func(*actor.Context)
+}
+
+// downingStore returns the store of the downing lease for a node on sys, or nil if there is none.
+// The journal's store isn't copied to Lease.Store, because that would also turn on the record that
+// keeps a cluster unready for ten seconds after its predecessor has crashed.
+func (c Config) downingStore(sys *actor.System) lease.Store {
+	if _, leased := c.downing().(downing.LeaseMajority); leased && c.Lease.Store == nil {
+		return owner.JournalLeases(sys)
+	}
+	return c.Lease.Store
 }
 
 func newExpeller(c *Cluster) (*expeller, error) {

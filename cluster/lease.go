@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -33,16 +32,6 @@ func (l Lease) timeout() time.Duration { return lease.Settings{TTL: l.TTL}.OrDef
 
 func (l Lease) settings(cluster string, self membership.Node) lease.Settings {
 	return lease.Settings{Name: owner.DowningLease(l.Name, cluster), Owner: self.String(), TTL: l.TTL}
-}
-
-// downingStore returns the store of the downing lease for a node on sys, or nil if there is none.
-// The journal's store isn't copied to Lease.Store, because that would also turn on the record that
-// keeps a cluster unready for ten seconds after its predecessor has crashed.
-func (c Config) downingStore(sys *actor.System) lease.Store {
-	if _, leased := c.downing().(downing.LeaseMajority); leased && c.Lease.Store == nil {
-		return owner.JournalLeases(sys)
-	}
-	return c.Lease.Store
 }
 
 // validate returns an error if the strategy s needs a lease and no store is configured.

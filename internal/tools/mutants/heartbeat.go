@@ -22,9 +22,9 @@ var heartbeat = area{
 		checks: []check{clusterTests, crashSim},
 		breaks: "a heartbeat reply that was queued during a pause counts as fresh contact",
 	}, {
-		name: "asks-for-a-lease-that-others-have-used", file: "cluster/downing.go",
-		old:    `d.c.contacts.lost(n, kept)`,
-		new:    `d.c.contacts.lost(n, kept) && false`,
+		name: "asks-for-a-lease-that-others-have-used", file: "cluster/expeller.go",
+		old:    `c.contacts.lost(n, releaseAfter)`,
+		new:    `c.contacts.lost(n, releaseAfter) && false`,
 		checks: []check{clusterTests, sleeperSim},
 		breaks: "a node that wakes after the other side has released the lease acquires it, and continues with stale state",
 	}, {
