@@ -311,10 +311,12 @@ cluster:
   #    # role, if not empty, restricts the strategy to members with this role, so that the side with
   #    # the oldest of them survives.
   #    role:
-  #  # leaseMajority keeps the side of a partition that acquires the cluster's lease, which at most
-  #  # one side can do. The majority requests the lease first and usually wins, but a minority
-  #  # survives if the whole majority has crashed. All nodes must be able to reach the lease store
-  #  # even during a partition, because a side that can't reach it downs itself.
+  #  # leaseMajority keeps the side of a partition that first records the other members as expelled
+  #  # in the cluster's lease, which at most one side can do. The majority tries first and usually
+  #  # wins, but a minority survives if the whole majority has crashed, so a cluster of two survives
+  #  # the loss of either node. All nodes must be able to reach the lease store even during a
+  #  # partition, because a node that can't reach it downs itself. With package troupe, that store
+  #  # defaults to the journal's database.
   #  leaseMajority:
   #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
@@ -326,10 +328,10 @@ cluster:
   #    # MinorityDelay. With a lower value, a minority is more likely to overtake a majority whose
   #    # leader decides late.
   #    minorityDelay: 2s
-  #    # releaseAfter is how long the lease is kept after the members declared dead have been
-  #    # removed. Default ReleaseAfter. It must be longer than the time that can pass between the
-  #    # decisions of two sides. With a higher value, another partition soon afterwards may find the
-  #    # lease still held by a node on one side.
+  #    # releaseAfter is how long the lease lists the expelled members after they have been removed.
+  #    # Default ReleaseAfter. It must be longer than the time that can pass between the decisions of
+  #    # two sides. With a higher value, the list, which has room for about 40 members, fills up
+  #    # sooner.
   #    releaseAfter: 40s
   #  # all downs all members if any of them stays unreachable for StableAfter. It is for small
   #  # clusters that restart quickly and must never split in two.
@@ -346,7 +348,8 @@ cluster:
     # store is the external store that keeps the lease. All nodes must use the same store, and must
     # be able to reach it even when they can't reach each other. With any downing strategy, setting
     # store also keeps a second cluster of the same name from becoming ready while the first is
-    # running.
+    # running. Default: with downing.LeaseMajority, a node that package troupe has started uses its
+    # journal's database.
     #store:
     #  # One of the following.
     #  # etcd: keys in etcd.
@@ -395,7 +398,9 @@ cluster:
     #  files:
     # name is the name of the lease. Default: the name of the cluster and "-downing".
     name:
-    # ttl is how long the lease remains held after its holder has died. Default 30 s.
+    # ttl sets the pace of the lease. Each member reads the lease ten times in a TTL, and the store
+    # has a sixth of it, at most 5 s, to answer. A lease that a node of release 0.6 holds expires
+    # one TTL after that node has died. Default 30 s.
     ttl:
   # proofOfDeath lets the cluster replace a member as soon as its process has exited, without
   # waiting for the failure detector, StableAfter and the removal margin. The proof is that the
