@@ -210,6 +210,7 @@ section_kills() {
 	need_prometheus
 	{ command -v nft && command -v ip; } >/dev/null || packages nftables iproute2 || true
 	go test -vet=off ./e2e/bank -run '^TestARejectedFirstSeedFormsNoSecondCluster$' -v -reject | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+	go test -vet=off ./e2e/bank -run '^TestTwoNodesSurviveTheLossOfEither$' -v -pair.kills 2 -pair.partitions 2
 	go test -vet=off -timeout 2h ./e2e/bank -run '^TestKills' -v -drill.kills "$kills" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
 	TROUPE_TEST_LIMITS=1 go test -vet=off -timeout 20m ./e2e/artifactstate -run '^(TestKilledProcesses|TestRollingUpdate)$' -kill.all -updates 1
 	TROUPE_TEST_LIMITS=1 go test -vet=off -timeout 20m ./e2e/artifactstate -run '^Test(FrozenProcess|StopAndStartAll|ScarceResources|DashboardsAndAlerts)$' -long

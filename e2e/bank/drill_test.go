@@ -40,6 +40,7 @@ const (
 	programSecureKeeper = "secure-keeper" // SETTINGS, see secureSettings
 	programProxy        = "proxy"         // LISTEN TARGET
 	programSeed         = "seed"          // HOST ADMIN DATA
+	programPair         = "pair"          // PULSES FLAGS...
 )
 
 func runProcess(program string, args []string) error {
@@ -50,6 +51,8 @@ func runProcess(program string, args []string) error {
 		return keepSecurely(args[0])
 	case programSeed:
 		return runSeed(args[0], args[1], args[2])
+	case programPair:
+		runPairNode(args[0], args[1:])
 	case programProxy:
 		return proxy(args[0], args[1])
 	}
