@@ -285,11 +285,10 @@ func (c *Core) withLosers(now time.Time, holder string) string {
 	return owner
 }
 
-// release makes the leader empty a record that has served its purpose. After a rollback, nodes of
-// release 0.6 would otherwise find the lease taken for ever.
+// release empties a record that has served its purpose. After a rollback, nodes of release 0.6 would
+// otherwise find the lease taken for ever. Any member does this, because the leader may run 0.6.
 func (c *Core) release(now time.Time, holder string) {
-	leader, _ := c.view.Leader()
-	if leader.Node == c.Self && c.record.Owner != "" && holder == "" && len(c.recent(now)) == 0 {
+	if c.record.Owner != "" && holder == "" && len(c.recent(now)) == 0 {
 		c.write(now, "")
 	}
 }

@@ -190,12 +190,12 @@ func TestAHolderIsRespectedUntilItHasExpired(t *testing.T) {
 	require.Equal(t, Unconfirmed{held}, m.until(22*sec))
 }
 
-func TestTheLeaderEmptiesTheRecordAfterTheRemoval(t *testing.T) {
+func TestAnyMemberEmptiesTheRecordAfterTheRemoval(t *testing.T) {
 	var record lease.Record
-	m := join(a, &record, a, b)
+	m := join(c, &record, a, b, c)
 	require.Equal(t, Expelled{nodes{b}}, m.expel(b))
 	m.now = 10 * sec
-	m.see(nodes{a})
+	m.see(nodes{a, c})
 	require.Nil(t, m.until(49*sec))
 	require.NotEmpty(t, record.Owner)
 	require.Nil(t, m.until(53*sec))
