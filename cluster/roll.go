@@ -111,11 +111,14 @@ func (k *rollKeeper) update(ctx *actor.Context, effects []membership.Effect) {
 		hasOtherSeeds := slices.ContainsFunc(k.membership.Config().Seeds, func(seed string) bool { return seed != v.Self.Addr })
 		k.apply(ctx, roll.Intent{Form: k.membership.WantsToForm(), Alone: !hasOtherSeeds && k.c.cfg.Bootstrap == nil})
 	} else if slices.ContainsFunc(effects, hasEvents) {
-		var addrs []string
+		var members roll.Members
 		for _, m := range v.Members() {
-			addrs = append(addrs, m.Addr)
+			members.Addrs = append(members.Addrs, m.Addr)
+			if m.Status == membership.Leaving || m.Status == membership.Exiting {
+				members.Leaving = append(members.Leaving, m.Addr)
+			}
 		}
-		k.apply(ctx, roll.Members{Addrs: addrs})
+		k.apply(ctx, members)
 	}
 }
 

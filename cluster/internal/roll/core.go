@@ -49,8 +49,9 @@ type (
 		Outside []string // addresses of the nodes that answer that they are in no cluster
 		Revoked bool     // set if the conditions of that decision no longer hold
 	}
-	// Members reports that the node is in a cluster whose members have these addresses.
-	Members struct{ Addrs []string }
+	// Members reports that the node is in a cluster whose members have the addresses Addrs. Leaving
+	// repeats the addresses of those that have begun to leave.
+	Members struct{ Addrs, Leaving []string }
 	// Ended reports that the node's membership, or its attempt to join, has ended.
 	Ended struct{}
 	// Result is the outcome of the last [Read] or [Write]. Only a Read yields a Record.
@@ -147,7 +148,7 @@ func (c *Core) Step(now time.Time, in Input) Effect {
 		c.caller.revoked = in.Revoked
 		c.hear(now, in.Outside...)
 	case Members:
-		c.setMembers(now, in.Addrs)
+		c.setMembers(now, in)
 	case Ended:
 		c.end(now)
 	case Result:

@@ -17,10 +17,11 @@ const strangerFor = 30 * time.Second
 // member is the state of a node that is or was in a cluster.
 type member struct {
 	view     []string             // the entries of the members that this node knows
+	leaving  []string             // the entries in view whose members have begun to leave
 	deleteAt map[string]time.Time // when to delete each entry that isn't in view
 }
 
-func (c *Core) setMembers(now time.Time, addrs []string) {
+func (c *Core) setMembers(now time.Time, in Members) {
 	if c.state > Member {
 		return
 	}
@@ -34,8 +35,11 @@ func (c *Core) setMembers(now time.Time, addrs []string) {
 	for _, e := range m.view {
 		m.deleteAt[e] = now
 	}
-	m.view = m.view[:0]
-	for _, addr := range addrs {
+	m.view, m.leaving = m.view[:0], m.leaving[:0]
+	for _, addr := range in.Leaving {
+		m.leaving = append(m.leaving, entryOf(addr))
+	}
+	for _, addr := range in.Addrs {
 		e := entryOf(addr)
 		m.view = append(m.view, e)
 		delete(m.deleteAt, e)
@@ -81,7 +85,9 @@ func (c *Core) revise(now time.Time, roll content) content {
 			return c.state == Withdrawing
 		}
 		if slices.Contains(m.view, e) {
-			return false
+			// When many members stop together, there is no time for one write each. A member that takes
+			// longer to leave restores its entry.
+			return c.state == Withdrawing && slices.Contains(m.leaving, e)
 		}
 		if m.deleteAt[e].IsZero() {
 			m.deleteAt[e] = now.Add(strangerFor)

@@ -78,7 +78,7 @@ func (w *world) run(d time.Duration) float64 {
 	return w.now.Sub(began).Seconds()
 }
 
-func members(addrs ...string) Members { return Members{addrs} }
+func members(addrs ...string) Members { return Members{Addrs: addrs} }
 
 func addresses(n int) (all []string) {
 	for i := range n {
@@ -237,4 +237,12 @@ func TestAFailingDatabaseDoesNotDelayTheStop(t *testing.T) {
 	a := w.start("a", members("a"))
 	require.Nil(t, a.Step(w.now, Ended{}))
 	require.Equal(t, Done, a.State())
+}
+
+func TestAStoppingMemberAlsoDeletesTheOthersThatLeave(t *testing.T) {
+	now, c := time.Unix(1, 0), New("a")
+	c.Step(now, Members{Addrs: []string{"a", "b", "c"}, Leaving: []string{"a", "b"}})
+	c.Step(now, Ended{})
+	write := c.Step(now, Result{Record: content{entries: []string{entryOf("a"), entryOf("b"), entryOf("c")}}.after(lease.Record{})})
+	require.Equal(t, entryOf("c"), write.(Write).Next.Owner)
 }
