@@ -77,8 +77,8 @@ func (x *expeller) apply(ctx *actor.Context, in expulsion.Input) {
 	}
 }
 
-// start runs the store operation with the number op in the background.
-func (x *expeller) start(ctx *actor.Context, op uint64, run func(context.Context) (lease.Record, error)) {
+// start runs a store operation in the background.
+func (x *expeller) start(ctx *actor.Context, op expulsion.Op, run func(context.Context) (lease.Record, error)) {
 	actor.Go(ctx, run, func(r lease.Record, err error) {
 		if concurrent.Load(&x.c.last) == nil {
 			x.apply(ctx, expulsion.Done{Op: op, Record: r, Err: err})

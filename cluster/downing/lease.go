@@ -91,7 +91,14 @@ func (s LeaseMajority) decide(v membership.View) (d Decision, first []membership
 	if g.weight(set) == 0 { // a side without any counted member must not continue alone
 		return Decision{Verdict: DownOwn, Down: d.Otherwise, Why: "no member on this side counts in the downing decision"}, nil
 	}
-	return d, first
+	// The other side may know a Leaving member as Exiting, and then sees no reason to expel it. A side
+	// that is about to exit must not use that chance to expel the members that stay.
+	for i, m := range g.members {
+		if set[i] && g.counts[i] && m.Status != membership.Leaving {
+			return d, first
+		}
+	}
+	return Decision{Verdict: DownOwn, Down: d.Otherwise, Why: "all members on this side are leaving"}, nil
 }
 
 type leasePhase uint8

@@ -159,6 +159,7 @@ func TestASideThatDoesNotCountDoesNotAsk(t *testing.T) {
 	d := LeaseMajority{}.Decide(view(t, sides("{a b} | {cj dw}"), 1, "", ""))
 	require.Equal(t, DownOwn, d.Verdict)
 	require.Equal(t, "cd", addrs(d.Down))
+	require.Equal(t, DownOwn, LeaseMajority{}.Decide(view(t, sides("{al cj} | {b}"), 0, "", "")).Verdict, "a is leaving")
 	d = LeaseMajority{Role: "2"}.Decide(view(t, sides("{a b} | {c d}"), 0, "", ""))
 	require.Equal(t, DownOwn, d.Verdict)
 	require.Equal(t, "ab", addrs(d.Down))

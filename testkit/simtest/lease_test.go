@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -130,6 +131,57 @@ func TestAShortOutageOfTheLeaseStoreStopsNoSurvivor(t *testing.T) {
 		w.Outage(3 * time.Second)
 		w.Until("the other goes on", 10*time.Second, w.AllUp(nodes[0]))
 		require.True(w.T(), same(nodes[:1]))
+	})
+}
+
+func TestAnOperatorsDownBindsAnIsolatedNode(t *testing.T) {
+	simtest.Run(t, 4, func(w *simtest.World) {
+		r := w.Rand("schedule")
+		nodes := shuffled(w, fleet(w, 2+r.IntN(4), leased()))
+		w.Until("all up", time.Minute, w.AllUp(nodes...))
+		w.Run(3 * time.Second)
+		w.Partition(nodes[:1], nodes[1:])
+		w.Run(time.Duration(r.IntN(7000)) * time.Millisecond)
+		nodes[1].Do(func() { require.NoError(w.T(), nodes[1].Cluster().Down(nodes[0].Addr())) })
+		w.Run(20 * time.Second)
+		require.Equal(w.T(), nodes[1:], alive(nodes))
+		w.Heal()
+		w.Until("all up again", time.Minute, w.AllUp(nodes...))
+	})
+}
+
+// slowLeases takes almost the whole timeout for each operation.
+type slowLeases struct {
+	lease.Store
+	sys *actor.System
+}
+
+func (s slowLeases) Get(ctx context.Context, name string) (lease.Record, error) {
+	r, err := s.Store.Get(ctx, name)
+	return r, errors.Join(err, await.Sleep(ctx, s.sys, 4500*time.Millisecond))
+}
+
+func (s slowLeases) Swap(ctx context.Context, name string, old, next lease.Record) error {
+	if err := await.Sleep(ctx, s.sys, 4500*time.Millisecond); err != nil {
+		return err
+	}
+	return s.Store.Swap(ctx, name, old, next)
+}
+
+func TestASlowLeaseStoreStopsNoSurvivor(t *testing.T) {
+	simtest.Run(t, 4, func(w *simtest.World) {
+		store := lease.NewMemory()
+		nodes := shuffled(w, fleet(w, 2+w.Rand("size").IntN(4), simtest.Clustered{Adjust: func(n *simtest.Node, cfg *cluster.Config) {
+			cfg.Downing, cfg.Lease.Store = downing.LeaseMajority{}, slowLeases{store, n.System()}
+		}}))
+		w.Until("all up", time.Minute, w.AllUp(nodes...))
+		w.PowerOff(nodes[0])
+		w.Until("the others go on", 25*time.Second, w.AllUp(nodes[1:]...))
+		w.Run(15 * time.Second)
+		require.True(w.T(), same(nodes[1:]))
+		for _, n := range nodes[1:] {
+			w.Crash(n) // some read is always in progress
+		}
 	})
 }
 

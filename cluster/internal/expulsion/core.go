@@ -17,14 +17,13 @@ const (
 	attemptsPerRequest = 20
 )
 
-// phase says what the core is waiting for.
+// phase says what the core is doing.
 type phase uint8
 
 const (
-	outside phase = iota // this node hasn't joined, or has been downed
-	resting              // the next read is due at Core.readAt
-	reading
-	writing
+	outside  phase = iota // this node hasn't joined, or has been downed
+	watching              // the node reads the record regularly
+	writing               // it does the same, and a write is in progress too
 )
 
 // Core keeps one node in agreement with the record of expelled members. It is not safe for
@@ -39,10 +38,8 @@ type Core struct {
 	decidableAt time.Time
 
 	phase   phase
-	op      uint64    // number of the current operation; the results of earlier ones are ignored
-	opAt    time.Time // when the current operation began
-	readAt  time.Time
-	failure error // why the latest operation didn't show that this node may keep running, or nil
+	readAt  time.Time // when the next read is due
+	failure error     // why the latest operation didn't show that this node may keep running, or nil
 	// confirmedAt is the start of the latest operation that showed this node not to be expelled.
 	confirmedAt time.Time
 
@@ -50,6 +47,10 @@ type Core struct {
 	seenAt  time.Time // when this node first saw record
 	entries list      // the members that record lists
 	held    bool      // whether record names a holder instead
+
+	// unrecorded lists the downed members that the record hasn't been seen to list. An operator may
+	// have downed them, and unless they are listed, they could still expel the survivors.
+	unrecorded list
 
 	request  *Request // the pending request, or nil
 	giveUpAt time.Time
@@ -66,9 +67,10 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		c.setView(now, in.View)
 	case Request:
 		c.request, c.giveUpAt = &in, now.Add(c.Lease.Timeout)
-		c.read(now) // don't wait for an earlier operation, which may hang
+		c.readAt = now
+		c.phase = min(c.phase, watching) // don't wait for an earlier write, which may hang
 	case Done:
-		if in.Op == c.op && c.phase != outside {
+		if c.phase != outside {
 			c.done(now, in)
 		}
 	}
@@ -77,7 +79,7 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		c.phase = outside
 		c.effects = nil // a node that stops must not go on to expel the others
 		c.conclude(Unconfirmed{cmp.Or(c.failure, errSlow)})
-	case c.phase == resting && !now.Before(c.readAt):
+	case c.phase != outside && !now.Before(c.readAt):
 		c.read(now)
 	}
 	effects := c.effects
@@ -88,7 +90,7 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 // Next returns when a [Tick] is due. The zero time means never.
 func (c *Core) Next() time.Time {
 	stopAt := c.stopAt()
-	if c.phase == resting && (stopAt.IsZero() || c.readAt.Before(stopAt)) {
+	if c.phase != outside && (stopAt.IsZero() || c.readAt.Before(stopAt)) {
 		return c.readAt
 	}
 	return stopAt
@@ -108,6 +110,7 @@ func (c *Core) stopAt() time.Time {
 
 func (c *Core) setView(now time.Time, v membership.View) {
 	c.holdAges(now) // for members that the new view has removed
+	c.noteDowned(now, v)
 	before := c.broken
 	c.view, c.broken = v, 0
 	for _, r := range v.Reachability().Records() {
@@ -125,12 +128,28 @@ func (c *Core) setView(now time.Time, v membership.View) {
 	case self == membership.Removed || self == membership.Down:
 		c.phase = outside
 	case c.phase == outside:
-		c.phase, c.readAt = resting, now
+		c.phase, c.readAt = watching, now
 	}
 	// A request is outdated once a link has recovered, or one of its losers has been dealt with.
 	settled := func(n membership.Node) bool { return !c.undecided(n) }
 	if c.request != nil && (c.broken < before || slices.ContainsFunc(c.request.Losers, settled)) {
 		c.conclude(Withdrawn{})
+	}
+}
+
+// noteDowned adds the members that the new view v has downed to c.unrecorded, except for those that
+// a new process has replaced. The leader reads the record at once, and the others when they are due.
+func (c *Core) noteDowned(now time.Time, v membership.View) {
+	// A member that has been out of contact for this long expels nobody; see Settings.OutOfContact.
+	c.unrecorded = slices.DeleteFunc(c.unrecorded, func(e entry) bool { return now.Sub(e.since) > c.ReleaseAfter+c.Lease.TTL })
+	for _, m := range v.Members() {
+		if m.Status != membership.Down || !c.undecided(m.Node) || v.Reachability().Worst(m.Node) == membership.Terminated {
+			continue
+		}
+		c.unrecorded = append(c.unrecorded, entry{idOf(m.Node), now})
+		if leader, _ := v.Leader(); leader.Node == c.Self {
+			c.readAt = now
+		}
 	}
 }
 
@@ -152,35 +171,39 @@ func (c *Core) undecided(n membership.Node) bool {
 // conclude emits an effect that ends the pending request, if there is one.
 func (c *Core) conclude(e Effect) { c.request, c.effects = nil, append(c.effects, e) }
 
+// read starts a read, and schedules the next one. Reads may overlap, because the results of a slow
+// store would otherwise be too far apart to keep this node running.
 func (c *Core) read(now time.Time) {
-	c.phase, c.op, c.opAt = reading, c.op+1, now
-	c.effects = append(c.effects, Read{c.op})
+	c.readAt = now.Add(c.Lease.RenewEvery)
+	if !c.decidableAt.IsZero() {
+		c.readAt = now.Add(c.Grace / readsPerGrace)
+	}
+	c.effects = append(c.effects, Read{Op{began: now}})
 }
 
 // write replaces the Owner of the record that was just read. Release 0.6 takes a list for the name
 // of a holder that never renews the lease, so the TTL must outlast ReleaseAfter.
 func (c *Core) write(now time.Time, owner string) {
 	next := lease.Record{Version: c.record.Version + 1, Owner: owner, Token: c.record.Token + 1, TTL: c.ReleaseAfter + c.Lease.TTL}
-	c.phase, c.op, c.opAt = writing, c.op+1, now
-	c.effects = append(c.effects, Write{c.op, c.record, next})
+	c.phase = writing
+	c.effects = append(c.effects, Write{Op{began: now, writes: true}, c.record, next})
 }
 
-// done handles the outcome of the current operation, and schedules the next read.
+// done handles the outcome of an operation.
 func (c *Core) done(now time.Time, d Done) {
-	wrote := c.phase == writing
-	c.phase, c.failure, c.readAt = resting, d.Err, now.Add(c.Lease.RenewEvery)
-	if !c.decidableAt.IsZero() {
-		c.readAt = c.opAt.Add(c.Grace / readsPerGrace)
+	if d.Op.writes {
+		c.phase = watching
 	}
-	switch {
+	c.failure = d.Err
+	switch retryAt := now.Add(c.Lease.Timeout / attemptsPerRequest); {
 	case d.Err == nil:
 		c.remember(now, d.Record)
-		c.act(now, wrote)
-	case c.request == nil:
+		c.act(now, d.Op)
+	case c.request == nil || c.phase == writing:
 	case !now.Before(c.giveUpAt):
 		c.conclude(Refused{d.Err})
-	default:
-		c.readAt = c.opAt.Add(c.Lease.Timeout / attemptsPerRequest)
+	case retryAt.Before(c.readAt):
+		c.readAt = retryAt
 	}
 }
 
@@ -213,14 +236,15 @@ func (c *Core) listed() (members []membership.Member) {
 	return members
 }
 
-// act decides what follows from the record that was just read or, if wrote is true, written.
-func (c *Core) act(now time.Time, wrote bool) {
-	holder := c.holder()
-	if holder == "" || c.reaches(holder) {
-		c.confirmedAt = c.opAt
-	} else {
+// act decides what follows from the record that op has just read or written.
+func (c *Core) act(now time.Time, op Op) {
+	holder := c.holder(op)
+	if holder != "" && !c.reaches(holder) {
 		c.failure = &lease.HeldError{Owner: holder} // that node may have downed this one
+	} else if op.began.After(c.confirmedAt) {
+		c.confirmedAt = op.began
 	}
+	c.unrecorded = slices.DeleteFunc(c.unrecorded, func(e entry) bool { return holder != "" || c.entries.index(e.id) >= 0 })
 	var expelled []membership.Node
 	for _, m := range c.listed() {
 		if c.undecided(m.Node) || m.Node == c.Self {
@@ -231,24 +255,27 @@ func (c *Core) act(now time.Time, wrote bool) {
 	case len(expelled) > 0:
 		// This is how a request succeeds. It also ends a request whose own side has a listed member.
 		c.conclude(Expelled{expelled})
+	case c.phase == writing:
+	case c.request == nil && len(c.unrecorded) > 0:
+		c.write(now, c.with(now, holder, nil))
 	case c.request == nil:
 		c.release(now, holder)
 	case holder != "" && holder != c.Self.String():
 		c.conclude(Refused{&lease.HeldError{Owner: holder}})
-	case holder != "" && wrote:
+	case holder != "" && op.writes:
 		c.conclude(Expelled{c.request.Losers})
 	case slices.ContainsFunc(c.request.Losers, c.OutOfContact):
 		c.conclude(Refused{errTooLate})
 	default:
-		c.write(now, c.withLosers(now, holder))
+		c.write(now, c.with(now, holder, c.request.Losers))
 	}
 }
 
 // holder returns the owner that may still hold the lease as a lock, or "".
-func (c *Core) holder() string {
+func (c *Core) holder(op Op) string {
 	// Measure up to the start of the operation. If the result was delayed, the holder may have renewed
 	// the lease since it was read.
-	if !c.held || c.opAt.Sub(c.seenAt) >= c.record.TTL || c.HasStopped(c.record.Owner) {
+	if !c.held || op.began.Sub(c.seenAt) >= c.record.TTL || c.HasStopped(c.record.Owner) {
 		return ""
 	}
 	return c.record.Owner
@@ -268,14 +295,17 @@ func (c *Core) recent(now time.Time) list {
 	return slices.DeleteFunc(slices.Clone(c.entries), func(e entry) bool { return now.Sub(e.since) >= c.ReleaseAfter })
 }
 
-// withLosers returns the Owner of a record that also expels the losers of the pending request.
+// with returns the Owner of a record that also lists the losers and the unrecorded members.
 //
 // If the list would be too long, this node holds the lease instead, which keeps all other sides out
 // without naming them. It can't return to a list before the lease has expired, because the list
 // would lack the members that were downed meanwhile.
-func (c *Core) withLosers(now time.Time, holder string) string {
+func (c *Core) with(now time.Time, holder string, losers []membership.Node) string {
 	entries := c.recent(now)
-	for _, n := range c.request.Losers {
+	for _, e := range c.unrecorded {
+		entries = append(entries, entry{e.id, now})
+	}
+	for _, n := range losers {
 		entries = append(entries, entry{idOf(n), now})
 	}
 	owner := entries.format(now)

@@ -9,6 +9,7 @@
 // # Guarantees
 //
 //   - Of two sides that want to expel each other, at most one succeeds.
+//   - A member that an operator has downed is listed too.
 //   - An entry is binding, even if the links have recovered since it was requested.
 //   - An entry stays for at least [Settings].ReleaseAfter. If the record has no room for new
 //     entries, the winner holds the lease as a lock instead.
@@ -21,9 +22,9 @@ package expulsion
 
 // Design
 //
-// Core is a protocol core without locks or I/O, which the cluster daemon drives on every node. It
-// has at most one current operation on the store. Every record that it reads or writes goes through
-// Core.act, which makes all decisions. So a write with an unknown outcome needs no special case:
-// the next read shows whether it took effect.
+// Core is a protocol core without locks or I/O, which the cluster daemon drives on every node.
+// Every record that it reads or writes goes through Core.act, which makes all decisions. So a write
+// with an unknown outcome needs no special case: the next read shows whether it took effect. Results
+// may arrive out of order. An outdated record does no harm, because a write that is based on it fails.
 //
 // Start reading with core.go. record.go has the stored format.

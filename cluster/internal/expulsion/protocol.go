@@ -28,6 +28,12 @@ type Settings struct {
 	HasStopped func(holder string) bool
 }
 
+// Op describes an operation on the store. The owner of the core only passes it back.
+type Op struct {
+	began  time.Time
+	writes bool
+}
+
 // Input is an event for [Core.Step].
 type Input interface{ input() }
 
@@ -37,10 +43,10 @@ type (
 	// Request asks to expel Losers. It ends with one of the effects [Expelled], [Refused],
 	// [Withdrawn] and [Unconfirmed].
 	Request struct{ Losers []membership.Node }
-	// Done reports the outcome of the [Read] or [Write] with the number Op. Unless Err is set,
+	// Done reports the outcome of the [Read] or [Write] with the same Op. Unless Err is set,
 	// Record is what was read or written.
 	Done struct {
-		Op     uint64
+		Op     Op
 		Record lease.Record
 		Err    error
 	}
@@ -58,10 +64,10 @@ type Effect interface{ effect() }
 
 type (
 	// Read tells the owner to read the record, and to answer with [Done].
-	Read struct{ Op uint64 }
+	Read struct{ Op Op }
 	// Write tells the owner to swap the record Old for Next, and to answer with [Done].
 	Write struct {
-		Op        uint64
+		Op        Op
 		Old, Next lease.Record
 	}
 	// Expelled tells the owner to down Nodes, which may include this node.

@@ -45,7 +45,7 @@ var (
 	sleeperSim   = scenarios(60, "TestASleeperDoesNotGoOnFromThePast")
 	cutSim       = scenarios(5, "TestWhoSurvivesACut|TestHalvesAndThirds|TestABridge|TestTheLeaseDecides|TestNothingRunsTwiceUnderCleanPartitions")
 	removalSim   = scenarios(2, "TestTheLastLinksBreakJustBeforeTheDecision|TestADownedNodeThatExpectsToWinIsNotReplacedWhileItRuns|TestADownedNodeWaitsForTheReceiptOfItsLastMessages|TestOneBrokenLinkDoesNotDelayTheRemoval|TestAnIsolatedNodeOfALargeClusterStopsInTime")
-	leaseSim     = scenarios(5, "TestTheLeaseDecides|TestAMinorityGoesOnWithTheLease|TestTheLeaseInChaos|TestALeaseDoesNotLookAtTheWall")
+	leaseSim     = scenarios(5, "TestTheLeaseDecides|TestAnOperatorsDownBindsAnIsolatedNode|TestAMinorityGoesOnWithTheLease|TestTheLeaseInChaos|TestALeaseDoesNotLookAtTheWall")
 	singletonSim = scenarios(5, "TestNumbersOfASingletonOnlyIncrease|TestEverythingIsBackSoonAfterACrash|TestNothingRunsTwiceUnderCleanPartitions")
 	shardingSim  = scenarios(10, "TestShardedPersistentEntitiesSurviveChaos|TestARollingRestartUnderLoad|TestUsersMistakesBreakNoPromise|TestLeasedEntitiesGiveWayToTheirSuccessors")
 	lingerSim    = scenarios(20, "TestBusyShardsMoveWithoutLoss|TestBusyShardsSurviveCrashesDuringMoves")

@@ -4,6 +4,11 @@ var downing = area{
 	name:   "downing",
 	checks: []check{downingTests, cutSim, chaos},
 	mutants: []mutant{{
+		name: "leaving-side-asks-for-the-lease", file: "cluster/downing/lease.go",
+		old:    " && m.Status != membership.Leaving {",
+		new:    " && m.Status != membership.Down {",
+		breaks: "a member that is cut off while it leaves expels all others",
+	}, {
 		name: "ignores-links-of-joiners", file: "cluster/downing/assessment.go",
 		old:    `slices.EqualFunc(s.graph.broken, o.graph.broken, slices.Equal[[]int])`,
 		new:    `slices.Equal(s.pairs, o.pairs)`,

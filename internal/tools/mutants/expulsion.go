@@ -4,9 +4,14 @@ var expulsion = area{
 	name:   "expulsion",
 	checks: []check{expulsionTests, leaseSim},
 	mutants: []mutant{{
+		name: "operators-down-is-not-recorded", file: "cluster/internal/expulsion/core.go",
+		old:    "\tc.noteDowned(now, v)\n",
+		new:    "",
+		breaks: "an isolated member that an operator has downed expels all others",
+	}, {
 		name: "expelled-side-expels", file: "cluster/internal/expulsion/core.go",
 		old:    `case len(expelled) > 0:`,
-		new:    `case len(expelled) > 0 && (wrote || c.request == nil):`,
+		new:    `case len(expelled) > 0 && (op.writes || c.request == nil):`,
 		breaks: "both sides of a partition expel each other",
 	}, {
 		name: "learns-only-by-asking", file: "cluster/internal/expulsion/core.go",
@@ -20,13 +25,13 @@ var expulsion = area{
 		breaks: "an expelled member that can't read the record outlives the margin",
 	}, {
 		name: "slow-read-counts-as-fresh", file: "cluster/internal/expulsion/core.go",
-		old:    `c.confirmedAt = c.opAt`,
+		old:    `c.confirmedAt = op.began`,
 		new:    `c.confirmedAt = now`,
 		breaks: "a member relies on a record that was replaced while the answer was under way",
 	}, {
 		name: "trusts-an-unreachable-holder", file: "cluster/internal/expulsion/core.go",
-		old:    `if holder == "" || c.reaches(holder) {`,
-		new:    `if holder == "" || c.held {`,
+		old:    `if holder != "" && !c.reaches(holder) {`,
+		new:    `if holder != "" && !c.held {`,
 		breaks: "a member outlives the margin of a holder that has downed it",
 	}, {
 		name: "ignores-the-holder", file: "cluster/internal/expulsion/core.go",
