@@ -49,6 +49,9 @@ func (r remover) apply(ctx *actor.Context, in removal.Input) {
 			r.c.refTo(e.To, daemonPath).Tell(e.Message)
 		case removal.Retain:
 			r.step(ctx, membership.Retain{Nodes: e.Nodes})
+		case removal.Abandoned:
+			ctx.Log().Warn().Msg("this node was cut off while it was exiting; it stops now, because the other members are about to take over its work")
+			r.step(ctx, membership.DownNodes{Nodes: []membership.Node{r.c.self}})
 		case removal.Delayed:
 			ctx.Log().Warn().Stringer("node", e.Node).Stringer("for", e.Until.Sub(ctx.Now()).Round(time.Millisecond)).
 				Msg("a downed member was heard recently and may still be running; its removal and failover wait until it has stopped")

@@ -355,10 +355,11 @@ func (c *Core) lead() {
 	}
 }
 
-// isRetained reports whether ch would remove a downed member whose removal is being delayed by
-// [Retain].
+// isRetained reports whether ch would remove a member whose removal is being delayed by [Retain].
+// An Exiting member is retained only if it is merely unreachable, and so may not have finished.
 func (c *Core) isRetained(ch Change) bool {
-	return ch.From == Down && ch.To == Removed && slices.Contains(c.retained, ch.Node)
+	mayRun := ch.From == Down || !slices.Contains(c.confirmed, ch.Node) && c.state.reach.Worst(ch.Node) == Unreachable
+	return mayRun && ch.To == Removed && slices.Contains(c.retained, ch.Node)
 }
 
 // endOldIncarnations marks all other members at this node's own address as terminated. Different

@@ -95,7 +95,8 @@ type (
 	// DownNodes declares members dead in a single change.
 	DownNodes struct{ Nodes []Node }
 	// Retain lists the members that this node, as the leader, must not remove even if they are
-	// Down, because they may still be running. Each Retain replaces the previous list.
+	// Down, or Exiting and unreachable, because they may still be running. Each Retain replaces the
+	// previous list.
 	Retain struct{ Nodes []Node }
 	// ExitDone reports that this node has finished handing over its work after [ExitStarted].
 	ExitDone struct{}

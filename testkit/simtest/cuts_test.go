@@ -1,15 +1,18 @@
 package simtest_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -40,6 +43,15 @@ func activeIn(created int64, nodes []*simtest.Node) []*simtest.Node {
 	})
 }
 
+// exitsSlowly keeps a leaving node Exiting for a while, as the hand-over of a singleton does.
+func exitsSlowly(n *simtest.Node, cl *cluster.Cluster) error {
+	sys := n.System()
+	return sys.OnStop(actor.PhaseClusterExiting, "hand over", func(ctx context.Context) error {
+		await.Within(ctx, sys, cl.Ended(), 9*time.Second)
+		return nil
+	})
+}
+
 func TestAPartitionAtAJoinOrLeaveKeepsAtMostOneSide(t *testing.T) {
 	for name, strategy := range map[string]downing.Strategy{
 		"KeepMajority": downing.KeepMajority{}, "LeaseMajority": downing.LeaseMajority{},
@@ -48,7 +60,9 @@ func TestAPartitionAtAJoinOrLeaveKeepsAtMostOneSide(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simtest.Run(t, 8, func(w *simtest.World) {
 				r := w.Rand("schedule")
-				all := fleet(w, 2+r.IntN(4), withStrategy(strategy))
+				program := withStrategy(strategy)
+				program.Open = exitsSlowly
+				all := fleet(w, 2+r.IntN(4), program)
 				w.Until("all up", time.Minute, w.AllUp(all...))
 				w.Run(3 * time.Second)
 				created, nodes := all[0].Cluster().State().Created, shuffled(w, all)
@@ -73,6 +87,9 @@ func TestAPartitionAtAJoinOrLeaveKeepsAtMostOneSide(t *testing.T) {
 				w.Run(35 * time.Second)
 				left, right := activeIn(created, nodes[:at]), activeIn(created, nodes[at:])
 				require.False(w.T(), len(left) > 0 && len(right) > 0, "both sides go on: %v | %v", left, right)
+				if _, leased := strategy.(downing.LeaseMajority); leased {
+					require.NotEmpty(w.T(), append(left, right...), "no side goes on, although the lease store works")
+				}
 				w.Heal()
 				w.Until("all up again", 2*time.Minute, w.AllUp(all...))
 			})

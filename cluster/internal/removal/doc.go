@@ -20,6 +20,8 @@
 //   - A member that has crashed or lost all links at once is removed after one round trip, even if
 //     an operator downs it early. The exception is a member that already had a broken link to a
 //     member that the survivors could still reach.
+//   - An unreachable member that is Exiting, and hasn't said that it has finished, is treated as if
+//     the strategy had downed it. It stops itself by then if it has lost all active members.
 //   - A member that doesn't answer the leader, such as a node of release 0.5, delays the removal by
 //     at most [Settings].AnswerWithin. Its contacts with the downed member then remain unknown.
 //   - The protocol is deterministic.
@@ -33,4 +35,4 @@ package removal
 // has been released, so a removal can't overtake the guard. Reports carry durations rather than
 // times, so the nodes' clocks needn't agree.
 //
-// Start reading with guard.go, then downed.go.
+// Start reading with guard.go, then downed.go and exiting.go.

@@ -22,7 +22,7 @@ const (
 	released // the downed member may be removed
 )
 
-// downed is a member that is Down and not removed yet.
+// downed is a member that is Down and not removed yet, or an Exiting member that is treated alike.
 type downed struct {
 	node  membership.Node
 	phase phase
@@ -48,12 +48,9 @@ func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.
 	if now.After(g.joinedAt) {
 		d.downAt = now
 	}
-	for _, l := range g.broken {
-		own := l.observer == m.Node && !g.explained(l, l.subject) || l.subject == m.Node && !g.explained(l, l.observer)
-		if own && (d.brokenAt.IsZero() || l.since.Before(d.brokenAt)) {
-			d.brokenAt = l.since
-		}
-	}
+	d.brokenAt = g.brokenSince(func(l link) bool {
+		return l.observer == m.Node && !g.explained(l, l.subject) || l.subject == m.Node && !g.explained(l, l.observer)
+	})
 	// No delay is needed for a member that was never Up, because it has hosted nothing, or for a
 	// member without a broken link, because it will learn that it was downed.
 	if m.UpNumber == 0 || d.brokenAt.IsZero() {
@@ -189,7 +186,7 @@ func (g *Guard) ask(now time.Time, d *downed) {
 	d.phase, d.due = asking, now.Add(g.AnswerWithin)
 	d.add(now, g.report(now, d.node))
 	for _, m := range g.view.Members() {
-		if m.Node == g.Self || m.Status == membership.Down {
+		if m.Node == g.Self || m.Node == d.node || m.Status == membership.Down {
 			continue
 		}
 		g.send(m.Node, Query{g.Self, d.node})

@@ -49,7 +49,7 @@ func (ViewChanged) input() {}
 func (Stopped) input()     {}
 func (Tick) input()        {}
 
-// Effect is an action that the owner of a [Guard] must carry out: [Send], [Retain] or [Delayed].
+// Effect is an action that the owner of a [Guard] must carry out.
 type Effect interface{ effect() }
 
 type (
@@ -68,11 +68,14 @@ type (
 		Node  membership.Node
 		Until time.Time
 	}
+	// Abandoned tells the owner to down this node, which is Exiting and has lost all active members.
+	Abandoned struct{}
 )
 
-func (Send) effect()    {}
-func (Retain) effect()  {}
-func (Delayed) effect() {}
+func (Send) effect()      {}
+func (Retain) effect()    {}
+func (Delayed) effect()   {}
+func (Abandoned) effect() {}
 
 // Guard decides on one node when downed members may be removed. Only the leader removes members,
 // but every node tracks the broken links, because any node may become the leader. A Guard is not
@@ -84,10 +87,13 @@ type Guard struct {
 	// have broken at any earlier time.
 	joinedAt time.Time
 	broken   []link                        // currently broken links, sorted by observer and then subject
-	downed   []*downed                     // the members of the view that are Down
+	downed   []*downed                     // the members of the view that are Down, or Exiting and lost
 	stopping map[membership.Node]time.Time // when each member was confirmed to be stopping
-	retained []membership.Node
-	effects  []Effect
+	// exitingDue is the next deadline that concerns an Exiting member, or zero.
+	exitingDue time.Time
+	cutOffAt   time.Time // since when this node, while Exiting, has had a broken link, or zero
+	retained   []membership.Node
+	effects    []Effect
 }
 
 // link records that the member observer can't reach the member subject, and since when this node
@@ -115,6 +121,7 @@ func (g *Guard) Step(now time.Time, in Input) []Effect {
 	case Stopped:
 		g.confirm(now, in.Node)
 	}
+	g.followExiting(now)
 	for _, d := range g.downed {
 		g.advance(now, d)
 	}
@@ -126,6 +133,7 @@ func (g *Guard) Step(now time.Time, in Input) []Effect {
 
 // Next returns when a [Tick] is due. The zero time means never.
 func (g *Guard) Next() (next time.Time) {
+	next = g.exitingDue
 	for _, d := range g.downed {
 		if !d.due.IsZero() && (next.IsZero() || d.due.Before(next)) {
 			next = d.due
@@ -172,6 +180,16 @@ func (g *Guard) followLinks(now time.Time) {
 		}
 	}
 	g.broken = broken
+}
+
+// brokenSince returns when this node saw the first of the broken links that match, or the zero time.
+func (g *Guard) brokenSince(match func(link) bool) (first time.Time) {
+	for _, l := range g.broken {
+		if (first.IsZero() || l.since.Before(first)) && match(l) {
+			first = l.since
+		}
+	}
+	return first
 }
 
 func compareLinks(a, b link) int {

@@ -29,10 +29,11 @@ var (
 // bench has the guard of one node in a cluster of a, b and x.
 type bench struct {
 	*Guard
-	heard    map[membership.Node]time.Time // this node's last answers
-	others   []membership.Member           // further members of the next view
-	retained []membership.Node
-	sent     []Send
+	heard     map[membership.Node]time.Time // this node's last answers
+	others    []membership.Member           // further members of the next view
+	retained  []membership.Node
+	sent      []Send
+	abandoned bool
 }
 
 func newBench(self membership.Node) *bench {
@@ -57,6 +58,8 @@ func (n *bench) step(at time.Duration, in Input) {
 		switch e := e.(type) {
 		case Retain:
 			n.retained = e.Nodes
+		case Abandoned:
+			n.abandoned = true
 		case Send:
 			n.sent = append(n.sent, e)
 		}
@@ -268,6 +271,34 @@ func TestAnOldConfirmationOfARunningMemberEndsNoWait(t *testing.T) {
 	n.see(19*sec, membership.Down, [2]membership.Node{b, x})
 	n.step(20*sec, Tick{})
 	require.True(t, n.retains(x))
+}
+
+func TestAnUnreachableExitingMemberIsRetainedForStableAfter(t *testing.T) {
+	lost := func() *bench {
+		n := newBench(a)
+		n.see(4*sec, membership.Exiting, [2]membership.Node{a, x})
+		require.Equal(t, start.Add(9*sec), n.Next())
+		require.True(t, n.retains(x))
+		return n
+	}
+	n := lost()
+	n.step(9*sec, Tick{})
+	n.step(9*sec, Report{From: b, Subject: x})
+	require.False(t, n.retains(x))
+	n = lost()
+	n.step(5*sec, Stopped{x})
+	require.False(t, n.retains(x))
+}
+
+func TestAnExitingNodeStopsWithItsSide(t *testing.T) {
+	n, cut := newBench(x), [][2]membership.Node{{x, a}, {x, b}}
+	n.others, n.heard[y] = []membership.Member{{Node: y, Status: membership.Up, UpNumber: 4}}, start.Add(9*sec)
+	n.see(4*sec, membership.Exiting, cut...)
+	n.step(9*sec, Tick{})
+	require.False(t, n.abandoned, "y hasn't decided yet")
+	n.others[0].Status = membership.Down
+	n.see(10*sec, membership.Exiting, cut...)
+	require.True(t, n.abandoned)
 }
 
 func TestAMemberReportsToTheLeader(t *testing.T) {

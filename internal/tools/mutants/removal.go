@@ -4,6 +4,16 @@ var removal = area{
 	name:   "removal",
 	checks: []check{removalTests, removalSim},
 	mutants: []mutant{{
+		name: "exiting-member-is-removed-at-once", file: "cluster/internal/removal/exiting.go",
+		old:    "stopped || g.isStable(now, since)",
+		new:    "stopped || !since.IsZero()",
+		breaks: "a singleton starts while its cut-off host still waits for its downing decision",
+	}, {
+		name: "exiting-member-outlives-its-side", file: "cluster/internal/removal/exiting.go",
+		old:    "return counts(m) && now",
+		new:    "return now",
+		breaks: "an exiting member keeps running after its side has been downed",
+	}, {
 		name: "false-proof-is-remembered", file: "cluster/internal/removal/guard.go",
 		old:    "\tg.expireConfirmations(now)\n",
 		new:    "",
