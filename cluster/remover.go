@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
@@ -32,6 +33,7 @@ func newRemover(c *Cluster, step func(*actor.Context, membership.Input)) remover
 	r.guard = removal.New(removal.Settings{
 		Self: c.self, Pause: c.cfg.Heartbeat.AcceptablePause, Timing: c.cfg.downing().Timing(), Strategy: c.cfg.downing(),
 		Skew: lag.sum(), Margin: lag.defaultMargin(), AnswerWithin: reportsWithin, LastHeartbeat: c.contacts.lastHeartbeat,
+		HasEnded: ended.Of(c.sys).Has,
 	})
 	return r
 }

@@ -37,7 +37,9 @@ type downed struct {
 	// heartbeats, or zero.
 	indirectAt time.Time
 	heardAt    time.Time // latest contact with the member that a survivor reported, or zero
-	awaited    []membership.Node
+	// afterOwnExit is true if this node was already Exiting when it saw the member become Down.
+	afterOwnExit bool
+	awaited      []membership.Node
 }
 
 // newDowned returns the tracking state for the member m, which has just become Down. before is the
@@ -45,6 +47,7 @@ type downed struct {
 func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.View) *downed {
 	members := max(counted(before), counted(g.view)+1)
 	d := &downed{node: m.Node, stableAfter: g.Timing.OrDefaults(members).StableAfter, indirectAt: g.indirectContact(m.Node)}
+	d.afterOwnExit = before.SelfMember().Status == membership.Exiting
 	if now.After(g.joinedAt) {
 		d.downAt = now
 	}

@@ -38,13 +38,19 @@ func (g *Guard) awaitExit(now time.Time, m membership.Member) {
 	}
 }
 
-// stopIfAbandoned makes this Exiting node share the fate of its side. Once it has been cut off from
-// a member for StableAfter, it keeps running only while it is in contact with an active member.
+// stopIfAbandoned makes this Exiting node share the fate of its side. Once a link has been broken
+// for StableAfter, it keeps running only while it is in contact with an active member.
 func (g *Guard) stopIfAbandoned(now time.Time) {
-	since := g.brokenSince(func(l link) bool {
-		// Another Exiting member takes over nothing, so losing it is no reason to stop.
-		return l.observer == g.Self && g.status(l.subject) != membership.Exiting || l.subject == g.Self && g.status(l.observer) != membership.Exiting
-	})
+	// Any broken link counts, because this node may not monitor the members that its side has lost.
+	// The exceptions are links to members that can't take over its work, which includes those whose
+	// downing let this node become Exiting in the first place.
+	matters := func(n membership.Node) bool {
+		if d := g.find(n); d != nil && !d.afterOwnExit {
+			return false
+		}
+		return n == g.Self || g.status(n) != membership.Exiting && !g.HasEnded(n)
+	}
+	since := g.brokenSince(func(l link) bool { return matters(l.observer) && matters(l.subject) })
 	// Without active members this node leads, and removes the downed ones with their links. That is
 	// no recovery: they may be running on the other side.
 	if g.cutOffAt.IsZero() || counted(g.view) > 0 {

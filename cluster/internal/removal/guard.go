@@ -29,6 +29,8 @@ type Settings struct {
 	// LastHeartbeat returns when this node last answered a heartbeat from the given member, or the
 	// zero time if it never has.
 	LastHeartbeat func(membership.Node) time.Time
+	// HasEnded reports whether the process of a member is known to have exited.
+	HasEnded func(membership.Node) bool
 }
 
 // Input is an event for [Guard.Step]: a [Query], a [Report], or one of the types below.
@@ -91,7 +93,7 @@ type Guard struct {
 	stopping map[membership.Node]time.Time // when each member was confirmed to be stopping
 	// exitingDue is the next deadline that concerns an Exiting member, or zero.
 	exitingDue time.Time
-	cutOffAt   time.Time // since when this node, while Exiting, has had a broken link, or zero
+	cutOffAt   time.Time // since when this node, while Exiting, has seen a broken link, or zero
 	retained   []membership.Node
 	effects    []Effect
 }

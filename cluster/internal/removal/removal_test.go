@@ -48,6 +48,7 @@ func newcomer(self membership.Node) *bench {
 	n.Guard = New(Settings{
 		Self: self, Pause: 3 * sec, Skew: 2475 * ms, Margin: 2750 * ms, AnswerWithin: sec,
 		LastHeartbeat: func(of membership.Node) time.Time { return n.heard[of] },
+		HasEnded:      func(membership.Node) bool { return false },
 	})
 	return n
 }
@@ -291,7 +292,7 @@ func TestAnUnreachableExitingMemberIsRetainedForStableAfter(t *testing.T) {
 }
 
 func TestAnExitingNodeStopsWithItsSide(t *testing.T) {
-	n, cut := newBench(x), [][2]membership.Node{{x, a}, {x, b}}
+	n, cut := newBench(x), [][2]membership.Node{{y, a}, {y, b}} // x monitors only y
 	n.others, n.heard[y] = []membership.Member{{Node: y, Status: membership.Up, UpNumber: 4}}, start.Add(9*sec)
 	n.see(4*sec, membership.Exiting, cut...)
 	n.step(9*sec, Tick{})
@@ -299,6 +300,25 @@ func TestAnExitingNodeStopsWithItsSide(t *testing.T) {
 	n.others[0].Status = membership.Down
 	n.see(10*sec, membership.Exiting, cut...)
 	require.True(t, n.abandoned)
+}
+
+func TestAnExitingNodeFinishesIfTheOthersAreProvenDead(t *testing.T) {
+	for _, proven := range []bool{false, true} {
+		n := newBench(x)
+		n.HasEnded = func(membership.Node) bool { return proven }
+		n.see(4*sec, membership.Exiting, [2]membership.Node{x, a}, [2]membership.Node{x, b})
+		n.step(9*sec, Tick{})
+		require.Equal(t, !proven, n.abandoned)
+	}
+}
+
+func TestAFaultThatWasSettledBeforeTheExitDoesNotCutItShort(t *testing.T) {
+	n := newBench(x)
+	n.others = []membership.Member{{Node: y, Status: membership.Up, UpNumber: 4}}
+	n.see(4*sec, membership.Leaving, [2]membership.Node{x, y})
+	n.others[0].Status = membership.Down
+	n.see(9*sec, membership.Exiting, [2]membership.Node{x, y})
+	require.False(t, n.abandoned)
 }
 
 func TestAMemberReportsToTheLeader(t *testing.T) {
