@@ -337,8 +337,9 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 	d.converged(ctx.Now())
 	if !d.core.Ended() && slices.ContainsFunc(effects, isChange) {
 		d.prover.setView(ctx, d.core.View())
-		d.remover.apply(ctx, removal.ViewChanged{View: d.core.View()})
+		// The expeller must see a downed member before the remover lets the core remove it.
 		d.downer.expeller.apply(ctx, expulsion.ViewChanged{View: d.core.View()})
+		d.remover.apply(ctx, removal.ViewChanged{View: d.core.View()})
 	}
 	d.resolve(ctx)
 }

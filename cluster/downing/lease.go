@@ -91,14 +91,7 @@ func (s LeaseMajority) decide(v membership.View) (d Decision, first []membership
 	if g.weight(set) == 0 { // a side without any counted member must not continue alone
 		return Decision{Verdict: DownOwn, Down: d.Otherwise, Why: "no member on this side counts in the downing decision"}, nil
 	}
-	// The other side may know a Leaving member as Exiting, and then sees no reason to expel it. A side
-	// that is about to exit must not use that chance to expel the members that stay.
-	for i, m := range g.members {
-		if set[i] && g.counts[i] && m.Status != membership.Leaving {
-			return d, first
-		}
-	}
-	return Decision{Verdict: DownOwn, Down: d.Otherwise, Why: "all members on this side are leaving"}, nil
+	return d, first
 }
 
 type leasePhase uint8
@@ -135,19 +128,27 @@ func (l *leasing) next() time.Time {
 
 // ask reports whether to ask for the lease now. The leader of the largest group asks at
 // once. All other nodes ask after MinorityDelay if the partition persists, so a side whose
-// leader has died also gets a decision.
+// leader has died also gets a decision. A side whose members are all leaving waits twice as long,
+// because no node would remain if it won.
 func (l *leasing) ask(now time.Time, s Strategy, v membership.View, leads bool) bool {
 	majority, ok := s.(LeaseMajority)
 	if !ok {
 		return false
 	}
-	_, first := majority.decide(v)
-	later := first != nil || !leads
+	d, first := majority.decide(v)
+	later, delay := first != nil || !leads, majority.minorityDelay()
+	stays := func(n membership.Node) bool {
+		m, _ := v.Member(n)
+		return m.Status.IsUp()
+	}
+	if !slices.ContainsFunc(d.Otherwise, stays) {
+		later, delay = true, 2*delay
+	}
 	l.release = majority.releaseAfter()
 	switch {
 	case l.phase == leaseHeld || !later && l.phase == leaseNone:
 	case l.phase == leaseNone:
-		l.phase, l.at = leaseLater, now.Add(majority.minorityDelay())
+		l.phase, l.at = leaseLater, now.Add(delay)
 		return false
 	case now.Before(l.at):
 		return false

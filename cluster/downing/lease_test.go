@@ -109,6 +109,12 @@ func TestResolverAndTheLease(t *testing.T) {
 		require.Equal(t, AskLease, r.Step(at(7), right).Verdict)
 		require.Equal(t, "abc", addrs(r.Answer(at(7), right, Granted).Down))
 	})
+	t.Run("a side that is leaving asks last", func(t *testing.T) {
+		r, leaving := NewResolver(LeaseMajority{}), view(t, sides("{al cj} | {b}"), 0, "", "")
+		r.Step(at(0), leaving)
+		require.Equal(t, Nothing, r.Step(at(5), leaving).Verdict)
+		require.Equal(t, at(9), r.Next())
+	})
 	t.Run("healed while the minority waits", func(t *testing.T) {
 		r := NewResolver(LeaseMajority{})
 		r.Step(at(0), right)
@@ -159,7 +165,6 @@ func TestASideThatDoesNotCountDoesNotAsk(t *testing.T) {
 	d := LeaseMajority{}.Decide(view(t, sides("{a b} | {cj dw}"), 1, "", ""))
 	require.Equal(t, DownOwn, d.Verdict)
 	require.Equal(t, "cd", addrs(d.Down))
-	require.Equal(t, DownOwn, LeaseMajority{}.Decide(view(t, sides("{al cj} | {b}"), 0, "", "")).Verdict, "a is leaving")
 	d = LeaseMajority{Role: "2"}.Decide(view(t, sides("{a b} | {c d}"), 0, "", ""))
 	require.Equal(t, DownOwn, d.Verdict)
 	require.Equal(t, "ab", addrs(d.Down))

@@ -135,7 +135,7 @@ func TestAShortOutageOfTheLeaseStoreStopsNoSurvivor(t *testing.T) {
 }
 
 func TestAnOperatorsDownBindsAnIsolatedNode(t *testing.T) {
-	simtest.Run(t, 4, func(w *simtest.World) {
+	simtest.Run(t, 8, func(w *simtest.World) {
 		r := w.Rand("schedule")
 		nodes := shuffled(w, fleet(w, 2+r.IntN(4), leased()))
 		w.Until("all up", time.Minute, w.AllUp(nodes...))
@@ -144,7 +144,7 @@ func TestAnOperatorsDownBindsAnIsolatedNode(t *testing.T) {
 		w.Run(time.Duration(r.IntN(7000)) * time.Millisecond)
 		nodes[1].Do(func() { require.NoError(w.T(), nodes[1].Cluster().Down(nodes[0].Addr())) })
 		w.Run(20 * time.Second)
-		require.Equal(w.T(), nodes[1:], alive(nodes))
+		require.True(w.T(), same(nodes[1:]) && !same(nodes[:1]), "still running: %v", alive(nodes))
 		w.Heal()
 		w.Until("all up again", time.Minute, w.AllUp(nodes...))
 	})

@@ -13,8 +13,8 @@ const (
 	// readsPerGrace is how often the record is read within Grace while links are broken. Several
 	// reads can thus fail before this node has to stop.
 	readsPerGrace = 7
-	// attemptsPerRequest is how often a request is attempted if the store fails at once each time.
-	attemptsPerRequest = 20
+	// attemptsPerTimeout is how often a request is attempted per Timeout if the store fails at once.
+	attemptsPerTimeout = 20
 )
 
 // phase says what the core is doing.
@@ -48,9 +48,10 @@ type Core struct {
 	entries list      // the members that record lists
 	held    bool      // whether record names a holder instead
 
-	// unrecorded lists the downed members that the record hasn't been seen to list. An operator may
-	// have downed them, and unless they are listed, they could still expel the survivors.
+	// unrecorded lists the members that must be added to the record without a request.
 	unrecorded list
+	// exitingDue is when to list the Exiting members that are unreachable, or zero.
+	exitingDue time.Time
 
 	request  *Request // the pending request, or nil
 	giveUpAt time.Time
@@ -66,7 +67,7 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	case ViewChanged:
 		c.setView(now, in.View)
 	case Request:
-		c.request, c.giveUpAt = &in, now.Add(c.Lease.Timeout)
+		c.request, c.giveUpAt = &in, now.Add(2*c.Lease.Timeout)
 		c.readAt = now
 		c.phase = min(c.phase, watching) // don't wait for an earlier write, which may hang
 	case Done:
@@ -124,6 +125,7 @@ func (c *Core) setView(now time.Time, v membership.View) {
 	case c.decidableAt.IsZero():
 		c.decidableAt, c.readAt = now.Add(c.Timing.OrDefaults(activeMembers(v)).StableAfter), now
 	}
+	c.watchExiting(now)
 	switch self := v.SelfMember().Status; {
 	case self == membership.Removed || self == membership.Down:
 		c.phase = outside
@@ -134,22 +136,6 @@ func (c *Core) setView(now time.Time, v membership.View) {
 	settled := func(n membership.Node) bool { return !c.undecided(n) }
 	if c.request != nil && (c.broken < before || slices.ContainsFunc(c.request.Losers, settled)) {
 		c.conclude(Withdrawn{})
-	}
-}
-
-// noteDowned adds the members that the new view v has downed to c.unrecorded, except for those that
-// a new process has replaced. The leader reads the record at once, and the others when they are due.
-func (c *Core) noteDowned(now time.Time, v membership.View) {
-	// A member that has been out of contact for this long expels nobody; see Settings.OutOfContact.
-	c.unrecorded = slices.DeleteFunc(c.unrecorded, func(e entry) bool { return now.Sub(e.since) > c.ReleaseAfter+c.Lease.TTL })
-	for _, m := range v.Members() {
-		if m.Status != membership.Down || !c.undecided(m.Node) || v.Reachability().Worst(m.Node) == membership.Terminated {
-			continue
-		}
-		c.unrecorded = append(c.unrecorded, entry{idOf(m.Node), now})
-		if leader, _ := v.Leader(); leader.Node == c.Self {
-			c.readAt = now
-		}
 	}
 }
 
@@ -175,7 +161,7 @@ func (c *Core) conclude(e Effect) { c.request, c.effects = nil, append(c.effects
 // store would otherwise be too far apart to keep this node running.
 func (c *Core) read(now time.Time) {
 	c.readAt = now.Add(c.Lease.RenewEvery)
-	if !c.decidableAt.IsZero() {
+	if !c.decidableAt.IsZero() || !c.exitingDue.IsZero() {
 		c.readAt = now.Add(c.Grace / readsPerGrace)
 	}
 	c.effects = append(c.effects, Read{Op{began: now}})
@@ -195,7 +181,7 @@ func (c *Core) done(now time.Time, d Done) {
 		c.phase = watching
 	}
 	c.failure = d.Err
-	switch retryAt := now.Add(c.Lease.Timeout / attemptsPerRequest); {
+	switch retryAt := now.Add(c.Lease.Timeout / attemptsPerTimeout); {
 	case d.Err == nil:
 		c.remember(now, d.Record)
 		c.act(now, d.Op)
@@ -244,6 +230,7 @@ func (c *Core) act(now time.Time, op Op) {
 	} else if op.began.After(c.confirmedAt) {
 		c.confirmedAt = op.began
 	}
+	c.noteExiting(now)
 	c.unrecorded = slices.DeleteFunc(c.unrecorded, func(e entry) bool { return holder != "" || c.entries.index(e.id) >= 0 })
 	var expelled []membership.Node
 	for _, m := range c.listed() {

@@ -123,7 +123,7 @@ func TestARequestIsRetriedUntilTheTimeout(t *testing.T) {
 	m := join(a, new(lease.Record), a, b)
 	m.writeErr = errDown
 	require.Equal(t, Refused{errDown}, m.expel(b))
-	require.Equal(t, 5*sec, m.now)
+	require.Equal(t, 10*sec, m.now)
 	m.writeLands = true
 	require.Equal(t, Expelled{nodes{b}}, m.expel(b), "the next read shows that the write took effect")
 }
@@ -211,6 +211,17 @@ func TestALateReleaseErasesNoNewEntry(t *testing.T) {
 	}
 	require.Equal(t, Expelled{nodes{b}}, m.until(3*sec))
 	require.Equal(t, Expelled{nodes{b}}, loser.expel(a))
+}
+
+func TestAMemberThatIsRemovedWithoutADecisionIsListed(t *testing.T) {
+	for _, status := range []membership.Status{membership.Down, membership.Exiting} {
+		var record lease.Record
+		m, lost := join(a, &record, a, b), join(b, &record, a, b)
+		members := []membership.Member{{Node: a, Status: membership.Up, UpNumber: 1}, {Node: b, Status: status, UpNumber: 2}}
+		m.step(ViewChanged{membership.ViewOf(membership.Assemble(1, members, link{a, b}), a)})
+		require.Nil(t, m.until(4*sec))
+		require.Equal(t, Expelled{nodes{b}}, lost.expel(a), "%v", status)
+	}
 }
 
 func TestAFullListBecomesALock(t *testing.T) {

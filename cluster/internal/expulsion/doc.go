@@ -9,7 +9,8 @@
 // # Guarantees
 //
 //   - Of two sides that want to expel each other, at most one succeeds.
-//   - A member that an operator has downed is listed too.
+//   - A member that an operator has downed, or that was lost while Exiting, is listed as soon as the
+//     store allows.
 //   - An entry is binding, even if the links have recovered since it was requested.
 //   - An entry stays for at least [Settings].ReleaseAfter. If the record has no room for new
 //     entries, the winner holds the lease as a lock instead.

@@ -19,7 +19,8 @@ type Settings struct {
 	// Grace is how long an expelled member may keep running. The removal margin includes it.
 	Grace time.Duration
 	// Lease has the lease's durations, with the defaults filled in. RenewEvery is the interval
-	// between reads while no link is broken, and a request is retried for Timeout.
+	// between reads while no link is broken. A request is retried for twice the Timeout, so that
+	// it survives one operation that hangs.
 	Lease lease.Settings
 	// OutOfContact reports whether this node hasn't heard from a member for so long that the member
 	// may have expelled this node, and that entry may have been dropped again.

@@ -4,9 +4,9 @@ var downing = area{
 	name:   "downing",
 	checks: []check{downingTests, cutSim, chaos},
 	mutants: []mutant{{
-		name: "leaving-side-asks-for-the-lease", file: "cluster/downing/lease.go",
-		old:    " && m.Status != membership.Leaving {",
-		new:    " && m.Status != membership.Down {",
+		name: "leaving-side-asks-first", file: "cluster/downing/lease.go",
+		old:    "return m.Status.IsUp()",
+		new:    "return m.Status != membership.Down",
 		breaks: "a member that is cut off while it leaves expels all others",
 	}, {
 		name: "ignores-links-of-joiners", file: "cluster/downing/assessment.go",

@@ -4,6 +4,11 @@ var expulsion = area{
 	name:   "expulsion",
 	checks: []check{expulsionTests, leaseSim},
 	mutants: []mutant{{
+		name: "lost-exiting-member-is-not-recorded", file: "cluster/internal/expulsion/core.go",
+		old:    "\tc.noteExiting(now)\n",
+		new:    "",
+		breaks: "a member that still sees itself as Leaving expels all others",
+	}, {
 		name: "operators-down-is-not-recorded", file: "cluster/internal/expulsion/core.go",
 		old:    "\tc.noteDowned(now, v)\n",
 		new:    "",
