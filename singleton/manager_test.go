@@ -265,7 +265,7 @@ func TestAManagerThatGivesUpItsSuccessorKeepsNoRequestOpen(t *testing.T) {
 		m.manager.Tell(cluster.Change{View: membership.ViewOf(membership.Assemble(7, members), nodeA)})
 		time.Sleep(2 * simMargin)
 		m.manager.Tell(&owner.Leave{})
-		time.Sleep(warm.Timeout / 2)
+		time.Sleep(warm.Timeout / 4) // before the request is repeated, which opens a second one
 		require.True(t, asked.Load())
 		require.Equal(t, 1, m.sys.TempNames())
 		time.Sleep(warm.Timeout)
