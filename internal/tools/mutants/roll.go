@@ -96,7 +96,7 @@ var roll = area{
 		new:    `now`,
 		breaks: "members with different views write every second",
 	}, {
-		name: "overfills", file: "cluster/internal/roll/member.go",
+		name: "overfills-the-record", file: "cluster/internal/roll/member.go",
 		old:    ` && len(roll.entries) < maxEntries`,
 		new:    ``,
 		breaks: "the record outgrows what a store must hold",
