@@ -11,10 +11,10 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270101090039-53d6e2a9d669
+	github.com/troupe-go/troupe v0.0.0-20270101121959-2aebfcb7d96f
 	github.com/troupe-go/troupe/httpapi v0.0.0-20270101090041-3041c7e269db
 	github.com/troupe-go/troupe/kafka v0.0.0-20270101025621-78497dd1d0f1
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270101025621-78497dd1d0f1
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270101122002-3669730cab66
 	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270101044237-db365849c89f
 	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20270101025621-78497dd1d0f1
 	github.com/twmb/franz-go v1.22.4
