@@ -102,8 +102,8 @@ var roll = area{
 		breaks: "the record outgrows what a store must hold",
 	}, {
 		name: "stays-listed", file: "cluster/internal/roll/member.go",
-		old:    `return c.state == Withdrawing`,
-		new:    `return false`,
+		old:    "return c.state == Withdrawing\n",
+		new:    "return false\n",
 		breaks: "a start after an orderly stop waits for 5 s",
 	}, {
 		name: "stop-awaits-a-failing-store", file: "cluster/internal/roll/member.go",
