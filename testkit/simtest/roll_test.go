@@ -23,7 +23,7 @@ func keepsRoll(n *simtest.Node, _ *cluster.Config) {
 type site struct {
 	*simtest.World
 	nodes  []*simtest.Node
-	owner  string // of the store; if empty, nodes keep no roll
+	owner  string // the store's owner; if empty, nodes keep no roll
 	name   string // name of the roll, as last read
 	leases *lease.Memory
 	hangs  bool // the database answers no process, and ignores contexts

@@ -139,9 +139,11 @@ func (c *Core) setView(now time.Time, v membership.View) {
 	}
 }
 
+func isActive(m membership.Member) bool { return m.Status.IsUp() || m.Status == membership.Leaving }
+
 func activeMembers(v membership.View) (n int) {
 	for _, m := range v.Members() {
-		if m.Status.IsUp() || m.Status == membership.Leaving {
+		if isActive(m) {
 			n++
 		}
 	}
@@ -222,6 +224,29 @@ func (c *Core) listed() (members []membership.Member) {
 	return members
 }
 
+// expelled returns the members that this node must down according to the record.
+//
+// The winners may never have heard of a node that was still joining, so its absence from the list
+// doesn't show that it belongs to them. It stops with the last active member that it knows.
+// Otherwise it would become the leader, make itself Up, and continue beside the winners.
+func (c *Core) expelled() []membership.Node {
+	var expelled []membership.Node
+	for _, m := range c.listed() {
+		if c.undecided(m.Node) || m.Node == c.Self {
+			expelled = append(expelled, m.Node)
+		}
+	}
+	if len(expelled) == 0 || c.view.SelfMember().UpNumber > 0 || slices.Contains(expelled, c.Self) {
+		return expelled
+	}
+	remains := func(m membership.Member) bool { return isActive(m) && !slices.Contains(expelled, m.Node) }
+	if !slices.ContainsFunc(c.view.Members(), remains) {
+		expelled = append(expelled, c.Self)
+		slices.SortFunc(expelled, membership.Node.Compare)
+	}
+	return expelled
+}
+
 // act decides what follows from the record that op has just read or written.
 func (c *Core) act(now time.Time, op Op) {
 	holder := c.holder(op)
@@ -232,13 +257,7 @@ func (c *Core) act(now time.Time, op Op) {
 	}
 	c.noteExiting(now)
 	c.unrecorded = slices.DeleteFunc(c.unrecorded, func(e entry) bool { return holder != "" || c.entries.index(e.id) >= 0 })
-	var expelled []membership.Node
-	for _, m := range c.listed() {
-		if c.undecided(m.Node) || m.Node == c.Self {
-			expelled = append(expelled, m.Node)
-		}
-	}
-	switch {
+	switch expelled := c.expelled(); {
 	case len(expelled) > 0:
 		// This is how a request succeeds. It also ends a request whose own side has a listed member.
 		c.conclude(Expelled{expelled})

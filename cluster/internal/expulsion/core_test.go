@@ -224,6 +224,19 @@ func TestAMemberThatIsRemovedWithoutADecisionIsListed(t *testing.T) {
 	}
 }
 
+func TestAJoinerStopsWithTheLastActiveMemberThatItKnows(t *testing.T) {
+	for status, want := range map[membership.Status]nodes{membership.Up: {a}, membership.Down: {a, c}} {
+		var record lease.Record
+		joiner := join(c, &record)
+		require.Equal(t, Expelled{nodes{a}}, join(b, &record, a, b).expel(a))
+		members := []membership.Member{
+			{Node: a, Status: membership.Up, UpNumber: 1}, {Node: b, Status: status, UpNumber: 2}, {Node: c, Status: membership.Joining},
+		}
+		joiner.step(ViewChanged{membership.ViewOf(membership.Assemble(1, members), c)})
+		require.Equal(t, Expelled{want}, joiner.until(0), "b is %v", status)
+	}
+}
+
 func TestAFullListBecomesALock(t *testing.T) {
 	var many nodes
 	for i := range uint64(41) {

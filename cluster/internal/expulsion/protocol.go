@@ -12,7 +12,7 @@ import (
 // Settings configures a [Core].
 type Settings struct {
 	Self membership.Node
-	// Timing says how long links must have been broken before any side asks for an expulsion.
+	// Timing specifies how long links must have been broken before any side asks for an expulsion.
 	Timing downing.Timing
 	// ReleaseAfter is how long an entry stays in the record after its member has been removed.
 	ReleaseAfter time.Duration
@@ -45,7 +45,7 @@ type (
 	// [Withdrawn] and [Unconfirmed].
 	Request struct{ Losers []membership.Node }
 	// Done reports the outcome of the [Read] or [Write] with the same Op. Unless Err is set,
-	// Record is what was read or written.
+	// Record holds the record that was read or written.
 	Done struct {
 		Op     Op
 		Record lease.Record
@@ -79,7 +79,7 @@ type (
 	// Withdrawn reports that the request no longer fits the view, so the owner must decide again.
 	Withdrawn struct{}
 	// Unconfirmed tells the owner to down this node, because another side may have expelled it, and
-	// the store hasn't ruled that out in time. Err says why not.
+	// the store hasn't ruled that out in time. Err is the cause.
 	Unconfirmed struct{ Err error }
 )
 

@@ -29,7 +29,7 @@ const (
 	Calling                  // the roll lists possible members, and none has answered yet
 	Refused                  // a member has answered
 	Member                   // the node is a member: it stays listed, and answers calls
-	Withdrawing              // its membership has ended, and it is deleting its entry
+	Withdrawing              // the node has left the cluster, and is deleting its entry
 	Done                     // it no longer uses the database
 )
 

@@ -4,6 +4,11 @@ var expulsion = area{
 	name:   "expulsion",
 	checks: []check{expulsionTests, leaseSim},
 	mutants: []mutant{{
+		name: "joiner-continues-alone", file: "cluster/internal/expulsion/core.go",
+		old:    `return isActive(m) && !slices`,
+		new:    `return !slices`,
+		breaks: "a joining node that the winners never knew becomes a second cluster",
+	}, {
 		name: "lost-exiting-member-is-not-recorded", file: "cluster/internal/expulsion/core.go",
 		old:    "\tc.noteExiting(now)\n",
 		new:    "",
