@@ -65,7 +65,10 @@
 //     reachable node has started the entity type, or if the subscribed worker no longer exists
 //     because its daemon was rescaled.
 //   - A node that hasn't started the entity type publishes through another node that has. Messages
-//     may be reordered when it switches to a different one.
+//     may be reordered when it switches to a different one. If that other node is overloaded while
+//     it leaves the cluster, the publications that it hasn't passed on are lost. To avoid both,
+//     start the entity type on the publishing node too, with sharding.Config.ProxyOnly if that node
+//     shouldn't host entities.
 //   - The subscription refers to the entity or singleton in the subscribing node's zone, unless
 //     Sharding.RefIn or singleton.Proxy names another zone.
 //   - Other virtual refs, such as the result of Sharding.ByID, stay subscribed only until their
