@@ -249,6 +249,9 @@ func (v *victim) clientsWishes() {
 		}
 		selection, err := sys.Select("troupe://town@" + n.Self().Addr + "/user/*")
 		require.NoError(v.t, err)
+		spawning, giveUp := context.WithCancel(context.Background())
+		defer giveUp()
+		spawned := make(chan error, 1)
 		for title, wish := range map[string]func(){
 			"send to what is not exported":     func() { at("/user/bystander").Tell(whoAreYou{}) },
 			"send to the cluster's own actors": func() { at("/system/cluster").Tell(whoAreYou{}) },
@@ -262,10 +265,10 @@ func (v *victim) clientsWishes() {
 			"a selection":                      func() { selection.Tell(whoAreYou{}) },
 			"a selection with a PoisonPill":    func() { selection.Tell(actor.PoisonPill{}) },
 			"start an actor": func() {
-				ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-				defer cancel()
-				_, err := rem.Spawn(ctx, n.Self().Addr, remote.SpawnRequest{Kind: "echo"})
-				require.Error(v.t, err)
+				go func() { // a denied request gets no answer
+					_, err := rem.Spawn(spawning, n.Self().Addr, remote.SpawnRequest{Kind: "echo"})
+					spawned <- err
+				}()
 			},
 		} {
 			wish()
@@ -275,6 +278,8 @@ func (v *victim) clientsWishes() {
 		}
 		require.Empty(v.t, denied)
 		v.requireAnswer(sys, n.Self().Addr) // an exported actor answers a client, and is unharmed
+		giveUp()
+		require.Error(v.t, hear(v, "Spawn returns", spawned))
 		told := watch(v.t, n, bystander)
 		n.System().StopActor(bystander)
 		v.requireTold(told, bystander)

@@ -83,12 +83,13 @@ func TestGroupsOfATopic(t *testing.T) {
 		require.NoError(t, news.SubscribeGroup(sys, `mail "1"`, one))
 		require.NoError(t, news.SubscribeGroup(sys, `mail "1"`, other))
 		require.NoError(t, sport.SubscribeGroup(sys, "mail", other))
-		for range 20 {
+		const sent = 64 // enough for a random choice to pick both members
+		for range sent {
 			require.NoError(t, news.Publish(sys, "hello"))
 		}
 		synctest.Wait()
-		require.Equal(t, 20, all())
-		require.Equal(t, 20, a()+b())
+		require.Equal(t, sent, all())
+		require.Equal(t, sent, a()+b())
 		require.NotZero(t, a()*b(), "both have some")
 		count, err := news.Count(ctx, sys)
 		require.NoError(t, err)

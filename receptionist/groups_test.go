@@ -57,17 +57,18 @@ func TestSendingToAService(t *testing.T) {
 		}
 		settled()
 		require.Equal(t, []int{10, 0}, []int{heard[0](), heard[1]()})
-		for range 20 {
+		const sent = 64 // enough for a random choice to pick both nodes
+		for range sent {
 			require.NoError(t, printers.Send(nodes[2].System(), "a page"))
 		}
 		settled()
-		require.Equal(t, 30, heard[0]()+heard[1]())
+		require.Equal(t, 10+sent, heard[0]()+heard[1]())
 		require.NotZero(t, heard[1]())
 		before := heard[0]()
 		require.NoError(t, printers.SendToAll(nodes[2].System(), "a page"))
 		settled()
 		require.Equal(t, before+1, heard[0]())
-		require.Equal(t, 32, heard[0]()+heard[1]())
+		require.Equal(t, 10+sent+2, heard[0]()+heard[1]())
 
 		lost := testkit.NewEventProbe[actor.DeadLetter](t, nodes[0].System())
 		for _, send := range []func(*actor.System, string) error{

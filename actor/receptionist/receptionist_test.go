@@ -138,14 +138,15 @@ func TestSendingToAService(t *testing.T) {
 		require.Equal(t, 2, dead.Next(t, 2)[1].(actor.DeadLetter).Message)
 		require.NoError(t, printers.Register(sys, actor.Narrow[int](aPID)))
 		require.NoError(t, printers.Register(sys, actor.Narrow[int](bPID)))
-		for range 20 {
+		const sent = 64 // enough for a random choice to pick both actors
+		for range sent {
 			require.NoError(t, printers.Send(sys, 1))
 		}
 		synctest.Wait()
-		require.Equal(t, 20, a.Count()+b.Count())
+		require.Equal(t, sent, a.Count()+b.Count())
 		require.NotZero(t, a.Count()*b.Count())
 		require.NoError(t, printers.SendToAll(sys, 1))
 		synctest.Wait()
-		require.Equal(t, 22, a.Count()+b.Count())
+		require.Equal(t, sent+2, a.Count()+b.Count())
 	})
 }
