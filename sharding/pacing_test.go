@@ -18,7 +18,8 @@ import (
 
 // crowd observes the lives of entities whose stops take a millisecond each in a database with one queue.
 type crowd struct {
-	running atomic.Int64
+	running     atomic.Int64
+	stopsAtOnce bool // if set, the entities don't wait for the database
 
 	mu          sync.Mutex
 	free        time.Time // when the database's queue is empty
@@ -56,7 +57,9 @@ func (m *crowdMember) PostStop(ctx *actor.Context) {
 		c.leastIdle = idle
 	}
 	c.mu.Unlock()
-	time.Sleep(wait)
+	if !c.stopsAtOnce {
+		time.Sleep(wait)
+	}
 	c.running.Add(-1)
 }
 
@@ -187,7 +190,9 @@ func TestACrowdedHeapIsRelievedInSteps(t *testing.T) {
 func TestAnEntityWithOneMessageStaysForPassivateAfter(t *testing.T) {
 	const after = 16 * time.Second
 	inBubble(t, func(t *testing.T, w *world) {
-		c := &crowd{}
+		// The first entity stops exactly at the upper limit. If the stop of another entity blocked
+		// its worker, the scheduler would need another millisecond to provide a spare one.
+		c := &crowd{stopsAtOnce: true}
 		n := c.start(w, func(cfg *sharding.Config[command]) { cfg.Shards, cfg.PassivateAfter = 1, after })
 		for i := range 12 { // the starts fall into all parts of the period of the checks
 			n.tellRange(i, i+1)
