@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"encoding/json"
 	"errors"
 	"math"
 	"math/big"
@@ -312,5 +313,32 @@ func TestJSONLosesNothingSilently(t *testing.T) {
 	for _, body := range []string{`{"V":9007199254740993}`, `{"V":[{"a":1e999}]}`} {
 		_, err := reg.Decode(Scope{Registry: reg}, "open", []byte(body))
 		require.ErrorContains(t, err, "does not fit", body)
+	}
+}
+
+func TestJSONRefusesNestedNumbersThatItCannotDecode(t *testing.T) {
+	type open struct {
+		N int64
+		V any
+	}
+	const inexact int64 = 1<<53 + 1
+	reg := NewRegistry()
+	require.NoError(t, Register[open](reg, "open", WithSerializer(JSON{})))
+	for _, value := range []any{
+		[]int64{1, inexact}, [1]int64{-inexact}, map[string]int64{"a": inexact}, struct{ N int64 }{inexact}, new(inexact),
+		[]any{[]uint64{math.MaxUint64}}, big.NewInt(inexact), json.Number("1e999"), json.RawMessage("[ 9007199254740993 ]"),
+	} {
+		_, _, err := reg.Encode(Scope{Registry: reg}, nil, open{V: value})
+		require.ErrorContains(t, err, "does not fit into a float64", "%#v", value)
+	}
+
+	// The number is safe in a typed field and in text.
+	for _, c := range []struct{ sent, arrives any }{
+		{[]int64{1 << 60}, []any{float64(1 << 60)}},
+		{[]float64{1e300, 1.0 / 3}, []any{1e300, 1.0 / 3}},
+		{"[9007199254740993]", "[9007199254740993]"},
+		{map[int64]bool{inexact: true}, map[string]any{"9007199254740993": true}},
+	} {
+		require.Equal(t, open{N: inexact, V: c.arrives}, roundTrip(t, reg, open{N: inexact, V: c.sent}))
 	}
 }

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"reflect"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -45,29 +43,34 @@ type jsonOf struct {
 	// walked is set if the type contains times or fields of type any. Its values then need an extra
 	// pass before encoding and after decoding.
 	walked bool
+	// hasAny is set if the type contains fields of type any.
+	hasAny bool
 }
 
 func (JSON) of(typ reflect.Type) Serializer {
-	return jsonOf{walked: typ != nil && jsonWalked(typ, map[reflect.Type]bool{})}
+	if typ == nil {
+		return jsonOf{}
+	}
+	hasAny := containsType(typ, func(t reflect.Type) bool { return t.Kind() == reflect.Interface }, map[reflect.Type]bool{})
+	isTime := func(t reflect.Type) bool { return t == reflect.TypeFor[time.Time]() }
+	return jsonOf{hasAny: hasAny, walked: hasAny || containsType(typ, isTime, map[reflect.Type]bool{})}
 }
 
-// jsonWalked reports whether values of a type can contain times or fields of type any.
-func jsonWalked(typ reflect.Type, seen map[reflect.Type]bool) bool {
+// containsType reports whether typ, or the type of a field or element within it, is wanted.
+func containsType(typ reflect.Type, wanted func(reflect.Type) bool, seen map[reflect.Type]bool) bool {
+	if wanted(typ) {
+		return true
+	}
 	if seen[typ] {
 		return false
 	}
 	seen[typ] = true
 	switch typ.Kind() {
-	case reflect.Interface:
-		return true
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		return jsonWalked(typ.Elem(), seen)
+		return containsType(typ.Elem(), wanted, seen)
 	case reflect.Struct:
-		if typ == reflect.TypeFor[time.Time]() {
-			return true
-		}
 		for i := range typ.NumField() {
-			if jsonWalked(typ.Field(i).Type, seen) {
+			if containsType(typ.Field(i).Type, wanted, seen) {
 				return true
 			}
 		}
@@ -87,6 +90,11 @@ func (j jsonOf) Append(_ Scope, b []byte, msg any) ([]byte, error) {
 	}
 	if err := checkJSON(body, true); err != nil {
 		return b, err
+	}
+	if j.hasAny {
+		if err := checkJSONNumbers(reflect.TypeOf(msg), body); err != nil {
+			return b, err
+		}
 	}
 	return append(b, body...), nil
 }
@@ -182,17 +190,7 @@ func settleJSON(v reflect.Value) error {
 func plainJSON(value any) (_ any, err error) {
 	switch v := value.(type) {
 	case json.Number:
-		f, err := v.Float64()
-		if err != nil {
-			return nil, fmt.Errorf("%.40s does not fit into a float64", v)
-		}
-		if whole, ok := new(big.Int).SetString(v.String(), 10); ok {
-			// Package json writes a large float64 as its shortest digits, padded with zeros.
-			if exact, _ := big.NewFloat(f).Int(nil); exact.Cmp(whole) != 0 && strconv.FormatFloat(f, 'f', -1, 64) != v.String() {
-				return nil, fmt.Errorf("%s does not fit into a float64 without loss", v)
-			}
-		}
-		return f, nil
+		return exactFloat(v)
 	case []any:
 		for i := range v {
 			if v[i], err = plainJSON(v[i]); err != nil {
