@@ -16,7 +16,7 @@ require (
 )
 
 require (
-	golang.org/x/mod v0.41.0 // indirect
+	golang.org/x/mod v0.41.0
 	golang.org/x/sync v0.23.0 // indirect
 	golang.org/x/tools v0.50.0
 )

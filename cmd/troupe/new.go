@@ -12,8 +12,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"text/template"
+
+	"golang.org/x/mod/module"
 )
 
 // skeleton holds the templates from which "troupe new" creates a service. Their names end in .tmpl,
@@ -54,10 +57,36 @@ func (s service) Manifests() string {
 // NewSecret returns a different random secret on each call.
 func (service) NewSecret() string { return rand.Text() }
 
+// reservedModules are the names that the go command or the standard library uses. A module with
+// such a path can't be built.
+var reservedModules = strings.Fields(`go toolchain std cmd builtin bufio bytes cmp context crypto embed encoding
+	errors expvar flag fmt hash html image io iter log maps math mime net os path plugin reflect regexp runtime
+	slices sort strconv strings structs sync syscall testing time unicode unique unsafe weak`)
+
+// parseService reads the argument of "troupe new": a name, a module path, or the web address of a
+// repository.
+func parseService(arg string) (service, error) {
+	modulePath := path.Clean(arg)
+	if address, ok := strings.CutPrefix(arg, "https://"); ok {
+		modulePath = strings.TrimSuffix(path.Clean(address), ".git")
+	}
+	name := path.Base(modulePath)
+	switch {
+	case !serviceName.MatchString(name):
+		return service{}, usage("the name %q: want a lower-case letter, then lower-case letters, digits and -, at most 40; a module path may precede it, as in example.com/shop", name)
+	case slices.Contains(reservedModules, modulePath):
+		return service{}, usage("Go itself uses the name %q; choose another, or a module path such as example.com/%s", name, name)
+	}
+	if err := module.CheckImportPath(modulePath); err != nil {
+		return service{}, usage("%v; give a name such as shop or a module path such as example.com/shop, and the service is created in the current folder", err)
+	}
+	return service{Module: modulePath, Name: name, Version: released()}, nil
+}
+
 func create(c *call, args []string) error {
-	s := service{Module: args[0], Name: path.Base(args[0]), Version: released()}
-	if !serviceName.MatchString(s.Name) {
-		return usage("the name %q: want a lower-case letter, then lower-case letters, digits and -, at most 40; a module path may precede it, as in example.com/shop", s.Name)
+	s, err := parseService(args[0])
+	if err != nil {
+		return err
 	}
 	if err := os.Mkdir(s.Name, 0o755); err != nil {
 		return fmt.Errorf("%w; choose another name, or another place", err)
@@ -65,7 +94,7 @@ func create(c *call, args []string) error {
 	if err := s.write(s.Name); err != nil {
 		return errors.Join(err, os.RemoveAll(s.Name))
 	}
-	_, err := fmt.Fprintf(c.out, "Created the service %s. To test and run it:\n\n  cd %s\n  go mod tidy\n  go test ./...\n  go run .\n\n"+
+	_, err = fmt.Fprintf(c.out, "Created the service %s. To test and run it:\n\n  cd %s\n  go mod tidy\n  go test ./...\n  go run .\n\n"+
 		"Its README.md shows how to run three nodes with Docker Compose or Kubernetes.\n", s.Name, s.Name)
 	return err
 }

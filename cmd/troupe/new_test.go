@@ -57,6 +57,22 @@ func TestNew(t *testing.T) {
 	require.Contains(t, enter(nil, "troupe new .."), "want a lower-case letter")
 }
 
+func TestNewWritesOnlyValidModulePaths(t *testing.T) {
+	for arg, want := range map[string]string{
+		"./shop": "shop", "shop/": "shop", "https://example.com/me/shop": "example.com/me/shop",
+		"https://example.com/me/shop.git": "example.com/me/shop", "example.com/log": "example.com/log",
+	} {
+		t.Chdir(t.TempDir())
+		require.Contains(t, enter(nil, "troupe new "+arg), "Created the service")
+		require.Contains(t, readText(t, filepath.Base(want), "go.mod"), "module "+want+"\n")
+	}
+	t.Chdir(t.TempDir())
+	for _, arg := range []string{"../shop", "/srv/shop", "git@example.com:me/shop", "log", "go"} {
+		require.Contains(t, enter(nil, "troupe new "+arg), "a module path such as example.com/")
+		require.NoDirExists(t, filepath.Base(arg))
+	}
+}
+
 func TestTheStopBudgetOfANewServiceFitsItsGracePeriod(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, service{Module: "shop", Name: "shop"}.write(dir))
