@@ -252,6 +252,9 @@ func TestNewServiceNames(t *testing.T) {
 	for _, name := range []string{"shop-", "a--b", "y", "no", "null", "true", "postgres", "default", "kubernetes", strings.Repeat("x", 40)} {
 		t.Run(name, func(t *testing.T) {
 			dir, resource := filepath.Join(t.TempDir(), name), strings.TrimRight(name, "-")
+			if name == "postgres" { // the database has this name
+				resource = "postgres-service"
+			}
 			output(t, inFolder(filepath.Dir(dir), troupe(t, "new", name)))
 			require.Contains(t, output(t, inFolder(dir, exec.Command(compose, "config", "--images"))), resource+":dev")
 			for overlay, tag := range map[string]string{"dev": ":dev", "production": ":1.0.0"} {
