@@ -327,6 +327,7 @@ func TestJSONRefusesNestedNumbersThatItCannotDecode(t *testing.T) {
 	for _, value := range []any{
 		[]int64{1, inexact}, [1]int64{-inexact}, map[string]int64{"a": inexact}, struct{ N int64 }{inexact}, new(inexact),
 		[]any{[]uint64{math.MaxUint64}}, big.NewInt(inexact), json.Number("1e999"), json.RawMessage("[ 9007199254740993 ]"),
+		map[string]int64{`a"b\`: inexact},
 	} {
 		_, _, err := reg.Encode(Scope{Registry: reg}, nil, open{V: value})
 		require.ErrorContains(t, err, "does not fit into a float64", "%#v", value)

@@ -16,6 +16,7 @@ import (
 // ones are zero. Nesting is limited to [MaxDepth], text that isn't UTF-8 is an error, and
 // times arrive in UTC. A field of type any arrives as nil, bool, float64, string, []any or
 // map[string]any. It can't contain errors, or numbers that a float64 can't hold exactly.
+// If a message has such a field, and such a number anywhere, the sender decodes it once as a check.
 type JSON struct{}
 
 // ID returns [IDJSON].

@@ -37,7 +37,7 @@ func exactFloat(n json.Number) (float64, error) {
 // Struct tags and MarshalJSON methods decide which numbers end up in a field of type any, so only
 // decoding gives an exact answer. A quick scan spares most messages that cost.
 func checkJSONNumbers(typ reflect.Type, body []byte) error {
-	if !mayHaveInexactNumber(body) {
+	if !hasInexactNumber(body) {
 		return nil
 	}
 	if err := readJSON(body, reflect.New(typ)); errors.Is(err, errInexactNumber) {
@@ -46,17 +46,25 @@ func checkJSONNumbers(typ reflect.Type, body []byte) error {
 	return nil
 }
 
-// mayHaveInexactNumber reports whether body, which is JSON without spaces between its tokens, may
-// contain a number that [exactFloat] refuses. It can mistake a part of a string for such a number.
-func mayHaveInexactNumber(body []byte) bool {
-	isDelimiter := func(r rune) bool { return r == ':' || r == ',' || r == '[' || r == ']' || r == '}' }
-	for token := range bytes.FieldsFuncSeq(body, isDelimiter) {
-		isNumber := token[0] == '-' || '0' <= token[0] && token[0] <= '9'
-		if !isNumber || len(token) <= exactDigits && !bytes.ContainsAny(token, "eE") || !json.Valid(token) {
-			continue
-		}
-		if _, err := exactFloat(json.Number(token)); err != nil {
-			return true
+// hasInexactNumber reports whether body, which is valid JSON, contains a number that [exactFloat]
+// refuses. It ignores signs, which make no difference to that.
+func hasInexactNumber(body []byte) bool {
+	quoted := false
+	for i := 0; i < len(body); i++ {
+		switch c := body[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case !quoted && '0' <= c && c <= '9':
+			rest := bytes.TrimLeft(body[i:], "0123456789.eE+-")
+			number := body[i : len(body)-len(rest)]
+			if len(number) > exactDigits || bytes.ContainsAny(number, "eE") {
+				if _, err := exactFloat(json.Number(number)); err != nil {
+					return true
+				}
+			}
+			i += len(number) - 1
 		}
 	}
 	return false
