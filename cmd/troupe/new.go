@@ -59,7 +59,8 @@ func (service) NewSecret() string { return rand.Text() }
 
 // reservedModules are the names that the go command or the standard library uses. A module with
 // such a path can't be built.
-var reservedModules = strings.Fields(`go toolchain std cmd builtin bufio bytes cmp context crypto embed encoding
+var reservedModules = strings.Fields(`go toolchain all cmd std tool work
+	builtin bufio bytes cmp context crypto embed encoding
 	errors expvar flag fmt hash html image io iter log maps math mime net os path plugin reflect regexp runtime
 	slices sort strconv strings structs sync syscall testing time unicode unique unsafe weak`)
 

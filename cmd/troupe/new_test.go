@@ -67,7 +67,7 @@ func TestNewWritesOnlyValidModulePaths(t *testing.T) {
 		require.Contains(t, readText(t, filepath.Base(want), "go.mod"), "module "+want+"\n")
 	}
 	t.Chdir(t.TempDir())
-	for _, arg := range []string{"../shop", "/srv/shop", "git@example.com:me/shop", "log", "go"} {
+	for _, arg := range []string{"../shop", "/srv/shop", "git@example.com:me/shop", "log", "go", "work"} {
 		require.Contains(t, enter(nil, "troupe new "+arg), "a module path such as example.com/")
 		require.NoDirExists(t, filepath.Base(arg))
 	}
