@@ -7,11 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"syscall"
 )
 
@@ -24,7 +21,11 @@ import (
 // owners could both get the lease. If the disk is lost, so are the tokens. The file system
 // must support hard links. If it ignores case, as is usual on macOS and Windows, the names of
 // leases must differ in more than case.
-type Files struct{ dir string }
+type Files struct {
+	dir string
+	// readDir replaces os.ReadDir in tests. It is a pointer so that Files stays comparable.
+	readDir *func(dir string) ([]os.DirEntry, error)
+}
 
 // NewFiles returns the store in the folder dir, and creates the folder if necessary.
 func NewFiles(dir string) (*Files, error) {
@@ -47,11 +48,17 @@ func (f *Files) Get(ctx context.Context, name string) (Record, error) {
 		if err := ctx.Err(); err != nil {
 			return Record{}, err
 		}
-		newest, _, err := f.versions(name)
-		if err != nil || newest == 0 {
+		found, err := f.list(name)
+		if err != nil {
 			return Record{}, err
 		}
-		r, err := f.read(name, newest)
+		if found.newest == 0 {
+			if unused, err := f.isUnused(name); unused || err != nil {
+				return Record{}, err
+			}
+			continue
+		}
+		r, err := f.read(name, found.newest)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // a newer version has replaced it
 		}
@@ -61,6 +68,26 @@ func (f *Files) Get(ctx context.Context, name string) (Record, error) {
 		return r, err
 	}
 	return Record{}, fmt.Errorf("lease %s: it changes faster than it can be read", name)
+}
+
+// isUnused confirms that the named lease has no record, after a listing has shown none. It uses an
+// empty draft to find out whether its own listing can be trusted; see [listing].
+func (f *Files) isUnused(name string) (bool, error) {
+	draft, err := f.createDraft(name, 0)
+	if err != nil {
+		// A process that can't write can't take the lease either, so it may rely on the first listing.
+		return true, nil
+	}
+	defer os.Remove(draft.Name())
+	if err := draft.Close(); err != nil {
+		return false, err
+	}
+	found, err := f.list(name)
+	if err != nil || found.newest > 0 {
+		return false, err
+	}
+	_, err = os.Stat(draft.Name())
+	return err == nil, nil
 }
 
 // mayBeInRemoval reports whether err is one of the errors with which Windows refuses to open a file
@@ -81,55 +108,52 @@ func (f *Files) Swap(ctx context.Context, name string, old, next Record) error {
 	if err := f.link(name, next); err != nil {
 		return err
 	}
-	// Creating the file doesn't prove success: a very late caller can re-create an old version
-	// whose file was already removed. The newest version is always kept, so a listing reveals that
-	// case.
-	newest, versions, err := f.versions(name)
+	found, err := f.list(name)
 	if err != nil {
 		return err
 	}
-	if newest == next.Version+1 {
-		// Another process has already replaced this version, and may be about to check that its
-		// file exists. Without the file, that process would withdraw its own version too, and the
-		// record would return to an earlier state.
+	// Processes of release 0.6 don't remove drafts, so beside them link may have re-created an
+	// obsolete version. The file stays in any case: a process that has already replaced this version
+	// may be about to check that it exists.
+	if found.newest != next.Version || old.Version > 0 && !slices.Contains(found.versions, old.Version) {
 		return ErrChanged
 	}
-	// If the previous version is missing, this isn't the folder in which the last swap happened.
-	// The shared disk may have been unmounted here while other processes still use it.
-	if newest != next.Version || old.Version > 0 && !slices.Contains(versions, old.Version) {
-		_ = os.Remove(f.path(name, next.Version))
-		return ErrChanged
-	}
-	for _, v := range versions {
-		if v+1 < newest { // keep the previous version for processes that are about to read it
-			_ = os.Remove(f.path(name, v))
-		}
-	}
+	f.removeObsolete(name, found)
 	return nil
 }
 
 // link atomically creates the file for version r.Version of the named lease, by hard-linking a
-// temporary file that is complete and synced to disk. It returns ErrChanged if the file already
-// exists.
+// draft that is complete and synced to disk. It returns ErrChanged if that version exists, or has
+// existed before.
 func (f *Files) link(name string, r Record) (err error) {
-	tmp, err := os.CreateTemp(f.dir, ".new-*")
+	draft, err := f.createDraft(name, r.Version)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(tmp.Name())
+	defer os.Remove(draft.Name())
 	text, err := json.Marshal(r)
 	if err == nil {
-		_, err = tmp.Write(append(text, '\n'))
+		_, err = draft.Write(append(text, '\n'))
 	}
 	if err == nil {
-		err = tmp.Sync()
+		err = draft.Sync()
 	}
-	if err = errors.Join(err, tmp.Close()); err != nil {
+	if err = errors.Join(err, draft.Close()); err != nil {
 		return err
 	}
-	err = os.Link(tmp.Name(), f.path(name, r.Version))
-	if errors.Is(err, fs.ErrExist) {
+	// The listing must begin after the draft exists; see [listing].
+	found, err := f.list(name)
+	if err != nil {
+		return err
+	}
+	// If the previous version was never written here, this isn't the folder in which the last swap
+	// happened. The shared disk may have been unmounted here while other processes still use it.
+	if found.isObsolete(r.Version) || found.newest+1 < r.Version {
 		return ErrChanged
+	}
+	err = os.Link(draft.Name(), f.path(name, r.Version))
+	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
+		return ErrChanged // the version exists, or another process has removed the draft as obsolete
 	}
 	if err != nil {
 		return err
@@ -160,26 +184,4 @@ func (f *Files) read(name string, version uint64) (Record, error) {
 		return Record{}, fmt.Errorf("lease file %s is damaged: remove it when nobody uses the lease %s (%v)", f.path(name, version), name, err)
 	}
 	return r, nil
-}
-
-// path returns the file name of a version. The number is padded to keep listings in order.
-func (f *Files) path(name string, version uint64) string {
-	return filepath.Join(f.dir, fmt.Sprintf("%s.v%020d", name, version))
-}
-
-// versions returns all existing versions of a lease, and the newest one, or 0 if there are
-// none.
-func (f *Files) versions(name string) (newest uint64, all []uint64, err error) {
-	entries, err := os.ReadDir(f.dir)
-	if err != nil {
-		return 0, nil, err
-	}
-	for _, e := range entries {
-		digits, ours := strings.CutPrefix(e.Name(), name+".v")
-		if v, err := strconv.ParseUint(digits, 10, 64); ours && err == nil && len(digits) == 20 {
-			all = append(all, v)
-			newest = max(newest, v)
-		}
-	}
-	return newest, all, nil
 }
