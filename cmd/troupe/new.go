@@ -45,10 +45,19 @@ func (s service) Resource() string {
 	return name
 }
 
-// Manifests returns the name of the folder with the Kubernetes manifests. It differs from the
-// service's name, which "go build" needs for the executable.
+// Executable returns the name of the file that "go build" creates. The go command leaves out a major
+// version at the end of the module path, as in example.com/shop/v2.
+func (s service) Executable() string {
+	if prefix, _, ok := module.SplitPathVersion(s.Module); ok {
+		return path.Base(prefix)
+	}
+	return s.Name
+}
+
+// Manifests returns the name of the folder with the Kubernetes manifests. It differs from the name
+// of the executable.
 func (s service) Manifests() string {
-	if s.Name == "kubernetes" {
+	if s.Executable() == "kubernetes" {
 		return "k8s"
 	}
 	return "kubernetes"
@@ -67,19 +76,21 @@ var reservedModules = strings.Fields(`go toolchain all cmd std tool work
 // parseService reads the argument of "troupe new": a name, a module path, or the web address of a
 // repository.
 func parseService(arg string) (service, error) {
-	modulePath := path.Clean(arg)
-	if address, ok := strings.CutPrefix(arg, "https://"); ok {
-		modulePath = strings.TrimSuffix(path.Clean(address), ".git")
-	}
+	const giveAName = "give a name such as shop or a module path such as example.com/shop, and the service is created in the current folder"
+	modulePath := strings.TrimPrefix(strings.TrimPrefix(arg, "https://"), "http://")
+	modulePath = strings.ReplaceAll(modulePath, `\`, "/") // PowerShell users type .\shop
+	modulePath = strings.TrimSuffix(path.Clean(modulePath), ".git")
 	name := path.Base(modulePath)
 	switch {
 	case !serviceName.MatchString(name):
 		return service{}, usage("the name %q: want a lower-case letter, then lower-case letters, digits and -, at most 40; a module path may precede it, as in example.com/shop", name)
 	case slices.Contains(reservedModules, modulePath):
 		return service{}, usage("Go itself uses the name %q; choose another, or a module path such as example.com/%s", name, name)
+	case strings.HasPrefix(modulePath, "~"): // not every shell replaces it with the home folder
+		return service{}, usage("%q is a folder; %s", arg, giveAName)
 	}
 	if err := module.CheckImportPath(modulePath); err != nil {
-		return service{}, usage("%v; give a name such as shop or a module path such as example.com/shop, and the service is created in the current folder", err)
+		return service{}, usage("%v; %s", err, giveAName)
 	}
 	return service{Module: modulePath, Name: name, Version: released()}, nil
 }

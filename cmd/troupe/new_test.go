@@ -61,15 +61,26 @@ func TestNewWritesOnlyValidModulePaths(t *testing.T) {
 	for arg, want := range map[string]string{
 		"./shop": "shop", "shop/": "shop", "https://example.com/me/shop": "example.com/me/shop",
 		"https://example.com/me/shop.git": "example.com/me/shop", "example.com/log": "example.com/log",
+		`.\shop`: "shop", "http://example.com/shop": "example.com/shop", "example.com/shop.git": "example.com/shop",
 	} {
 		t.Chdir(t.TempDir())
 		require.Contains(t, enter(nil, "troupe new "+arg), "Created the service")
 		require.Contains(t, readText(t, filepath.Base(want), "go.mod"), "module "+want+"\n")
 	}
 	t.Chdir(t.TempDir())
-	for _, arg := range []string{"../shop", "/srv/shop", "git@example.com:me/shop", "log", "go", "work"} {
+	for _, arg := range []string{"../shop", "/srv/shop", "~/shop", `C:\src\shop`, "git@example.com:me/shop", "git@example.com:me/shop.git", "log", "go", "work"} {
 		require.Contains(t, enter(nil, "troupe new "+arg), "a module path such as example.com/")
 		require.NoDirExists(t, filepath.Base(arg))
+	}
+}
+
+func TestANewServiceIgnoresItsExecutable(t *testing.T) {
+	for module, executable := range map[string]string{"shop": "shop", "example.com/shop/v2": "shop", "example.com/v1": "v1", "v2": "v2"} {
+		t.Chdir(t.TempDir())
+		require.Contains(t, enter(nil, "troupe new "+module), "Created the service")
+		for _, file := range []string{".gitignore", ".dockerignore"} {
+			require.Contains(t, readText(t, filepath.Base(module), file), "/"+executable+"\n/"+executable+".exe\n")
+		}
 	}
 }
 
