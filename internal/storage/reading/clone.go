@@ -1,6 +1,7 @@
 package reading
 
 import (
+	"iter"
 	"reflect"
 	"sync"
 )
@@ -15,34 +16,33 @@ import (
 //
 //   - strings, functions, channels and unsafe pointers;
 //   - time zones, timers, actors and their systems, and the types and values of package reflect;
-//   - immutable errors, such as io.EOF, which programs compare by identity;
-//   - services, such as a *sql.DB.
+//   - pointers to errors, such as io.EOF, which programs compare by identity;
+//   - services, such as a *sql.DB;
+//   - data whose mutex is locked at the time of the copy; see [heldLocks].
 //
-// A pointer to a struct with a mutex counts as a service in three cases: the pointer is reached
-// through an unexported field; the mutex is currently held; or a function, a channel, an interface,
-// another lock or an atomic variable is reachable from the struct.
+// A pointer to a struct with a mutex as a direct field counts as a service in two cases: the
+// pointer is reached through an unexported field; or a function, a channel, an interface, another
+// lock or an atomic variable is reachable from the struct.
 type Cloner struct {
 	// opaque caches, for each reflect.Type, a bool that tells whether plain assignment is enough to
 	// copy its values.
 	opaque sync.Map
+	// withMutexes caches the results of hasMutexes, in the same way.
+	withMutexes sync.Map
 	// locking serialises the calls of Clone that lock mutexes inside the values that they copy.
 	// Without it, a call could find a mutex held by another call, conclude that the program is
-	// using the struct, and share the struct instead of copying it.
+	// using the data, and share the data instead of copying it.
 	locking sync.Mutex
 }
 
-// Clone returns a deep copy of value, and the approximate size of the copy in bytes. value must not
-// be modified during the call.
+// Clone returns a deep copy of value, and the approximate size of the copy in bytes. During the
+// call, a part of value may be modified only under a mutex that is stored with that part.
 func (c *Cloner) Clone(value any) (copied any, bytes int) {
 	if value == nil {
 		return nil, 0
 	}
-	w := walk{Cloner: c}
-	defer func() {
-		if w.isLocking {
-			c.locking.Unlock()
-		}
-	}()
+	w := walk{Cloner: c, locks: heldLocks{cloner: c}}
+	defer w.locks.release()
 	if v := reflect.ValueOf(value); v.Kind() == reflect.Pointer && !v.IsNil() && !isHandle(v.Type().Elem()) {
 		copied = w.copyReferent(v).Interface() // the value itself is data, even if it looks like a service
 	} else {
@@ -82,9 +82,10 @@ func (c *Cloner) hasOpaqueParts(t reflect.Type) bool {
 // walk holds the state of one call of Clone.
 type walk struct {
 	*Cloner
-	copies    map[referent]reflect.Value
-	bytes     int
-	isLocking bool // whether this call of Clone holds Cloner.locking
+	copies map[referent]reflect.Value
+	bytes  int
+	locks  heldLocks
+	depth  int // number of nested calls of detach
 	// inUnexported is set while the walk copies a value that it reached through an unexported
 	// field.
 	inUnexported bool
@@ -107,12 +108,29 @@ func (w *walk) copyOf(v reflect.Value) reflect.Value {
 	return copied
 }
 
+// levelsPerStack is how many levels of nested data one goroutine's stack holds during a copy.
+const levelsPerStack = 4096
+
 // detach turns the shallow copy in variable v into a deep copy, by replacing everything that v
 // refers to with copies.
 func (w *walk) detach(v reflect.Value) {
 	if w.isOpaque(v.Type()) {
 		return
 	}
+	w.depth++
+	if w.depth%levelsPerStack != 0 {
+		w.detachParts(v)
+	} else {
+		// A long linked list would overflow the stack, which ends the process. The limit applies
+		// to each stack, and iter.Pull runs its argument on a new one.
+		next, stop := iter.Pull(func(func(struct{}) bool) { w.detachParts(v) })
+		next()
+		stop()
+	}
+	w.depth--
+}
+
+func (w *walk) detachParts(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
 		w.bytes += v.Len()
@@ -125,7 +143,7 @@ func (w *walk) detach(v reflect.Value) {
 			v.Set(w.copyOf(v.Elem()))
 		}
 	default:
-		if !v.IsNil() && !isConstantError(v, maxWrapDepth) {
+		if !v.IsNil() {
 			v.Set(w.copyReferent(v))
 		}
 	}
@@ -143,7 +161,7 @@ func (w *walk) detachStruct(v reflect.Value) {
 		w.detachSyncMap(v)
 	case isAtomicPointer(t):
 		w.detach(reflect.NewAt(t.Field(0).Type.Elem(), v.Addr().UnsafePointer()).Elem())
-	default:
+	case w.locks.tryPointedTo(v):
 		outer := w.inUnexported
 		for i := range v.NumField() {
 			// The fields of an embedded struct are promoted, even if the name of its type is
@@ -170,57 +188,20 @@ func (w *walk) detachSyncMap(v reflect.Value) {
 	}
 }
 
-// tryLock tries to lock every mutex field of the struct v, which other goroutines may be using. It
-// doesn't block, because the caller of Clone might hold one of the mutexes. ok reports whether all
-// were locked. The caller must unlock the mutexes in held either way.
-func (w *walk) tryLock(v reflect.Value) (held []sync.Locker, ok bool) {
-	if !w.isLocking {
-		w.locking.Lock()
-		w.isLocking = true
-	}
-	for i := range v.NumField() {
-		if field := fieldOf(v, i); isLock(field.Type()) {
-			lock := field.Addr().Interface().(interface {
-				sync.Locker
-				TryLock() bool
-			})
-			if !lock.TryLock() {
-				return held, false
-			}
-			held = append(held, lock)
-		}
-	}
-	return held, true
-}
-
 // copyPointer returns a pointer to a deep copy of the variable that v points to, and records the
-// copy under key. It returns v itself for a struct with a mutex that appears to be a shared
-// service.
+// copy under key. It returns v itself if other goroutines appear to use that variable.
 func (w *walk) copyPointer(v reflect.Value, key referent) reflect.Value {
 	original := v.Elem()
-	copied := reflect.New(original.Type()).Convert(v.Type())
-	if hasLock(original.Type()) {
-		// Codecs don't store unexported fields, so entity states use them to refer to shared caches
-		// and catalogues. Copying such a struct would block its other users each time the state is
-		// read.
-		if w.inUnexported {
-			return v
-		}
-		held, ok := w.tryLock(original)
-		for _, lock := range held {
-			defer lock.Unlock()
-		}
-		if !ok {
-			return v // someone else uses the struct, so it isn't a part of this value
-		}
-		for i := range original.NumField() {
-			if field := fieldOf(original, i); !isLock(field.Type()) { // leave the copy's mutexes unlocked
-				fieldOf(copied.Elem(), i).Set(field)
-			}
-		}
-	} else {
-		copied.Elem().Set(original)
+	// Codecs don't store unexported fields, so entity states use them to refer to shared caches and
+	// catalogues. Copying such a struct would block its other users each time the state is read.
+	if w.inUnexported && hasLock(original.Type()) {
+		return v
 	}
+	if !w.locks.tryPointedTo(original) || !w.locks.tryWithin(original) {
+		return v
+	}
+	copied := reflect.New(original.Type()).Convert(v.Type())
+	w.setWithoutMutexes(copied.Elem(), original)
 	w.copies[key] = copied
 	w.bytes += int(original.Type().Size())
 	w.noteFields(original, copied.Elem())
@@ -271,10 +252,13 @@ func (w *walk) copyReferent(v reflect.Value) reflect.Value {
 	case reflect.Pointer:
 		return w.copyPointer(v, key)
 	case reflect.Slice:
+		if !w.locks.tryElements(v) {
+			return v
+		}
 		copied := reflect.MakeSlice(t, v.Len(), v.Len())
 		w.copies[key] = copied
 		w.bytes += v.Len() * int(t.Elem().Size())
-		reflect.Copy(copied, v)
+		w.setElementsWithoutMutexes(copied, v)
 		w.detachElements(copied)
 	default:
 		copied := reflect.MakeMapWithSize(t, v.Len())

@@ -12,7 +12,8 @@ const actorPackage = "github.com/troupe-go/troupe/actor"
 // isShared reports whether a copy may refer to the same memory as an original of type t.
 func isShared(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
-		return isHandle(t.Elem()) || hasLock(t.Elem()) && !guardsOnlyData(t.Elem())
+		// Programs compare errors by identity, so a copy of io.EOF would no longer match io.EOF.
+		return t.Implements(reflect.TypeFor[error]()) || isHandle(t.Elem()) || hasLock(t.Elem()) && !guardsOnlyData(t.Elem())
 	}
 	return isImmutable(t)
 }
@@ -48,6 +49,7 @@ func isLock(t reflect.Type) bool {
 	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
 }
 
+// hasLock reports whether t is a struct with a mutex as a direct field.
 func hasLock(t reflect.Type) bool {
 	if t.Kind() != reflect.Struct || isLock(t) {
 		return false
@@ -110,55 +112,4 @@ func isAtomicPointer(t reflect.Type) bool {
 	}
 	marker := t.Field(0).Type
 	return marker.Kind() == reflect.Array && marker.Elem().Kind() == reflect.Pointer && marker.Elem().Size() == t.Size()
-}
-
-// maxWrapDepth limits how far isConstantError follows wrapped errors, which may form a cycle.
-const maxWrapDepth = 16
-
-// isConstantError reports whether v is a pointer to an error that a clone should share instead of
-// copying. Errors are often compared by pointer, so a copy of io.EOF would no longer match io.EOF.
-// An error qualifies if it has no exported fields, and refers to nothing but other errors that
-// qualify. depth limits the recursion.
-func isConstantError(v reflect.Value, depth int) bool {
-	t := v.Type()
-	if t.Kind() != reflect.Pointer || !t.Implements(reflect.TypeFor[error]()) {
-		return false
-	}
-	return depth > 0 && !hasExportedField(t.Elem()) && isConstant(v.Elem(), depth-1)
-}
-
-// isConstant reports whether a part of an error refers to nothing that could be changed.
-func isConstant(v reflect.Value, depth int) bool {
-	if v.IsZero() || isShared(v.Type()) || isCallStack(v.Type()) {
-		return true
-	}
-	switch v.Kind() {
-	case reflect.Pointer:
-		return isConstantError(v, depth)
-	case reflect.Interface:
-		return isConstant(v.Elem(), depth)
-	case reflect.Map:
-		return false
-	case reflect.Slice, reflect.Array:
-		constant := v.Kind() == reflect.Array || v.Type() == reflect.TypeFor[[]error]() && depth > 0 // as in errors.Join
-		for i := 0; constant && i < v.Len(); i++ {
-			constant = isConstant(v.Index(i), depth-1)
-		}
-		return constant
-	case reflect.Struct:
-		for i := range v.NumField() {
-			if !isConstant(v.Field(i), depth) {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// isCallStack reports whether t holds program counters, which some libraries add to every error.
-func isCallStack(t reflect.Type) bool {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uintptr
 }

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"reflect"
 	"regexp"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -109,8 +110,7 @@ type guarded struct {
 func TestPointersToDataLeadToCopies(t *testing.T) {
 	for _, original := range []any{
 		new(time.Unix(1, 0)), new(time.Second), new(netip.MustParsePrefix("10.0.0.0/8")), regexp.MustCompile("a+"),
-		&actor.Epoch{Count: 1}, &actor.PID{}, &fs.PathError{Err: io.EOF}, fmt.Errorf("open: %w", &fs.PathError{Err: io.EOF}),
-		&guarded{counts: map[string]int{"x": 1}},
+		&actor.Epoch{Count: 1}, &actor.PID{}, &guarded{counts: map[string]int{"x": 1}},
 	} {
 		copied := cloneOf(original)
 		require.NotSame(t, original, copied)
@@ -118,13 +118,14 @@ func TestPointersToDataLeadToCopies(t *testing.T) {
 	}
 }
 
-func TestHandlesAndConstantErrorsAreShared(t *testing.T) {
+func TestHandlesAndErrorsAreShared(t *testing.T) {
 	type pool struct {
 		sync.Mutex
 		Idle chan int
 	}
 	for _, original := range []any{
 		time.Local, reflect.TypeFor[int](), &actor.Latch{}, &pool{}, actor.ErrTimeout, actor.ErrStopped, fmt.Errorf("read: %w", io.EOF), errors.Join(io.EOF, fs.ErrExist),
+		&fs.PathError{Err: io.EOF}, fmt.Errorf("open: %w", &fs.PathError{Err: io.EOF}),
 	} {
 		require.True(t, original == cloneOf(original), "%T", original)
 	}
@@ -193,4 +194,25 @@ func TestObjectsThatOtherGoroutinesMayUseAreShared(t *testing.T) {
 	require.Same(t, original.Cache, copied.Cache)
 	require.Same(t, original.Err, copied.Err)
 	require.NotSame(t, original.Own, copied.Own)
+}
+
+// The test isn't parallel, because the limit on stacks applies to the whole process.
+func TestALongChainDoesNotOverflowTheStack(t *testing.T) {
+	type cons struct{ next any }
+	const length = 100_000
+	var pointers *node
+	var values any
+	for range length {
+		pointers, values = &node{next: pointers}, cons{values}
+	}
+	defer debug.SetMaxStack(debug.SetMaxStack(8 << 20))
+	copiedPointers, copiedValues := cloneOf(pointers), cloneOf(values)
+	for range length {
+		if pointers == copiedPointers {
+			t.Fatal("the copy shares the end of the chain")
+		}
+		pointers, copiedPointers, copiedValues = pointers.next, copiedPointers.next, copiedValues.(cons).next
+	}
+	require.Nil(t, copiedPointers)
+	require.Nil(t, copiedValues)
 }

@@ -122,7 +122,8 @@ func (t *Type) detach(s states.State) (_ states.State, bytes int) {
 }
 
 // StateAt implements [states.Reader].
-func (t *Type) StateAt(ctx context.Context, entityID string, seq uint64) (states.State, error) {
+func (t *Type) StateAt(ctx context.Context, entityID string, seq uint64) (_ states.State, err error) {
+	defer contain.PanicAs(&err) // reflection can't copy every type; it panics at an incomplete C type
 	cursor, err := t.newCursor(entityID, t.cfg.Persistence.Snapshots)
 	if err != nil {
 		return states.State{}, err

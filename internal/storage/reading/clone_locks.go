@@ -1,0 +1,152 @@
+package reading
+
+import (
+	"reflect"
+	"sync"
+)
+
+// mutex is a *sync.Mutex or a *sync.RWMutex.
+type mutex interface {
+	sync.Locker
+	TryLock() bool
+}
+
+// heldLocks holds the mutexes that one call of Clone has found in its value.
+//
+// A state may refer to data that other goroutines modify, such as a cache. Go ends the process if a
+// map is read during a write, so Clone locks the mutexes that are stored with the data before it
+// copies that data. It never waits for a mutex, because its caller might hold it. A mutex that is
+// already locked shows that the data doesn't belong to the state alone, so the copy shares the data.
+type heldLocks struct {
+	cloner *Cloner
+	// acquired records whether each mutex could be locked. Several parts of a value may lead to one
+	// mutex, and all of them must get the same answer.
+	acquired map[mutex]bool
+}
+
+// try locks m until [heldLocks.release], and reports whether that was possible.
+func (h *heldLocks) try(m mutex) bool {
+	if h.acquired == nil {
+		h.cloner.locking.Lock()
+		h.acquired = map[mutex]bool{}
+	}
+	if _, known := h.acquired[m]; !known {
+		h.acquired[m] = m.TryLock()
+	}
+	return h.acquired[m]
+}
+
+func (h *heldLocks) release() {
+	for m, acquired := range h.acquired { //det:ok all are unlocked
+		if acquired {
+			m.Unlock()
+		}
+	}
+	if h.acquired != nil {
+		h.cloner.locking.Unlock()
+	}
+}
+
+// tryWithin tries to lock the mutexes that are part of the variable v, at any depth of structs and
+// arrays, and reports whether it has locked them all.
+func (h *heldLocks) tryWithin(v reflect.Value) bool {
+	switch {
+	case !h.cloner.hasMutexes(v.Type()):
+	case isLock(v.Type()):
+		return h.try(v.Addr().Interface().(mutex))
+	case v.Kind() == reflect.Array:
+		return h.tryElements(v)
+	case v.Kind() == reflect.Struct:
+		// These mutexes are needed before v is read. If one is in use, only the struct that points to
+		// it is shared, which walk.detachStruct arranges.
+		h.tryPointedTo(v)
+		for i := range v.NumField() {
+			if !h.tryWithin(fieldOf(v, i)) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// tryElements is like [heldLocks.tryWithin], for all elements of a slice or an array.
+func (h *heldLocks) tryElements(v reflect.Value) bool {
+	if !h.cloner.hasMutexes(v.Type().Elem()) {
+		return true
+	}
+	for i := range v.Len() {
+		if !h.tryWithin(v.Index(i)) {
+			return false
+		}
+	}
+	return true
+}
+
+// tryPointedTo tries to lock the mutexes to which the fields of the variable v point, and reports
+// whether it has locked them all. Only a struct has such mutexes.
+func (h *heldLocks) tryPointedTo(v reflect.Value) bool {
+	if v.Kind() != reflect.Struct || !h.cloner.hasMutexes(v.Type()) {
+		return true
+	}
+	for i := range v.NumField() {
+		if !mayPointToMutex(v.Field(i).Type()) {
+			continue
+		}
+		target := fieldOf(v, i)
+		if target.Kind() == reflect.Interface {
+			target = target.Elem()
+		}
+		if target.Kind() == reflect.Pointer && isLock(target.Type().Elem()) && !target.IsNil() && !h.try(target.Interface().(mutex)) {
+			return false
+		}
+	}
+	return true
+}
+
+func mayPointToMutex(t reflect.Type) bool {
+	return t == reflect.TypeFor[*sync.Mutex]() || t == reflect.TypeFor[*sync.RWMutex]() || t == reflect.TypeFor[sync.Locker]()
+}
+
+// hasMutexes reports whether a variable of type t contains a mutex or a pointer to one. The private
+// mutexes of types such as sync.Map don't count, because they guard none of the program's data.
+func (c *Cloner) hasMutexes(t reflect.Type) bool {
+	if known, ok := c.withMutexes.Load(t); ok {
+		return known.(bool)
+	}
+	found := isLock(t) || mayPointToMutex(t) || t.Kind() == reflect.Array && c.hasMutexes(t.Elem())
+	if t.Kind() == reflect.Struct && t.PkgPath() != "sync" && !isImmutable(t) {
+		for i := range t.NumField() {
+			found = found || c.hasMutexes(t.Field(i).Type)
+		}
+	}
+	c.withMutexes.Store(t, found)
+	return found
+}
+
+// setWithoutMutexes makes the zero variable copied a shallow copy of original. It leaves out the
+// mutexes, which this call of Clone has locked, so that those of the copy are unlocked.
+func (c *Cloner) setWithoutMutexes(copied, original reflect.Value) {
+	switch t := original.Type(); {
+	case isLock(t):
+	case t.Kind() == reflect.Array:
+		c.setElementsWithoutMutexes(copied, original)
+	case t.Kind() == reflect.Struct && c.hasMutexes(t):
+		for i := range t.NumField() {
+			c.setWithoutMutexes(fieldOf(copied, i), fieldOf(original, i))
+		}
+	default:
+		copied.Set(original)
+	}
+}
+
+// setElementsWithoutMutexes is like [Cloner.setWithoutMutexes], for all elements of a slice or an
+// array.
+func (c *Cloner) setElementsWithoutMutexes(copied, original reflect.Value) {
+	if !c.hasMutexes(original.Type().Elem()) {
+		reflect.Copy(copied, original)
+		return
+	}
+	for i := range original.Len() {
+		c.setWithoutMutexes(copied.Index(i), original.Index(i))
+	}
+}

@@ -1,0 +1,125 @@
+package reading_test
+
+import (
+	"reflect"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// cache is a map that other goroutines may modify under a mutex.
+type cache interface {
+	parts() (sync.Locker, map[string]int)
+}
+
+type (
+	lockable    struct{ mu sync.Mutex }
+	nestedCache struct{ inner guarded }
+	// embeddingCache has its mutex in one field, and its map in another.
+	embeddingCache struct {
+		lockable
+		counts map[string]int
+	}
+	arrayCache    [2]guarded
+	sliceCache    []guarded
+	pointingCache struct {
+		mu     *sync.RWMutex
+		counts map[string]int
+	}
+	lockerCache struct {
+		mu     sync.Locker
+		counts map[string]int
+	}
+	wrappingCache struct{ inner pointingCache }
+)
+
+func (c *nestedCache) parts() (sync.Locker, map[string]int)    { return &c.inner, c.inner.counts }
+func (c *embeddingCache) parts() (sync.Locker, map[string]int) { return &c.mu, c.counts }
+func (c *arrayCache) parts() (sync.Locker, map[string]int)     { return &c[1], c[1].counts }
+func (c sliceCache) parts() (sync.Locker, map[string]int)      { return &c[1], c[1].counts }
+func (c pointingCache) parts() (sync.Locker, map[string]int)   { return c.mu, c.counts }
+func (c lockerCache) parts() (sync.Locker, map[string]int)     { return c.mu, c.counts }
+func (c *wrappingCache) parts() (sync.Locker, map[string]int)  { return c.inner.parts() }
+
+func eachCache(t *testing.T, test func(t *testing.T, c cache)) {
+	counts := func() map[string]int { return map[string]int{"x": 1} }
+	for name, c := range map[string]cache{
+		"a mutex in a nested struct":         &nestedCache{guarded{counts: counts()}},
+		"a mutex in an embedded struct":      &embeddingCache{counts: counts()},
+		"a mutex in an array":                &arrayCache{1: {counts: counts()}},
+		"a mutex in a slice":                 sliceCache{1: {counts: counts()}},
+		"a pointer to a mutex, in a value":   pointingCache{new(sync.RWMutex), counts()},
+		"a pointer to a mutex, in a pointer": &pointingCache{new(sync.RWMutex), counts()},
+		"a pointer to a mutex, nested":       &wrappingCache{pointingCache{new(sync.RWMutex), counts()}},
+		"a sync.Locker":                      lockerCache{new(sync.Mutex), counts()},
+	} {
+		t.Run(name, func(t *testing.T) { test(t, c) })
+	}
+}
+
+// cart is a state with data of its own, and a cache.
+type cart struct {
+	Items  map[string]int
+	prices cache
+}
+
+func isSameMap(a, b map[string]int) bool {
+	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
+}
+
+func TestOnlyDataWhoseMutexIsLockedIsShared(t *testing.T) {
+	eachCache(t, func(t *testing.T, c cache) {
+		original := &cart{map[string]int{}, c}
+		mu, counts := c.parts()
+		mu.Lock()
+		copied := cloneOf(original)
+		mu.Unlock()
+		_, copiedCounts := copied.prices.parts()
+		require.True(t, isSameMap(counts, copiedCounts))
+		require.False(t, isSameMap(original.Items, copied.Items))
+
+		copiedMu, copiedCounts := cloneOf(original).prices.parts()
+		require.False(t, isSameMap(counts, copiedCounts))
+		require.Equal(t, counts, copiedCounts)
+		for _, m := range []sync.Locker{mu, copiedMu} {
+			require.True(t, m.(interface{ TryLock() bool }).TryLock(), "a mutex is left locked")
+		}
+	})
+}
+
+// A copy without the mutex ends the process sooner or later, and the race detector reports it.
+func TestACacheIsCopiedUnderItsMutex(t *testing.T) {
+	eachCache(t, func(t *testing.T, c cache) {
+		const rounds = 2000
+		mu, counts := c.parts()
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		writer.Go(func() {
+			for range rounds {
+				mu.Lock()
+				counts["x"]++
+				counts["y"]--
+				mu.Unlock()
+			}
+		})
+		for range rounds {
+			mu, counts := cloneOf(cart{prices: c}).prices.parts()
+			mu.Lock()
+			sum := counts["x"] + counts["y"]
+			mu.Unlock()
+			if sum != 1 {
+				t.Fatal("the copy was made in the middle of an update")
+			}
+		}
+	})
+}
+
+func TestTwoPartsWithOneMutexAreBothCopied(t *testing.T) {
+	mu := new(sync.RWMutex)
+	original := []pointingCache{{mu, map[string]int{}}, {mu, map[string]int{}}}
+	copied := cloneOf(original)
+	require.False(t, isSameMap(original[1].counts, copied[1].counts))
+	require.Same(t, copied[0].mu, copied[1].mu)
+	require.NotSame(t, mu, copied[0].mu)
+}
