@@ -1,7 +1,6 @@
 package persistence
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -144,6 +143,9 @@ func (s *storage) readLatest(l *idleTimeout, earlier *recovery) (r *recovery, er
 			return newRecovery(s, l, 0), nil
 		case s.durableState:
 			r, err = s.readWhole(l, highest, SeqMax)
+			if errors.Is(err, ErrCorrupt) && earlier.canResume(highest) {
+				r, err = earlier, s.resumeWhole(l, earlier, highest)
+			}
 		default:
 			r, err = s.readTo(l, earlier, highest)
 		}
@@ -192,13 +194,16 @@ func (s *storage) readTo(l *idleTimeout, earlier *recovery, seq uint64) (*recove
 // earlier, the result of a previous read. target is the fingerprint of the event seq or of a later
 // event; the result is valid for as long as the journal contains that event.
 func (s *storage) readBasedOn(l *idleTimeout, earlier *recovery, seq uint64, target states.Fingerprint) (*recovery, error) {
-	if earlier != nil && earlier.seq <= seq && earlier.basis.Seq > 0 {
+	if earlier.canResume(seq) {
 		if err := s.resume(l, earlier, seq, target); !s.needsRebuild(earlier, err) {
 			return earlier, err
 		}
 	}
 	return s.readAnew(l, seq, target)
 }
+
+// canResume reports whether a read up to the event seq can continue from r, which may be nil.
+func (r *recovery) canResume(seq uint64) bool { return r != nil && r.seq <= seq && r.basis.Seq > 0 }
 
 // resume advances r, the result of an earlier read, to the event seq, and sets r.basis to target.
 // It returns errReplaced if the journal no longer contains the event on which r was based.
@@ -210,16 +215,14 @@ func (s *storage) resume(l *idleTimeout, r *recovery, seq uint64, target states.
 	case r.basis == target && from == seq:
 	case r.basis == target:
 		err = r.replay(journal.Replay(l, s.cfg.ID, from+1, seq))
-	case r.basis.Seq == from: // one query both checks the basis and reads the new events
-		err = r.replay(s.after(r.basis, journal.Replay(l, s.cfg.ID, from, seq)))
+	case r.basis.Seq == from:
+		err = r.replay(s.replayAfter(l, journal, r.basis, seq))
 	default:
-		if stored, err := s.isStored(l, r.basis); !stored {
-			return cmp.Or(err, errReplaced)
-		}
-		err = r.replay(journal.Replay(l, s.cfg.ID, from+1, seq))
+		err = r.replay(s.checkAndReplay(l, journal, r.basis, from+1, seq))
 	}
 	// A replay that failed before its first event may not have verified the old basis, so keep that.
-	if err == nil || r.seq > from {
+	// Keep it too if the state's last event is damaged, because that event has no fingerprint now.
+	if r.seq > from || err == nil && target.Seq > 0 {
 		r.basis = target
 	}
 	return r.classify(err)
@@ -326,6 +329,16 @@ func (s *storage) readWhole(l *idleTimeout, seq, to uint64) (*recovery, error) {
 	}
 	r.seq, r.basis = newest.Seq, s.fingerprint(newest)
 	return r, nil
+}
+
+// resumeWhole advances r, the result of an earlier read of a durable state, to the event seq. It
+// needs no event that r has already applied, so it succeeds if only such an event is damaged.
+func (s *storage) resumeWhole(l *idleTimeout, r *recovery, seq uint64) error {
+	target, err := s.fingerprintAt(l, seq)
+	if err != nil && !errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	return s.resume(l, r, seq, target)
 }
 
 // lastChangeIn reads the events in the range [from, to]. It returns the last one that is a durable

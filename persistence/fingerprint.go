@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,17 +58,24 @@ func (s *storage) fingerprintsFrom(l *idleTimeout, seq uint64) (run []states.Fin
 	return run, nil
 }
 
-// isStored reports whether the journal still contains an undamaged event with the given
-// fingerprint.
+// isStored reports whether the journal still contains the event with the given fingerprint.
+//
+// A damaged event can't be compared, and counts as stored. The caller read that event while it was
+// intact, so the caller's state is right unless the journal has also lost events. Discarding the
+// state would only lead to a replay that fails at the damage.
 func (s *storage) isStored(l *idleTimeout, event states.Fingerprint) (bool, error) {
 	if event.Seq == 0 {
 		return false, nil
 	}
 	stored, err := s.fingerprintAt(l, event.Seq)
-	if errors.Is(err, ErrCorrupt) {
-		return false, nil
+	if !errors.Is(err, ErrCorrupt) {
+		return stored == event, err
 	}
-	return stored == event, err
+	if known, _ := s.counts.damaged.ContainsOrAdd(Position{ID: s.cfg.ID, Seq: event.Seq}, struct{}{}); !known {
+		s.sys.Log().Warn().Str("id", s.cfg.ID).Uint64("event", event.Seq).Err(err).
+			Msg("an event was damaged after a reader had applied it; the reader keeps its state, but a recovery may fail there: verify the journal, and repair it")
+	}
+	return true, nil
 }
 
 // checkedJournal is a journal whose replays fail with errReplaced if they find another event in
@@ -96,25 +104,36 @@ func (j checkedJournal) Replay(ctx context.Context, id string, from, to uint64) 
 	}
 }
 
-// after checks that replay begins with the event whose fingerprint is first, and yields the
-// remaining events. If the check fails, it yields errReplaced.
-func (s *storage) after(first states.Fingerprint, replay iter.Seq2[Event, error]) iter.Seq2[Event, error] {
+// replayAfter yields the events of journal that follow the event first, up to the sequence number
+// to. It yields errReplaced unless first is still stored, as defined by [storage.isStored]. One query
+// normally does both the check and the replay.
+func (s *storage) replayAfter(l *idleTimeout, journal Journal, first states.Fingerprint, to uint64) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		found := false
-		for e, err := range replay {
-			if !found && err == nil {
-				if s.fingerprint(e) != first {
+		for e, err := range journal.Replay(l, s.cfg.ID, first.Seq, to) {
+			if !found && (err == nil || errors.Is(err, ErrCorrupt)) {
+				found = err == nil && s.fingerprint(e) == first
+				if !found {
 					break
 				}
-				found = true
-				continue
-			}
-			if !yield(e, err) || err != nil {
+			} else if !yield(e, err) || err != nil {
 				return
 			}
 		}
-		if !found {
-			yield(Event{}, errReplaced)
+		if !found { // the event is lost or damaged, which a query for that event alone tells apart
+			s.checkAndReplay(l, journal, first, first.Seq+1, to)(yield)
+		}
+	}
+}
+
+// checkAndReplay yields the events of journal in the range [from, to] if the event basis is still
+// stored, and otherwise errReplaced.
+func (s *storage) checkAndReplay(l *idleTimeout, journal Journal, basis states.Fingerprint, from, to uint64) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
+		if stored, err := s.isStored(l, basis); !stored {
+			yield(Event{}, cmp.Or(err, errReplaced))
+		} else if from <= to {
+			journal.Replay(l, s.cfg.ID, from, to)(yield)
 		}
 	}
 }

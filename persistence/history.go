@@ -85,7 +85,7 @@ func (s *storage) sinceDeletion(l *idleTimeout) (span, error) {
 // after seen. A deletion counts even if its events haven't been erased yet.
 func (s *storage) checkSince(l *idleTimeout, seen states.Fingerprint) (newest states.Fingerprint, _ error) {
 	newest = seen
-	for e, err := range s.after(seen, s.cfg.Journal.Replay(l, s.cfg.ID, seen.Seq, SeqMax)) {
+	for e, err := range s.replayAfter(l, s.cfg.Journal, seen, SeqMax) {
 		if err != nil {
 			return newest, err
 		}

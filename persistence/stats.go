@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/ops/logging"
@@ -66,6 +68,8 @@ type counts struct {
 	// index 0 for actors without RememberCommands, and 1 for those with it.
 	commandTypes [2]sync.Map
 	faults       logging.Causes // rate-limits the logging of refused commands, per behaviour type
+	// damaged holds the damaged events of which readers have already warned.
+	damaged *lru.Cache[Position, struct{}]
 
 	recoveries, failures, fenced         atomic.Uint64
 	replayed, snapshots, failedSnapshots atomic.Uint64
@@ -76,10 +80,14 @@ type counts struct {
 	stripes []stripe
 }
 
+// maxDamagedKnown is how many damaged events a node remembers, so that it warns only once of each.
+const maxDamagedKnown = 4096
+
 func newCounts(sys *actor.System) *counts {
 	mistakes := mistakesOf(sys)
 	mistakes.IgnoreFieldsOf(reflect.TypeFor[Timed](), reflect.TypeFor[Refusal]())
-	return &counts{mistakes: mistakes, stripes: newStripes(sys, runtime.GOMAXPROCS(0))}
+	damaged, _ := lru.New[Position, struct{}](maxDamagedKnown) // the size is positive
+	return &counts{mistakes: mistakes, damaged: damaged, stripes: newStripes(sys, runtime.GOMAXPROCS(0))}
 }
 
 func (c *counts) snapshotEnded(err error) {

@@ -20,7 +20,7 @@
 // numbers. Every state that is cached, whether for followers, by a projector or in a checkpoint,
 // therefore carries the fingerprint of its last event. Before a cached state is reused, the
 // fingerprint is compared with the journal. If the event is missing or differs, the state is
-// rebuilt.
+// rebuilt. If the event has been damaged, the state is kept, and a warning is logged once.
 //
 // # Redaction
 //

@@ -127,7 +127,8 @@ type Cursor interface {
 	// Apply applies e to the cursor's state without querying the journal. The caller must be sure
 	// that e is the next event that changes the state.
 	Apply(e StoredEvent) (State, error)
-	// IsStored reports whether the journal still has an event. It may be called during a Read.
+	// IsStored reports whether the journal still has an event. A damaged event can't be compared,
+	// and counts as stored. IsStored may be called during a Read.
 	IsStored(ctx context.Context, event Fingerprint) (bool, error)
 	// HighestSeq returns the number of the last stored event. It doesn't move the cursor.
 	HighestSeq(ctx context.Context) (uint64, error)
