@@ -102,12 +102,12 @@ type WorkersConfig struct {
 // before those stop. Each "10 s" below stands for the timeout of [actor.PhaseClusterExiting].
 //
 //  1. From [actor.PhaseServiceRequestsDone] on, the node receives jobs without a key only if no
-//     ready node remains. If all nodes are stopping, they share the waiting jobs equally.
+//     ready node remains. If all nodes are stopping, they share the waiting jobs equally. For that,
+//     a node waits up to a second while routers still hold jobs, however short its stop.
 //  2. In that phase, the workers continue until they have finished their jobs, or until 10 s after
 //     the stop began. If actor.Config.StopBudget or a deadline of Stop limits the stop, they have
 //     half of the shorter limit minus 10 s instead: 20 s for a limit of 60 s. Once no job is
-//     waiting, running jobs delay the stop by at most the phase's own timeout. A limit of 20 s or
-//     less skips steps 1 and 2.
+//     waiting, running jobs delay the stop by at most the phase's own timeout.
 //  3. In [actor.PhaseClusterExiting], the workers have a final 10 s. The jobs that remain after
 //     that become dead letters, and a log message points to StopBudget.
 //

@@ -78,7 +78,7 @@ func (s *workersStop) addTasks(pool actor.PID) error {
 // workOff is the pool's first shutdown task. It diverts new jobs to other nodes, and delays the
 // stop of this node's services and entities while the workers finish their backlog.
 func (s *workersStop) workOff(context.Context) error {
-	if s.workOffEnd() <= 0 || s.isOutOfCluster() {
+	if s.isOutOfCluster() {
 		return nil
 	}
 	s.announce()
@@ -121,8 +121,9 @@ func (s *workersStop) announce() {
 	defer s.siblings.announcing.Add(-1)
 	confirmed := s.pool.AnnounceStop()
 	if s.cluster.Status() < membership.Leaving { // routers have already dropped a leaving node
-		// Even if earlier phases have used up the time, the routers need a moment to react.
-		wait := min(workpool.StopWindow, max(s.workOffEnd()-s.elapsed(), workersCheckEvery))
+		// Wait even if no time is left for the backlog. Otherwise nodes that stop together would
+		// leave one after another, and the last of them would receive all waiting jobs.
+		wait := access.System(s.sys).Budget.Allow(s.sys.Clock().Now(), workpool.StopWindow)
 		await.Within(context.Background(), s.sys, confirmed, wait)
 	}
 	s.siblings.noteBusy(s.elapsed()) // count as busy until the backlog has been checked

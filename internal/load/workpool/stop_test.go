@@ -50,3 +50,65 @@ func TestAQueryOfRelease06ConfirmsNoStop(t *testing.T) {
 	require.NoError(t, q.DecodeWire(wireScope(t), []byte{1, 2, 3, 8, 0}))
 	require.Equal(t, Query{Cursor: Cursor{1, 2, 3}, Horizon: 4}, q)
 }
+
+func TestWhatAStoppingNodeWaitsFor(t *testing.T) {
+	const (
+		nothing = "nothing"
+		running = "running jobs"
+		waiting = "waiting jobs"
+	)
+	// snapshot is one observation of a pool with a single worker, and the expected verdict.
+	type snapshot struct {
+		queued int
+		worker *WorkerBacklog // nil if the worker is idle
+		want   string
+	}
+	busy := func(jobs int, processed uint64, want string) snapshot {
+		return snapshot{worker: &WorkerBacklog{Waiting: jobs, Processed: processed}, want: want}
+	}
+	idle, queued := snapshot{want: nothing}, snapshot{queued: 1, want: waiting}
+	for name, c := range map[string]struct {
+		othersStay bool
+		snapshots  []snapshot
+	}{
+		"an idle pool": {false, []snapshot{idle}},
+		"the shared queue, and then its last job":   {false, []snapshot{queued, busy(0, 1, running), idle}},
+		"a backlog that shrinks":                    {true, []snapshot{busy(2, 0, waiting), busy(1, 1, waiting), busy(0, 2, running), idle}},
+		"a trickle of jobs after an idle moment":    {false, []snapshot{idle, busy(burstJobs-1, 0, nothing)}},
+		"only the first burst after an idle moment": {false, []snapshot{idle, busy(burstJobs, 0, waiting), idle, busy(burstJobs, 5, nothing)}},
+		"the shared queue starts a new observation": {false, []snapshot{idle, busy(9, 0, waiting), idle, queued, idle, busy(9, 10, waiting)}},
+		"a growing backlog whose keys can move":     {true, []snapshot{busy(5, 0, waiting), busy(6, 1, waiting), busy(7, 2, running)}},
+		"a growing backlog on the last node":        {false, []snapshot{busy(5, 0, waiting), busy(50, 2, waiting)}},
+		"a backlog that new jobs have replaced":     {true, []snapshot{busy(5, 0, waiting), busy(5, 5, waiting), busy(5, 6, running)}},
+		"a replaced backlog on the last node":       {false, []snapshot{busy(5, 0, waiting), busy(5, 60, waiting)}},
+		"only the first burst on top of the backlog": {true, []snapshot{
+			busy(2, 0, waiting), busy(20, 1, running), busy(16, 5, waiting), busy(30, 6, running), busy(26, 10, running), busy(15, 21, waiting),
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var progress WorkOff
+			for i, s := range c.snapshots {
+				backlog := Backlog{Queued: s.queued}
+				if s.worker != nil {
+					backlog.Busy = map[actor.PID]WorkerBacklog{{}: *s.worker}
+				}
+				isWaiting, isBusy := progress.Observe(backlog, c.othersStay)
+				require.Equal(t, s.want == waiting, isWaiting, "waiting, at snapshot %d", i)
+				require.Equal(t, s.want != nothing, isBusy, "busy, at snapshot %d", i)
+			}
+		})
+	}
+}
+
+func TestAStoppingNodeWaitsUntilEachWorkerHasBeenIdleOnce(t *testing.T) {
+	_, pools := subscribed(t, 2)
+	a, b := pools[0].To, pools[1].To // any two different actors
+	var progress WorkOff
+	isBusy := func(workers map[actor.PID]WorkerBacklog) bool {
+		_, busy := progress.Observe(Backlog{Busy: workers}, true)
+		return busy
+	}
+	require.True(t, isBusy(map[actor.PID]WorkerBacklog{a: {}, b: {}}))
+	require.True(t, isBusy(map[actor.PID]WorkerBacklog{b: {}}))
+	require.False(t, isBusy(map[actor.PID]WorkerBacklog{a: {}}), "the workers needn't be idle at the same moment")
+}

@@ -165,6 +165,23 @@ func TestHostsThatStopAlmostTogetherShareTheBacklogWhileTheirServicesRun(t *test
 	}
 }
 
+func TestHostsWithAShortStopShareTheBacklogToo(t *testing.T) {
+	for _, limit := range []time.Duration{9 * time.Second, 20 * time.Second} {
+		t.Run(limit.String(), func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+				front, hosts := s.open("a", "b", "c")
+				s.tell(front, 1, 72, 250*time.Millisecond) // one host alone would need 18 s
+				for _, host := range hosts {
+					s.stopWithin(host, limit)
+					w.Run(300 * time.Millisecond)
+				}
+				s.awaitFinished(72, 8*time.Second)
+			})
+		})
+	}
+}
+
 func TestAStoppingHostIsPreferredToAHostThatWasNeverReady(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
