@@ -29,6 +29,12 @@ func (g guardedSet) ids(match func(r *record) bool) (ids []string) {
 	return ids
 }
 
+// any reports whether any entity matches.
+func (g guardedSet) any(match func(r *record) bool) (found bool) {
+	g.with(func(s *entitySet) { found = s.any(match) })
+	return found
+}
+
 // formerHosts returns the nodes on which entities of the shard linger.
 func (g guardedSet) formerHosts() (all formerHosts) {
 	g.with(func(s *entitySet) { all = s.formerHosts })

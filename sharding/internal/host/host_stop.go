@@ -96,11 +96,14 @@ func (at *hosted) takeBacklog() (backlog []Message) {
 }
 
 // RunsEntities reports whether the actor of a hosted shard or a lingering entity is still running.
-func (h *Host) RunsEntities() (runs bool) {
+// The region calls it after each of its steps, so it must not visit every shard.
+func (h *Host) RunsEntities() bool {
 	for _, at := range h.shards { //det:ok the order doesn't affect the result
-		at.with(func(s *entitySet) { runs = runs || !at.lingers || s.any(hasActor) })
+		if !at.lingers || at.any(hasActor) {
+			return true
+		}
 	}
-	return runs
+	return false
 }
 
 // RegionStopped records that the region's actor has stopped, and with it all shards.

@@ -38,3 +38,35 @@ func TestTheLeaseIsCheckedAfterBecome(t *testing.T) {
 		require.EqualValues(t, 1, sys.Dropped(actor.DropStopped))
 	})
 }
+
+func TestTheWorkForANewShardDoesNotGrowWithTheHostedShards(t *testing.T) {
+	visitsPerShard := func(shards int) (visits float64) {
+		synctest.Test(t, func(t *testing.T) {
+			sys := testkit.New(t)
+			entity := actor.Func(func(*actor.Context) {})
+			h := New(sys, Settings{Name: "t", Shards: shards, BufferMax: 8}, func(*Entity) actor.Actor { return entity }, countingRegion{wanted: new(int)})
+			var steps atomic.Int64
+			region, err := sys.Spawn("region", func() actor.Actor {
+				return actor.Func(func(ctx *actor.Context) {
+					if g, ok := ctx.Message().(Grant); ok && h.StartShard(ctx, g) == nil {
+						h.Open(g.Shard, actor.PID{})
+						if h.RunsEntities() { // the real region asks this after each step
+							steps.Add(1)
+						}
+					}
+				})
+			})
+			require.NoError(t, err)
+			for shard := range uint32(shards) {
+				region.Tell(Grant{Shard: shard})
+			}
+			synctest.Wait()
+			require.EqualValues(t, shards, steps.Load())
+			for i := range h.routes {
+				visits += float64(h.routes[i].setVisits) / float64(shards)
+			}
+		})
+		return visits
+	}
+	require.InDelta(t, visitsPerShard(16), visitsPerShard(256), 1)
+}

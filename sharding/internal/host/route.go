@@ -36,6 +36,7 @@ type route struct {
 	lingerGroups []*entitySet // sets of earlier grants whose busy entities still run here
 	delivered    uint64       // the number of messages that entity sets have accepted
 	leaseLoss    leaseLoss
+	setVisits    uint64 // the number of calls of withSet, by which a test finds loops over all shards
 
 	// These fields serve dependent entities during a hand-off; see route_dependents.go.
 	former     actor.PID  // the target before the route was held
@@ -87,6 +88,7 @@ func (r *route) pauseLocked() {
 func (r *route) withSet(s *entitySet, f func(s *entitySet)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.setVisits++
 	f(s)
 }
 
