@@ -15,7 +15,7 @@ import (
 // inbox holds the signals that a branching saga has received. Each visit of an Await step consumes
 // one signal. An inbox is immutable: its methods return modified copies.
 type inbox struct {
-	unread   []sentSignal      // signals that no Await step has consumed, oldest first
+	unread   []queuedSignal    // signals that no Await step has consumed, oldest first
 	latest   map[string][]byte // most recently received value, by signal name
 	receipts *receipt          // deduplication tokens of all stored signals, newest first
 }
@@ -26,35 +26,37 @@ type sentSignal struct {
 	value  []byte
 }
 
+// queuedSignal is an entry of an inbox. Consecutive equal values of one signal share an entry.
+type queuedSignal struct {
+	sentSignal
+	count int // how many visits the entry can still satisfy
+}
+
 // receipt holds the deduplication token of one received signal. Receipts form an immutable list,
 // which copies of an inbox share. No token is ever dropped, because any number of signals can
-// arrive between a request and its retry. The list is still bounded: each signal is either unread,
-// or was consumed by one of at most MaxVisits visits.
+// arrive between a request and its retry. The list has one receipt for each stored signal.
 type receipt struct {
 	token    string
 	previous *receipt
 }
 
-const (
-	// maxUnread limits the queued values of one signal that the saga hasn't consumed yet.
-	// Consecutive equal values share their memory, and count as one. That keeps a caller's retries
-	// from filling the queue of an Await step that isn't really in a loop, but is treated so
-	// because a Choose follows it.
-	maxUnread = 16
-	// maxUnreadCopies limits the queued values of one signal when equal values are counted
-	// separately.
-	maxUnreadCopies = 256
-)
+// maxUnread limits the entries that an inbox has for one signal. Counting entries instead of values
+// keeps a caller's repetitions from filling the queue of an Await step that isn't really in a loop,
+// but is treated so because a Choose follows it.
+const maxUnread = 16
 
 func (b inbox) with(l sentSignal, token string) inbox {
 	l.value = unpadded(l.value)
-	if previous := b.latest[l.signal]; bytes.Equal(previous, l.value) {
-		l.value = previous
+	b.unread = slices.Clone(b.unread)
+	if i := b.entryFor(l); i >= 0 {
+		b.unread[i].count++
+	} else {
+		b.unread = append(b.unread, queuedSignal{l, 1})
 	}
 	latest := make(map[string][]byte, len(b.latest)+1)
 	maps.Copy(latest, b.latest)
 	latest[l.signal] = l.value
-	b.latest, b.unread = latest, append(slices.Clip(b.unread), l)
+	b.latest = latest
 	if token != "" {
 		b.receipts = &receipt{token, b.receipts}
 	}
@@ -71,26 +73,43 @@ func (b inbox) hasReceived(token string) bool {
 	return false
 }
 
-// fits reports whether the signal l can be queued without exceeding the limits on unconsumed values
-// of that signal, maxUnread and maxUnreadCopies.
+// entryFor returns the index of the entry that the new signal l would share, or -1 if l needs an
+// entry of its own.
+func (b inbox) entryFor(l sentSignal) int {
+	for i, entry := range slices.Backward(b.unread) {
+		if entry.signal != l.signal {
+			continue
+		}
+		if bytes.Equal(entry.value, l.value) {
+			return i
+		}
+		break
+	}
+	return -1
+}
+
+// fits reports whether the signal l can be queued without exceeding maxUnread.
 func (b inbox) fits(l sentSignal) bool {
-	values := append(b.values(l.signal), l.value)
-	return len(values) <= maxUnreadCopies && len(slices.CompactFunc(values, bytes.Equal)) <= maxUnread
+	return b.entryFor(l) >= 0 || len(b.values(l.signal)) < maxUnread
 }
 
 // without returns a copy of b from which the oldest unread value of signal, if any, is removed.
 func (b inbox) without(signal string) inbox {
-	if i := slices.IndexFunc(b.unread, func(l sentSignal) bool { return l.signal == signal }); i >= 0 {
-		b.unread = slices.Delete(slices.Clone(b.unread), i, i+1)
+	if i := slices.IndexFunc(b.unread, func(entry queuedSignal) bool { return entry.signal == signal }); i >= 0 {
+		b.unread = slices.Clone(b.unread)
+		b.unread[i].count--
+		if b.unread[i].count == 0 {
+			b.unread = slices.Delete(b.unread, i, i+1)
+		}
 	}
 	return b
 }
 
-// values returns the unread values of a signal, oldest first.
+// values returns the values of a signal's entries, oldest first.
 func (b inbox) values(signal string) (values [][]byte) {
-	for _, l := range b.unread {
-		if l.signal == signal {
-			values = append(values, l.value)
+	for _, entry := range b.unread {
+		if entry.signal == signal {
+			values = append(values, entry.value)
 		}
 	}
 	return values

@@ -172,15 +172,28 @@ func TestEachVisitTakesOneSignal(t *testing.T) {
 	require.ErrorIs(t, err, ErrStatus)
 }
 
-func TestEqualSignalsAreBoundedInALoopAndIgnoredOutside(t *testing.T) {
+func TestEqualSignalsShareAnEntryInALoopAndAreIgnoredOutside(t *testing.T) {
+	const repetitions = 1000
 	loop := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal, Chooses: true}}}, "")
 	once := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal}, {Name: "poll", Next: "poll"}}}, "")
-	for i := range maxUnreadCopies {
+	for i := range repetitions {
 		require.True(t, loop.send(t, "yes", fmt.Sprint(i)))
 		require.Equal(t, i == 0, once.send(t, "yes", fmt.Sprint(i)))
 	}
-	_, err := loop.receive(sentSignal{"wait", []byte("yes")}, "more", false)
-	require.ErrorIs(t, err, errInboxFull)
+	require.Equal(t, []queuedSignal{{sentSignal{"wait", []byte("yes")}, repetitions}}, loop.path.inbox.unread)
+}
+
+func TestOtherSignalsDoNotSeparateEqualValues(t *testing.T) {
+	paid, shipped := sentSignal{"paid", []byte("1")}, sentSignal{"shipped", []byte("1")}
+	first := inbox{}.with(paid, "").with(shipped, "")
+	second := first.with(paid, "").with(sentSignal{"paid", []byte("2")}, "").with(paid, "")
+	var consumed string
+	for b := second; len(b.values("paid")) > 0; b = b.without("paid") {
+		consumed += string(b.values("paid")[0])
+	}
+	require.Equal(t, "1121", consumed)
+	require.Len(t, second.values("paid"), 3)
+	require.Equal(t, []queuedSignal{{paid, 1}, {shipped, 1}}, first.unread, "an inbox is immutable")
 }
 
 func TestSignalsStayCompatibleWithOtherReleases(t *testing.T) {

@@ -19,8 +19,9 @@ import (
 // signal, in the order of arrival. Signals that are left when the loop ends are ignored, and later
 // calls return nil, because they may be retries.
 //
-// Up to 16 values can be queued for a loop. If the queue is full, Send waits until ctx is done, or
-// for about 30 s. It then returns an error that matches actor.ErrOverloaded, and can be retried.
+// Up to 16 values can be queued for a loop, and consecutive equal values count once towards that
+// limit. If the queue is full, Send waits until ctx is done, or for about 30 s. It then returns an
+// error that matches actor.ErrOverloaded, and can be retried.
 //
 // Send returns [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if the saga will never wait
 // for the signal. A step with [Step].Choose could lead to any Await step, so a saga that is at such

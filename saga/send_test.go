@@ -58,6 +58,18 @@ func TestEachSignalOfABurstCountsOnce(t *testing.T) {
 	}
 }
 
+func TestRepetitionsOfASignalNeverFillTheInbox(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		s := w.aloneWith(collecting(time.Minute))
+		require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+		for range 300 {
+			require.NoError(t, saga.Send(t.Context(), s, "1", visa, "granted"))
+		}
+		require.Equal(t, "nap", w.inspect(s.Type, "1").Step, "a sender has waited for the loop")
+		require.Equal(t, slices.Repeat([]string{"granted"}, 300), collected(t, s))
+	})
+}
+
 func TestAKeyCountsOnceForTheLifeOfTheSaga(t *testing.T) {
 	run(t, func(t *testing.T, w *world) {
 		n, ctx := w.Start("a:1")[0], t.Context()
