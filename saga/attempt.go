@@ -73,7 +73,10 @@ func (e *entity) guarded(t task) (task, *crashloop.Delay) {
 		}
 		return run(c, now)
 	}
-	return t, e.guard.Check(item)
+	if e.overtime { // the step is repeated however late it is, so the deadline needs no shorter delay
+		return t, e.guard.Check(item)
+	}
+	return t, e.guard.CheckWithDeadline(item, e.activeDeadline())
 }
 
 // begin runs t, the application code of the saga's current step, on another goroutine. The result

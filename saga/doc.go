@@ -30,6 +30,8 @@
 //   - If the last step has no compensation and succeeds, the saga completes, even after its
 //     deadline or a cancellation. After a crash or a move, that step is repeated even if the
 //     deadline has passed meanwhile.
+//   - A saga never reports success without its last step's changes to the state. If they can't be
+//     stored, [Sagas.Wait] returns [ErrResultLost], and a final action is parked before it runs.
 //   - An attempt that fails while its node is stopping is repeated, and doesn't count towards the
 //     limit on attempts, unless the step was refused with [Permanent].
 //   - On one node, an attempt always returns before the saga's next attempt or compensation begins.
@@ -40,7 +42,8 @@
 //     needs, or can't read its state, the saga is parked until a compatible release is deployed.
 //   - A panic in a step counts as one failed attempt, and doesn't affect other sagas.
 //   - A step that crashes two hosts in a row is retried with a growing delay, and the log names it;
-//     see CrashLoopDelay in cluster.Config.
+//     see CrashLoopDelay in cluster.Config. The step may be harmless, so each of its first two
+//     delays takes at most a quarter of the time that is left until [Config].Deadline.
 //   - Failures are logged with their cause. If many sagas fail at the same step for the same cause,
 //     one line is logged each minute.
 //   - An attempt counts towards [Config].MaxConcurrentSteps exactly until its function returns.

@@ -285,6 +285,10 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	case e.undecided():
 		return e.decideLate()
 	case e.parking != "":
+	case e.needsOperator:
+		cause := fmt.Errorf("final action %q hasn't run; retry the saga to run it with the state from before the last step, or skip it: %w",
+			step.Name, resultLost(e.unstored))
+		return []event{{Kind: eventParked, Step: step.Name, Failure: e.failureOf(cause)}}
 	case e.waiting && !e.signalled():
 		if !due(e.until, now) {
 			return nil

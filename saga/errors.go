@@ -25,6 +25,10 @@ var (
 	// ErrParked means that the saga waits for an operator, because a compensation, the final action
 	// or the choice of the next step has failed.
 	ErrParked = codec.NewError("troupe.saga.Parked", "parked")
+	// ErrResultLost means that the saga's last step has succeeded, but its changes to the state
+	// can't be stored, for example because they contain text that isn't UTF-8. That step has no
+	// compensation, so the saga completes anyway, with the state from before the step.
+	ErrResultLost = codec.NewError("troupe.saga.ResultLost", "the last step has succeeded, but its changes to the state are lost")
 )
 
 // Causes for which a saga is compensated, besides the errors of its steps.
@@ -39,6 +43,10 @@ var (
 	// ErrCancelled means that the saga was cancelled with [Type.Cancel].
 	ErrCancelled = codec.NewError("troupe.saga.Cancelled", "cancelled")
 )
+
+// resultLost returns an [ErrResultLost] with the text of cause. It doesn't wrap the cause, because
+// ErrInvalidValue or errTooLarge would tell the caller that its request was refused.
+func resultLost(cause *failure) error { return fmt.Errorf("%w: %s", ErrResultLost, cause.Text) }
 
 // errTooLarge marks the error for a state or signal that exceeds its size limit, so that it can be
 // recognised as the caller's mistake.

@@ -3,6 +3,7 @@ package saga
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -39,7 +40,7 @@ type Info struct {
 	// Failures is how many attempts of the current action or compensation have failed.
 	Failures int
 	// Error is the error of the current step's latest failed attempt, or the reason why the saga is
-	// parked.
+	// parked. In a completed saga, it is empty unless Wait returns [ErrResultLost].
 	Error string
 	// Incompatible reports that the saga is parked because the running release of the application
 	// can't continue it.
@@ -114,12 +115,24 @@ func (p progress) info(id string) Info {
 		ID: id, Status: p.status(), Step: p.step().Name, Failures: p.failures, Error: p.failure.text(), Incompatible: p.parking == eventIncompatible,
 		Cause: p.cause.text(), Started: p.started, Updated: p.updated, Deadline: p.deadline,
 	}
+	if p.unstored != nil && p.failure == nil {
+		i.Error = resultLost(p.unstored).Error()
+	}
 	if p.parking == "" {
 		i.Wake = p.until
 	} else {
 		i.Step = p.label()
 	}
 	return i
+}
+
+// readDeadline returns the deadline that can still abort the saga id, or zero if there is none.
+func (t *Type) readDeadline(ctx context.Context, id string) (time.Time, error) {
+	p, err := t.read(ctx, id, nil)
+	if errors.Is(err, ErrNotFound) || errors.Is(err, persistence.ErrCorrupt) {
+		return time.Time{}, nil // the store works, so other sagas can still be read
+	}
+	return p.activeDeadline(), err
 }
 
 // read replays the events of the saga id from the journal, and returns the resulting progress. If

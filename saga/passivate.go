@@ -140,10 +140,7 @@ func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
 	case e.attempt == nil && e.overtime: // the deadline has passed, and no longer wakes the saga
 		next = e.repeatAt
 	case e.attempt == nil && e.repeatAt.After(now) && due(want.wake, now): // a backoff that is over would wake the saga at once
-		next = e.repeatAt
-		if e.abortable() {
-			next = earliest(next, e.deadline)
-		}
+		next = earliest(e.repeatAt, e.activeDeadline())
 	case e.attempt == nil:
 		next = earliest(want.wake, e.repeatAt)
 	case e.abortable() && e.attempt.cause == nil:

@@ -36,6 +36,12 @@ type progress struct {
 	cause    *failure // why the saga was aborted; nil if it wasn't
 	reversed bool     // the saga has begun to run its compensations
 
+	// unstored is why the last step's changes to the state couldn't be stored, or nil.
+	unstored *failure
+	// needsOperator is set from that failure until the saga is parked. An operator then decides
+	// whether the final action may run with the outdated state.
+	needsOperator bool
+
 	// waiting is set if the current step has begun to sleep or to wait for a signal. The fields
 	// below also describe only the current step.
 	waiting       bool
@@ -52,6 +58,12 @@ type progress struct {
 // with its copies.
 func (p progress) evolve(e event) progress {
 	p = p.apply(e)
+	switch {
+	case (e.Kind == eventDone || e.Kind == pathDone) && e.Failure != nil:
+		p.unstored, p.needsOperator = e.Failure, true
+	case e.Kind == eventParked:
+		p.needsOperator = false
+	}
 	p.paused = p.paused || p.waiting || p.parking != "" || !p.until.IsZero()
 	if !p.until.IsZero() {
 		p.lastWake = p.until
@@ -269,8 +281,13 @@ func (p progress) wake() (at time.Time) {
 	if p.parking == "" {
 		at = p.until
 	}
-	if p.abortable() {
-		at = earliest(at, p.deadline)
+	return earliest(at, p.activeDeadline())
+}
+
+// activeDeadline returns the saga's deadline, or zero if there is none that can still abort the saga.
+func (p progress) activeDeadline() time.Time {
+	if !p.abortable() {
+		return time.Time{}
 	}
-	return at
+	return p.deadline
 }

@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -204,5 +205,5 @@ func (p progress) result() answer {
 	if p.parking != "" {
 		return answer{Status: Parked, JSON: p.state, Failure: p.failure}
 	}
-	return answer{Status: p.status(), JSON: p.state, Failure: p.cause}
+	return answer{Status: p.status(), JSON: p.state, Failure: cmp.Or(p.cause, p.unstored)}
 }

@@ -30,7 +30,8 @@ func (t *Type) begin(ctx context.Context, id string, state any) error {
 
 // Wait blocks until the saga id has a result or ctx is done, and returns the saga's last state. The
 // error is nil if the saga has completed, and wraps [ErrCompensated] or [ErrParked] if it has
-// failed.
+// failed. If the saga has completed without its last step's changes to the state, the error wraps
+// [ErrResultLost].
 //
 // Wait keeps waiting while the saga moves to another node, or is parked until a compatible release
 // is deployed. It fails if the saga can't be reached for 30 s. A sleeping saga stays in memory
@@ -60,8 +61,7 @@ func (t *Type) run(ctx context.Context, id string, state, into any) error {
 }
 
 // await sends r to the saga id, and keeps asking until the saga is finished or is parked after a
-// failure. It decodes the saga's last state into the pointer into. If the saga didn't complete, the
-// error wraps [ErrCompensated] or [ErrParked].
+// failure. It decodes the saga's last state into the pointer into. See [Sagas.Wait] for the errors.
 func (t *Type) await(ctx context.Context, id string, r request, into any) error {
 	a, err := t.ask(ctx, id, r)
 	for err == nil && a.Status == "" {
@@ -75,6 +75,10 @@ func (t *Type) await(ctx context.Context, id string, r request, into any) error 
 	}
 	err = decode(a.JSON, into)
 	switch a.Status {
+	case Completed:
+		if a.Failure != nil {
+			err = errors.Join(fmt.Errorf("the saga has completed: %w", resultLost(a.Failure)), err)
+		}
 	case Compensated:
 		err = errors.Join(fmt.Errorf("%w: %w", ErrCompensated, a.Failure.restore(t.sys.Registry())), err)
 	case Parked:
@@ -84,7 +88,7 @@ func (t *Type) await(ctx context.Context, id string, r request, into any) error 
 }
 
 // Get returns the stored state and the status of a saga. It reads the journal, and doesn't wake the
-// saga.
+// saga. Unlike [Sagas.Wait], it returns an error only if it can't read the saga.
 func (s *Sagas[S]) Get(ctx context.Context, id string) (state S, status Status, err error) {
 	status, err = s.get(ctx, id, &state)
 	return state, status, err

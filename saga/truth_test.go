@@ -58,17 +58,61 @@ func TestTheResultOfAnIrreversibleLastStepDecidesAfterADeadlineOrACancellation(t
 	}
 }
 
+// unstorable returns a step without a compensation that leaves a state which JSON can't represent.
+func (w *world) unstorable() step {
+	return step{Name: "charge", Do: func(ctx context.Context, call saga.Call, s *trip) error {
+		s.Log = []string{"\xff"}
+		return w.serve(ctx, call)
+	}}
+}
+
 func TestAnIrreversibleLastStepCompletesItsSagaEvenIfTheStateCannotBeStored(t *testing.T) {
 	run(t, func(t *testing.T, w *world) {
-		s := w.alone(w.action("flight"), step{Name: "charge", Do: func(_ context.Context, _ saga.Call, s *trip) error {
-			s.Log = []string{"\xff"}
-			return nil
-		}})
+		s := w.alone(w.action("flight"), w.unstorable())
 		state, err := s.Run(t.Context(), "1", trip{})
-		require.NoError(t, err)
+		require.ErrorIs(t, err, saga.ErrResultLost)
+		require.NotErrorIs(t, err, saga.ErrInvalidValue, "the caller's request was valid")
 		require.Equal(t, []string{"flight"}, state.Log)
-		require.Contains(t, w.inspect(s.Type, "1").History[2].Error, "can't be stored")
+
+		w.awaitRest(s.Type)
+		_, err = s.Wait(t.Context(), "1")
+		require.ErrorIs(t, err, saga.ErrResultLost)
+		details := w.inspect(s.Type, "1")
+		require.Equal(t, saga.Completed, details.Status)
+		require.Contains(t, details.Error, "can't be stored")
+		require.Equal(t, []string{"flight", "charge"}, w.called("1"))
 	})
+}
+
+func TestAFinalActionWaitsForAnOperatorIfTheLastResultIsLost(t *testing.T) {
+	for name, c := range map[string]struct {
+		resume func(*saga.Type, context.Context, string) error
+		calls  []string
+	}{
+		"retry": {(*saga.Type).Retry, []string{"flight", "charge", "report"}},
+		"skip":  {(*saga.Type).Skip, []string{"flight", "charge"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				report := step{Name: "report", Do: w.action("report").Do}
+				s := w.aloneWith(saga.Config[trip]{Steps: []step{w.action("flight"), w.unstorable()}, Finally: report, Deadline: time.Minute})
+				_, err := s.Run(t.Context(), "1", trip{})
+				require.ErrorIs(t, err, saga.ErrParked)
+				require.ErrorIs(t, err, saga.ErrResultLost)
+				require.NotErrorIs(t, err, saga.ErrInvalidValue)
+
+				time.Sleep(2 * time.Minute) // neither the deadline nor a cancellation undoes the saga
+				require.ErrorIs(t, s.Cancel(t.Context(), "1", "too late"), saga.ErrStatus)
+				require.Equal(t, []string{"flight", "charge"}, w.called("1"))
+
+				require.NoError(t, c.resume(s.Type, t.Context(), "1"))
+				_, err = s.Wait(t.Context(), "1")
+				require.ErrorIs(t, err, saga.ErrResultLost)
+				require.Equal(t, saga.Completed, w.inspect(s.Type, "1").Status)
+				require.Equal(t, c.calls, w.called("1"))
+			})
+		})
+	}
 }
 
 // metered is a journal that counts the events read, and can refuse the appends of sagas.

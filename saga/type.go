@@ -109,6 +109,9 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	if err := reading.DeclareRedactor(t.sys, kind, reading.Redactor{State: t.release.state}); err != nil {
 		return err
 	}
+	if err := component.Put(t.sys, kind, component.DeadlineReader(t.readDeadline)); err != nil {
+		return err
+	}
 	t.reminders, err = reminder.New(t.sys, reminder.Config[any]{Name: kind, Role: entities.Role, Store: t.index.store})
 	if err != nil {
 		return err

@@ -107,7 +107,7 @@ codec.ErrMalformed codec.ErrTooDeep codec.ErrTooLarge codec.ErrUnregistered code
 ddata.ErrDeleted delivery.ErrRefused feed.ErrPermanent feed.ErrSkip fencing.ErrFull persistence.ErrInvalid persistence.ErrOffsetAhead
 httpapi.ErrForbidden httpapi.ErrNotFound httpapi.ErrUnauthenticated
 persistence.ErrRejected persistence.ErrRepeated postgres.SchemaError pubsub.ErrClosed repair.ErrProblems router.ErrNoKey saga.ErrCancelled
-sqlite.IncompleteBackupError saga.ErrInvalidValue
+sqlite.IncompleteBackupError saga.ErrInvalidValue saga.ErrResultLost
 saga.ErrCompensated saga.ErrDeadline saga.ErrMaxVisits saga.ErrParked saga.ErrTimeout stream.ErrCanceled stream.ErrClosed stream.ErrExpired
 stream.ErrUnhandled stream.ErrUsed transport.ErrRevoked transport.ErrTLS`
 

@@ -18,6 +18,8 @@
 //
 //   - A single crash in a healthy cluster delays no item, because nothing was announced before it.
 //   - An item is only ever delayed. It is never dropped, and the log names it.
+//   - An item with a deadline loses at most a quarter of its remaining time to each of its first
+//     two delays.
 //   - An announcement holds up its attempt for at most half a second. A member that is silent or
 //     slow is not waited for again until it has caught up.
 //   - In a healthy cluster, nothing is sent, and a component pays for one atomic load.

@@ -95,12 +95,15 @@ func (g *Guard) LastFault() time.Time {
 
 // Check returns a Delay if the work item must wait because it was in progress when a host crashed,
 // or nil if it may be attempted now. It logs each delay once.
-func (g *Guard) Check(item Item) *Delay {
+func (g *Guard) Check(item Item) *Delay { return g.CheckWithDeadline(item, time.Time{}) }
+
+// CheckWithDeadline is like [Guard.Check], for work that is given up at deadline. It shortens the
+// delay so that harmless work can still finish in time. The zero time means no deadline.
+func (g *Guard) CheckWithDeadline(item Item, deadline time.Time) *Delay {
 	now := g.sys.Clock().Now()
 	g.mu.Lock()
-	g.judgeEarlierAttempts(now, item.Source)
-	b := g.ledger.blameOf(item)
-	if b == nil || !now.Before(b.Until) {
+	b, delay := g.delayOf(now, item, deadline)
+	if b == nil {
 		g.mu.Unlock()
 		return nil
 	}
@@ -110,11 +113,32 @@ func (g *Guard) Check(item Item) *Delay {
 	b.logged = true
 	g.mu.Unlock()
 	if !found.logged && !isRemainder {
-		g.sys.Log().Error().Str("item", found.Blamed.Name).Int("strikes", found.strikes).Stringer("delay", found.Until.Sub(now).Round(time.Millisecond)).
+		g.sys.Log().Error().Str("item", found.Blamed.Name).Int("strikes", found.strikes).Stringer("delay", delay.Until.Sub(now).Round(time.Millisecond)).
 			Msg("another host has crashed while this item was in progress, so the next attempt is delayed (see CrashLoopDelay); " +
 				"if the item is named again, it probably causes the crashes: fix its handler, or remove the item")
 	}
-	return &found.Delay
+	return &delay
+}
+
+// IsDelayed reports whether [Guard.Check] would return a Delay, and logs nothing.
+func (g *Guard) IsDelayed(item Item) bool {
+	now := g.sys.Clock().Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	b, _ := g.delayOf(now, item, time.Time{})
+	return b != nil
+}
+
+// delayOf returns the blame that delays item, and the delay. The blame is nil if the item may be
+// attempted now. The caller must hold g.mu.
+func (g *Guard) delayOf(now time.Time, item Item, deadline time.Time) (*blame, Delay) {
+	g.judgeEarlierAttempts(now, item.Source)
+	if b := g.ledger.blameOf(item); b != nil {
+		if delay := b.delayFor(deadline); now.Before(delay.Until) {
+			return b, delay
+		}
+	}
+	return nil, Delay{}
 }
 
 // Begin announces to the other members that this node is about to attempt item, so that they can

@@ -21,6 +21,9 @@ const (
 	maxCrashes = 2
 	// maxDoublings limits the delay to 16 times the first one, so that a fix takes effect soon.
 	maxDoublings = 4
+	// maxShortened is how many of an item's delays are shortened to fit its deadline. Shortening all
+	// of them would let a harmful item crash hosts ever faster as its deadline approaches.
+	maxShortened = 2
 	// blameFor is how long an item is still remembered as a possible cause of crashes after its
 	// delay has passed. It outlasts the backoffs of the components, so that the next attempt is
 	// still announced.
@@ -64,8 +67,25 @@ type announcements struct {
 // blame records that an item was in progress at a crash.
 type blame struct {
 	Delay
+	since   time.Time // when this node learned of the crash
 	strikes int
 	logged  bool
+}
+
+// delayFor returns the delay of an item whose work must be finished by deadline, which is zero if
+// there is no such time. The item may be harmless, so its first delays take at most a quarter of
+// the time that was left. No delay outlasts the deadline, when the work has to be given up.
+func (b *blame) delayFor(deadline time.Time) Delay {
+	delay := b.Delay
+	if !deadline.After(b.since) {
+		return delay
+	}
+	limit := deadline.Sub(b.since)
+	if b.strikes <= maxShortened {
+		limit = withJitter(limit/6, b.Blamed.Source, b.strikes)
+	}
+	delay.Until = b.since.Add(min(b.Until.Sub(b.since), limit))
+	return delay
 }
 
 func newLedger(firstDelay time.Duration) ledger {
@@ -178,10 +198,14 @@ func (l *ledger) strike(now time.Time, attempt change) change {
 }
 
 // delay returns how long to delay an item of source that is blamed for strikes crashes. The delay
-// doubles with each crash. Up to 50 % of jitter is added, so that items which were blamed together
-// are retried at different times; it comes from a hash, so that all nodes agree.
+// doubles with each crash.
 func (l *ledger) delay(source string, strikes int) time.Duration {
-	d := l.firstDelay << min(max(strikes-1, 0), maxDoublings)
+	return withJitter(l.firstDelay<<min(max(strikes-1, 0), maxDoublings), source, strikes)
+}
+
+// withJitter adds up to 50 % to the delay d, so that items which were blamed together are retried at
+// different times. The amount comes from a hash, so that all nodes agree.
+func withJitter(d time.Duration, source string, strikes int) time.Duration {
 	hash := sha256.Sum256(fmt.Append(nil, source, strikes))
 	return d + time.Duration(binary.BigEndian.Uint64(hash[:])%uint64(d/2+1))
 }
@@ -189,7 +213,7 @@ func (l *ledger) delay(source string, strikes int) time.Duration {
 // record notes that the work item in c is suspected of causing a crash, and when it may be retried.
 // It does nothing if the ledger already knows of that crash or of a later one.
 func (l *ledger) record(now time.Time, c change) {
-	next := &blame{Delay: Delay{Blamed: c.Item, Until: now.Add(c.Wait)}, strikes: c.Strikes}
+	next := &blame{Delay: Delay{Blamed: c.Item, Until: now.Add(c.Wait)}, since: now, strikes: c.Strikes}
 	switch old := l.blamed[c.Item.Source]; {
 	case old == nil:
 		if len(l.blamed) >= itemsMax {

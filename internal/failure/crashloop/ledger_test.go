@@ -100,3 +100,27 @@ func TestReportsAndBlamedItemsAreBounded(t *testing.T) {
 	require.Equal(t, 2*itemsMax, len(l.crashed(now, member(1))))
 	require.Equal(t, itemsMax, len(l.blamed))
 }
+
+func TestADeadlineShortensTheFirstTwoDelays(t *testing.T) {
+	now := time.Unix(1, 0)
+	const full = 100 * time.Second
+	for title, tc := range map[string]struct {
+		strikes  int
+		deadline time.Time
+		min, max time.Duration
+	}{
+		"no deadline":               {1, time.Time{}, full, full},
+		"a deadline that is over":   {1, now, full, full},
+		"a distant deadline":        {1, now.Add(time.Hour), full, full},
+		"the first delay":           {1, now.Add(time.Minute), 10 * time.Second, 15 * time.Second},
+		"the second delay":          {2, now.Add(time.Minute), 10 * time.Second, 15 * time.Second},
+		"the third delay":           {3, now.Add(2 * time.Minute), full, full},
+		"no delay after a deadline": {3, now.Add(time.Minute), time.Minute, time.Minute},
+	} {
+		t.Run(title, func(t *testing.T) {
+			l := newLedger(time.Second)
+			l.record(now, change{Kind: itemBlamed, Item: events(1, 1), Strikes: tc.strikes, Wait: full})
+			require.WithinRange(t, l.blameOf(events(1, 1)).delayFor(tc.deadline).Until, now.Add(tc.min), now.Add(tc.max))
+		})
+	}
+}

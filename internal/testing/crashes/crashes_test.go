@@ -148,7 +148,7 @@ func TestADelayedSagaIsCompensatedAtItsDeadline(t *testing.T) {
 	withEndlessCrashes(t, setup, func(s *service) {
 		s.send(poison)
 		s.awaitDone("compensation", 16*time.Second)
-		require.Len(s.T(), s.crashes, 2)
+		require.Len(s.T(), s.crashes, 4, "two short delays, and then one that lasts until the deadline")
 	})
 }
 

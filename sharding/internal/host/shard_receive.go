@@ -83,7 +83,7 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 	case restoreNext:
 		sh.restore(ctx)
 	case restoreDelayed:
-		sh.restoreGuarded(ctx, []string{m.id})
+		sh.restoreDelayed(ctx, m)
 	case restoreAnnounced:
 		sh.restoreAnnounced(ctx, m.trials)
 	case checkTrials:

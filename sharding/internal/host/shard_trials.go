@@ -1,10 +1,12 @@
 package host
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/internal/load/overload"
 )
@@ -23,24 +25,71 @@ const (
 
 // Messages of a shard to itself.
 type (
-	restoreDelayed   struct{ id string }
+	restoreDelayed struct {
+		id       string
+		deadline time.Time // when the entity gives up its work; zero if never, or unknown
+	}
 	restoreAnnounced struct{ trials []*trial }
 	checkTrials      struct{} // also the key of its timer
 )
 
+// startOf describes the start of a remembered entity for the protection against crash loops.
+func (sh *shard) startOf(id string) crashloop.Item {
+	name := "the start of remembered entity " + sh.settings.Name + "/" + id
+	return crashloop.Item{Source: name, Name: name}
+}
+
 // restoreGuarded starts remembered entities now, after their announcement, or after their delay.
 func (sh *shard) restoreGuarded(ctx *actor.Context, ids []string) {
+	var allowed, delayed []string
+	for _, id := range ids {
+		if sh.guard.Active() && sh.guard.IsDelayed(sh.startOf(id)) {
+			delayed = append(delayed, id)
+		} else {
+			allowed = append(allowed, id)
+		}
+	}
+	sh.restoreAllowed(ctx, allowed)
+	if len(delayed) > 0 {
+		sh.readDeadlines(ctx, delayed)
+	}
+}
+
+// readDeadlines reads the deadlines of entities whose start is delayed, and then begins their
+// delays. Without the deadline, the delay could make a harmless saga fail.
+func (sh *shard) readDeadlines(ctx *actor.Context, ids []string) {
+	read := component.DeadlineReaderOf(ctx.System(), sh.settings.Name)
+	actor.Go(ctx, func(c context.Context) (deadlines map[string]time.Time, err error) {
+		deadlines = map[string]time.Time{}
+		// Stop at the first error, because waiting for a failing store once for each entity could
+		// take longer than the full delay, which the remaining entities get.
+		for i := 0; read != nil && err == nil && i < len(ids); i++ {
+			deadlines[ids[i]], err = read(c, ids[i])
+		}
+		return deadlines, nil
+	}, func(deadlines map[string]time.Time, _ error) {
+		for _, id := range ids {
+			sh.restoreDelayed(ctx, restoreDelayed{id, deadlines[id]})
+		}
+	})
+}
+
+// restoreDelayed starts a remembered entity if its delay is over, and otherwise waits for that.
+func (sh *shard) restoreDelayed(ctx *actor.Context, m restoreDelayed) {
+	if delay := sh.guard.CheckWithDeadline(sh.startOf(m.id), m.deadline); delay != nil {
+		ctx.After(max(0, delay.Until.Sub(ctx.Now())), m)
+		return
+	}
+	sh.restoreAllowed(ctx, []string{m.id})
+}
+
+// restoreAllowed starts remembered entities that aren't delayed, now or after their announcement.
+func (sh *shard) restoreAllowed(ctx *actor.Context, ids []string) {
 	var trials []*trial
 	for _, id := range ids {
 		var attempt *crashloop.Attempt
 		if sh.guard.Active() {
-			name := "the start of remembered entity " + sh.settings.Name + "/" + id
-			item := crashloop.Item{Source: name, Name: name}
-			if delay := sh.guard.Check(item); delay != nil {
-				ctx.After(max(0, delay.Until.Sub(ctx.Now())), restoreDelayed{id})
-				continue
-			}
-			attempt = sh.guard.Begin(item, true)
+			attempt = sh.guard.Begin(sh.startOf(id), true)
 		}
 		if attempt == nil {
 			sh.restoreNow(ctx, id)
