@@ -223,7 +223,7 @@ func beginReadTx(ctx context.Context, path string, cfg Config) (v readTx, err er
 	if v.info, err = os.Stat(path); err != nil {
 		return v, err
 	}
-	if v.db, err = sql.Open("sqlite", withLog(path, cfg)); err != nil {
+	if v.db, err = openDB(withLog(path, cfg)); err != nil {
 		return v, err
 	}
 	if v.conn, err = v.db.Conn(ctx); err != nil {

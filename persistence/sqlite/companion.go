@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 
-	modernc "modernc.org/sqlite"
-
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -104,10 +102,7 @@ func (d Driver) journalAt(at persistence.Location) (j journalFile, exists bool, 
 		j.lockQueue = store.writer.lockQueue
 		return j, exists, nil
 	}
-	if exists {
-		err = checkLog(j.path, j.cfg)
-	}
-	if err != nil {
+	if err := checkLog(j.path, j.cfg); err != nil {
 		return j, false, fmt.Errorf("open %s: %w", path, err)
 	}
 	return j, exists, nil
@@ -160,6 +155,11 @@ func (j journalFile) arrange(s *survey) error {
 // create creates c, an additional database file next to the journal, unless it exists. The file is
 // empty and has the journal's permissions. SQLite uses the same permissions for its log files.
 func (j journalFile) create(c companion) error {
+	// Leave no empty file in the place of one that was moved away. It would later count as the
+	// operator's acceptance of the loss.
+	if err := checkOrphanedLog(j.path + c.suffix); err != nil {
+		return fmt.Errorf("open %s: %w", j.path+c.suffix, err)
+	}
 	mode := fs.FileMode(0o600)
 	if info, err := os.Stat(j.path); err == nil {
 		mode = info.Mode().Perm()
@@ -242,7 +242,7 @@ func (j journalFile) openCompanion(c companion, f contents, r record) (*sql.DB, 
 }
 
 func (j journalFile) connector(c companion) (driver.Connector, error) {
-	return modernc.NewConnector(existingDSN(j.path+c.suffix, j.cfg.waiting(), j.cfg.Durability.pragma(), secureDelete) + "&_txlock=immediate")
+	return newConnector(existingDSN(j.path+c.suffix, j.cfg.waiting(), j.cfg.Durability.pragma(), secureDelete) + "&_txlock=immediate")
 }
 
 // connect returns a connection pool for the database file c, and turns on its write-ahead log.

@@ -60,8 +60,7 @@ func hasLog(path string) bool {
 	if err != nil {
 		return false
 	}
-	info, err := os.Stat(target + "-wal")
-	return err == nil && info.Size() > 0
+	return hasContents(target + "-wal")
 }
 
 // withLog returns a data source name for reading the existing database at path, including its
@@ -81,7 +80,7 @@ func withoutLog(path string) string { return dsn(path) + "&immutable=1" }
 
 // peek opens the database with the given data source name, calls read, and closes the database.
 func peek[T any](name string, read func(*sql.DB) (T, error)) (T, error) {
-	db, err := sql.Open("sqlite", name)
+	db, err := openDB(name)
 	if err != nil {
 		var none T
 		return none, err
@@ -95,12 +94,12 @@ func peek[T any](name string, read func(*sql.DB) (T, error)) (T, error) {
 var errStaleLog = fmt.Errorf("%w: the -wal file beside it belongs to another journal, and is probably left over from before a restore; "+
 	"remove the -wal and -shm files of all restored files", persistence.ErrCorrupt)
 
-// checkLog returns errStaleLog if the write-ahead log at path belongs to a different journal than
-// the database file does. Call it before opening the file for writing, or SQLite would copy that
-// log into the file.
+// checkLog returns an error if the log at path has no database (see [checkOrphanedLog]), or belongs
+// to a different journal than the database file does. Call it before creating the file or opening
+// it for writing, or SQLite would delete that log or copy it into the file.
 func checkLog(path string, cfg Config) error {
-	if !hasLog(path) {
-		return nil
+	if err := checkOrphanedLog(path); err != nil || !hasLog(path) {
+		return err
 	}
 	readID := func(db *sql.DB) (id string, err error) {
 		err = db.QueryRow("SELECT id FROM journal").Scan(&id)
@@ -128,7 +127,12 @@ func (j journalFile) inspect(c companion, id string) (f contents, err error) {
 			err = fmt.Errorf("open %s: %w", path, err)
 		}
 	}()
-	if exists, err := checkPath(path); err != nil || !exists {
+	exists, err := checkPath(path)
+	// Most layouts don't use the ".runtime.db" file, and then leave its log alone if it is missing.
+	if err == nil && (exists || c != runtimeFile()) {
+		err = checkOrphanedLog(path)
+	}
+	if err != nil || !exists {
 		return contents{}, err
 	}
 	if info, err := os.Stat(path); err != nil || info.Size() == 0 {

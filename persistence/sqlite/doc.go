@@ -32,9 +32,10 @@
 // moved within the file. Only VACUUM erases them for certain, and the store never runs it.
 //
 // If the file, or its -wal or -shm file, is removed, moved or replaced, or the file shrinks, the
-// store fails, so that it never acknowledges writes that would be lost. A file with an owner
-// ([Config.Owner]) can't be opened by other owners, and its owner changes only through
-// [Config.TakeOverFrom].
+// store fails, so that it never acknowledges writes that would be lost. If a database file is
+// missing or empty while its -wal file has contents, nothing in this package opens it, because
+// SQLite would delete that log. A file with an owner ([Config.Owner]) can't be opened by other
+// owners, and its owner changes only through [Config.TakeOverFrom].
 //
 // A [Driver] keeps further database files next to the journal, and records the journal's id in
 // each. It returns an error if one of them contains data of another journal, or is missing although
@@ -66,7 +67,8 @@ package sqlite
 // Because commits are serial, event positions are in commit order. Each writing connection starts a
 // new era, a range of positions derived from the clock, so that a restored file doesn't reuse the
 // positions of lost events (history.go). The writer checks before and after each commit that the
-// files are still at their paths (files.go).
+// files are still at their paths (files.go). Open connections with openDB or newConnector, never
+// with sql.Open: they protect a log whose database has been moved away (orphan.go).
 //
 // Companion files. The application's tables are in a separate file, so that its transactions can't
 // block the journal. Some installations have a third file for reminders and projection offsets. A

@@ -60,7 +60,8 @@ func (p fileSet) check() error {
 		switch info, err := os.Stat(f.path); {
 		case errors.Is(err, fs.ErrNotExist):
 			return fmt.Errorf("%w: %s was removed or moved while it was in use; "+
-				"put it back before any process starts; or, to give up its data, stop all processes that use it and start them again", persistence.ErrUnavailable, f.path)
+				"put it back before any process starts; or, to give up its data, stop all processes that use it, "+
+				"delete any -wal file that is left without its database, and start them again", persistence.ErrUnavailable, f.path)
 		case err != nil:
 			return fmt.Errorf("%w: %w", persistence.ErrUnavailable, err)
 		// Windows doesn't let anyone replace a file that SQLite has open. There, SameFile would also

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	modernc "modernc.org/sqlite"
 )
 
 // lockQueue is a semaphore that gives the writers within a process fair access to the journal's
@@ -57,7 +55,7 @@ const poolSize = 4
 // never creates the file.
 func (j journalFile) openPool() (*sql.DB, error) {
 	name := existingDSN(j.path, j.cfg.waiting(), j.cfg.Durability.pragma(), secureDelete, autoCheckpoint, logSizeLimit)
-	connector, err := modernc.NewConnector(name + "&_txlock=immediate")
+	connector, err := newConnector(name + "&_txlock=immediate")
 	if err != nil {
 		return nil, err
 	}

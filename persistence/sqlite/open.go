@@ -69,7 +69,7 @@ func existingDSN(path string, pragmas ...string) string { return dsn(path, pragm
 // goroutine is faster. SQLite gives the log files the same mode. The file is opened through SQLite,
 // for the reason that checkPath explains.
 func createDatabase(path string, cfg Config) error {
-	db, err := sql.Open("sqlite", dsn(path, "busy_timeout(0)"))
+	db, err := openDB(dsn(path, "busy_timeout(0)"))
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ const (
 // openWriter opens the only connection that writes. It waits for locks by polling (see
 // writer.lock), not with SQLite's busy handler, which sleeps longer and longer.
 func openWriter(path string, cfg Config) (*sql.DB, error) {
-	db, err := sql.Open("sqlite", existingDSN(path, "busy_timeout(0)", cfg.Durability.pragma(), secureDelete, "cache_size(-8000)",
+	db, err := openDB(existingDSN(path, "busy_timeout(0)", cfg.Durability.pragma(), secureDelete, "cache_size(-8000)",
 		autoCheckpoint, logSizeLimit))
 	if err != nil {
 		return nil, err

@@ -73,7 +73,9 @@ func TestAStoreThatIsNoLongerAtItsPathFails(t *testing.T) {
 			require.NoError(t, os.Rename(path+"2", path))
 		}, "was replaced by another file"},
 		"another journal is in its place": {func(t *testing.T, path string) {
-			require.NoError(t, os.Rename(path, path+"2"))
+			for _, suffix := range []string{"", "-wal", "-shm"} {
+				require.NoError(t, os.Rename(path+suffix, path+"2"+suffix))
+			}
 			require.NoError(t, open(t, path, sqlite.Config{}).Close())
 		}, "was replaced by another file"},
 		"another log is in its place": {func(t *testing.T, path string) {

@@ -19,7 +19,7 @@ type readers struct {
 }
 
 func openReaders(path string, cfg Config) (*readers, error) {
-	db, err := sql.Open("sqlite", existingDSN(path, cfg.waiting(), "query_only(1)"))
+	db, err := openDB(existingDSN(path, cfg.waiting(), "query_only(1)"))
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 // checkExclusive returns an error if any other connection has the file open. It finds out by
 // reading in exclusive locking mode, which fails in that case.
 func checkExclusive(path string) (err error) {
-	db, err := sql.Open("sqlite", existingDSN(path, "busy_timeout(0)", "locking_mode(EXCLUSIVE)"))
+	db, err := openDB(existingDSN(path, "busy_timeout(0)", "locking_mode(EXCLUSIVE)"))
 	if err != nil {
 		return err
 	}

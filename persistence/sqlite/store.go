@@ -45,6 +45,9 @@ var (
 // on one machine may have it open; the file must be on a local disk. Open blocks while
 // other processes keep the file locked, for [Config.BusyTimeout] at most. Errors name the
 // path and say what to do. Close the store after use.
+//
+// Open fails, and changes nothing, if the file is missing or empty while its -wal file has
+// contents. That log may hold acknowledged writes, and SQLite would delete it.
 func Open(path string, cfg Config) (*Store, error) {
 	s, err := open(path, cfg, migrations)
 	if err != nil {
