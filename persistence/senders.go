@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -88,21 +89,34 @@ func (u undeclaredOutbox) check(ctx context.Context, id string, seq uint64) erro
 }
 
 // done returns the journal offset up to which the courier has finished with all messages. It
-// returns zero if the journal is a copy (see repair.Copy) in which no message has been sent yet.
+// returns zero if the journal is a copy (see repair.Copy) in which no message has been sent yet. It
+// fails if the stored progress comes from another journal, whose offsets mean nothing here.
 func (u undeclaredOutbox) done(ctx context.Context, reader ReadJournal) (Offset, error) {
 	id := outbox.ProgressID(u.kind)
 	highest, err := u.journal.HighestSeq(ctx, id)
 	if err != nil {
 		return Offset{}, err
 	}
+	var progress *outbox.Progress
 	for e, err := range u.journal.Replay(ctx, id, max(highest, 1), SeqMax) { // the courier may have replaced the event meanwhile
 		if err != nil {
 			return Offset{}, err
 		}
 		record, err := outbox.DecodeRecord(e.Payload)
-		if progress, ok := record.(outbox.Progress); ok || err != nil {
-			return Offset(progress.Done), err
+		if err != nil {
+			return Offset{}, err
+		}
+		if stored, ok := record.(outbox.Progress); ok {
+			progress = &stored
+			break
 		}
 	}
-	return reader.OffsetOf(ctx, outbox.StartID(u.kind), 1)
+	start, err := reader.OffsetOf(ctx, outbox.StartID(u.kind), 1)
+	if err != nil || progress == nil {
+		return start, err
+	}
+	if err := progress.CheckStart(u.kind, outbox.Offset(start)); err != nil {
+		return Offset{}, fmt.Errorf("%w: %w", errUndelivered, err)
+	}
+	return Offset(progress.Done), nil
 }

@@ -106,7 +106,7 @@ func progressOf(ctx context.Context, s Store, senders string) (outbox.Progress, 
 			last = progress
 		}
 	}
-	if last.Start != start { // the offsets are those of another journal
+	if last.CheckStart(senders, start) != nil { // the offsets are those of another journal
 		last.Done = start
 	}
 	return last, nil

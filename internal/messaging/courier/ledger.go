@@ -66,9 +66,8 @@ func (s store) openLedger(ctx context.Context) (l *ledger, err error) {
 	if err := l.read(ctx); err != nil {
 		return nil, fmt.Errorf("read %q: %w", l.id, err)
 	}
-	if l.progress.Start != start {
-		return nil, fmt.Errorf("%w: %q has the progress in another journal: copy a journal with package repair, which omits the ids of couriers",
-			persistence.ErrInvalid, l.id)
+	if err := l.progress.CheckStart(s.cfg.Senders, start); err != nil {
+		return nil, fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
 	}
 	if l.retired, err = s.readRetirements(ctx); err != nil {
 		return nil, err

@@ -202,9 +202,12 @@ func (s store) findPending(ctx context.Context) (string, error) {
 		return "", err
 	}
 	l := s.newLedger()
-	l.progress.Done = outbox.Offset(start)
+	l.progress = outbox.Progress{Start: outbox.Offset(start), Done: outbox.Offset(start)}
 	if err := l.replay(ctx, persistence.SeqMax); err != nil {
 		return "", err
+	}
+	if l.progress.CheckStart(s.cfg.Senders, outbox.Offset(start)) != nil {
+		l.progress.Done = outbox.Offset{} // no message in this journal is known to be delivered
 	}
 	for _, to := range l.receivers() {
 		for _, err := range s.records(ctx, outbox.ParkedID(s.cfg.Senders, to), 1, persistence.SeqMax) {

@@ -67,6 +67,16 @@ type Progress struct {
 	Paused bool
 }
 
+// CheckStart returns an error if p, the progress of the entity type senders, was stored in another
+// journal, so that p.Done says nothing about the messages in this one. start is the offset of the
+// marker event in this journal. Every reader of a stored progress must make this check.
+func (p Progress) CheckStart(senders string, start Offset) error {
+	if p.Start != start {
+		return fmt.Errorf("%q has the progress in another journal: copy a journal with package repair, which omits the ids of couriers", ProgressID(senders))
+	}
+	return nil
+}
+
 // Listing adds a receiver to the courier's list of receivers that may have parked messages, or
 // removes it if Listed is false.
 type Listing struct {

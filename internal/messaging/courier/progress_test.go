@@ -1,0 +1,43 @@
+package courier_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+	"github.com/troupe-go/troupe/persistence/repair"
+)
+
+// A tool that copies all events into a new journal also copies the courier's progress. Its offsets
+// may lie far beyond the messages in the new journal, although those are undelivered.
+func TestTheProgressOfAnotherJournalProvesNoDelivery(t *testing.T) {
+	converse(t, func(c *conversation, from, to string) {
+		c.command(from, projection.Pause{})
+		c.send(from, to, "receiver", false, "a")
+		c.undeclared = true
+		c.Restart()
+
+		store, id := c.Backend().Store.(repair.Store), outbox.ProgressID(from)
+		head, err := store.ReadHead(c.t.Context(), id)
+		require.NoError(c.t, err)
+		foreign := outbox.Progress{Start: outbox.Offset{Commit: 1 << 30}, Done: outbox.Offset{Commit: 1 << 31}}
+		event := persistence.Event{Seq: head.Highest + 1, Name: persistence.HandledName, Payload: foreign.Append(nil)}
+		require.NoError(c.t, store.Append(c.t.Context(), id, head.Fence, []persistence.Event{event}))
+
+		courier.SearchStranded(c.System())
+		stranded := courier.StrandedTypes(c.System())
+		require.Len(c.t, stranded, 1)
+		require.Contains(c.t, stranded[0].Example, from+"/sender")
+
+		require.NoError(c.t, c.try(from, "sender", say{Deletes: true}))
+		c.pass(time.Minute)
+		message, err := store.OffsetOf(c.t.Context(), from+"/sender", 1)
+		require.NoError(c.t, err)
+		require.NotZero(c.t, message, "the undelivered message was deleted")
+	})
+}
