@@ -3,10 +3,17 @@ package repair
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
+
+// ownIDs is the prefix of the persistence ids under which Troupe stores its own data. Their
+// bookkeeping records stand alone, and describe no other events.
+const ownIDs = "troupe."
 
 // boundary returns the last sequence number to keep when the events of id are truncated. Normally
 // that is the requested number, the parameter after.
@@ -15,12 +22,16 @@ import (
 // so that the whole append is deleted. Keeping part of the append could leave a message without the
 // events that caused it. It could also leave bookkeeping records as the newest entries, where a
 // recovery expects to find the durable state.
+//
+// boundary also moves back if nothing would remain of an append but its records of a command's id
+// or of feed positions. Those records precede the events. If they stayed, the entity would skip the
+// command or the feed record as a duplicate, although its events are gone.
 func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, error) {
 	last, ok, err := readable(ctx, s, id, after)
 	if !ok {
 		return after, err
 	}
-	start, splits := after, false
+	start, splits, onlyRecords, deduplicates := after, false, true, false
 	for ; start > after-min(after, persistence.AppendMax); start-- {
 		e, ok, err := readable(ctx, s, id, start)
 		if err != nil {
@@ -29,7 +40,23 @@ func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, er
 		if !ok || !e.Time.Equal(last.Time) { // all events of an append have the same time
 			break
 		}
-		splits = splits || e.Name == persistence.HandledName && e.Seq+outbox.Following(e.Tags, e.Payload) > after
+		if e.Name != persistence.HandledName {
+			onlyRecords = false
+			continue
+		}
+		following := outbox.Following(e.Tags, e.Payload)
+		splits = splits || e.Seq+following > after
+		// An append with a durable message records where it ends, so it needs no further rule.
+		onlyRecords = onlyRecords && following == 0 && !slices.Contains(e.Tags, outbox.Tag)
+		// A record begins with its key, which is empty only for changes to reminders.
+		deduplicates = deduplicates || len(wire.NewReader(e.Payload).Bytes()) > 0
+	}
+	if !splits && onlyRecords && deduplicates && !strings.HasPrefix(id, ownIDs) {
+		next, intact, err := readable(ctx, s, id, after+1)
+		if err != nil {
+			return 0, err
+		}
+		splits = !intact || next.Time.Equal(last.Time) // a damaged event may be part of the append
 	}
 	if !splits {
 		return after, nil

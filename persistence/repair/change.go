@@ -2,6 +2,7 @@ package repair
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/troupe-go/troupe/internal/storage/journals"
@@ -57,9 +58,13 @@ func Rebuild(ctx context.Context, s Store, id string, apply bool) (steps []strin
 
 // Truncate deletes the events and snapshots of id whose sequence numbers exceed after. If after is
 // 0, it deletes all data of id. It returns the number of events that it deletes, or would delete if
-// apply is false. It fails if the remaining state couldn't be recovered, because earlier events
-// were deleted and no snapshot covers them. Feed records that arrived after the remaining events no
-// longer count as duplicates.
+// apply is false. Feed records and commands that arrived after the remaining events no longer count
+// as duplicates.
+//
+// If earlier events of id were deleted, Truncate fails rather than delete the snapshots that
+// replace those events, or the last stored version of a durable state. It sees only the snapshots in
+// s. If the entity keeps them in another store, check that one of them lies between the deleted
+// events and after.
 //
 // An append that sends or handles a durable message is deleted entirely, so fewer events may remain
 // than requested. Undelivered messages among the deleted events are lost, and messages that the
@@ -107,21 +112,45 @@ func deletePositions(ctx context.Context, s Store, id string) error {
 	return s.SetHead(ctx, positionsID, persistence.Head{})
 }
 
-// recoverable returns an error if the state of id at the sequence number after can't be rebuilt
-// from the remaining events and snapshots.
+// restoreOrDelete is the advice for an id of which nothing can be saved. The tool's command truncate
+// doesn't accept 0, so that a typing mistake can't delete an entity.
+const restoreOrDelete = "restore a backup, or truncate after 0 with the command delete, which loses everything"
+
+// errUnrecoverable marks the refusal of a truncation that would destroy an entity's state.
+var errUnrecoverable = errors.New(restoreOrDelete)
+
+// recoverable returns an error that wraps errUnrecoverable if the state of id can't be rebuilt from
+// the events and snapshots up to the sequence number after.
 func recoverable(ctx context.Context, s Store, id string, head persistence.Head, after uint64) error {
 	if head.DeletedTo == 0 {
 		return nil
 	}
 	if after >= head.DeletedTo {
 		snap, err := s.LoadSnapshot(ctx, id, after)
-		if err != nil {
+		if err != nil || snap.Seq >= head.DeletedTo {
 			return err
 		}
-		if snap.Seq >= head.DeletedTo {
-			return nil
+	}
+	if after > head.DeletedTo {
+		if needed, err := needsSnapshot(ctx, s, id, head); err != nil || !needed {
+			return err
 		}
 	}
-	return fmt.Errorf("%w: the events of %q up to %d were deleted, and no snapshot up to event %d contains them; "+
-		"restore a backup, or truncate after 0 to delete everything", persistence.ErrInvalid, id, head.DeletedTo, after)
+	return fmt.Errorf("%w: the events of %q up to %d were deleted, and no snapshot up to event %d contains them; %w",
+		persistence.ErrInvalid, id, head.DeletedTo, after, errUnrecoverable)
+}
+
+// needsSnapshot reports whether a recovery of id depends on a snapshot in s to replace the deleted
+// events.
+func needsSnapshot(ctx context.Context, s Store, id string, head persistence.Head) (bool, error) {
+	// An entity that has deleted itself begins again with its initial state.
+	first, _, err := readable(ctx, s, id, head.DeletedTo+1)
+	if err != nil || first.Name == persistence.DeletedName {
+		return false, err
+	}
+	// An event-sourced entity deletes events only after a snapshot has replaced them. Without such
+	// a snapshot, even a damaged one, s has nothing that a truncation must preserve. That is the case
+	// for a durable state, in which each event is the whole state.
+	latest, err := s.LoadSnapshot(ctx, id, persistence.SeqMax)
+	return latest.Seq >= head.DeletedTo || latest.Skipped > 0, err
 }

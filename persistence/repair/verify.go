@@ -25,7 +25,8 @@ type Kind string
 
 // The kinds of problems.
 const (
-	// Damaged: an event is missing, or doesn't match its checksum. The id can't recover.
+	// Damaged: an event is missing, or doesn't match its checksum. The id can't recover if it needs
+	// that event.
 	Damaged Kind = "damaged"
 	// Unregistered: the program doesn't know the name of an event or a snapshot.
 	Unregistered Kind = "unregistered"
@@ -151,7 +152,17 @@ func (v *verification) verify(ctx context.Context, id string) error {
 	if !beyond.IsZero() && now.Highest == head.Highest {
 		v.report(Problem{id, BeyondHead, head.Highest + 1, fmt.Errorf("the journal believes that event %d is the last", head.Highest), "rebuild"})
 	}
-	v.snapshot(id, snap, now)
+	// Rebuild deletes the unusable snapshots, which helps only if the entity can do without them.
+	// If events are stored beyond the head, Rebuild first makes their snapshots usable again.
+	hopeless := false
+	if beyond.IsZero() && (snap.Skipped > 0 || snap.Seq > now.Highest) {
+		err := recoverable(ctx, v.Store, id, now, now.Highest)
+		hopeless = errors.Is(err, errUnrecoverable)
+		if err != nil && !hopeless {
+			return err
+		}
+	}
+	v.snapshot(id, snap, now, hopeless)
 	return nil
 }
 
@@ -164,11 +175,11 @@ func (v *verification) events(ctx context.Context, id string, head persistence.H
 			if last, err = v.soundUpTo(ctx, id, last, head.Highest, err); err != nil && !errors.Is(err, persistence.ErrCorrupt) {
 				return err
 			}
-			kept, unread := boundary(ctx, v.Store, id, last)
+			cure, unread := v.cureForDamage(ctx, id, head, last)
 			if unread != nil {
 				return unread
 			}
-			v.report(Problem{id, Damaged, last + 1, err, fmt.Sprintf("restore a backup, or truncate after %d, which loses %d events", last, head.Highest-kept)})
+			v.report(Problem{id, Damaged, last + 1, err, cure})
 			return nil
 		}
 		if err != nil {
@@ -181,6 +192,36 @@ func (v *verification) events(ctx context.Context, id string, head persistence.H
 		}
 	}
 	return nil
+}
+
+// cureForDamage returns the advice for an id whose events are intact up to the sequence number
+// sound. It asks Truncate for a dry run, so that it never advises a truncation that would be refused.
+func (v *verification) cureForDamage(ctx context.Context, id string, head persistence.Head, sound uint64) (string, error) {
+	latest, err := v.LoadSnapshot(ctx, id, head.Highest)
+	if err != nil {
+		return "", err
+	}
+	lost, err := Truncate(ctx, v.Store, id, sound, false)
+	refused := errors.Is(err, errUnrecoverable)
+	cure := fmt.Sprintf("restore a backup, or truncate after %d, which loses %d events", sound, lost)
+	switch {
+	case err != nil && !refused:
+		return "", err
+	case (refused || sound == 0) && latest.Seq > sound:
+		return fmt.Sprintf("restore a backup if a projection needs this event; recoveries begin after it, with the snapshot of event %d", latest.Seq), nil
+	case refused || sound == 0:
+		cure = restoreOrDelete
+	}
+	if latest.Seq > 0 || latest.Skipped > 0 {
+		return cure, nil
+	}
+	// The journal doesn't record whether an id without snapshots is a durable state. If it is, a
+	// truncation would give up the current state for the sake of an outdated one.
+	_, intact, err := readable(ctx, v.Store, id, head.Highest)
+	if intact {
+		cure += "; but if this is a durable state, do nothing, because it needs only its last event, which is intact"
+	}
+	return cure, err
 }
 
 // soundUpTo finds the first corrupt event in the range (sound, last] by binary search. damage is
@@ -218,13 +259,18 @@ func (v *verification) decoded(id string, seq uint64, name string, err error) {
 }
 
 // snapshot records the problems of snap, the newest intact snapshot of id: newer snapshots are
-// damaged, snap is ahead of the journal, or snap can't be decoded.
-func (v *verification) snapshot(id string, snap persistence.Snapshot, head persistence.Head) {
+// damaged, snap is ahead of the journal, or snap can't be decoded. hopeless specifies that the id
+// couldn't recover without the snapshots that are damaged or ahead.
+func (v *verification) snapshot(id string, snap persistence.Snapshot, head persistence.Head, hopeless bool) {
+	ifDamaged, ifAhead := "rebuild", "restore the journal, or rebuild to accept the loss"
+	if hopeless {
+		ifDamaged, ifAhead = restoreOrDelete, restoreOrDelete
+	}
 	if snap.Skipped > 0 {
-		v.report(Problem{id, SnapshotDamaged, snap.Seq + 1, fmt.Errorf("%d snapshots after event %d are damaged", snap.Skipped, snap.Seq), "rebuild"})
+		v.report(Problem{id, SnapshotDamaged, snap.Seq + 1, fmt.Errorf("%d snapshots after event %d are damaged", snap.Skipped, snap.Seq), ifDamaged})
 	}
 	if snap.Seq > head.Highest {
-		v.report(Problem{id, SnapshotAhead, snap.Seq, fmt.Errorf("the journal ends at event %d", head.Highest), "restore the journal, or rebuild to accept the loss"})
+		v.report(Problem{id, SnapshotAhead, snap.Seq, fmt.Errorf("the journal ends at event %d", head.Highest), ifAhead})
 	}
 	if snap.Seq > 0 && v.types.Scope.Registry != nil {
 		_, err := v.types.Adapters.DecodeSnapshot(v.types.Scope, snap)
