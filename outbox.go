@@ -26,11 +26,25 @@ type OutboxConfig struct {
 	// LagMax limits how far the delivery of durable messages may fall behind. Once the lag has
 	// exceeded LagMax for 3 s, the sending entities refuse commands that would send further
 	// messages, with actor.ErrOverloaded. A command that is itself a durable message is never
-	// refused for that reason. Messages that wait for a stuck receiver, or behind the backlog of
-	// one busy receiver, don't count as lag. Default 1 minute; negative means no limit. A higher
-	// value lets the backlog grow further. If an entity type has several outboxes, the lowest limit
-	// applies.
+	// refused for that reason. Messages that wait for a stuck receiver don't count as lag, nor do
+	// the backlogs of up to BusyMax busy receivers. Default 1 minute; negative means no limit. A
+	// higher value lets the backlog grow further. If an entity type has several outboxes, the lowest
+	// limit applies.
 	LagMax time.Duration
+	// BusyMax is how many receivers may be busy at once before their backlogs count as lag, which
+	// LagMax limits. A receiver is busy if it works, but is at least a second behind its messages.
+	// Default 16; negative means none, so that even a single receiver's backlog counts. Lower it if
+	// the messages go to only a few receivers, whose backlogs would otherwise grow without a limit.
+	// With a lower value, however, a few busy receivers also make the senders refuse commands that
+	// send to other receivers.
+	//
+	// A backlog of more than about 4,000 messages or 8 MiB for one receiver is moved to the journal,
+	// and no longer counts as lag, so choose a LagMax that is reached earlier.
+	//
+	// All outboxes of an entity type share one courier, which counts the busy receivers of all of
+	// them. The lowest limit applies, and an outbox that leaves BusyMax out has a limit of 16. To
+	// raise the limit, set it in each of the type's outboxes.
+	BusyMax int
 }
 
 // Outbox declares that one entity type sends durable messages to another; see
@@ -69,6 +83,7 @@ type declaredOutbox struct {
 	commands  reflect.Type // the receivers' command type; nil if they are sagas
 	sagaState reflect.Type // the receivers' state type if they are sagas, and otherwise nil
 	lagMax    time.Duration
+	busyMax   int // never 0; negative means none
 }
 
 func (o declaredOutbox) wrap(err error) error {
@@ -82,7 +97,7 @@ func (n *Node) declareOutbox(o declaredOutbox, optional []OutboxConfig) error {
 	if err != nil {
 		return o.wrap(err)
 	}
-	o.lagMax = cmp.Or(cfg.LagMax, lagMaxDefault)
+	o.lagMax, o.busyMax = cmp.Or(cfg.LagMax, lagMaxDefault), cmp.Or(cfg.BusyMax, courier.BusyMaxDefault)
 	n.outboxes = append(n.outboxes, o)
 	return nil
 }
@@ -180,6 +195,9 @@ func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) 
 		declaration.Receivers[o.to] = n.receiverNamed(o.to)
 		if cfg.LagMax < 0 || o.lagMax > 0 && o.lagMax < cfg.LagMax {
 			cfg.LagMax = o.lagMax
+		}
+		if cfg.BusyMax == 0 || o.busyMax < cfg.BusyMax {
+			cfg.BusyMax = o.busyMax
 		}
 	}
 	if n.HasRole(role) {

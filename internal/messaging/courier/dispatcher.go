@@ -1,6 +1,7 @@
 package courier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,16 +19,18 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-func limits() core.Limits {
+func (c Config) limits() core.Limits {
 	return core.Limits{
 		Window: 16_384, WindowBytes: 32 << 20, Batch: relay.BatchItems, BatchBytes: relay.BatchBytes, Write: 4096, WriteBytes: 4 << 20,
-		Batches: 512, ParkedBatches: 128, Writes: 64, Listed: 65_536, Busy: 16,
+		Batches: 512, ParkedBatches: 128, Writes: 64, Listed: maxListed, Busy: max(cmp.Or(c.BusyMax, BusyMaxDefault), 0),
 		SlowAfter: time.Second, ParkAfter: 10 * time.Second, SaveEvery: time.Second,
 	}
 }
 
 const (
 	tickEvery = 250 * time.Millisecond
+	// maxListed is the maximum number of receivers that may have parked messages.
+	maxListed = 65_536
 	// minRetry and maxRetry are the initial and the maximum backoff before a failed delivery to a
 	// receiver is retried.
 	minRetry, maxRetry = 50 * time.Millisecond, 30 * time.Second
@@ -136,7 +139,7 @@ func (d *dispatcher) reportProgress(ctx *actor.Context) {
 			return
 		}
 		d.ledger, d.log, d.start = l, l.log, l.progress.Start
-		d.core = core.New(limits(), l.start())
+		d.core = core.New(d.store.cfg.limits(), l.start())
 		d.reportProgress(ctx)
 		d.step(ctx, core.Tick{})
 	})

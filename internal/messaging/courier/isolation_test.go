@@ -121,20 +121,43 @@ func TestTheBacklogOfABusyReceiverIsReportedButIsNoLag(t *testing.T) {
 	})
 }
 
-func TestTheBacklogsOfManyBusyReceiversAreLag(t *testing.T) {
-	converseOnce(t, func(c *conversation) {
-		c.config.LagMax = 15 * time.Second
-		c.Restart()
-		c.faults.commit.Store(int64(400 * time.Millisecond))
-		var fanOut say
-		for i := range 17 * 70 {
-			fanOut.Then = append(fanOut.Then, forwarding{Type: "state", ID: fmt.Sprint(i % 17)})
-		}
-		require.NoError(c.t, c.try("log", "sender", fanOut))
-		c.pass(17 * time.Second)
-		c.learnOfLag("log", "state")
-		require.ErrorIs(c.t, c.try("log", "sender", fanOut), actor.ErrOverloaded)
-		c.faults.commit.Store(0)
-		c.pass(time.Minute)
-	})
+func TestTheBacklogsOfMoreThanBusyMaxReceiversAreLag(t *testing.T) {
+	for name, test := range map[string]struct {
+		// The senders have two outboxes, to the types "log" and "state". Only states are busy.
+		toLogs, toStates, busy int
+		refuses                bool
+	}{
+		"above the default":                {0, 0, 17, true},
+		"at the default":                   {0, 0, 16, false},
+		"above a lower limit":              {1, 1, 2, true},
+		"at a lower limit":                 {1, 1, 1, false},
+		"none may be busy":                 {-1, -1, 1, true},
+		"only the first outbox lowers it":  {1, 0, 2, true},
+		"only the second outbox lowers it": {0, 1, 2, true},
+		"only one outbox raises it":        {0, 20, 17, true},
+		"both outboxes raise it":           {20, 20, 17, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			converseOnce(t, func(c *conversation) {
+				c.config.LagMax = 15 * time.Second
+				c.busyMax = map[string]int{"log": test.toLogs, "state": test.toStates}
+				c.Restart()
+				c.faults.commit.Store(int64(400 * time.Millisecond))
+				var fanOut say
+				for i := range test.busy * 70 {
+					fanOut.Then = append(fanOut.Then, forwarding{Type: "state", ID: fmt.Sprint(i % test.busy)})
+				}
+				require.NoError(c.t, c.try("log", "sender", fanOut))
+				c.pass(17 * time.Second)
+				c.learnOfLag("log", "state")
+				if err := c.try("log", "sender", fanOut); test.refuses {
+					require.ErrorIs(c.t, err, actor.ErrOverloaded)
+				} else {
+					require.NoError(c.t, err)
+				}
+				c.faults.commit.Store(0)
+				c.pass(time.Minute)
+			})
+		})
+	}
 }

@@ -148,6 +148,7 @@ type conversation struct {
 	retired    string // a type that setup leaves out
 	faults     journalFaults
 	config     troupe.OutboxConfig
+	busyMax    map[string]int // BusyMax of the outboxes, by the type of their receivers
 }
 
 var wordTypes = []string{"log", "state"}
@@ -178,7 +179,9 @@ func (c *conversation) setup(n *troupe.Node) (err error) {
 	}
 	for _, from := range c.startedTypes() {
 		for _, to := range c.startedTypes() {
-			if _, err := troupe.Outbox[wordCommand](n, from, to, c.config); err != nil {
+			cfg := c.config
+			cfg.BusyMax = c.busyMax[to]
+			if _, err := troupe.Outbox[wordCommand](n, from, to, cfg); err != nil {
 				return err
 			}
 		}

@@ -33,7 +33,13 @@ type Config struct {
 	// LagMax is the delivery lag above which [Outbox.Allow] refuses new messages. A negative value
 	// disables the limit.
 	LagMax time.Duration
+	// BusyMax is the number of busy receivers above which their backlogs count as lag. Zero means
+	// [BusyMaxDefault], and a negative value means that every backlog counts.
+	BusyMax int
 }
+
+// BusyMaxDefault is the default of [Config].BusyMax.
+const BusyMaxDefault = 16
 
 // Name returns the name of the courier's singleton and of its projection.
 func Name(senders string) string { return "outbox-" + senders }

@@ -110,7 +110,7 @@ func (r *report) status(sys *actor.System) Status {
 	case r.deadLettersErr != nil:
 		s.Trouble = r.deadLettersErr.Error()
 	case r.Full:
-		s.Trouble = fmt.Sprintf("%d receivers are stuck, and a further one delays all messages; repair the receivers", limits().Listed)
+		s.Trouble = fmt.Sprintf("%d receivers are stuck, and a further one delays all messages; repair the receivers", maxListed)
 	}
 	return s
 }
