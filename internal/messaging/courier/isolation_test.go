@@ -150,7 +150,8 @@ func TestTheBacklogsOfMoreThanBusyMaxReceiversAreLag(t *testing.T) {
 				require.NoError(c.t, c.try("log", "sender", fanOut))
 				c.pass(17 * time.Second)
 				c.learnOfLag("log", "state")
-				if err := c.try("log", "sender", fanOut); test.refuses {
+				err := c.try("log", "sender", fanOut)
+				if test.refuses {
 					require.ErrorIs(c.t, err, actor.ErrOverloaded)
 				} else {
 					require.NoError(c.t, err)
