@@ -33,7 +33,8 @@ func (r *reply) giveUp(err error) {
 }
 
 // cancelAsk cancels the work that was started on this node for ask with WorkOptions.FollowCaller.
-// It also passes the cancellation on to the node or virtual ref to which the request was sent.
+// It also passes the cancellation on to the node to which the request was sent, and calls the
+// functions that were registered with OnCancel.
 func cancelAsk(ask *process) {
 	a := askScopeOf(ask)
 	if a == nil {
@@ -42,13 +43,6 @@ func cancelAsk(ask *process) {
 	a.askRecord.cancellation().End(errCallerCancelled)
 	if at := a.askRecord.at.Load(); at != nil {
 		sendNotice(at, askCancelled{ask: ask.t.location()})
-	}
-	r, local := ask.t.(*reply)
-	if !local || r.asked == nil {
-		return
-	}
-	if v, virtual := r.asked.t.(*virtualTarget); virtual && v.ref.Traits().Canceller != nil {
-		v.ref.Traits().Canceller.CancelAsk(PID{p: ask})
 	}
 }
 

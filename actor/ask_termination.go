@@ -23,7 +23,7 @@ import (
 // Inside Receive, GracefulStop blocks the calling actor. It returns [ErrCallCycle] if who is the
 // calling actor or one of its ancestors.
 func GracefulStop(ctx context.Context, who Addressable) error {
-	return awaitEnd(ctx, who, func(p, from *process) { _ = p.t.deliver(envelope{msg: PoisonPill{}, from: from}) })
+	return awaitEnd(ctx, who, func(p, from *process) { _, _ = pass(p.t, refEnvelope{Msg: PoisonPill{}, From: PID{p: from}}) })
 }
 
 // AwaitTermination waits until the actor who has stopped, without asking it to stop. Use it after

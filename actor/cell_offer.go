@@ -9,15 +9,16 @@ import (
 
 // Offer is like [Ref.TellFrom], but never blocks: a full [Mailbox] with BlockSender refuses the
 // message at once with [ErrMailboxFull]. Use it in code that runs on the receiver's own turn, where
-// waiting is pointless because the mailbox can't shrink in the meantime.
+// waiting is pointless because the mailbox can't shrink in the meantime. sender may be nil.
 func (r Ref[M]) Offer(msg M, sender Addressable) error {
 	if r.p == nil {
 		return ErrNoRecipient
 	}
-	return r.p.offer(envelope{msg: msg, from: processOf(sender)})
+	return r.p.offer(msg, sender)
 }
 
-func (p *process) offer(env envelope) error {
+func (p *process) offer(msg any, sender Addressable) error {
+	env := envelope{msg: msg, from: processOf(sender)}
 	if n, ok := env.msg.(overload.Notice); ok {
 		return notify(p.t, envelope{msg: n.Msg, from: env.from}, n.Key)
 	}
@@ -27,6 +28,12 @@ func (p *process) offer(env envelope) error {
 			return c.offer(env, (*cell).pushOverBudget)
 		}
 		return p.t.deliver(env)
+	}
+	if c, local := p.t.(*cell); local && !c.blocksSenders() { // the common case saves a call
+		return c.deliver(env)
+	}
+	if v, virtual := p.t.(*virtualTarget); virtual {
+		return v.offer(env, true)
 	}
 	return offerTo(p.t, env)
 }
@@ -45,7 +52,7 @@ func offerTo(to target, env envelope) error {
 	case *adapter:
 		return offerTo(t.owner, t.wrap(env))
 	case *virtualTarget:
-		return t.offer(env)
+		return t.offer(env, false)
 	}
 	return to.deliver(env)
 }

@@ -88,9 +88,10 @@ func (c *Context) Log() *zerolog.Logger {
 // Tell sends msg with the actor as its sender. See [Ref.Tell].
 func (c *Context) Tell(to Addressable, msg any) { c.send(to, msg, &c.cell.process) }
 
-// TellFrom sends msg with another actor as its sender, which receives the answer.
+// TellFrom sends msg with another actor as its sender, which receives the answer. If sender is nil,
+// a nil pointer or the zero Ref, the message has no sender.
 func (c *Context) TellFrom(to Addressable, msg any, sender Addressable) {
-	c.send(to, msg, sender.PID().p)
+	c.send(to, msg, processOf(sender))
 }
 
 // Forward passes on the message being handled, with its original sender.

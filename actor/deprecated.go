@@ -116,7 +116,7 @@ func AwaitEnd(ctx context.Context, who Addressable) error { return AwaitTerminat
 //
 // Deprecated: Send the message with Tell, then call [AwaitTermination].
 func GracefulStopWith(ctx context.Context, who Addressable, msg any) error {
-	return awaitEnd(ctx, who, func(p, _ *process) { _ = p.t.deliver(envelope{msg: msg}) })
+	return awaitEnd(ctx, who, func(p, _ *process) { _, _ = pass(p.t, refEnvelope{Msg: msg}) })
 }
 
 // Deprecated: Renamed to [Context.SpawnTemporary].

@@ -106,7 +106,7 @@ func (e *eventStream) send(sub *subscription, ev any) {
 // sendVirtual delivers ev to a subscriber that is a virtual ref. Its [Handler] is user code, so the
 // call is isolated to protect the publisher from a panic or runtime.Goexit.
 func (e *eventStream) sendVirtual(v *virtualTarget, ev any) {
-	e.sys.isolate("Handler.Deliver", func() { _ = v.deliver(envelope{msg: ev}) })
+	e.sys.isolate("Handler.Deliver", func() { _ = v.send(envelope{msg: ev}, false) })
 }
 
 // matching returns the subscriber lists for events of type typ. The first list is returned

@@ -63,7 +63,10 @@ type LogLine struct {
 //
 // The goroutines that log wait for f, and may call it concurrently. So f must be quick, and must
 // not log. Lines of a level that no caller of FollowLog has requested are only counted, not
-// captured.
+// captured. A nil f is ignored.
 func (s *System) FollowLog(from zerolog.Level, f func(LogLine)) (stop func()) {
+	if f == nil {
+		return func() {}
+	}
 	return s.logging.Follow(from, func(line logging.Line) { f(LogLine(line)) })
 }

@@ -3,6 +3,7 @@ package actor
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
 	"sync/atomic"
 
@@ -66,17 +67,25 @@ func (r Ref[M]) TryTell(msg M) error {
 }
 
 // TellFrom is like [Ref.TryTell], but names sender as the message's sender, so that replies go to
-// it.
+// it. If sender is nil, a nil pointer or the zero Ref, the message has no sender.
 func (r Ref[M]) TellFrom(msg M, sender Addressable) error {
 	if r.p == nil {
 		return ErrNoRecipient
 	}
-	return r.p.t.deliver(envelope{msg: msg, from: sender.PID().p})
+	return r.p.tellFrom(msg, sender)
 }
 
-// processOf returns the process that who refers to, or nil if there is none.
+// processOf returns the process that who refers to, or nil if who is nil, a nil pointer or the zero
+// Ref.
 func processOf(who Addressable) *process {
-	if who == nil {
+	if pid, ok := who.(PID); ok { // the most common case is inlined
+		return pid.p
+	}
+	return processOfOther(who)
+}
+
+func processOfOther(who Addressable) *process {
+	if who == nil || reflect.TypeOf(who).Kind() == reflect.Pointer && isNil(who) {
 		return nil
 	}
 	return who.PID().p

@@ -54,6 +54,36 @@ func (p *process) tryTell(msg any) error {
 	return p.t.deliver(envelope{msg: msg})
 }
 
+// tellFrom implements [Ref.TellFrom].
+func (p *process) tellFrom(msg any, sender Addressable) error {
+	env := envelope{msg: msg, from: processOf(sender)}
+	if c, ok := p.t.(*cell); ok && !mayBeAsk(env.from) { // saves looking for the record of an ask
+		return c.deliverFrom(env, nil)
+	}
+	return p.t.deliver(env)
+}
+
+// pass forwards e to any kind of target, as the options in e specify. The results are those of a
+// virtual ref's Send.
+func pass(to target, e refEnvelope) (retry *Latch, err error) {
+	env := envelope{msg: e.Msg, from: e.From.p}
+	if byPath, ok := to.(*pathTarget); ok {
+		to = byPath.find()
+	}
+	v, virtual := to.(*virtualTarget)
+	switch {
+	case e.MayBlock:
+		return deliverOrRetry(to, env, e.AtOnce)
+	case virtual && e.AtOnce:
+		return nil, v.offer(env, e.Checked)
+	case e.AtOnce:
+		return nil, offerTo(to, env)
+	case virtual:
+		return nil, v.send(env, e.Checked)
+	}
+	return nil, to.deliver(env)
+}
+
 // tell delivers env with backpressure: it blocks while the connection or buffer for the receiver is
 // full. No other function of this package waits for a connection or buffer. If atOnce is true, tell
 // doesn't block on a full mailbox. w is the worker that runs the sender's turn, or nil.
@@ -83,6 +113,12 @@ func (p *process) tell(env envelope, atOnce bool, w *worker) error {
 
 func (runtimeOf) Tell(to PID, e refEnvelope) error {
 	return to.p.tell(envelope{msg: e.Msg, from: e.From.p}, e.AtOnce, nil)
+}
+
+func (runtimeOf) Pass(to PID, e refEnvelope) error {
+	e.MayBlock = false
+	_, err := pass(to.p.t, e)
+	return err
 }
 
 // readyBacklog is the mailbox length at which an actor stops counting as ready, so that messages

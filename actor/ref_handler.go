@@ -62,7 +62,7 @@ func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 			return h.DeliverOrRetry(msg, e.From, trace, e.AtOnce)
 		}
 		if e.AtOnce {
-			return nil, a.t.offer(envelope{msg: e.Msg, from: e.From.p})
+			return nil, a.t.offer(envelope{msg: e.Msg, from: e.From.p}, false)
 		}
 	case e.AtOnce:
 		if h, ok := handler.(offerHandler); ok {

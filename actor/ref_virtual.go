@@ -36,24 +36,34 @@ type virtualTarget struct {
 	isolated bool
 }
 
-func (t *virtualTarget) deliver(env envelope) error {
+// deliver is for [Ref.TryTell] and [Ref.TellFrom], whose callers see the result. Senders that ignore
+// the result use send or pass.
+func (t *virtualTarget) deliver(env envelope) error { return t.send(env, true) }
+
+// send passes env to the ref without waiting for a connection or buffer. checked specifies whether
+// the program sees the result.
+func (t *virtualTarget) send(env envelope, checked bool) error {
 	notePassedOn(env.from)
-	_, err := t.ref.Send(refEnvelope{Msg: env.msg, From: PID{p: env.from}})
+	_, err := t.ref.Send(refEnvelope{Msg: env.msg, From: PID{p: env.from}, Checked: checked})
 	return err
 }
 
 // offer delivers env without blocking, for a sender that also serves other recipients, such as a
 // connection or a topic. If a program's Handler panics or calls runtime.Goexit, only this message
-// is lost.
-func (t *virtualTarget) offer(env envelope) error {
+// is lost. checked specifies whether the program sees the result.
+func (t *virtualTarget) offer(env envelope, checked bool) error {
 	notePassedOn(env.from)
 	if t.picker != nil {
 		msg, carried := wire.Split(env.msg)
 		if picked, what, ok := t.picker.Pick(msg); ok && picked.p != nil {
-			return offerTo(picked.p.t, envelope{msg: carried.On(what), from: env.from})
+			env.msg = carried.On(what)
+			if next, virtual := picked.p.t.(*virtualTarget); virtual {
+				return next.offer(env, checked)
+			}
+			return offerTo(picked.p.t, env)
 		}
 	}
-	e := refEnvelope{Msg: env.msg, From: PID{p: env.from}, AtOnce: true}
+	e := refEnvelope{Msg: env.msg, From: PID{p: env.from}, AtOnce: true, Checked: checked}
 	if t.isolated && t.sys.own != nil { // other executors decide on which goroutine code runs
 		return t.sendIsolated(e)
 	}
@@ -126,9 +136,12 @@ type VirtualRef struct{ target virtualTarget }
 // method Path() string, that method supplies the ref's path. In other respects the ref behaves like
 // one from [System.NewRef].
 func (v *VirtualRef) Init(s *System, h Handler) {
-	if own, ok := h.(handle.OwnRef[PID, Latch]); ok {
+	switch own := h.(type) {
+	case handle.OwnRef[PID, Latch]:
 		v.target.bind(s, h, own.Contract())
-	} else {
+	case Selection: // its Deliver can't tell whether the sender may block
+		v.target.bind(s, h, selectionRef(own))
+	default:
 		v.target.bind(s, h, handlerAdapter{&v.target})
 	}
 }

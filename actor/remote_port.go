@@ -2,6 +2,7 @@ package actor
 
 import (
 	"cmp"
+	"errors"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/concurrent"
@@ -43,6 +44,9 @@ type Port struct {
 //
 // Attach is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) Attach(addr string, link func(to Location) Link) (Port, error) {
+	if link == nil {
+		return Port{}, errors.New("attach the system: the function that creates links is nil")
+	}
 	if !concurrent.CompareAndSwap(&s.wire, nil, &wiring{link: link, addr: addr}) {
 		return Port{}, ErrAttached
 	}
@@ -97,7 +101,7 @@ func (p *Port) SetAskTimes(asker PID, arrived time.Time, remaining time.Duration
 // [Location.ID], or 0 for whichever actor has the path. msg may carry a trace; see [WithTrace]. A
 // message that can't be delivered becomes a dead letter.
 func (p *Port) Deliver(path string, id uint64, msg any, from PID) {
-	p.sys.local(path, id).t.deliver(envelope{msg: msg, from: from.p})
+	_, _ = pass(p.sys.local(path, id).t, refEnvelope{Msg: msg, From: from}) // a failed delivery is already a dead letter
 }
 
 // DeliverAnswer hands an answer to the ask with the number id. It returns false if no

@@ -150,8 +150,11 @@ func (g *Latch) Done() <-chan struct{} {
 }
 
 // Notify calls f once when the latch opens, or at once if it is already open. f runs on
-// the goroutine that opens the latch and must not block.
+// the goroutine that opens the latch and must not block. A nil f is ignored.
 func (g *Latch) Notify(f func()) {
+	if f == nil {
+		return
+	}
 	g.mu.Lock()
 	if !g.open {
 		if g.notify == nil {

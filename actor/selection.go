@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -115,6 +116,9 @@ func (s Selection) String() string {
 // PID returns a virtual ref to the selection. Messages to it go to every match, with
 // their sender; without a match they become dead letters. The ref can't be watched and
 // has no meaning on another node; send [Selection.String] there.
+//
+// If a match in this system refuses a message, [Ref.TryTell] and [Ref.Offer] return the first such
+// error. The other matches still receive the message, so sending it again duplicates it for them.
 func (s Selection) PID() PID {
 	t := &virtualTarget{path: s.pattern}
 	t.bind(s.sys, s, selectionRef(s))
@@ -142,16 +146,12 @@ func (s Selection) DeliverTraced(msg any, from PID, t Trace) error {
 type selectionRef Selection
 
 func (s selectionRef) Send(e refEnvelope) (retry *Latch, err error) {
-	msg, carried := wire.Split(e.Msg)
-	m := selected{pattern: s.pattern, msg: msg}
 	if s.addr == "" {
-		return s.sys.deliverSelected(m, e.From, carried, e.MayBlock)
+		return s.sys.deliverSelected(s.pattern, e)
 	}
-	env := envelope{msg: carried.On(m), from: e.From.p}
-	if e.MayBlock {
-		return deliverOrRetry(s.guardian().p.t, env, e.AtOnce)
-	}
-	return nil, s.guardian().p.t.deliver(env)
+	msg, carried := wire.Split(e.Msg)
+	e.Msg = carried.On(selected{pattern: s.pattern, msg: msg})
+	return pass(s.guardian().p.t, e)
 }
 
 // guardian returns the actor that evaluates the selection on its node.
@@ -194,29 +194,28 @@ type selected struct {
 	msg     any
 }
 
-func (s *System) deliverSelected(m selected, from PID, carried wire.Carried, mayBlock bool) (retry *Latch, err error) {
-	env := envelope{msg: carried.On(m.msg), from: from.p}
-	cells := s.matching(m.pattern)
-	if len(cells) == 0 && !strings.ContainsAny(m.pattern, "*?") {
-		switch p := s.local(m.pattern, 0); p.t.(type) {
+// deliverSelected sends e to the actors of this system that match pattern. If some of them refuse
+// the message, the others still receive it, and the result is the first refusal.
+func (s *System) deliverSelected(pattern string, e refEnvelope) (retry *Latch, err error) {
+	cells := s.matching(pattern)
+	if len(cells) == 0 && !strings.ContainsAny(pattern, "*?") {
+		switch p := s.local(pattern, 0); p.t.(type) {
 		case *deadTarget, *cell: // a cell found here is just stopping
-		default: // a reply or a virtual ref
-			if mayBlock {
-				return deliverOrRetry(p.t, env, false)
-			}
-			return nil, p.t.deliver(env)
+		default: // a reply, an adapter or a virtual ref
+			return pass(p.t, e)
 		}
 	}
 	for _, c := range cells {
-		_ = c.deliver(env)
+		_, refusal := pass(c, e) // a mailbox never asks its sender to retry
+		err = cmp.Or(err, refusal)
 	}
 	if len(cells) > 0 {
-		return nil, nil
+		return nil, err
 	}
-	if i, ok := m.msg.(Identify); ok {
-		return nil, from.TryTell(ActorIdentity{ID: i.ID})
+	if i, ok := e.Plain().(Identify); ok {
+		return nil, e.From.TryTell(ActorIdentity{ID: i.ID})
 	}
-	s.drop(s.RefAt("", m.pattern), m.msg, from, DropStopped)
+	s.drop(s.RefAt("", pattern), e.Plain(), e.From, DropStopped)
 	return nil, ErrStopped
 }
 
@@ -253,7 +252,7 @@ type guardianActor struct{}
 func (guardianActor) Receive(ctx *Context) {
 	if m, ok := ctx.Message().(selected); ok {
 		ctx.cell.releaseRequest()
-		_, _ = ctx.cell.sys.deliverSelected(m, ctx.peekSender(), ctx.cell.currentCarried(), false)
+		_, _ = ctx.cell.sys.deliverSelected(m.pattern, refEnvelope{Msg: ctx.cell.currentCarried().On(m.msg), From: ctx.peekSender()})
 		return
 	}
 	ctx.cell.sys.unhandled(ctx)

@@ -178,11 +178,15 @@ func (s *System) BeginStopAt(from Phase, reason string) (bool, error) {
 // HoldStop keeps the shutdown in its current phase until the latch over opens, however long that
 // takes. Call it in a shutdown task when work can't be stopped, such as an actor that doesn't
 // return from Receive, and another node would duplicate that work if this node left the cluster.
-// why describes the work.
+// why describes the work. If over is nil, HoldStop does nothing.
 //
 // [System.Stop] waits for half a minute, or until Config.StopBudget is used up, and then returns an
 // error that contains why. The system keeps running, and only exiting the process stops the work.
-func (s *System) HoldStop(over *Latch, why string) { s.shutdown.Hold(over, why) }
+func (s *System) HoldStop(over *Latch, why string) {
+	if over != nil {
+		s.shutdown.Hold(over, why)
+	}
+}
 
 // StopReason returns why the system is stopping or has stopped. It is empty while the
 // system is running. The program can choose its exit code by it.

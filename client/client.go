@@ -150,7 +150,7 @@ func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
 	return nil, r.out.send(r, msg, e.From, carried)
 }
 
-func (r *remoteRef) Traits() ref.Traits { return ref.Traits{Isolated: true, Canceller: r.out} }
+func (r *remoteRef) Traits() ref.Traits { return ref.Traits{Isolated: true} }
 
 // Explain returns the reason why the client is disconnected, if it is, for inclusion in an ask's
 // timeout error.

@@ -32,6 +32,9 @@
 //     the cluster. If it times out while the client is disconnected, the error explains why there
 //     is no connection. If its handler failed without replying, the timeout error includes that
 //     failure.
+//   - Cancelling an ask cancels the work that its receiver started with
+//     actor.WorkOptions.FollowCaller, unless the client has left that gateway meanwhile. A cancelled
+//     ask that is still waiting for a connection is never sent.
 //
 // # Duties
 //

@@ -49,6 +49,16 @@ func (s *queue) add(q queued) (dropped []queued) {
 	return dropped
 }
 
+// withdraw removes the requests of the ask asker.
+func (s *queue) withdraw(asker actor.PID) {
+	s.all = slices.DeleteFunc(s.all, func(q queued) bool {
+		if q.from == asker {
+			s.size -= q.size()
+		}
+		return q.from == asker
+	})
+}
+
 // take removes and returns all queued messages.
 func (s *queue) take() []queued {
 	all := s.all

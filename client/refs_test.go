@@ -193,3 +193,10 @@ func TestRefsToActorsOfClients(t *testing.T) {
 		require.Equal(t, "lamp: on", ask(t, actor.Narrow[string](back), "on"), "it needs no connection")
 	})
 }
+
+func TestAMessageThatIsLargerThanTheOfflineBufferIsRefused(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		api := client.Actor[string](p.connect(t, client.Config{BufferMax: 64 << 10}), "/user/api")
+		require.ErrorIs(t, api.Offer(string(make([]byte, 128<<10)), nil), client.ErrBufferFull)
+	})
+}

@@ -85,7 +85,14 @@ func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Ca
 	if n := len(q.frame.Body); n > core.MessageMax {
 		return o.drop(q, actor.DropTooLarge, fmt.Errorf("%w: %d bytes; %d may travel between a client and a cluster", codec.ErrTooLarge, n, core.MessageMax))
 	}
-	return o.submit(q)
+	err = o.submit(q)
+	if err == nil && q.frame.Kind == core.Ask {
+		// Follow the ask itself, and not the ref that was asked, because the request may have
+		// reached the client through a router or a forwarding actor. Register only now, so that a
+		// cancellation that has already happened finds the request.
+		access.System(o.sys).Asks.OnCancel(from, func() { o.cancelAsk(from) })
+	}
+	return err
 }
 
 const (
@@ -128,6 +135,9 @@ func (o *sendQueue) submit(q queued) error {
 		if len(dropped) > 0 {
 			o.dropQueued(dropped, actor.DropBufferFull, ErrBufferFull)
 		}
+		if q.size() > o.max { // the buffer has dropped q too
+			return ErrBufferFull
+		}
 		return nil
 	case l.Waiting() > o.max:
 		o.mu.Unlock()
@@ -163,20 +173,26 @@ func (o *sendQueue) put(l *framing.Conn, q queued, now time.Time) {
 	}
 }
 
-// CancelAsk notifies the gateway that asker no longer waits for a reply.
-func (o *sendQueue) CancelAsk(asker actor.PID) {
-	var l *framing.Conn
+// cancelAsk notifies the gateway that asker no longer waits for a reply. If the request is still
+// waiting for a connection, it is never sent. An ask has several requests if a router has broadcast
+// it.
+func (o *sendQueue) cancelAsk(asker actor.PID) {
+	var numbers []uint64
 	o.mu.Lock()
-	for number, ask := range o.asks { //det:ok an asker has one request
-		if ask.from == asker && ask.conn == o.conn {
-			l = ask.conn
-			l.Put(core.Frame{Kind: core.Cancel, Number: number}.Append(nil))
-			delete(o.asks, number)
-			break
+	l := o.conn
+	o.queue.withdraw(asker)
+	for number, ask := range o.asks { //det:ok they are sorted
+		if ask.from == asker && ask.conn == l {
+			numbers = append(numbers, number)
 		}
 	}
+	slices.Sort(numbers)
+	for _, number := range numbers {
+		l.Put(core.Frame{Kind: core.Cancel, Number: number}.Append(nil))
+		delete(o.asks, number)
+	}
 	o.mu.Unlock()
-	if l != nil {
+	if len(numbers) > 0 {
 		l.Flush()
 	}
 }

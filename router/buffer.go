@@ -23,7 +23,7 @@ func (r *routingRef) buffer(e ref.Envelope) (retry *actor.Latch, err error) {
 	if _, event := e.Plain().(actor.DeadLetter); event {
 		// Dropping a message below publishes a DeadLetter event. If this router subscribes
 		// to them, the event arrives here again and must not need the lock.
-		return nil, r.actor.TellFrom(e.Msg, e.From)
+		return ref.Pass(r.actor, e)
 	}
 	r.mu.Lock()
 	// Check again under the lock: if open has finished meanwhile, nothing would flush the buffer.
@@ -33,7 +33,7 @@ func (r *routingRef) buffer(e ref.Envelope) (retry *actor.Latch, err error) {
 	}
 	defer r.mu.Unlock()
 	if !r.buffering {
-		return nil, r.actor.TellFrom(e.Msg, e.From)
+		return ref.Pass(r.actor, e)
 	}
 	return r.buffered.Push(e, e.MayBlock)
 }

@@ -198,7 +198,7 @@ func (r *routingRef) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 	msg := e.Plain()
 	switch msg.(type) {
 	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.Kill, actor.Identify:
-		return nil, r.actor.TellFrom(e.Msg, e.From)
+		return ref.Pass(r.actor, e)
 	case actor.PoisonPill:
 		return nil, r.requestDrain(e.From)
 	}
@@ -258,7 +258,7 @@ func (r *routingRef) route(t *table, e ref.Envelope, c sendPolicy) (retry *actor
 	}
 	switch t.dispatch {
 	case asking:
-		return nil, r.actor.TellFrom(e.Msg, e.From)
+		return ref.Pass(r.actor, e)
 	case queued:
 		it := item{sent: e, msg: carried.On(withoutKey(msg))}
 		if t.inOrder && hasKey(msg) {

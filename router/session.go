@@ -131,7 +131,7 @@ func (s *session) ask(ctx *actor.Context) {
 	for s.next < len(s.routees) {
 		to := s.routees[s.next]
 		s.next++
-		if to.TellFrom(s.carried.On(s.msg), ctx.Self()) != nil {
+		if _, err := ref.Pass(to, ref.Envelope{Msg: s.carried.On(s.msg), From: ctx.Self()}); err != nil {
 			continue
 		}
 		s.open++

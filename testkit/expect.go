@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // ExpectAnyOf waits for a message, which must equal one of the arguments, and returns it.
@@ -134,7 +135,7 @@ func (p *Probe) LastSender() actor.PID { return p.last.From }
 // Forward sends the message that the test most recently received from the probe to another actor,
 // keeping the original sender.
 func (p *Probe) Forward(to actor.Addressable) {
-	_ = to.PID().TellFrom(p.last.Message, p.last.From) // an undeliverable message becomes a dead letter
+	_, _ = ref.Pass(to.PID(), ref.Envelope{Msg: p.last.Message, From: p.last.From}) // an undeliverable message becomes a dead letter
 }
 
 // Within runs f, and fails the test unless the time that f takes is between least and most. The

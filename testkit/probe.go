@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 )
 
 // defaultWait is how long a probe waits for an expected message before it fails the test. The value
@@ -104,7 +105,7 @@ func Ref[M any](p *Probe) actor.Ref[M] { return actor.Narrow[M](p.pid) }
 
 // Tell sends msg with the probe as the sender.
 func (p *Probe) Tell(to actor.Addressable, msg any) {
-	_ = to.PID().TellFrom(msg, p.pid) // an undeliverable message becomes a dead letter
+	_, _ = ref.Pass(to.PID(), ref.Envelope{Msg: msg, From: p.pid}) // an undeliverable message becomes a dead letter
 }
 
 // Reply sends msg to the sender of the message that the test most recently received from the probe.

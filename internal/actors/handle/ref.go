@@ -42,6 +42,10 @@ type Envelope[PID any] struct {
 	// AtOnce indicates that the sender must not wait for a full mailbox, even if the mailbox is
 	// configured to block senders.
 	AtOnce bool
+	// Checked indicates that the program sees the result of the send, as with TryTell and Offer,
+	// and so can keep a message that is refused. It isn't set for senders that only can't wait,
+	// such as the event stream, a topic or a connection.
+	Checked bool
 }
 
 // Plain returns the message without its trace.
@@ -75,8 +79,6 @@ type Traits[PID any] struct {
 	// ByMessage indicates that the content of each message determines its receiver. Locator then
 	// returns the receiver's ref even if the receiver is on another node.
 	ByMessage bool
-	// Canceller, if set, is notified when an ask to the ref is cancelled.
-	Canceller Canceller[PID]
 	// AskStats collects the latencies of asks to the ref.
 	AskStats *asks.Stats
 	// Paced indicates that messages with this ref as their sender have their own flow control, and
@@ -119,13 +121,6 @@ type Locator[PID any] interface {
 	// LocalActor returns the actor that would receive msg. If that actor doesn't run on this node,
 	// it returns the zero ref, unless the ref has [Traits.ByMessage].
 	LocalActor(msg any) PID
-}
-
-// Canceller is implemented by a virtual ref that transports requests by other means than remoting.
-// Remoting can't propagate the cancellation of those requests, so the ref must do it.
-type Canceller[PID any] interface {
-	// CancelAsk notifies the ref that asker has cancelled its ask. It must not block.
-	CancelAsk(asker PID)
 }
 
 // Explainer explains why an ask is unanswered. Besides every [Ref], proxy actors that forward

@@ -41,6 +41,9 @@ type Refs[PID any] interface {
 	// Tell sends the message in e to the ref to. It blocks while a connection or buffer on the
 	// route is full.
 	Tell(to PID, e Envelope[PID]) error
+	// Pass sends the message in e to the ref to, without waiting for a connection or buffer. A
+	// virtual ref receives e.AtOnce and e.Checked as they are.
+	Pass(to PID, e Envelope[PID]) error
 	// IsReady reports whether the receiver to is known to keep up with its messages. A remote actor
 	// is ready if the connection to its node works, and a local actor if its mailbox is short.
 	IsReady(to PID) bool

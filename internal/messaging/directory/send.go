@@ -144,12 +144,16 @@ func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, ma
 // that panicked.
 func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
 	defer contain.Panic(func(p *actor.PanicError) { d.panicked(refs[served-1], msg, p.Value) })
-	for _, ref := range refs {
+	for _, to := range refs {
 		served++
-		if ref.IsLocal() {
-			_ = ref.Offer(msg, nil) // a failed send is counted as a dead letter
-		} else {
-			ref.Tell(msg)
+		// A failed send is counted as a dead letter.
+		switch {
+		case !to.IsLocal():
+			to.Tell(msg)
+		case actor.HandlerOf(to) == nil:
+			_ = to.Offer(msg, nil)
+		default: // after Offer, a singleton's ref would expect the publisher to keep a refused message
+			_ = d.offer(to, msg, actor.PID{}, false)
 		}
 	}
 	return served

@@ -11,12 +11,14 @@ import (
 // client. Topics test for it, because they don't wait for slow clients.
 var ErrClientBehind = fmt.Errorf("%w: the client is behind", actor.ErrBackpressure)
 
-// Pass forwards e to any kind of ref, honouring e.MayBlock and e.AtOnce. The results are as for
-// [handle.Ref.Send].
+// Pass forwards e to any kind of ref, honouring e.MayBlock, e.AtOnce and e.Checked. The results are
+// as for [handle.Ref.Send].
 func Pass(to actor.PID, e Envelope) (retry *actor.Latch, err error) {
 	switch {
 	case e.MayBlock:
 		return actor.TellOrRetry(to, e.Msg, e.From, e.AtOnce)
+	case !e.Checked && actor.HandlerOf(to) != nil: // Offer and TellFrom would mark e as checked
+		return nil, access.System(to.System()).Refs.Pass(to, e)
 	case e.AtOnce:
 		return nil, to.Offer(e.Msg, e.From)
 	}
