@@ -7,6 +7,7 @@ import (
 	"log"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -55,6 +56,8 @@ func (n *Node) Serve(handler http.Handler, configure ...func(server *http.Server
 		return fmt.Errorf("Serve: %w", errSetupDone)
 	case handler == nil:
 		return errors.New("Serve: the handler is nil")
+	case slices.ContainsFunc(configure, func(f func(*http.Server)) bool { return f == nil }):
+		return errors.New("Serve: a function that configures the server is nil")
 	case n.web.handler != nil:
 		return errors.New("Serve: the node has a handler already; combine both in one http.ServeMux")
 	}

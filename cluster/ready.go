@@ -48,8 +48,12 @@ func (c *Cluster) Ready() error {
 }
 
 // ReadyWhen adds a condition to [Cluster.Ready]: check returns nil, or the reason why
-// this node can't do its work. Every probe calls check, so it must not block.
+// this node can't do its work. Every probe calls check, so it must not block. A nil check is
+// ignored.
 func (c *Cluster) ReadyWhen(name string, check func() error) {
+	if check == nil {
+		return
+	}
 	c.checksMu.Lock()
 	defer c.checksMu.Unlock()
 	c.checks = append(c.checks, readyCheck{name, check})

@@ -266,3 +266,15 @@ func TestAnotherDetectorOnOneNodeIsLogged(t *testing.T) {
 		})
 	}
 }
+
+func TestNilChecksAreIgnored(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		n := w.Open("a:1")
+		n.ReadyWhen("nothing", nil)
+		n.Audit().Add("nothing", nil)
+		w.AwaitUp(time.Minute)
+		time.Sleep(time.Minute) // the audit runs
+		require.NoError(t, n.Ready())
+		require.Empty(t, n.System().RecentFailures())
+	})
+}

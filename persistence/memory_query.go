@@ -163,6 +163,9 @@ func (m *Memory) IDs(ctx context.Context, prefix, after string, limit int) (ids 
 
 // Notify implements [Notifier].
 func (m *Memory) Notify(f func()) (stop func()) {
+	if f == nil {
+		return func() {}
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.listeners = append(m.listeners, listener{m.nextListener, f})

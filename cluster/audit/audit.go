@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -54,6 +55,9 @@ type source struct {
 //
 // Start is for Troupe's own packages. It keeps working, but programs don't need it.
 func Start(sys *actor.System, self membership.Node, view func() membership.View) (*Audit, error) {
+	if view == nil {
+		return nil, errors.New("start the audit: the function that returns the view is nil")
+	}
 	a := &Audit{sys: sys, self: self, view: view}
 	if _, err := sys.Internal().Spawn(actorName, func() actor.Actor { return auditor{a} }); err != nil {
 		return nil, fmt.Errorf("start the audit: %w", err)
@@ -64,10 +68,13 @@ func Start(sys *actor.System, self membership.Node, view func() membership.View)
 // Add registers a component with the audit. The parameter what is its name, such as "singleton
 // clerk", and must be the same on all nodes. The function claims returns the singleton or shards
 // that this node currently runs. It is called every ten seconds on a goroutine of the audit, so it
-// must be safe for concurrent use and must not block.
+// must be safe for concurrent use and must not block. If claims is nil, Add does nothing.
 //
 // Add is for Troupe's own packages. It keeps working, but programs don't need it.
 func (a *Audit) Add(what string, claims func() []Claim) {
+	if claims == nil {
+		return
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.sources = append(a.sources, source{what, claims})

@@ -70,10 +70,15 @@ func (s *service) init(sys *actor.System, cfg settings) error {
 	return err
 }
 
+var errNoEntity = errors.New("start reminders: the function that returns an entity's ref is nil: pass the Ref method of the entities' sharding")
+
 // Start makes this node take part in delivering reminders. The function entity returns the ref for
 // an entity id; pass the Ref method of the entities' sharding, which must have started. Start
 // doesn't block. It fails for the same reasons as sharding.StartDaemon.
 func (s *Service[M]) Start(cl *cluster.Cluster, entity func(id string) actor.Ref[M]) error {
+	if entity == nil {
+		return errNoEntity
+	}
 	return s.untyped.start(cl, func(id string) actor.PID { return entity(id).PID() })
 }
 

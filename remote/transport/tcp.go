@@ -55,6 +55,9 @@ func (t *TCP) keepAlive() net.KeepAliveConfig {
 // Listen binds addr, and passes each incoming connection to accept. It fails if the address can't
 // be bound, or the settings of t are invalid.
 func (t *TCP) Listen(addr string, accept func(Conn)) (Listener, error) {
+	if accept == nil {
+		return nil, errors.New("listen: the function that accepts connections is nil")
+	}
 	if err := t.Validate(); err != nil {
 		return nil, err
 	}
@@ -114,8 +117,11 @@ func (l *tcpListener) Close() {
 }
 
 // Dial connects to addr in the background, performs the TLS handshake if TLS is set, and passes the
-// result to done.
+// result to done. If done is nil, Dial does nothing.
 func (t *TCP) Dial(addr string, done func(Conn, error)) (cancel func()) {
+	if done == nil {
+		return func() {}
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()

@@ -171,6 +171,9 @@ func (q *Queue[W]) Do(ctx context.Context, size int, w W) error {
 // any goroutine. If ctx is done before the writer has taken the write, nothing is written. If the
 // queue is full or closed, Submit returns false and never calls done.
 func (q *Queue[W]) Submit(ctx context.Context, size int, w W, done func(error)) bool {
+	if done == nil { // without a callback, the writer would wait forever for a caller to take the result
+		done = func(error) {}
+	}
 	r := &Request[W]{Write: w, Size: size, ctx: ctx, call: done}
 	if q.isClosed() || q.put(r) != nil {
 		return false

@@ -14,8 +14,11 @@ type List struct {
 }
 
 // Add adds f and returns a function that removes it and waits until running calls of f are
-// over.
+// over. A nil f is ignored.
 func (l *List) Add(f func()) (stop func()) {
+	if f == nil {
+		return func() {}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	entry := &f

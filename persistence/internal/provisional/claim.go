@@ -17,9 +17,9 @@ type key struct{}
 func With(ctx context.Context, c *Claim) context.Context { return ending.WithValue(ctx, key{}, c) }
 
 // OnRelease registers remove to be called if the actor whose [Claim] is in ctx stops without having
-// stored anything. It does nothing if ctx has no Claim. remove must not block.
+// stored anything. It does nothing if ctx has no Claim or remove is nil. remove must not block.
 func OnRelease(ctx context.Context, remove func()) {
-	if c, ok := ctx.Value(key{}).(*Claim); ok {
+	if c, ok := ctx.Value(key{}).(*Claim); ok && remove != nil {
 		c.remove.Store(&remove)
 	}
 }
