@@ -141,34 +141,38 @@ func TestSlowTurnsAreReportedOnce(t *testing.T) {
 		"worker": actor.StashMax(1), "dedicated": actor.Dedicated{}, "pinned": actor.Pinned{},
 	} {
 		t.Run(title, func(t *testing.T) {
-			sys, r := slowTurns(t, actor.Config{SlowTurn: 50 * time.Millisecond})
-			release := make(chan struct{})
-			slow := spawn(t, sys, "slow", func(*actor.Context) { dawdle(release) }, option)
-			slow.Tell("")
-			ev := r.next(t, 1)[0].(actor.SlowTurn)
-			require.Equal(t, slow, ev.Actor)
-			require.GreaterOrEqual(t, ev.For, 50*time.Millisecond)
-			require.True(t, strings.Contains(ev.Stack, "dawdle"), ev.Stack)
-			slow.Tell("again") // in another turn, or in the same one
-			close(release)
-			require.NoError(t, actor.GracefulStop(t.Context(), slow))
-			require.Equal(t, 1, r.count())
+			synctest.Test(t, func(t *testing.T) { // on a busy machine, other turns would be slow too
+				sys, r := slowTurns(t, actor.Config{SlowTurn: 50 * time.Millisecond})
+				release := make(chan struct{})
+				slow := spawn(t, sys, "slow", func(*actor.Context) { dawdle(release) }, option)
+				slow.Tell("")
+				ev := r.next(t, 1)[0].(actor.SlowTurn)
+				require.Equal(t, slow, ev.Actor)
+				require.GreaterOrEqual(t, ev.For, 50*time.Millisecond)
+				require.True(t, strings.Contains(ev.Stack, "dawdle"), ev.Stack)
+				slow.Tell("again") // in another turn, or in the same one
+				close(release)
+				require.NoError(t, actor.GracefulStop(t.Context(), slow))
+				require.Equal(t, 1, r.count())
+			})
 		})
 	}
 }
 
 func TestManySlowTurns(t *testing.T) {
-	sys, r := slowTurns(t, actor.Config{SlowTurn: 50 * time.Millisecond})
-	release := make(chan struct{})
-	defer close(release)
-	for range 100 {
-		spawn(t, sys, "", func(*actor.Context) { <-release }).Tell("")
-	}
-	seen := map[actor.PID]int{}
-	for _, ev := range r.next(t, 100) {
-		seen[ev.(actor.SlowTurn).Actor]++
-	}
-	require.Len(t, seen, 100)
+	synctest.Test(t, func(t *testing.T) {
+		sys, r := slowTurns(t, actor.Config{SlowTurn: 50 * time.Millisecond})
+		release := make(chan struct{})
+		defer close(release)
+		for range 100 {
+			spawn(t, sys, "", func(*actor.Context) { <-release }).Tell("")
+		}
+		seen := map[actor.PID]int{}
+		for _, ev := range r.next(t, 100) {
+			seen[ev.(actor.SlowTurn).Actor]++
+		}
+		require.Len(t, seen, 100)
+	})
 }
 
 func TestQuickTurnsAreNotReported(t *testing.T) {

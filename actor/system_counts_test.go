@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -36,7 +37,10 @@ func (clerk) Receive(ctx *actor.Context) {
 	}
 }
 
-func TestCounts(t *testing.T) {
+// The test runs in virtual time, because an ask whose deadline passes before it starts isn't counted.
+func TestCounts(t *testing.T) { synctest.Test(t, checkCounts) }
+
+func checkCounts(t *testing.T) {
 	log := zerolog.New(io.Discard).Level(zerolog.InfoLevel)
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &log})
 	require.NoError(t, err)

@@ -45,7 +45,9 @@ func startClasses(t *testing.T, change func(*remote.Access)) classes {
 	}
 	c := classes{net: net, member: start(t, cfg), guests: map[remote.Class]*node{}}
 	for class, secret := range secrets {
-		c.guests[class] = start(t, secretConfig(net, class.String()+":1", secret))
+		guest := secretConfig(net, class.String()+":1", secret)
+		guest.DeliverBy = wait
+		c.guests[class] = start(t, guest)
 	}
 	return c
 }
@@ -189,25 +191,27 @@ func TestSelectionFromElsewhereIsOffUntilGranted(t *testing.T) {
 // A node that knows only the clients' secret can't pass for another node, or end it by a goodbye in
 // its name.
 func TestClientsCannotPassForMembers(t *testing.T) {
-	c := startClasses(t, nil)
-	member, api := c.guests[remote.Member], c.member.inbox("api")
-	member.sys.RefAt("m:1", "/user/api").Tell(ping{1})
-	api.expect(ping{1})
-	impostorNet := memConfig(c.net, "x:1")
-	impostorNet.Secrets, impostorNet.Advertise = []remote.Secret{sharedSecret(t, "clients")}, "member:1"
-	impostorNet.DeliverBy = secretConfig(c.net, "x:1").DeliverBy
-	sys, err := actor.NewSystem("test", actor.Config{Registry: registry(t), UID: member.sys.UID()})
-	require.NoError(t, err)
-	rem, err := remote.Start(sys, impostorNet)
-	require.NoError(t, err)
-	impostor := &node{t: t, sys: sys, rem: rem}
-	letters := subscribe[actor.DeadLetter](impostor, "letters")
-	sys.RefAt("m:1", "/user/api").Tell(ping{2})
-	require.Equal(t, ping{2}, letters.next().(actor.DeadLetter).Message)
-	require.NoError(t, sys.Stop(context.Background()))
-	member.sys.RefAt("m:1", "/user/api").Tell(ping{3})
-	api.expect(ping{3})
-	require.Equal(t, member.sys.UID(), c.member.rem.PeerUID("member:1"))
+	synctest.Test(t, func(t *testing.T) {
+		c := startClasses(t, nil)
+		member, api := c.guests[remote.Member], c.member.inbox("api")
+		member.sys.RefAt("m:1", "/user/api").Tell(ping{1})
+		api.expect(ping{1})
+		impostorNet := memConfig(c.net, "x:1")
+		impostorNet.Secrets, impostorNet.Advertise = []remote.Secret{sharedSecret(t, "clients")}, "member:1"
+		impostorNet.DeliverBy = secretConfig(c.net, "x:1").DeliverBy
+		sys, err := actor.NewSystem("test", actor.Config{Registry: registry(t), UID: member.sys.UID()})
+		require.NoError(t, err)
+		rem, err := remote.Start(sys, impostorNet)
+		require.NoError(t, err)
+		impostor := &node{t: t, sys: sys, rem: rem}
+		letters := subscribe[actor.DeadLetter](impostor, "letters")
+		sys.RefAt("m:1", "/user/api").Tell(ping{2})
+		require.Equal(t, ping{2}, letters.next().(actor.DeadLetter).Message)
+		require.NoError(t, sys.Stop(context.Background()))
+		member.sys.RefAt("m:1", "/user/api").Tell(ping{3})
+		api.expect(ping{3})
+		require.Equal(t, member.sys.UID(), c.member.rem.PeerUID("member:1"))
+	})
 }
 
 // A client claims the address of a member. Another member still connects to the real one, and
@@ -287,22 +291,24 @@ func TestAddressesChangeTheirClass(t *testing.T) {
 }
 
 func TestSecretsOfClientsRotate(t *testing.T) {
-	c := startClasses(t, nil)
-	api, next := c.member.inbox("api"), sharedSecret(t, "clients, new")
-	client := c.guests[remote.Client]
-	client.sys.RefAt("m:1", "/user/api").Tell(ping{1})
-	api.expect(ping{1})
-	require.NoError(t, c.member.rem.SetSecretsOf(remote.Client, next, sharedSecret(t, "clients")))
-	require.NoError(t, client.rem.SetSecrets(next, sharedSecret(t, "clients")))
-	require.NoError(t, c.member.rem.SetSecretsOf(remote.Client, next))
-	lost := subscribe[remote.ConnectionLost](client, "lost")
-	c.net.Break("m:1", "client:1")
-	lost.next() // messages sent before this may be lost with the connection
-	client.sys.RefAt("m:1", "/user/api").Tell(ping{2})
-	api.expect(ping{2})
-	require.NoError(t, c.member.rem.SetSecretsOf(remote.Client), "no clients any more")
-	require.ErrorContains(t, c.member.rem.SetSecretsOf(remote.Member), "can't start or stop demanding")
-	require.Error(t, c.member.rem.SetSecretsOf(remote.Class(9), next))
-	open := start(t, memConfig(c.net, "open:1"))
-	require.ErrorContains(t, open.rem.SetSecretsOf(remote.Client, next), "can't start or stop demanding")
+	synctest.Test(t, func(t *testing.T) {
+		c := startClasses(t, nil)
+		api, next := c.member.inbox("api"), sharedSecret(t, "clients, new")
+		client := c.guests[remote.Client]
+		client.sys.RefAt("m:1", "/user/api").Tell(ping{1})
+		api.expect(ping{1})
+		require.NoError(t, c.member.rem.SetSecretsOf(remote.Client, next, sharedSecret(t, "clients")))
+		require.NoError(t, client.rem.SetSecrets(next, sharedSecret(t, "clients")))
+		require.NoError(t, c.member.rem.SetSecretsOf(remote.Client, next))
+		lost := subscribe[remote.ConnectionLost](client, "lost")
+		c.net.Break("m:1", "client:1")
+		lost.next() // messages sent before this may be lost with the connection
+		client.sys.RefAt("m:1", "/user/api").Tell(ping{2})
+		api.expect(ping{2})
+		require.NoError(t, c.member.rem.SetSecretsOf(remote.Client), "no clients any more")
+		require.ErrorContains(t, c.member.rem.SetSecretsOf(remote.Member), "can't start or stop demanding")
+		require.Error(t, c.member.rem.SetSecretsOf(remote.Class(9), next))
+		open := start(t, memConfig(c.net, "open:1"))
+		require.ErrorContains(t, open.rem.SetSecretsOf(remote.Client, next), "can't start or stop demanding")
+	})
 }

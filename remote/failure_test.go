@@ -95,25 +95,27 @@ func TestMessageNeverReachesSuccessor(t *testing.T) {
 }
 
 func TestSilentDeathIsFound(t *testing.T) {
-	net := memnet.New()
-	cfg := memConfig(net, "a:1")
-	cfg.Heartbeat = 10 * time.Millisecond
-	cfg.AcceptablePause = 150 * time.Millisecond
-	a, b := start(t, cfg), start(t, memConfig(net, "b:1"))
-	watcher, there := a.inbox("watcher"), b.inbox("there")
-	ref := a.sys.RefOf(there.pid.Location())
-	watcher.pid.Tell(watchIt{ref})
-	ref.Tell(ping{1})
-	there.expect(ping{1})
-	net.Stall("a:1", "b:1")
-	watcher.expect(actor.Terminated{Ref: ref})
-	net.Heal("a:1", "b:1")
+	synctest.Test(t, func(t *testing.T) {
+		net := memnet.New()
+		cfg := memConfig(net, "a:1")
+		cfg.Heartbeat = 10 * time.Millisecond
+		cfg.AcceptablePause = 150 * time.Millisecond
+		a, b := start(t, cfg), start(t, memConfig(net, "b:1"))
+		watcher, there := a.inbox("watcher"), b.inbox("there")
+		ref := a.sys.RefOf(there.pid.Location())
+		watcher.pid.Tell(watchIt{ref})
+		ref.Tell(ping{1})
+		there.expect(ping{1})
+		net.Stall("a:1", "b:1")
+		watcher.expect(actor.Terminated{Ref: ref})
+		net.Heal("a:1", "b:1")
 
-	// The dead one learns of it when it speaks again.
-	verdict := subscribe[remote.DeclaredDead](b, "verdict")
-	b.sys.RefAt("a:1", "/user/watcher").Tell(ping{2})
-	require.Equal(t, remote.DeclaredDead{By: "a:1", UID: a.sys.UID()}, verdict.next())
-	watcher.none()
+		// The dead one learns of it when it speaks again.
+		verdict := subscribe[remote.DeclaredDead](b, "verdict")
+		b.sys.RefAt("a:1", "/user/watcher").Tell(ping{2})
+		require.Equal(t, remote.DeclaredDead{By: "a:1", UID: a.sys.UID()}, verdict.next())
+		watcher.none()
+	})
 }
 
 func TestQuarantine(t *testing.T) {

@@ -158,16 +158,25 @@ func TestRevokedCertificatesEndConnections(t *testing.T) {
 	var nodes []*node
 	var certs []*x509.Certificate
 	var keys []*transport.Keys
-	for _, dir := range dirs {
+	configs := []func(*transport.TLS) remote.Config{withTLS, rejectedTLS, withTLS}
+	for i, dir := range dirs {
 		cert := ca.Issue()
 		k, err := transport.LoadKeys(ca.write(t, dir, cert))
 		require.NoError(t, err)
 		require.NoError(t, k.SetRevocationList(list))
 		keys, certs = append(keys, k), append(certs, cert.Leaf)
-		nodes = append(nodes, start(t, withTLS(k.TLS())))
+		nodes = append(nodes, start(t, configs[i](k.TLS())))
 	}
 	good, bad, third := nodes[0], nodes[1], nodes[2]
 	inGood, inBad := good.inbox("there"), bad.inbox("there")
+	// Connect first, because a message of bad may expire before the handshake.
+	for began := time.Now(); ; {
+		_, err := actor.AskAs[actor.ActorIdentity](t.Context(), bad.sys.RefAt(good.rem.Addr(), "/user/there"), actor.Identify{})
+		if err == nil {
+			break
+		}
+		require.Less(t, time.Since(began), wait, "no connection: %v", err)
+	}
 	bad.sys.RefAt(good.rem.Addr(), "/user/there").Tell(ping{1})
 	inGood.expect(ping{1})
 	good.sys.RefAt(bad.rem.Addr(), "/user/there").Tell(ping{2})
@@ -210,7 +219,7 @@ func TestKeysRotateUnderTraffic(t *testing.T) {
 		keys, err := transport.LoadKeys(old.write(t, dir, old.Issue()))
 		require.NoError(t, err)
 		cfg := withTLS(keys.TLS())
-		cfg.Keys, cfg.KeysEvery, cfg.DeliverBy = keys, 5*time.Millisecond, wait
+		cfg.Keys, cfg.KeysEvery = keys, 5*time.Millisecond
 		nodes = append(nodes, start(t, cfg))
 	}
 	done, begun := make(chan struct{}), make(chan struct{}, len(nodes))
@@ -262,7 +271,7 @@ func TestKeysRotateUnderTraffic(t *testing.T) {
 	}
 	close(done)
 	wg.Wait()
-	late := start(t, withTLS(old.node()))
+	late := start(t, rejectedTLS(old.node()))
 	letters := subscribe[actor.DeadLetter](late, "letters")
 	late.sys.RefAt(nodes[0].rem.Addr(), "/user/echo").Tell(ping{0})
 	require.Equal(t, ping{0}, letters.next().(actor.DeadLetter).Message, "the old authority is no longer trusted")

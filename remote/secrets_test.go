@@ -2,6 +2,7 @@ package remote_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +12,8 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
+// secretConfig gives up on a message soon. Outside a synctest bubble, a handshake on a busy machine
+// may take longer than that.
 func secretConfig(net *memnet.Network, addr string, secrets ...remote.Secret) remote.Config {
 	cfg := memConfig(net, addr)
 	cfg.Secrets = secrets
@@ -32,23 +35,25 @@ func TestSecretsMustMatch(t *testing.T) {
 		"the new one, where the old is known": {[]remote.Secret{two}, []remote.Secret{one, two}, true},
 	} {
 		t.Run(title, func(t *testing.T) {
-			net := memnet.New()
-			a, b := start(t, secretConfig(net, "a:1", c.a...)), start(t, secretConfig(net, "b:1", c.b...))
-			there := b.inbox("there")
-			letters := subscribe[actor.DeadLetter](a, "letters")
-			a.sys.RefAt("b:1", "/user/there").Tell(ping{1})
-			if c.met {
-				there.expect(ping{1})
-				return
-			}
-			require.Equal(t, actor.DropRefused, letters.next().(actor.DeadLetter).Reason)
-			there.none()
-			if len(c.a) > 0 {
-				require.Zero(t, a.rem.PeerUID("b:1"))
-			}
-			if len(c.b) > 0 {
-				require.Zero(t, b.rem.PeerUID("a:1"))
-			}
+			synctest.Test(t, func(t *testing.T) {
+				net := memnet.New()
+				a, b := start(t, secretConfig(net, "a:1", c.a...)), start(t, secretConfig(net, "b:1", c.b...))
+				there := b.inbox("there")
+				letters := subscribe[actor.DeadLetter](a, "letters")
+				a.sys.RefAt("b:1", "/user/there").Tell(ping{1})
+				if c.met {
+					there.expect(ping{1})
+					return
+				}
+				require.Equal(t, actor.DropRefused, letters.next().(actor.DeadLetter).Reason)
+				there.none()
+				if len(c.a) > 0 {
+					require.Zero(t, a.rem.PeerUID("b:1"))
+				}
+				if len(c.b) > 0 {
+					require.Zero(t, b.rem.PeerUID("a:1"))
+				}
+			})
 		})
 	}
 }
@@ -75,37 +80,39 @@ func (i *inbox) hears(from, to *node, msg ping) {
 }
 
 func TestSecretsRotateWithoutALoss(t *testing.T) {
-	net := memnet.New()
-	old, next := sharedSecret(t, "old"), sharedSecret(t, "new")
-	nodes := []*node{start(t, secretConfig(net, "a:1", old)), start(t, secretConfig(net, "b:1", old)), start(t, secretConfig(net, "c:1", old))}
-	var inboxes []*inbox
-	for _, n := range nodes {
-		inboxes = append(inboxes, n.inbox("there"))
-	}
-	told := 0
-	everybody := func() {
-		for _, from := range nodes {
-			for i, to := range nodes {
-				if from != to {
-					net.Break(from.rem.Addr(), to.rem.Addr()) // so that all shake hands again
-					told++
-					inboxes[i].hears(from, to, ping{told})
+	synctest.Test(t, func(t *testing.T) {
+		net := memnet.New()
+		old, next := sharedSecret(t, "old"), sharedSecret(t, "new")
+		nodes := []*node{start(t, secretConfig(net, "a:1", old)), start(t, secretConfig(net, "b:1", old)), start(t, secretConfig(net, "c:1", old))}
+		var inboxes []*inbox
+		for _, n := range nodes {
+			inboxes = append(inboxes, n.inbox("there"))
+		}
+		told := 0
+		everybody := func() {
+			for _, from := range nodes {
+				for i, to := range nodes {
+					if from != to {
+						net.Break(from.rem.Addr(), to.rem.Addr()) // so that all shake hands again
+						told++
+						inboxes[i].hears(from, to, ping{told})
+					}
 				}
 			}
 		}
-	}
-	for _, step := range [][]remote.Secret{{old, next}, {next, old}, {next}} {
-		for _, n := range nodes {
-			require.NoError(t, n.rem.SetSecrets(step...))
-			everybody()
+		for _, step := range [][]remote.Secret{{old, next}, {next, old}, {next}} {
+			for _, n := range nodes {
+				require.NoError(t, n.rem.SetSecrets(step...))
+				everybody()
+			}
 		}
-	}
-	late := start(t, secretConfig(net, "d:1", old))
-	letters := subscribe[actor.DeadLetter](late, "letters")
-	late.sys.RefAt("a:1", "/user/there").Tell(ping{0})
-	require.Equal(t, actor.DropRefused, letters.next().(actor.DeadLetter).Reason, "the old secret is no longer accepted")
-	require.ErrorContains(t, nodes[0].rem.SetSecrets(), "can't start or stop demanding")
-	require.ErrorContains(t, nodes[0].rem.SetSecrets(old, next, next), "at most 2")
-	open := start(t, memConfig(net, "e:1"))
-	require.ErrorContains(t, open.rem.SetSecrets(next), "can't start or stop demanding")
+		late := start(t, secretConfig(net, "d:1", old))
+		letters := subscribe[actor.DeadLetter](late, "letters")
+		late.sys.RefAt("a:1", "/user/there").Tell(ping{0})
+		require.Equal(t, actor.DropRefused, letters.next().(actor.DeadLetter).Reason, "the old secret is no longer accepted")
+		require.ErrorContains(t, nodes[0].rem.SetSecrets(), "can't start or stop demanding")
+		require.ErrorContains(t, nodes[0].rem.SetSecrets(old, next, next), "at most 2")
+		open := start(t, memConfig(net, "e:1"))
+		require.ErrorContains(t, open.rem.SetSecrets(next), "can't start or stop demanding")
+	})
 }

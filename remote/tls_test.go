@@ -43,7 +43,15 @@ func sharedSecret(t testing.TB, which string) remote.Secret {
 }
 
 func withTLS(cfg *transport.TLS) remote.Config {
-	return remote.Config{Transport: &transport.TCP{TLS: cfg}, DeliverBy: 200 * time.Millisecond}
+	return remote.Config{Transport: &transport.TCP{TLS: cfg}, DeliverBy: wait}
+}
+
+// rejectedTLS is withTLS for a node whose messages are expected to expire. They do that so soon that
+// a successful handshake on a busy machine might be too late for them as well.
+func rejectedTLS(cfg *transport.TLS) remote.Config {
+	c := withTLS(cfg)
+	c.DeliverBy = 200 * time.Millisecond
+	return c
 }
 
 // guardedBy is the TLS of a node that accepts nodes of the shop whose certificates aren't revoked.
@@ -173,7 +181,7 @@ func requireSilent(t *testing.T, cfg *transport.TLS, stranger *tls.Config) {
 		k, _ := tls.Server(c, stranger).Read(b)
 		heard <- string(b[:k])
 	}()
-	n := start(t, withTLS(cfg))
+	n := start(t, rejectedTLS(cfg))
 	n.sys.RefAt(l.Addr().String(), "/user/there").Tell(ping{1})
 	require.Empty(t, <-heard)
 }
@@ -181,20 +189,22 @@ func requireSilent(t *testing.T, cfg *transport.TLS, stranger *tls.Config) {
 func TestTLSNameIsBoundToTheAddress(t *testing.T) {
 	ca := newAuthority()
 	n := start(t, withTLS(ca.node()))
-	impostor := withTLS(ca.with(ca.Issue(elsewhere)))
+	impostor := rejectedTLS(ca.with(ca.Issue(elsewhere)))
 	a := start(t, impostor) // advertises 127.0.0.1 with a certificate for 127.0.0.2
 	there := n.inbox("there")
 	letters := subscribe[actor.DeadLetter](a, "letters")
-	a.sys.RefAt(n.rem.Addr(), "/user/there").Tell(ping{1})
-	require.Equal(t, ping{1}, letters.next().(actor.DeadLetter).Message)
+	for began := time.Now(); n.rem.Stats().Refused == 0; { // a message may expire before the handshake
+		require.Less(t, time.Since(began), wait, "the impostor isn't refused")
+		a.sys.RefAt(n.rem.Addr(), "/user/there").Tell(ping{1})
+		require.Equal(t, ping{1}, letters.next().(actor.DeadLetter).Message)
+	}
 	there.none()
 	require.Zero(t, n.rem.PeerUID(a.rem.Addr()))
-	require.NotZero(t, n.rem.Stats().Refused)
 }
 
 func TestTLSAndPlainDontMix(t *testing.T) {
 	ca := newAuthority()
-	secure := start(t, withTLS(ca.node()))
+	secure := start(t, rejectedTLS(ca.node()))
 	plain := start(t, remote.Config{DeliverBy: 200 * time.Millisecond})
 	for title, c := range map[string]struct{ from, to *node }{
 		"plain to TLS": {plain, secure},
