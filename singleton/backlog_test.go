@@ -1,6 +1,7 @@
 package singleton_test
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"testing"
@@ -170,5 +171,35 @@ func TestALeavingSenderWaitsForTheEndOfABackoff(t *testing.T) {
 		f.send(f.b)
 		f.leave(f.b)
 		f.requireAllHandled()
+	})
+}
+
+// stopWithin stops n with a deadline, and returns how long that took.
+func (n *node) stopWithin(limit time.Duration) time.Duration {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	began := time.Now()
+	require.NoError(n.w.t, n.System().Stop(ctx))
+	return time.Since(began)
+}
+
+func TestALeavingSenderWaitsForHalfOfItsDeadline(t *testing.T) {
+	for _, limit := range []time.Duration{6 * time.Second, 15 * time.Second} {
+		inBubble(t, func(t *testing.T, w *world) {
+			w.Open("old:1") // the oldest node doesn't start the singleton, so no instance runs
+			w.AwaitUp(20 * time.Second)
+			sender := w.up("new:1")[0]
+			sender.ref.Tell(order{})
+			took := sender.stopWithin(limit)
+			require.GreaterOrEqual(t, took, limit/2)
+			require.Less(t, took, limit/2+2*time.Second)
+		})
+	}
+}
+
+func TestALeavingHostWaitsForItsSuccessorWithinItsDeadline(t *testing.T) {
+	withFailedHost(t, time.Hour, true, func(f *failedHost) {
+		f.a.stopWithin(16 * time.Second)
+		require.GreaterOrEqual(t, int(f.a.System().Dropped(actor.DropStopped)), len(f.sent))
 	})
 }

@@ -36,7 +36,13 @@
 //   - While the location of the instance is unknown, up to [Config].BufferMax messages are
 //     buffered. Tell blocks while that buffer or the connection is full. If the buffer makes no
 //     progress for 3 s and no hand-over is under way, Tell stops blocking and the oldest messages
-//     become dead letters.
+//     become dead letters. So Tell keeps the newest messages. TryTell, TellFrom and Offer instead
+//     return an error that matches actor.ErrMailboxFull where they would displace a message, unless
+//     the sender is an ask. They go by the buffer's state at the time of the call, so a message can
+//     still be displaced if the instance is lost just after a burst was accepted.
+//   - A leaving node waits about 20 s for an instance to deliver its buffered messages to. If
+//     actor.System.Stop has a deadline that is shorter than the stop budget, this wait and the wait
+//     for a silent next host each take at most half of the time that is left until the deadline.
 //   - If the connection to the host has broken, or the host has been silent for about a second,
 //     messages wait on the sender's node, and reach that host or its successor in order. At least
 //     as many can wait as would fit in the connection's buffer, and they don't count towards
@@ -80,8 +86,8 @@ package singleton
 // instance if the host can't write that lease. The balancer spreads projections over the hosts.
 //
 // Nearly all state is used only during the manager's turn, and needs no lock. front.mu guards the
-// counters by which senders decide to block. life.mu ensures that the manager sends nothing to an
-// instance that has begun its PostStop. zoneProxy.mu guards the choice of the entrance to another
-// zone.
+// counters by which senders are blocked or refused. life.mu ensures that the manager sends nothing
+// to an instance that has begun its PostStop. zoneProxy.mu guards the choice of the entrance to
+// another zone.
 //
 // Start reading with singleton.go, then manager.go and proxy.go.

@@ -3,7 +3,6 @@ package singleton
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -98,8 +97,8 @@ type manager struct {
 	pausedAt   time.Time
 	leaves     owner.Leaves
 	handedOver bool // this node is leaving and has completed its hand-over
-	// flushBy is when this leaving node stops waiting for an instance to deliver its buffer to.
-	flushBy time.Time
+	// handedOverAt is when this leaving node began to wait for an instance to deliver its buffer to.
+	handedOverAt time.Time
 }
 
 var _ lifecycle.Host[actor.PID] = (*manager)(nil)
@@ -177,9 +176,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case tick:
 		m.tick(ctx, now)
 		if queued, _, _ := ctx.Self().Pending(); queued == 0 {
-			// The mailbox is empty, so reset the ref's count of queued messages. The count may
-			// include messages that weren't for the instance, which are never subtracted.
-			handled = math.MaxInt
+			m.front.noteIdle()
 		}
 	case core.Pause:
 		m.pausedAt = now
@@ -340,18 +337,19 @@ func (m *manager) carryOut(ctx *actor.Context) {
 
 // endFlush lets a leaving node continue its shutdown although it may still have messages for the
 // next instance. It extends the wait instead if those messages are only waiting for a full
-// connection, or, until flushBy, for an instance that is restarting or moving.
+// connection, or, for a limited time, for an instance that is restarting or moving.
 func (m *manager) endFlush(ctx *actor.Context) {
 	m.stopHolding(ctx)
-	awaitsInstance := !m.proxy.located() && ctx.Now().Before(m.flushBy) && m.proxy.hasLiveMessages(ctx.Now())
-	if awaitsInstance {
+	left := beforeDeadline(ctx, m.handedOverAt, m.successorTimeout()) - ctx.Now().Sub(m.handedOverAt)
+	switch {
+	case !m.proxy.located() && left > 0 && m.proxy.hasLiveMessages(ctx.Now()):
 		m.leaves.Moved()
-	}
-	if awaitsInstance || m.proxy.buffer.IsPaced() {
+		ctx.After(min(m.core.Retry, left), flushExpired{})
+	case m.proxy.buffer.IsPaced():
 		ctx.After(m.core.Retry, flushExpired{})
-		return
+	default:
+		m.leaves.Complete()
 	}
-	m.leaves.Complete()
 }
 
 // stopHolding passes the messages that were held back for a suspected host to the connection,
@@ -385,8 +383,9 @@ func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 	case core.CheckFitness:
 		m.checkFitness(ctx, e.For)
 	case core.LeaveDone:
-		m.handedOver, m.flushBy = true, ctx.Now().Add(m.successorTimeout())
-		ctx.After(max(3*m.core.Retry, m.silence+m.core.Retry), flushExpired{}) // the proxy looks for the next instance once per Retry
+		m.handedOver, m.handedOverAt = true, ctx.Now()
+		search := max(3*m.core.Retry, m.silence+m.core.Retry) // the proxy looks for the next instance once per Retry
+		ctx.After(beforeDeadline(ctx, m.handedOverAt, search), flushExpired{})
 	case core.PhaseChanged:
 		ctx.Log().Debug().Str("singleton", m.name).Stringer("from", e.From).Stringer("to", e.To).Msg("singleton manager changes phase")
 	}

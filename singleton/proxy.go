@@ -3,6 +3,7 @@ package singleton
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -115,17 +116,37 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 		p.core.Want(ctx.Now(), true)
 		return
 	}
-	limit := p.bufferMax
-	if p.life != nil || paced || p.hostLeaves && limit > 0 {
-		limit = max(limit, maxStartBuffer)
-	}
-	p.buffer.SetMax(limit)
+	p.buffer.SetMax(p.limit(paced))
 	if _, err := p.buffer.Push(e, false); err == nil { // a dropped message is already counted
 		p.core.Want(ctx.Now(), true)
 		if p.core.Oldest() {
 			p.core.KeepBacklog()
 		}
 	}
+}
+
+// limit returns the number of messages that the buffer may hold at the moment. paced indicates that
+// they wait only because the connection to the host is full.
+func (p *proxy) limit(paced bool) int {
+	if p.life != nil || paced || p.hostLeaves && p.bufferMax > 0 {
+		return max(p.bufferMax, maxStartBuffer)
+	}
+	return p.bufferMax
+}
+
+// unlimited is the free capacity of a proxy whose buffer's limit doesn't apply to new messages.
+const unlimited = math.MaxInt
+
+// freeCapacity returns how many more tells the proxy can accept before its buffer drops a message.
+func (p *proxy) freeCapacity() int {
+	switch {
+	case p.buffer.Len() == 0 && p.located(): // messages pass straight through
+	case p.peer().IsHeld() && !p.bridge.full: // the bridge holds them, and has its own limit
+	case p.core.Roster.SelfEnded(): // they become dead letters, with a cause of their own
+	default:
+		return p.limit(p.buffer.IsPaced()) - p.buffer.TellLen()
+	}
+	return unlimited
 }
 
 // requeue puts the unhandled messages of a stopped local instance at the front of the buffer,

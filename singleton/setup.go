@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/singleton/internal/core"
@@ -38,3 +39,11 @@ type setup struct {
 // respond. With the default settings it is about 20 s, which is enough for the cluster to detect,
 // down and replace a dead host.
 func (s *setup) successorTimeout() time.Duration { return 5 * max(s.silence, s.core.Retry) }
+
+// beforeDeadline limits a leaving node's wait for the next host or instance, which began at since.
+// That instance may never start, for example if the next host runs a version of the program that
+// lacks the singleton. The wait must not use up the time that the caller of actor.System.Stop has
+// allowed for stopping the program's own actors.
+func beforeDeadline(ctx *actor.Context, since time.Time, timeout time.Duration) time.Duration {
+	return access.System(ctx.System()).Budget.AllowBeforeDeadline(ctx.Now(), since, timeout)
+}

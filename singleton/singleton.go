@@ -47,9 +47,10 @@ type Config[M any] struct {
 	Options []actor.SpawnOption
 
 	// BufferMax is how many messages wait on this node while the location of the instance
-	// is unknown. Default 1000; negative means none. When the buffer is full, the message
-	// that has waited longest becomes a dead letter with the reason "buffer full". While the
-	// instance's node is leaving, the limit is at least 100,000.
+	// is unknown. Default 1000; negative means none. When the buffer is full, TryTell and Offer
+	// return an error that matches [actor.ErrMailboxFull]. Use Tell to keep the newest messages
+	// instead: after a wait, it makes the message that has waited longest a dead letter with the
+	// reason "buffer full". While the instance's node is leaving, the limit is at least 100,000.
 	BufferMax int
 	// StopTimeout is how long the instance may take at a hand-over to handle its mailbox and the
 	// results of [actor.Go]. The hand-over waits half that time for the instance to empty its
@@ -175,7 +176,7 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 		return fail(err)
 	}
 	s := c.setup(cl)
-	s.front.diagnosis, s.front.limit = &s.diagnosis, s.bufferMax
+	s.front.diagnosis, s.front.name, s.front.limit, s.front.free = &s.diagnosis, c.Name, s.bufferMax, s.bufferMax
 	s.front.timeout = forward.AfterIdle(sys.Clock(), forward.StallAfter, s.front.moved.Load)
 	s.front.overflowTimeout = failover.Timeout(sys, &s.connection)
 	s.silence = transit.Silence(sys, actor.PhaseClusterExiting)

@@ -75,3 +75,28 @@ func TestADeadlineDoesNotProlongASetting(t *testing.T) {
 	b.AddDeadline(at(600))
 	require.True(t, b.IsExhausted(at(52), at(0), 0))
 }
+
+func TestAWaitLeavesHalfOfTheTimeUntilADeadline(t *testing.T) {
+	const timeout = 20 * time.Second
+	for name, c := range map[string]struct {
+		total, deadline float64 // in seconds; 0 for none
+		want            time.Duration
+	}{
+		"no limit":                     {0, 0, timeout},
+		"a near deadline":              {0, 12, 5 * time.Second},
+		"a distant deadline":           {0, 100, timeout},
+		"a budget":                     {12, 0, timeout},
+		"a deadline after the budget":  {12, 13, timeout},
+		"a deadline about the budget":  {12, 11.9, timeout},
+		"a deadline before the budget": {60, 12, 5 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := inStage(at(c.total).Sub(at(0)))
+			if c.deadline > 0 {
+				b.AddDeadline(at(c.deadline))
+			}
+			require.Equal(t, c.want, b.AllowBeforeDeadline(at(2), at(2), timeout))
+			require.Equal(t, c.want, b.AllowBeforeDeadline(at(6), at(2), timeout), "asking again doesn't prolong the wait")
+		})
+	}
+}

@@ -81,6 +81,19 @@ func (q *Queue[T]) OwnLen() int {
 	return len(q.entries) - q.inherited
 }
 
+// TellLen returns the number of queued messages that count towards Config.Max when a tell arrives.
+// Unlike [Queue.OwnLen], it excludes the asks that fit into their reserve.
+func (q *Queue[T]) TellLen() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.tellLen()
+}
+
+func (q *Queue[T]) tellLen() int { return len(q.entries) - q.inherited - min(q.asks, q.askReserve()) }
+
+// askReserve returns the number of asks that the queue accepts beyond Config.Max.
+func (q *Queue[T]) askReserve() int { return q.cfg.Max / 4 }
+
 // SetMax sets Config.Max to n. Messages that are already queued are kept.
 func (q *Queue[T]) SetMax(n int) {
 	q.mu.Lock()
@@ -215,11 +228,10 @@ func (q *Queue[T]) newEntry(m T) entry[T] {
 // hasCapacity reports whether e fits within the queue's length limit, Config.Max. Asks may also use
 // a reserve of a quarter of that limit.
 func (q *Queue[T]) hasCapacity(e entry[T]) bool {
-	length, reserve := len(q.entries)-q.inherited, q.cfg.Max/4
 	if e.ask {
-		return length < q.cfg.Max || q.asks < reserve
+		return len(q.entries)-q.inherited < q.cfg.Max || q.asks < q.askReserve()
 	}
-	return length-min(q.asks, reserve) < q.cfg.Max
+	return q.tellLen() < q.cfg.Max
 }
 
 // reserve charges e, the last entry in q.entries, to the memory budget or to Config.Capacity. length is

@@ -83,8 +83,9 @@ func (b *Budget) Begin(now time.Time, total, reserves time.Duration) {
 }
 
 // AddDeadline registers the deadline of a caller that waits for the shutdown, and returns a
-// function that unregisters it. The deadline shortens no timeout, because it limits only that
-// caller's wait, and the process may keep running afterwards.
+// function that unregisters it. The deadline shortens no stage's timeout, because it limits only that
+// caller's wait, and the process may keep running afterwards. Only tasks that consult [Budget.Span]
+// or [Budget.AllowBeforeDeadline] adapt to it.
 func (b *Budget) AddDeadline(deadline time.Time) (withdraw func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -121,6 +122,23 @@ func (b *Budget) Allow(now time.Time, timeout time.Duration) time.Duration {
 	}
 	left := b.end.Sub(now) - b.scaled(b.stage.Later)
 	return min(timeout, max(left, b.minimum()))
+}
+
+// AllowBeforeDeadline returns timeout, shortened so that a wait that began at since takes at most
+// half of the time from then until the latest deadline registered with [Budget.AddDeadline]. Use it
+// for a wait that may well be in vain: a deadline reserves no time for the later stages, so the
+// wait has to leave them some.
+//
+// A deadline has no effect if the stop budget ends the caller's wait first, because the budget has
+// its own reserves; see [Budget.IsExhausted].
+func (b *Budget) AllowBeforeDeadline(now, since time.Time, timeout time.Duration) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	left := b.untilDeadline(now)
+	if left == 0 || b.total > 0 && b.end.Sub(now)-b.scaled(StoresReserve) <= left {
+		return timeout
+	}
+	return min(timeout, (now.Sub(since)+left)/2)
 }
 
 // IsExhausted reports whether a wait that began at since must stop because the shutdown is running
