@@ -14,7 +14,8 @@ type Field struct {
 	// elements of a slice, "{}" for the values of a map.
 	Name string
 	// Kind is a Go kind, "time", "bytes", "slice", "map", "struct", "any", or "encoded" for
-	// a type that encodes itself.
+	// a type that encodes itself. Where a type contains itself, Kind is "as" and the name of the
+	// enclosing field with that type.
 	Kind string
 	// Optional indicates that the field is omitted if it is zero or nil.
 	Optional bool
@@ -100,23 +101,34 @@ func (d *description) own(typ reflect.Type) bool {
 
 func describe(typ reflect.Type, tag string, pair func(reflect.Type) (*pair, error), legacy bool) []Field {
 	d := &description{tag: tag, legacy: legacy, pair: pair, busy: map[reflect.Type]string{}}
-	for typ.Kind() == reflect.Pointer {
-		typ = typ.Elem()
-	}
+	typ = withoutPointers(typ)
 	if typ.Kind() == reflect.Struct && !d.own(typ) {
 		d.structure("", typ)
 	} else {
-		d.value(".", typ, false)
+		d.value(".", typ, false, map[reflect.Type]string{})
 	}
 	return d.fields
 }
 
+// withoutPointers returns the type that typ points to, through any number of pointers. The result
+// is a pointer only if there is no such type, as with "type P *P".
+func withoutPointers(typ reflect.Type) reflect.Type {
+	var seen []reflect.Type
+	for typ.Kind() == reflect.Pointer && !slices.Contains(seen, typ) {
+		seen, typ = append(seen, typ), typ.Elem()
+	}
+	return typ
+}
+
 // value adds a schema entry for the field with the given name and type, followed by entries for its
 // elements or nested fields.
-func (d *description) value(name string, typ reflect.Type, optional bool) {
-	for typ.Kind() == reflect.Pointer {
-		typ, optional = typ.Elem(), true
-	}
+//
+// containers holds the paths of the maps, slices and arrays between the innermost struct and this
+// value. It ends the recursion of a type such as "type Tree map[string]Tree". Containers outside
+// that struct are left out, because a recursion through a struct must end at the struct: the
+// schemas that users have saved describe it that way.
+func (d *description) value(name string, typ reflect.Type, optional bool, containers map[reflect.Type]string) {
+	typ, optional = withoutPointers(typ), optional || typ.Kind() == reflect.Pointer
 	add := func(kind string) { d.fields = append(d.fields, Field{name, kind, optional}) }
 	switch {
 	case typ == reflect.TypeFor[time.Time]():
@@ -125,12 +137,14 @@ func (d *description) value(name string, typ reflect.Type, optional bool) {
 		add("encoded")
 	case d.busy[typ] != "":
 		add("as " + d.busy[typ])
+	case containers[typ] != "":
+		add("as " + containers[typ])
 	default:
-		d.compound(name, typ, add)
+		d.compound(name, typ, add, containers)
 	}
 }
 
-func (d *description) compound(name string, typ reflect.Type, add func(kind string)) {
+func (d *description) compound(name string, typ reflect.Type, add func(kind string), containers map[reflect.Type]string) {
 	switch typ.Kind() {
 	case reflect.Interface:
 		add("any")
@@ -140,10 +154,12 @@ func (d *description) compound(name string, typ reflect.Type, add func(kind stri
 			return
 		}
 		add("slice")
-		d.value(name+"[]", typ.Elem(), false)
+		containers[typ] = name
+		d.value(name+"[]", typ.Elem(), false, containers)
 	case reflect.Map:
 		add("map of " + typ.Key().Kind().String())
-		d.value(name+"{}", typ.Elem(), false)
+		containers[typ] = name
+		d.value(name+"{}", typ.Elem(), false, containers)
 	case reflect.Struct:
 		add("struct")
 		d.busy[typ] = name
@@ -154,8 +170,9 @@ func (d *description) compound(name string, typ reflect.Type, add func(kind stri
 	}
 }
 
-// structure adds the fields of a struct, with a prefix before their names.
-func (d *description) structure(prefix string, typ reflect.Type) {
+// structure adds the fields of a struct, with a prefix before their names. around lists the
+// structs that embed typ.
+func (d *description) structure(prefix string, typ reflect.Type, around ...reflect.Type) {
 	if prefix == "" {
 		d.busy[typ] = "."
 	}
@@ -163,24 +180,22 @@ func (d *description) structure(prefix string, typ reflect.Type) {
 		d.packed(prefix, typ)
 		return
 	}
+	around = append(slices.Clip(around), typ)
 	for i := range typ.NumField() {
 		f := typ.Field(i)
 		name, options, _ := strings.Cut(f.Tag.Get(d.tag), ",")
 		if name == "-" || f.Name == "_" || f.PkgPath != "" && !f.Anonymous {
 			continue
 		}
-		if f.Anonymous && d.inlined(f.Type, name) {
-			inner := f.Type
-			for inner.Kind() == reflect.Pointer {
-				inner = inner.Elem()
-			}
-			d.structure(prefix, inner)
+		if inner := withoutPointers(f.Type); f.Anonymous && d.inlined(inner, name) && !slices.Contains(around, inner) {
+			d.structure(prefix, inner, around...)
 			continue
 		}
 		if name == "" {
 			name = f.Name
 		}
-		d.value(prefix+name, f.Type, strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero"))
+		optional := strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")
+		d.value(prefix+name, f.Type, optional, map[reflect.Type]string{})
 	}
 }
 
@@ -199,15 +214,12 @@ func (d *description) packed(prefix string, typ reflect.Type) {
 		if asArray {
 			name = fmt.Sprintf("%d:%s", i, name)
 		}
-		d.value(prefix+name, f.typ, f.omitEmpty || f.pointers)
+		d.value(prefix+name, f.typ, f.omitEmpty || f.pointers, map[reflect.Type]string{})
 	}
 }
 
 // inlined reports whether the fields of an embedded struct are listed as fields of the
 // outer struct.
 func (d *description) inlined(typ reflect.Type, name string) bool {
-	for typ.Kind() == reflect.Pointer {
-		typ = typ.Elem()
-	}
 	return typ.Kind() == reflect.Struct && !d.own(typ) && name == "" && d.busy[typ] == ""
 }

@@ -145,3 +145,61 @@ func TestChanges(t *testing.T) {
 		require.Error(t, err)
 	}
 }
+
+// These types contain themselves.
+type (
+	treeMap     map[string]treeMap
+	treeList    []treeList
+	treeArray   [1]*treeArray
+	treeMixed   map[int][]treeMixed
+	listPointer *[]listPointer
+	selfPointer *selfPointer
+
+	branches []branch
+	branch   struct{ Below branches }
+
+	SelfEmbedding struct {
+		*SelfEmbedding
+		N int
+	}
+	embedsSelfEmbedding struct{ SelfEmbedding }
+)
+
+// fieldsIn returns the fields of T as a schema lists them, separated by commas.
+func fieldsIn[T any](t *testing.T, opts ...Option) string {
+	t.Helper()
+	reg := NewRegistry()
+	require.NoError(t, Register[T](reg, "t", opts...))
+	changes, err := Changes(reg.Schema(), reg.Schema())
+	require.NoError(t, err)
+	require.Empty(t, changes)
+	return strings.Join(strings.Split(strings.TrimSpace(reg.Schema()), "\n\t")[1:], ", ")
+}
+
+func TestSchemaOfRecursiveTypes(t *testing.T) {
+	for _, encoding := range [][]Option{nil, {WithSerializer(JSON{})}} {
+		require.Equal(t, ". map of string, .{} as .", fieldsIn[treeMap](t, encoding...))
+		require.Equal(t, ". slice, .[] as .", fieldsIn[treeList](t, encoding...))
+		require.Equal(t, ". slice, .[] as . optional", fieldsIn[treeArray](t, encoding...))
+		require.Equal(t, "A map of int, A{} slice, A{}[] as A, B map of int, B{} slice, B{}[] as B", fieldsIn[struct{ A, B treeMixed }](t, encoding...))
+
+		// A recursion through a struct ends at the struct, although the slice repeats first.
+		require.Equal(t, "A slice, A[] struct, A[].Below slice, A[].Below[] as A[]", fieldsIn[struct{ A branches }](t, encoding...))
+
+		// Only the legacy dialect accepts pointers to values that may be nil.
+		legacy := append(encoding, DialectLegacy)
+		require.Equal(t, "A slice optional, A[] as A optional", fieldsIn[struct{ A listPointer }](t, legacy...))
+		require.Equal(t, "A ptr optional", fieldsIn[struct{ A selfPointer }](t, legacy...))
+	}
+	require.Equal(t, "A struct, A.SelfEmbedding struct optional, A.SelfEmbedding.SelfEmbedding as A.SelfEmbedding optional, A.SelfEmbedding.N int, A.N int",
+		fieldsIn[struct{ A embedsSelfEmbedding }](t, WithSerializer(JSON{}), DialectLegacy))
+}
+
+func TestChangesOfRecursiveTypes(t *testing.T) {
+	before, after := NewRegistry(), NewRegistry()
+	require.NoError(t, Register[struct{ A treeMap }](before, "t"))
+	require.NoError(t, Register[struct{ A map[string]int }](after, "t"))
+	changes, err := Changes(before.Schema(), after.Schema())
+	require.NoError(t, err)
+	require.Equal(t, []Change{{Type: "t", Field: "A{}", What: "int, was as A; give the field, or the type, a new name", Breaks: true}}, changes)
+}
