@@ -81,7 +81,7 @@ func (c *chaos) families() []family {
 	all := []family{
 		{"crash", s.Crash, c.crash},
 		{"leave", s.Leave, c.leave},
-		{"pause", s.Pause, func() { w.Pause(c.node(), c.upTo(s.PauseMax)) }},
+		{"pause", s.Pause, c.pause},
 		{"sever", s.Sever, c.sever},
 		{"partition", s.Partition, c.partition},
 		{"one-way", s.OneWay, c.oneWay},
@@ -95,7 +95,8 @@ func (c *chaos) families() []family {
 	}
 	if len(w.services) > 0 {
 		all = append(all, family{"service", s.ServiceOutage, func() {
-			w.serviceOutage(w.services[c.r.IntN(len(w.services))], c.upTo(s.OutageMax))
+			service := w.services[c.r.IntN(len(w.services))]
+			w.outage(service, service.name, c.upTo(s.OutageMax))
 		}})
 	}
 	return append(all,
@@ -146,6 +147,14 @@ func (c *chaos) inject(f family) {
 	f.inject()
 }
 
+// pause freezes a random node. It skips a node that is frozen already, so that scripts can rely on
+// Swarm.PauseMax as the longest pause.
+func (c *chaos) pause() {
+	if n, d := c.node(), c.upTo(c.w.swarm.PauseMax); !n.Paused() {
+		c.w.Pause(n, d)
+	}
+}
+
 func (c *chaos) oneWay() {
 	a, b := c.sides()
 	d := c.upTo(c.w.swarm.CutMax)
@@ -156,21 +165,18 @@ func (c *chaos) clog() {
 	a, b := c.pair()
 	until := c.upTo(4 * time.Second)
 	c.w.fault("", "clog %v -> %v for %v", a, b, brief(until))
-	c.w.disturb(c.w.net.link(a, b), until)
-	c.w.net.link(a, b).clogged = c.w.now + int64(until)
+	l := c.w.net.link(a, b)
+	c.w.disturb(l, until)
+	l.clogged = max(l.clogged, c.w.now+int64(until))
 }
 
 func (c *chaos) refuse() {
 	a, b := c.pair()
-	d, healed := c.upTo(c.w.swarm.CutMax), c.w.net.healed
+	d, l := c.upTo(c.w.swarm.CutMax), c.w.net.link(a, b)
 	c.w.fault("", "%v refuses connections of %v for %v", b, a, brief(d))
-	c.w.disturb(c.w.net.link(a, b), d)
-	c.w.net.link(a, b).refuse = true
-	c.w.after(d, kindFault, "no more refusals", 0, func() {
-		if c.w.net.healed == healed {
-			c.w.net.link(a, b).refuse = false
-		}
-	})
+	c.w.disturb(l, d)
+	l.rejects++
+	c.w.unlessHealed(d, "no more refusals", func() { l.rejects-- })
 }
 
 func (c *chaos) node() *Node { return c.nodes[c.r.IntN(len(c.nodes))] }
@@ -219,15 +225,10 @@ func oneWay(links [][2]*Node) (half [][2]*Node) {
 func (c *chaos) cutFor(d time.Duration, links [][2]*Node, format string, args ...any) {
 	what := fmt.Sprintf(format, args...)
 	c.w.fault("", "%s for %v", what, brief(d))
-	healed := c.w.net.healed
 	for _, l := range links {
 		c.w.net.cut(l[0], l[1])
 	}
-	c.w.after(d, kindFault, "mend", 0, func() {
-		// If Heal has already removed these cuts, mending the links could undo a newer fault.
-		if c.w.net.healed != healed {
-			return
-		}
+	c.w.unlessHealed(d, "mend", func() {
 		c.w.repair("", "repaired: %s", what)
 		for _, l := range links {
 			c.w.net.mend(l[0], l[1])
@@ -297,12 +298,9 @@ func (c *chaos) swizzle() {
 	c.w.fault("", "swizzle %v | %v over %v, for %v", a, b, brief(over), brief(stay))
 	links := across(a, b)
 	c.w.gradually(over, links, c.w.net.cut)
-	healed := c.w.net.healed
-	c.w.after(over+stay, kindFault, "unswizzle", 0, func() {
-		if c.w.net.healed == healed {
-			c.w.repair("", "repairing: swizzle %v | %v", a, b)
-			c.w.gradually(over, links, c.w.net.mend)
-		}
+	c.w.unlessHealed(over+stay, "unswizzle", func() {
+		c.w.repair("", "repairing: swizzle %v | %v", a, b)
+		c.w.gradually(over, links, c.w.net.mend)
 	})
 }
 

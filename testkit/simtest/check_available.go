@@ -135,7 +135,7 @@ func (w *World) connected(group, candidates []*process, size int) []*process {
 // past. It also returns true for 0, which means that there was no fault.
 func (w *World) isQuiet(ended time.Duration) bool { return ended == 0 || w.Elapsed()-ended > quietFor }
 
-func (w *World) quiet(p *process) bool { return !p.paused && w.isQuiet(p.woke) }
+func (w *World) quiet(p *process) bool { return !p.isPaused() && w.isQuiet(p.woke) }
 
 // linked reports whether the links between a and b, in both directions, have been free of faults
 // for at least quietFor.

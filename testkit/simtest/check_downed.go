@@ -151,7 +151,7 @@ const marginDefault = 2750 * time.Millisecond
 // missedByPause reports whether p may have missed events at or after the time from because of a
 // pause: p is still paused, or resumed later than from minus catchUpAfterPause.
 func (w *World) missedByPause(p *process, from time.Duration) bool {
-	return p.paused || p.woke > 0 && p.woke+catchUpAfterPause > from
+	return p.isPaused() || p.woke > 0 && p.woke+catchUpAfterPause > from
 }
 
 // catchUpAfterPause is how long a process may take to catch up after a pause. In the worst case

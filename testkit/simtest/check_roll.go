@@ -92,7 +92,7 @@ func (m *Membership) checkForming(p *process, v membership.View) error {
 		if q == nil || q.roll == nil || q.roll.Owner != p.roll.Owner || m.views[q] == nil || m.out(q) || m.views[q].view.Created == v.Created {
 			continue
 		}
-		if !q.paused && max(q.woke, q.roll.ableSince) < since && !q.roll.waitsFor(rollPrompt) {
+		if !q.isPaused() && max(q.woke, q.roll.ableSince) < since && !q.roll.waitsFor(rollPrompt) {
 			able = append(able, n)
 		}
 	}
@@ -119,7 +119,7 @@ func (m *Membership) followRoll(p *process) error {
 				return
 			}
 			ctx.After(time.Second, stampDue{})
-			if len(m.clusters) < 2 || disk.down {
+			if len(m.clusters) < 2 || disk.isDown() {
 				return
 			}
 			stamp := disk.stamps[p.roll.Owner]

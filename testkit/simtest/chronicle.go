@@ -177,11 +177,11 @@ func (w *World) impaired() (down []string, cut bool) {
 		cut = cut || slices.ContainsFunc(n.links, func(l *link) bool { return l.cuts > 0 })
 	}
 	for _, s := range w.services {
-		if s.outages > 0 {
+		if s.isDown() {
 			down = append(down, s.name)
 		}
 	}
-	if w.disk.down {
+	if w.disk.isDown() {
 		down = append(down, columnDatabase)
 	}
 	return down, cut

@@ -26,8 +26,8 @@ type disk struct {
 	reminders    reminder.Memory
 	leases       *lease.Memory
 	diskRecorder *diskRecorder
-	// down is set during an outage of the database, in which every call fails.
-	down bool
+	// availability counts the outages of the database, in which every call fails.
+	availability
 	// sent holds the writes that are on their way to the database.
 	sent []*write
 	// late holds the writes that were reported as in doubt and may still take effect.
@@ -84,7 +84,7 @@ type Appended struct {
 }
 
 func newDisk(w *World) *disk {
-	return &disk{w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), leases: lease.NewMemory(), diskRecorder: newDiskRecorder(w),
+	return &disk{availability: availability{name: columnDatabase}, w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), leases: lease.NewMemory(), diskRecorder: newDiskRecorder(w),
 		reminderKinds: map[string]bool{}, stamps: map[string]int64{}}
 }
 
@@ -214,7 +214,7 @@ func (s *Store) send(label, id string, e *entry, action func() error, done func(
 				e.lost = true
 				e.outlive(s.p, "NOT stored: the process died")
 			}
-		case d.down:
+		case d.isDown():
 			d.stats.Unavailable++
 			e.lose("NOT stored: the database is unavailable")
 			answer(fmt.Errorf("%s: %w: a window of unavailability", label, persistence.ErrUnavailable), back)
@@ -379,7 +379,7 @@ func (s *Store) read(ctx context.Context, label string) error {
 	if err := s.sleep(ctx, label); err != nil {
 		return fmt.Errorf("%s: %w", label, err)
 	}
-	if s.d.down {
+	if s.d.isDown() {
 		return fmt.Errorf("%s: %w: a window of unavailability", label, persistence.ErrUnavailable)
 	}
 	return nil

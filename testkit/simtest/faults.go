@@ -46,8 +46,8 @@ func (w *World) Swizzle(d time.Duration, a, b []*Node) {
 	w.gradually(d, across(a, b), w.net.cut)
 }
 
-// Distance adds d to the latency of every message from one group of nodes to another. It stays
-// after [World.Heal].
+// Distance adds d to the latency of every message from one group of nodes to another. It
+// replaces an earlier distance between those nodes, and stays after [World.Heal].
 func (w *World) Distance(from, to []*Node, d time.Duration) {
 	w.fault("", "%v -> %v take %v more", from, to, brief(d))
 	for _, l := range oneWay(across(from, to)) {
@@ -55,15 +55,21 @@ func (w *World) Distance(from, to []*Node, d time.Duration) {
 	}
 }
 
+// unlessHealed calls f, a later step of a fault such as its end, after d. It doesn't if [World.Heal]
+// has ended the fault by then, because f would undo a newer fault instead.
+func (w *World) unlessHealed(d time.Duration, label string, f func()) {
+	healed := w.net.healed
+	w.after(d, kindFault, label, 0, func() {
+		if w.net.healed == healed {
+			f()
+		}
+	})
+}
+
 // gradually calls f for each link, at a random moment within d.
 func (w *World) gradually(d time.Duration, links [][2]*Node, f func(from, to *Node)) {
-	healed := w.net.healed
 	for _, l := range links {
-		w.after(w.net.between(0, d), kindFault, "link "+l[0].name+">"+l[1].name, 0, func() {
-			if w.net.healed == healed {
-				f(l[0], l[1])
-			}
-		})
+		w.unlessHealed(w.net.between(0, d), "link "+l[0].name+">"+l[1].name, func() { f(l[0], l[1]) })
 	}
 }
 
@@ -101,7 +107,7 @@ func (w *World) Heal() {
 	for _, over := range w.bursts {
 		over.Open()
 	}
-	w.disk.down = false
+	w.disk.outages = 0
 	for _, s := range w.services {
 		s.outages = 0
 	}
@@ -186,39 +192,61 @@ func (w *World) Restart(n *Node) {
 }
 
 // Pause freezes the node's process for d, or until [World.Resume] if d is 0. Timers that
-// become due meanwhile fire late, in one burst.
+// become due meanwhile fire late, in one burst. If pauses overlap, the process continues when all
+// of them have ended.
 func (w *World) Pause(n *Node, d time.Duration) {
 	p := n.proc
-	if p == nil || p.paused {
+	if p == nil {
 		return
 	}
 	w.fault(n.name, "%s paused %s", n.name, lasting(d))
-	p.pause()
-	if d > 0 {
-		w.after(d, kindFault, "resume "+n.name, p.uid, func() {
-			if p.paused && !p.dead {
-				w.repair(n.name, "%s resumes", n.name)
-			}
-			p.resume()
-		})
+	p.pauses++
+	if d <= 0 {
+		return
 	}
+	resumed := p.resumed
+	w.after(d, kindFault, "resume "+n.name, p.uid, func() {
+		switch {
+		case p.dead || p.resumed != resumed: // this pause is over, and a current one is newer
+		case p.pauses > 1:
+			p.pauses--
+		default:
+			w.repair(n.name, "%s resumes", n.name)
+			p.resume()
+		}
+	})
 }
 
-// Resume continues the node's process after [World.Pause].
+// Resume continues the node's process, by ending every [World.Pause] of it.
 func (w *World) Resume(n *Node) {
 	if n.proc != nil {
 		n.proc.resume()
 	}
 }
 
-// Outage makes the database unavailable for d; 0 means until [World.Heal].
-func (w *World) Outage(d time.Duration) {
-	w.fault(columnDatabase, "the database is unavailable %s", lasting(d))
-	w.disk.down = true
+// Outage makes the database unavailable for d; 0 means until [World.Heal]. If outages overlap, the
+// database returns when all of them have ended.
+func (w *World) Outage(d time.Duration) { w.outage(&w.disk.availability, "the database", d) }
+
+// availability holds the number of active outages of the database or of a [Service]. It has no type
+// parameters, so the world can keep all services in one list.
+type availability struct {
+	name    string // name of the system's column in a report
+	outages int
+}
+
+func (a *availability) isDown() bool { return a.outages > 0 }
+
+// outage makes a unavailable for d. The log refers to a as subject.
+func (w *World) outage(a *availability, subject string, d time.Duration) {
+	w.fault(a.name, "%s is unavailable %s", subject, lasting(d))
+	a.outages++
 	if d > 0 {
-		w.after(d, kindFault, "end of outage", 0, func() {
-			w.repair(columnDatabase, "the database is back")
-			w.disk.down = false
+		w.unlessHealed(d, "end of outage", func() {
+			a.outages--
+			if !a.isDown() {
+				w.repair(a.name, "%s is back", subject)
+			}
 		})
 	}
 }

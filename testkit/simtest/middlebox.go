@@ -53,7 +53,7 @@ func (w *World) isolate(n *Node, d time.Duration, breakOff func(*conn)) {
 			breakOff(c)
 		}
 	}
-	links, healed := across(w.Side(n), w.nodes), w.net.healed
+	links := across(w.Side(n), w.nodes)
 	for _, l := range links {
 		w.disturb(w.net.link(l[0], l[1]), max(d, w.swarm.Linger))
 		w.net.link(l[0], l[1]).rejects++
@@ -61,10 +61,7 @@ func (w *World) isolate(n *Node, d time.Duration, breakOff func(*conn)) {
 	if d <= 0 {
 		return
 	}
-	w.after(d, kindFault, "admit "+n.name, 0, func() {
-		if w.net.healed != healed {
-			return
-		}
+	w.unlessHealed(d, "admit "+n.name, func() {
 		w.repair(n.name, "connections of %v are possible again", n)
 		for _, l := range links {
 			w.net.link(l[0], l[1]).rejects--

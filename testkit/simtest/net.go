@@ -41,22 +41,20 @@ type network struct {
 	conns     []*conn // connections with at least one open end, oldest first
 	lastConn  uint64
 	lastPort  int
-	// healed counts the calls of World.Heal. The scheduled end of a fault does nothing if this
-	// count has changed, because Heal has then ended the fault already.
+	// healed counts the calls of World.Heal. See World.unlessHealed.
 	healed int
 }
 
 // link holds the faults of the network path from one node to another, in that direction only.
 type link struct {
 	cuts      int           // number of active faults that cut this link
-	refuse    bool          // new connections are refused
-	rejects   int           // how many firewalls and dead proxies refuse new connections
+	rejects   int           // number of active faults that refuse new connections
 	clogged   int64         // virtual time until which the link holds back new traffic
 	far       time.Duration // extra latency set by World.Distance
 	disturbed time.Duration // virtual time when the link's last fault ends; 0 if none
 }
 
-func (l *link) refuses() bool { return l.refuse || l.rejects > 0 }
+func (l *link) refuses() bool { return l.rejects > 0 }
 
 func newNetwork(w *World) *network {
 	return &network{w: w, rng: w.Rand("net"), listeners: map[string]*listener{}}

@@ -117,7 +117,7 @@ func (n *Node) String() string { return n.name }
 func (n *Node) Alive() bool { return n.proc != nil }
 
 // Paused reports whether the node's process is paused.
-func (n *Node) Paused() bool { return n.proc != nil && n.proc.paused }
+func (n *Node) Paused() bool { return n.proc != nil && n.proc.isPaused() }
 
 // UID returns the uid of the node's current process, or 0 if it has none. Every process
 // has a different one.

@@ -83,7 +83,7 @@ func (w *World) Burst(n *Node, d time.Duration) {
 	}
 	w.fault(n.name, "a burst fills the memory of %s for %v", n.name, brief(d))
 	over := new(actor.Latch)
-	w.bursts = append(w.bursts, over)
+	w.bursts, p.bursts = append(w.bursts, over), append(p.bursts, over)
 	w.after(d/2, kindFault, "shortage "+n.name, p.uid, func() {
 		if !over.IsOpen() {
 			p.shortages++
@@ -97,22 +97,21 @@ func (w *World) Burst(n *Node, d time.Duration) {
 		over.Open()
 	})
 	name := fmt.Sprint("simtest-burst-", len(w.bursts))
-	p.Go(func() { p.flood(name, over) })
+	p.Go(func() { p.flood(name) })
 }
 
-// flood spawns an actor that occupies the remaining memory budget of the mailboxes until the latch
-// over opens.
-func (p *process) flood(name string, over *actor.Latch) {
+// flood spawns an actor that occupies the remaining memory budget of the mailboxes until all
+// bursts of the process have ended.
+func (p *process) flood(name string) {
 	limit := cmp.Or(p.sys.Config().MailboxBytes, p.memoryLimit/4)
 	_, _ = p.sys.Spawn(name, func() actor.Actor { // if the system is stopping, the burst is skipped
-		return floodedActor{p, limit, over}
+		return floodedActor{p, limit}
 	})
 }
 
 type floodedActor struct {
 	p     *process
 	limit int64
-	over  *actor.Latch
 }
 
 // PreStart fills the actor's own mailbox, and doesn't read it during the burst.
@@ -122,7 +121,11 @@ func (a floodedActor) PreStart(ctx *actor.Context) error {
 		_ = ctx.Self().TryTell(ballast(capacity)) // a refusal means that the mailboxes are full already
 	}
 	a.p.floods++
-	a.p.Wait(a.over)
+	// A burst that begins meanwhile finds the mailboxes full and adds no ballast of its own, so this
+	// one stays until that burst has ended too. The list grows during the loop.
+	for i := 0; i < len(a.p.bursts); i++ {
+		a.p.Wait(a.p.bursts[i])
+	}
 	a.p.floods--
 	ctx.Self().Tell(actor.PoisonPill{})
 	return nil

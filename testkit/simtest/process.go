@@ -32,6 +32,9 @@ type process struct {
 	skew     time.Duration
 
 	memoryLimit int64
+	// bursts holds a latch for each simulated overload ([World.Burst]) of the process, which opens
+	// when that overload ends.
+	bursts []*actor.Latch
 	// floods is the number of simulated overloads ([World.Burst]) that are currently using up the
 	// process's memory budget for mailboxes.
 	floods int
@@ -43,7 +46,8 @@ type process struct {
 	stopped   bool // World.Stop has asked this process to stop
 	crashed   bool // a crash or power-off has killed this process
 	dead      bool
-	paused    bool
+	pauses    int           // number of active pauses
+	resumed   int           // how often the process has continued after pauses
 	woke      time.Duration // virtual time at which the last pause ended; 0 if none
 	held      []*event      // events that became due during a pause
 	suspended map[uint64]*strand
@@ -137,14 +141,14 @@ func (p *process) kill() {
 	}
 }
 
-func (p *process) pause() { p.paused = true }
+func (p *process) isPaused() bool { return p.pauses > 0 }
 
-// resume ends a pause. All events that became due meanwhile happen now, in one burst.
+// resume ends all pauses. All events that became due meanwhile happen now, in one burst.
 func (p *process) resume() {
-	if !p.paused {
+	if !p.isPaused() {
 		return
 	}
-	p.paused, p.woke = false, p.w.Elapsed()
+	p.pauses, p.resumed, p.woke = 0, p.resumed+1, p.w.Elapsed()
 	held := p.held
 	p.held = nil
 	for _, e := range held {

@@ -28,13 +28,6 @@ type Service[Req, Resp any] struct {
 	handled map[string]int // how often each request was handled, for failure reports
 }
 
-// availability holds the name of a [Service] and its number of active outages. It has no type
-// parameters, so the world can keep all services in one list.
-type availability struct {
-	name    string
-	outages int
-}
-
 // NewService adds a service to the world. handle is called when a request arrives, and takes effect at
 // once: it must not block. Its answer or error goes back to the caller. Services that share state, such
 // as charges and refunds, are functions with access to the same variables.
@@ -67,7 +60,7 @@ func (s *Service[Req, Resp]) Call(ctx context.Context, request Req) (Resp, error
 		t.entry = w.record(entry{topic: topicCall, column: caller.node.name, peer: name, text: text})
 	}
 	return t.run(ctx, func() {
-		if s.state.outages > 0 {
+		if s.state.isDown() {
 			t.entry.warn("the service is unavailable")
 			t.reply(caller, none, fmt.Errorf("%s: %w", name, ErrRefused))
 			return
@@ -86,21 +79,4 @@ func (s *Service[Req, Resp]) Call(ctx context.Context, request Req) (Resp, error
 }
 
 // Outage makes the service refuse all requests for d; 0 means until [World.Heal].
-func (s *Service[Req, Resp]) Outage(d time.Duration) { s.w.serviceOutage(s.state, d) }
-
-func (w *World) serviceOutage(s *availability, d time.Duration) {
-	w.fault(s.name, "%s is unavailable %s", s.name, lasting(d))
-	s.outages++
-	healed := w.net.healed
-	if d > 0 {
-		w.after(d, kindFault, "end of outage", 0, func() {
-			if w.net.healed != healed {
-				return
-			}
-			s.outages--
-			if s.outages == 0 {
-				w.repair(s.name, "%s is back", s.name)
-			}
-		})
-	}
-}
+func (s *Service[Req, Resp]) Outage(d time.Duration) { s.w.outage(s.state, s.state.name, d) }

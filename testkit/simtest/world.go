@@ -158,7 +158,7 @@ func (w *World) after(d time.Duration, k kind, label string, arg uint64, f func(
 func (w *World) step() {
 	switch e := w.queue.pop(); {
 	case e.proc != nil && e.proc.dead:
-	case e.proc != nil && e.proc.paused:
+	case e.proc != nil && e.proc.isPaused():
 		e.proc.held = append(e.proc.held, e)
 	default:
 		w.enter(e)
