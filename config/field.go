@@ -3,6 +3,7 @@ package config
 import (
 	"encoding"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -78,14 +79,19 @@ const (
 	choice // the name of an alternative, alone or as a mapping's only key
 )
 
-func (c catalog) styleOf(t reflect.Type) style {
+// styleOf returns the YAML shape of t. around lists the slices and maps whose element t is, which
+// ends the recursion of a type such as "type Tree map[string]Tree".
+func (c catalog) styleOf(t reflect.Type, around ...reflect.Type) style {
 	switch all := c[t]; {
 	case len(all) > 1:
 		return choice
 	case len(all) == 1:
-		return c.styleOf(all[0].written)
+		return c.styleOf(all[0].written, around...)
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
 		return scalar
+	}
+	hasWrittenElements := func() bool {
+		return slices.Contains(around, t) || c.styleOf(t.Elem(), append(around, t)...) != unwritten
 	}
 	switch t.Kind() {
 	case reflect.Bool, reflect.String, reflect.Float32, reflect.Float64,
@@ -95,11 +101,11 @@ func (c catalog) styleOf(t reflect.Type) style {
 	case reflect.Struct:
 		return object
 	case reflect.Slice:
-		if c.styleOf(t.Elem()) != unwritten {
+		if hasWrittenElements() {
 			return array
 		}
 	case reflect.Map:
-		if t.Key().Kind() == reflect.String && c.styleOf(t.Elem()) != unwritten {
+		if t.Key().Kind() == reflect.String && hasWrittenElements() {
 			return table
 		}
 	}

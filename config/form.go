@@ -2,6 +2,7 @@ package config
 
 import (
 	"crypto/tls"
+	"fmt"
 	"maps"
 	"os"
 	"reflect"
@@ -123,6 +124,18 @@ func (c catalog) with(more []Form) catalog {
 		c[m.of] = append(others, m.form)
 	}
 	return c
+}
+
+// checkConvertible returns an error if t can only be written as t itself, directly or through the
+// forms of other types. No value in a file could be converted to such a type.
+func (c catalog) checkConvertible(t reflect.Type) error {
+	for at, steps := t, 0; len(c[at]) == 1 && steps < len(c); steps++ {
+		at = c[at][0].written
+		if at == t {
+			return fmt.Errorf("config.As makes a %v out of a %v, which no file can contain: let the function take another type", t, c[t][0].written)
+		}
+	}
+	return nil
 }
 
 // forms is the catalog of built-in forms. To make a strategy or a discovery available in

@@ -87,6 +87,11 @@ func (l Loader) decode(file string, into any) (*decoder, error) {
 		return nil, fmt.Errorf("config.Load into a %T: want a pointer to a struct", into)
 	}
 	d := newDecoder(forms.with(l.Forms), into)
+	for _, f := range l.Forms {
+		if err := d.forms.checkConvertible(f.of); err != nil {
+			return nil, err
+		}
+	}
 	all := &value{source: file}
 	if file != "" {
 		content, err := setting.ReadFile(file)

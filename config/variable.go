@@ -24,12 +24,16 @@ type keyPath struct {
 }
 
 // settings returns all configuration keys below the type t, recursively and in the order of
-// declaration. It doesn't descend into slices and maps.
-func (c catalog) settings(t reflect.Type) (all []keyPath) {
+// declaration. It doesn't descend into slices and maps, nor into a type that is among around, the
+// types above t: a [Form] may let a type contain itself.
+func (c catalog) settings(t reflect.Type, around ...reflect.Type) (all []keyPath) {
+	if slices.Contains(around, t) {
+		return nil
+	}
 	for _, b := range c.branches(t) {
 		to := step{key: b.key, alone: b.alone || c.isSecret(t)}
 		all = append(all, keyPath{b.key, []step{to}, b.typ, b.field})
-		for _, inner := range c.settings(b.typ) {
+		for _, inner := range c.settings(b.typ, append(around, t)...) {
 			inner.path, inner.steps = b.key+"."+inner.path, append([]step{to}, inner.steps...)
 			all = append(all, inner)
 		}
