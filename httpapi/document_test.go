@@ -106,3 +106,25 @@ func TestTypesWithTheSameNameGetSeparateSchemas(t *testing.T) {
 	require.Equal(t, []string{"FieldError", "Problem", "Problem2", "ProblemInput"}, keysOf(t, lookUp(t, string(document), "components", "schemas")))
 	require.Equal(t, `"Puzzles"`, lookUp(t, string(document), "info", "description"))
 }
+
+func TestSchemasOfTypesThatContainThemselves(t *testing.T) {
+	type (
+		outline     []outline
+		listPointer *[]listPointer
+		selfPointer *selfPointer
+		Recursive   struct {
+			Outline outline
+			List    listPointer
+			Hidden  selfPointer `json:"-"`
+		}
+	)
+	document, err := httpapi.Describe(httpapi.Config{}, routeEcho[Recursive])()
+	require.NoError(t, err)
+	require.JSONEq(t, `{
+		"Outline": {"type":["array","null"], "items":{}},
+		"List": {"type":["array","null"], "items":{"type":["array","null"], "items":{}}}
+	}`, lookUp(t, string(document), "components", "schemas", "Recursive", "properties"))
+
+	_, err = httpapi.Describe(httpapi.Config{}, routeEcho[struct{ P selfPointer }])()
+	require.ErrorContains(t, err, "only points to pointers")
+}

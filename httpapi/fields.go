@@ -78,9 +78,12 @@ func (f field) hasOption(option string) bool {
 
 func (f field) isRequired() bool { return f.Tag.Get("required") == "true" }
 
+// withoutPointers returns the type that t points to, through any number of pointers. The result is
+// a pointer only if there is no such type, as with "type P *P".
 func withoutPointers(t reflect.Type) reflect.Type {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
+	var seen []reflect.Type
+	for t.Kind() == reflect.Pointer && !slices.Contains(seen, t) {
+		seen, t = append(seen, t), t.Elem()
 	}
 	return t
 }

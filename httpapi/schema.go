@@ -39,6 +39,9 @@ func newSchemas(named huma.Registry, forRequests bool) *schemas {
 // is the name to use if the struct has none.
 func (s *schemas) Schema(t reflect.Type, allowRef bool, hint string) *huma.Schema {
 	if t.Kind() == reflect.Pointer {
+		if withoutPointers(t).Kind() == reflect.Pointer {
+			panic(fmt.Errorf("a %v only points to pointers, and has no JSON form: use another type, or tag the field `json:\"-\"`", t))
+		}
 		return s.orNull(s.Schema(withoutPointers(t), allowRef, hint))
 	}
 	if custom := s.ofCustomEncoding(t); custom != nil {
@@ -102,8 +105,11 @@ func (s *schemas) ofCustomEncoding(t reflect.Type) *huma.Schema {
 }
 
 func (s *schemas) ofContainer(t reflect.Type) *huma.Schema {
-	if t.Name() != "" && slices.Contains(s.expanding, t) {
-		return &huma.Schema{} // the type contains itself, as in type Tree map[string]Tree
+	// A type that contains itself, such as "type Tree map[string]Tree", is cut off where its name
+	// recurs. In "type List *[]List" only the pointer has a name, so a container without a name is
+	// cut off too, one level later.
+	if at := slices.Index(s.expanding, t); at >= 0 && (t.Name() != "" || slices.Contains(s.expanding[at+1:], t)) {
+		return &huma.Schema{}
 	}
 	s.expanding = append(s.expanding, t)
 	defer func() { s.expanding = s.expanding[:len(s.expanding)-1] }()

@@ -22,7 +22,7 @@ var frequent = []string{"cluster.heartbeat", "cluster.beatDue", "cluster.reapDue
 // if there is no subject, routine ones such as heartbeats.
 func (p *process) delivers(s actor.Sending) {
 	typ := reflect.TypeOf(s.Message)
-	for typ != nil && typ.Kind() == reflect.Pointer {
+	for typ != nil && typ.Kind() == reflect.Pointer && typ.Name() == "" { // a named pointer type may point to itself
 		typ = typ.Elem()
 	}
 	if typ == nil || p.dead {

@@ -13,7 +13,7 @@ type SendCheck func(component string, msg, sender any)
 // IsOwnType reports whether Troupe itself declares typ. If such a type isn't registered, as with
 // Troupe's local events, it is never meant to leave the process.
 func IsOwnType(typ reflect.Type) bool {
-	for typ.Kind() == reflect.Pointer {
+	for typ.Kind() == reflect.Pointer && typ.Name() == "" { // a named pointer type may point to itself
 		typ = typ.Elem()
 	}
 	const module = "github.com/troupe-go/troupe/"

@@ -132,3 +132,21 @@ func TestAReleaseKnowsLacksOrHasRemovedAField(t *testing.T) {
 		require.NotPanics(t, func() { index.Unknown(older.Registry, nil, "cart", stored[:end]) })
 	}
 }
+
+func TestAStateMayHaveTypesThatContainThemselves(t *testing.T) {
+	type (
+		tree        map[string]tree
+		selfPointer *selfPointer
+		state       struct {
+			Tree tree
+			Self selfPointer
+		}
+	)
+	s := codec.Scope{Registry: codec.NewRegistry()}
+	require.NoError(t, codec.Register[state](s.Registry, "state", codec.WithSerializer(codec.JSON{}), codec.DialectLegacy))
+	var index fields.Index
+	stored := index.Mark(s.Registry, "state", []byte(`{"Tree":{"a":{}},"Self":null,"Newer":1}`), 1<<20)
+	merged, _, err := index.KeepUnknown(s, "state", stored, encode(t, s, state{Tree: tree{"b": nil}}), 1<<20)
+	require.NoError(t, err)
+	require.Contains(t, string(merged), `"Newer":1`)
+}

@@ -87,9 +87,12 @@ type builder struct {
 	made   map[reflect.Type]*layout
 }
 
+// dereferenced returns the type that t points to, through any number of pointers. The result is a
+// pointer only if there is no such type, as with "type P *P".
 func dereferenced(t reflect.Type) reflect.Type {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
+	var seen []reflect.Type
+	for t.Kind() == reflect.Pointer && !slices.Contains(seen, t) {
+		seen, t = append(seen, t), t.Elem()
 	}
 	return t
 }
