@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
@@ -92,6 +93,7 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 		return nil, fmt.Errorf("setup: %w", err)
 	}
 	n.setupDone = true
+	component.AnnounceTypes(sys)
 	if err := errors.Join(n.checkTypes(), config.CheckEntityTypes(sys, n.settings.Config)); err != nil {
 		return nil, err
 	}

@@ -191,6 +191,7 @@ func (a *acceptor) welcome(conn uint64) {
 		}
 	}
 	i.welcome()
+	i.exchangeTypes()
 	if early && i.lane == proto.LaneControl {
 		// The fault that silently broke the peer's connection may also have broken the connections
 		// that this node dialed, so check them.

@@ -26,10 +26,12 @@ func (a *announcer) met(who proto.Identity) {
 	a.incompatibleLogged, a.lastFailure = "", nil
 	a.queues.node.log().Debug().Str("peer", a.queues.addr).Uint64("uid", who.UID).Msg("connected")
 	a.queues.node.sys.Publish(Connected{Addr: a.queues.addr, UID: who.UID})
-	if who.HasOtherTypes(a.queues.node.self) {
-		a.queues.node.log().Info().Str("peer", a.queues.addr).Msg("that node has registered other message types than this one, which is normal during an upgrade, or if nodes have different tasks; types that can't be decoded are logged when they arrive")
-		a.queues.node.sys.Publish(TypesDiffer{Addr: a.queues.addr, UID: who.UID})
-	}
+}
+
+// typesDiffer logs and publishes that the incarnation uid has other message types than this node.
+func (a *announcer) typesDiffer(uid uint64) {
+	a.queues.node.log().Info().Str("peer", a.queues.addr).Msg("that node has registered other message types than this one, which is normal during an upgrade, or if nodes have different tasks; types that can't be decoded are logged when they arrive")
+	a.queues.node.sys.Publish(TypesDiffer{Addr: a.queues.addr, UID: uid})
 }
 
 func (a *announcer) gone(e assoc.Ended) {

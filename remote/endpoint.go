@@ -82,3 +82,17 @@ func (r *endpoint) PeerUID(addr string) uint64 {
 	}
 	return p.known.Load().present.UID
 }
+
+// announceTypes takes the fingerprint of the types after the setup, and sends it to the peers that
+// have already connected.
+func (r *endpoint) announceTypes() {
+	r.setupTypes.Store(r.sys.Registry().Fingerprint())
+	for _, i := range r.acceptor.sortedConns() {
+		if i.welcomed.Load() {
+			i.replyTypes()
+		}
+	}
+	for _, p := range r.sortedPeers() {
+		p.post(func(a *assoc.Association, _ time.Time) { p.compareTypes(a.Peer().UID, 0) })
+	}
+}

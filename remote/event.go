@@ -8,9 +8,14 @@ type Connected struct {
 	UID  uint64
 }
 
-// TypesDiffer is published after [Connected] if the peer and this node had different message types
-// registered when they started remoting. That is normal during a rolling upgrade, and for nodes
-// with different tasks. Messages that can't be decoded are dropped, and logged once per type.
+// TypesDiffer is published once, after [Connected], if the peer and this node have registered
+// different message types. That is normal during a rolling upgrade, and for nodes with different
+// tasks. Messages that can't be decoded are dropped, and logged once per type.
+//
+// The nodes compare the names and encodings of the types, but not their fields. The comparison
+// covers the types that were registered when remoting started. Between two services of package
+// troupe it also covers those from their setup functions, unless one of them runs release 0.7 or
+// older.
 type TypesDiffer struct {
 	Addr string
 	UID  uint64

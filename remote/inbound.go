@@ -30,6 +30,7 @@ type inbound struct {
 
 	lifeline atomic.Bool // set if this is a lifeline, which belongs to no association
 	open     atomic.Bool // set once this node has accepted the handshake
+	welcomed atomic.Bool // set once a lane's welcome is queued, so that other replies may follow it
 	dead     atomic.Bool // set once further input is to be ignored
 
 	mu sync.Mutex
@@ -45,8 +46,8 @@ type inbound struct {
 	over       bool
 
 	// frames splits the input into frames. This field and those below it are only used by Data,
-	// except that other goroutines may read who, class, lane and decoders once the dialer's hello
-	// has been handled.
+	// except that other goroutines may read who, class, lane, setupTypes and decoders once the
+	// dialer's hello has been handled.
 	frames proto.Splitter
 	// unlimited is set once the handshake's small frame limit has been raised to Config.FrameMax.
 	unlimited bool
@@ -62,6 +63,8 @@ type inbound struct {
 	pacer    queue.ReadPacer // decides when the reader of ordinary messages pauses
 	skipped  int             // number of frames ignored because their kind is unknown
 	deadline frameDeadline
+	// setupTypes is the fingerprint of the dialer's types after its setup, or 0 if it has sent none.
+	setupTypes uint64
 }
 
 // receivedEvery is the number of messages after which the sender is told how many have
@@ -507,6 +510,7 @@ func (i *inbound) requestWelcome(h *proto.Hello) error {
 		i.refuse(proto.Refusal{Code: proto.RefusedBusy, UID: i.node.self.UID, Text: errUndecodableRate.Error()})
 		return errNoMore
 	}
+	i.setupTypes = h.Types
 	i.who, i.lane, i.peer, i.pacer = h.From, h.Lane, p, p.flow.Reader()
 	if i.lane.Stream() == proto.StreamOrdinary {
 		i.indexes.tally = proto.NewTally(proto.TableMax)
@@ -524,6 +528,24 @@ func (i *inbound) welcome() {
 	i.reply(proto.Seal(proto.AppendWelcome(nil, proto.Welcome{
 		Version: i.who.Capabilities.Version, From: i.node.self, Features: i.who.Capabilities.Features, LargeMax: i.node.self.Capabilities.LargeMax,
 	}), i.greeting.session.Load()))
+}
+
+// exchangeTypes is called after the welcome of a lane. It sends this node's fingerprint, and
+// compares the one from the dialer's hello.
+func (i *inbound) exchangeTypes() {
+	// The flag is set before the fingerprint is read, and announceTypes does the reverse. So at
+	// least one of the two sends it, even if they run concurrently.
+	i.welcomed.Store(true)
+	i.replyTypes()
+	if i.setupTypes != 0 {
+		i.peer.learnTypes(i.who.UID, i.setupTypes)
+	}
+}
+
+func (i *inbound) replyTypes() {
+	if fingerprint := i.node.setupTypes.Load(); fingerprint != 0 {
+		i.reply(proto.AppendNumber(nil, proto.KindTypes, fingerprint))
+	}
 }
 
 // refuse sends the refusal r to the dialer, and then shuts the connection down.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
@@ -104,8 +105,52 @@ func TestInstrumentsOfSuspicion(t *testing.T) {
 	})
 }
 
+// Only a sends, so it must learn b's types from a reply, and b must learn a's from a hello.
+func TestNodesCompareTheTypesThatTheyAnnounce(t *testing.T) {
+	for _, c := range []struct {
+		title      string
+		steps      []string
+		same, want bool
+	}{
+		{title: "both announce before they connect", steps: []string{"a", "b", "connect"}, want: true},
+		{title: "the acceptor announces last", steps: []string{"a", "connect", "b"}, want: true},
+		{title: "the types are the same", steps: []string{"a", "connect", "b"}, same: true},
+		{title: "the acceptor never announces, like an older release", steps: []string{"a", "connect"}},
+		{title: "the dialer never announces", steps: []string{"b", "connect"}},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				net := memnet.New()
+				a := start(t, remote.Config{Listen: "a:1", Transport: net.Node("a:1")})
+				b := start(t, remote.Config{Listen: "b:1", Transport: net.Node("b:1")})
+				events := subscribe[remote.TypesDiffer](a, "events")
+				require.NoError(t, codec.Register[crooked](a.sys.Registry(), "later"))
+				if c.same {
+					require.NoError(t, codec.Register[crooked](b.sys.Registry(), "later"))
+				}
+				for _, step := range c.steps {
+					if n := map[string]*node{"a": a, "b": b}[step]; n != nil {
+						component.AnnounceTypes(n.sys)
+					} else {
+						there := b.inbox("there")
+						a.sys.RefOf(there.pid.Location()).Tell(ping{1})
+						there.expect(ping{1})
+					}
+					synctest.Wait()
+				}
+				require.Equal(t, c.want, a.rem.PeerStats()[0].OtherTypes)
+				require.Equal(t, c.want, b.rem.PeerStats()[0].OtherTypes)
+				if c.want {
+					require.Equal(t, remote.TypesDiffer{Addr: "b:1", UID: b.sys.UID()}, events.next())
+				}
+				events.none()
+			})
+		})
+	}
+}
+
 // TestNodesWithOtherTypes: the difference is reported once for each incarnation. Types registered
-// later make no difference.
+// later make no difference unless they are announced.
 func TestNodesWithOtherTypes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net, older := memnet.New(), registry(t)

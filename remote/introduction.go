@@ -34,6 +34,7 @@ func (r *acceptorRefusal) Error() string { return r.why.Text }
 func introduce(n *node, secret Secret, h proto.Hello) (introduction, []byte) {
 	can := n.self.Capabilities
 	h.Version, h.Oldest, h.From, h.Features, h.LargeMax = can.Version, proto.OldestVersion, n.self, can.Features, can.LargeMax
+	h.Types = n.setupTypes.Load()
 	if !secret.IsZero() {
 		h.Features |= proto.FeatureSecret
 		h.Nonce = newNonce()

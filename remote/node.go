@@ -40,6 +40,10 @@ type node struct {
 	batches   sync.Pool // unused batches for decoders
 	secrets   atomic.Pointer[secretTable]
 
+	// setupTypes is the fingerprint of the types that were registered when the service's setup
+	// ended. It is 0 until then, and in a program that has no setup function. See types.go.
+	setupTypes atomic.Uint64
+
 	acceptsLifelines atomic.Bool
 	lastMessages     lastMessages
 

@@ -19,6 +19,7 @@ type outboundOwner interface {
 	laneUp(o *outbound, who proto.Identity)
 	laneDown(o *outbound, err error)
 	laneRefused(o *outbound, r proto.Refusal)
+	learnTypes(uid, fingerprint uint64)
 	// drained is called when the remote node has answered the final ping on o, and so has read
 	// everything that was sent on o.
 	drained(a *assoc.Association, now time.Time, o *outbound)
@@ -185,6 +186,12 @@ func (o *outbound) frame(b []byte) error {
 		if err == nil {
 			o.queues.noteMoved(o.kind)
 			o.stream.Confirm(n, kind == proto.KindStopped)
+		}
+		return err
+	case proto.KindTypes:
+		fingerprint, err := proto.ReadNumber(body)
+		if err == nil {
+			o.owner.learnTypes(o.uid, fingerprint)
 		}
 		return err
 	case proto.KindCredit:

@@ -42,6 +42,7 @@ type peer struct {
 	phi     atomic.Uint64 // failure detector's suspicion level, as math.Float64bits
 
 	undecodable undecodableQuotas
+	types       peerTypes
 
 	// reachedMu guards reached, which counts the user messages that have been read from the peer on
 	// each lane.
@@ -503,6 +504,7 @@ func (p *peer) announce(e assoc.Effect) {
 	case assoc.Met:
 		p.publishKnown(e.Peer)
 		p.met(e.Peer)
+		p.compareTypes(e.Peer.UID, 0)
 		p.postponed.run()
 		p.owner.met(p.addr)
 	case assoc.Ended:
@@ -511,6 +513,20 @@ func (p *peer) announce(e assoc.Effect) {
 		p.declaredDead(e)
 	case assoc.Incompatible:
 		p.incompatible(e.Text)
+	}
+}
+
+// learnTypes implements outboundOwner. It passes the fingerprint that the incarnation uid has sent
+// after its setup to compareTypes.
+func (p *peer) learnTypes(uid, fingerprint uint64) {
+	p.post(func(*assoc.Association, time.Time) { p.compareTypes(uid, fingerprint) })
+}
+
+// compareTypes reports, once, if the incarnation uid has other message types than this node; see
+// [peerTypes.compare]. It ignores an incarnation that isn't the current one.
+func (p *peer) compareTypes(uid, fingerprint uint64) {
+	if who := p.assoc.Peer(); uid != 0 && uid == who.UID && p.types.compare(p.node, who, fingerprint) {
+		p.typesDiffer(uid)
 	}
 }
 

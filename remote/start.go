@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
@@ -63,6 +64,7 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	r.listener = listener
 	_, _ = actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return r.lifelines, nil }) // the function can't fail
 	_, _ = actor.Extension(sys, func(*actor.System) (transit.ControlReceipts, error) { return r.controlReceipts, nil })
+	_, _ = actor.Extension(sys, func(*actor.System) (component.TypesAnnouncer, error) { return r.announceTypes, nil })
 	r.closed.Notify(releaseKeys)
 	r.plaintext = !secure && isExposed(listener.Addr())
 	r.log().Info().Str("addr", addr).Str("bound", listener.Addr()).Uint64("uid", r.self.UID).Msg("remoting started" + protection(secure, len(cfg.Secrets) > 0))

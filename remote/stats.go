@@ -37,7 +37,7 @@ func (r *endpoint) PeerStats() []PeerStats {
 	for _, p := range r.sortedPeers() {
 		present := p.known.Load().present
 		all = append(all, PeerStats{
-			Addr: p.addr, UID: present.UID, OtherTypes: present.HasOtherTypes(r.self),
+			Addr: p.addr, UID: present.UID, OtherTypes: p.types.differ(present.UID),
 			Unacknowledged: int(p.unacknowledged.Load()), Phi: math.Float64frombits(p.phi.Load()), Traffic: p.traffic(),
 		})
 	}

@@ -46,6 +46,7 @@ const (
 	KindReceived   Kind = 22 // reply with the number of messages read so far
 	KindStopped    Kind = 23 // reply with the final number of messages read
 	KindLifeline   Kind = 24 // reply with a lifeline's addresses, as the acceptor sees them
+	KindTypes      Kind = 25 // reply with the fingerprint of the acceptor's types after its setup
 )
 
 // Errors for invalid input from a peer.

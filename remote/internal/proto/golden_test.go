@@ -44,7 +44,7 @@ func TestGolden(t *testing.T) {
 			kinds[Kind(bytes.TrimPrefix(c.got, []byte(Magic))[HeaderSize])] = true
 		}
 	}
-	for kind := KindHello; kind <= KindLifeline; kind++ {
+	for kind := KindHello; kind <= KindTypes; kind++ {
 		free := kind > KindProof && kind < KindPosition
 		require.NotEqual(t, free, kinds[kind], "frames of kind %d", kind)
 	}
@@ -61,6 +61,7 @@ func goldenNumbers() map[string]goldenFrame {
 		"table taken":     {AppendNumber(nil, KindTableTaken, 1), "000000021501"},
 		"received":        {AppendNumber(nil, KindReceived, 300), "0000000316ac02"},
 		"stopped":         {AppendNumber(nil, KindStopped, 300), "0000000317ac02"},
+		"types":           {AppendNumber(nil, KindTypes, 300), "0000000319ac02"},
 		"goodbye":         {AppendBare(nil, KindGoodbye), "0000000110"},
 		"goodbye arrived": {AppendBare(nil, KindGoodbyeAck), "0000000111"},
 	}
@@ -74,6 +75,8 @@ func goldenGreetings() map[string]goldenFrame {
 			"545250310000002c02010473686f700d31302e302e302e323a323535311112131415161718000000000000000000802003808040"},
 		"hello of a lifeline": {AppendHello(nil, Hello{Version: 1, Oldest: 1, Lane: LaneProbe, From: goldenPeer, To: "b:1", Features: FeatureLifelines, Nonce: goldenNonce, Lifeline: goldenSelf.UID}),
 			"545250310000005b010101020473686f700d31302e302e302e323a323535311112131415161718000000000000000000802003623a312001020300000000000000000000000000000000000000000000000000000000200000" + "03080102030405060708"},
+		"hello after a setup": {AppendHello(nil, Hello{Version: 1, Oldest: 1, Lane: LaneProbe, From: goldenPeer, To: "b:1", Features: FeatureLifelines, Nonce: goldenNonce, Types: 0x0102030405060708}),
+			"545250310000005b010101020473686f700d31302e302e302e323a323535311112131415161718000000000000000000802003623a312001020300000000000000000000000000000000000000000000000000000000200000" + "04080102030405060708"},
 		"lifeline": {AppendLifeline(nil, Route{Dialer: "a:9", Acceptor: "b:1"}), "0000000918" + "03613a39" + "03623a31"},
 		"challenge": {AppendChallenge(nil, Challenge{Version: 1, Nonce: goldenNonce}),
 			"0000002204010102030000000000000000000000000000000000000000000000000000000020"},

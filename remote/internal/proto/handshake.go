@@ -21,6 +21,9 @@ type Hello struct {
 	// Lifeline, if not 0, requests a lifeline connection. It is the uid of the node incarnation
 	// that the dialer expects to reach.
 	Lifeline uint64
+	// Types, if not 0, is the fingerprint of the types that the dialer had registered at the end of
+	// its setup.
+	Types uint64
 }
 
 // Capabilities returns the protocol version, features and size limit that the dialer offers.
@@ -97,7 +100,7 @@ func AppendHello(b []byte, h Hello) []byte {
 	b = append(b, h.Nonce[:]...)
 	b = wire.AppendUvarint(b, uint64(h.Lane.Index()))
 	b = wire.AppendUvarint(b, uint64(h.LargeMax))
-	return EndFrame(extensions{Protocol: release.Protocol{Release: h.From.Release}, lifeline: h.Lifeline}.append(b), start)
+	return EndFrame(extensions{Protocol: release.Protocol{Release: h.From.Release}, lifeline: h.Lifeline, types: h.Types}.append(b), start)
 }
 
 // ReadHello parses the body of a hello frame, and skips fields that a newer version has added. It
@@ -127,7 +130,7 @@ func ReadHello(b []byte) (Hello, error) {
 		return h, &VersionError{Theirs: h.Speaks()}
 	}
 	more := readExtensions(r.Rest())
-	h.From.Release, h.Lifeline = more.Release, more.lifeline
+	h.From.Release, h.Lifeline, h.Types = more.Release, more.lifeline, more.types
 	return h, r.Err()
 }
 

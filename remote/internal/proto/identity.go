@@ -17,13 +17,6 @@ type Identity struct {
 	Release      string // the node's Troupe release, for error messages; may be empty
 }
 
-// HasOtherTypes reports whether the nodes id and own had different message types registered when
-// they started remoting. Types that are registered later aren't compared. It returns false if id is
-// the zero value.
-func (id Identity) HasOtherTypes(own Identity) bool {
-	return id.UID != 0 && id.Fingerprint != own.Fingerprint
-}
-
 // Capabilities are the protocol options that are negotiated in a handshake. This node's identity
 // holds the options that it offers, and a peer's identity holds those that both nodes support.
 type Capabilities struct {

@@ -70,12 +70,14 @@ const (
 	tagRelease  = 1 // the sender's release of Troupe
 	tagVersions = 2 // range of protocol versions that the refusing node supports
 	tagLifeline = 3 // uid of the incarnation from which a lifeline is requested
+	tagTypes    = 4 // fingerprint of the dialer's types after its setup
 )
 
 // extensions are the optional fields of a hello or a refusal.
 type extensions struct {
 	release.Protocol
 	lifeline uint64
+	types    uint64
 }
 
 // append appends the fields that are set.
@@ -88,6 +90,9 @@ func (p extensions) append(b []byte) []byte {
 	}
 	if p.lifeline != 0 {
 		b = wire.AppendBytes(wire.AppendUvarint(b, tagLifeline), wire.AppendUint64(nil, p.lifeline))
+	}
+	if p.types != 0 {
+		b = wire.AppendBytes(wire.AppendUvarint(b, tagTypes), wire.AppendUint64(nil, p.types))
 	}
 	return b
 }
@@ -105,6 +110,8 @@ func readExtensions(b []byte) (p extensions) {
 			p.Release = string(value)
 		case tagLifeline:
 			p.lifeline = wire.NewReader(value).Uint64()
+		case tagTypes:
+			p.types = wire.NewReader(value).Uint64()
 		case tagVersions:
 			v := wire.NewReader(value)
 			if oldest, newest := v.Uvarint(), v.Uvarint(); v.Err() == nil && newest != 0 {
