@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -30,7 +31,7 @@ var serviceName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`)
 // service holds the values that "troupe new" inserts into the templates of a new service.
 type service struct {
 	Module  string // Go module path of the new service
-	Name    string // name of the service: the last element of its module path
+	Name    string // name of the service and of its folder; see nameOf
 	Version string // version of Troupe to require; empty means the latest
 }
 
@@ -47,11 +48,25 @@ func (s service) Resource() string {
 
 // Executable returns the name of the file that "go build" creates. The go command leaves out a major
 // version at the end of the module path, as in example.com/shop/v2.
-func (s service) Executable() string {
-	if prefix, _, ok := module.SplitPathVersion(s.Module); ok {
+func (s service) Executable() string { return executableOf(s.Module) }
+
+func executableOf(modulePath string) string {
+	if prefix, _, ok := module.SplitPathVersion(modulePath); ok {
 		return path.Base(prefix)
 	}
-	return s.Name
+	return path.Base(modulePath)
+}
+
+var notInServiceName = regexp.MustCompile(`[^a-z0-9-]`)
+
+// nameOf returns the name of the service in a module whose last element is a valid name. It is the
+// name of the executable. Before a major version, that name may have characters that a service's
+// name can't, so example.com/My_Shop/v2 becomes my-shop. If that doesn't help, the version remains.
+func nameOf(modulePath string) string {
+	if name := notInServiceName.ReplaceAllString(strings.ToLower(executableOf(modulePath)), "-"); serviceName.MatchString(name) {
+		return name
+	}
+	return path.Base(modulePath)
 }
 
 // Manifests returns the name of the folder with the Kubernetes manifests. It differs from the name
@@ -66,12 +81,26 @@ func (s service) Manifests() string {
 // NewSecret returns a different random secret on each call.
 func (service) NewSecret() string { return rand.Text() }
 
-// reservedModules are the names that the go command or the standard library uses. A module with
-// such a path can't be built.
+// reservedModules are the plain names that the go command or the standard library uses. A module
+// with such a path can't be built. They are listed so that they are refused even without Go installed.
 var reservedModules = strings.Fields(`go toolchain all cmd std tool work
 	builtin bufio bytes cmp context crypto embed encoding
 	errors expvar flag fmt hash html image io iter log maps math mime net os path plugin reflect regexp runtime
 	slices sort strconv strings structs sync syscall testing time unicode unique unsafe weak`)
+
+// isStandardPackage reports whether the installed Go has a package with the valid import path
+// modulePath, such as net/http. The go command refuses a module with that path as ambiguous, but
+// accepts net/shop or database, which are no packages. Without Go, the result is false.
+func isStandardPackage(modulePath string) bool {
+	cmd := exec.Command("go", "env", "GOROOT")
+	cmd.Env = append(os.Environ(), "GOTOOLCHAIN=local") // a go.mod in this folder mustn't cause a download
+	root, err := cmd.Output()
+	if err != nil {
+		return false
+	}
+	files, _ := os.ReadDir(filepath.Join(strings.TrimSpace(string(root)), "src", modulePath)) // normally there is no such folder
+	return slices.ContainsFunc(files, func(f fs.DirEntry) bool { return strings.HasSuffix(f.Name(), ".go") })
+}
 
 // parseService reads the argument of "troupe new": a name, a module path, or the web address of a
 // repository.
@@ -84,13 +113,15 @@ func parseService(arg string) (service, error) {
 	switch {
 	case !serviceName.MatchString(name):
 		return service{}, usage("the name %q: want a lower-case letter, then lower-case letters, digits and -, at most 40; a module path may precede it, as in example.com/shop", name)
-	case slices.Contains(reservedModules, modulePath):
-		return service{}, usage("Go itself uses the name %q; choose another, or a module path such as example.com/%s", name, name)
 	case strings.HasPrefix(modulePath, "~"): // not every shell replaces it with the home folder
 		return service{}, usage("%q is a folder; %s", arg, giveAName)
 	}
 	if err := module.CheckImportPath(modulePath); err != nil {
 		return service{}, usage("%v; %s", err, giveAName)
+	}
+	name = nameOf(modulePath)
+	if slices.Contains(reservedModules, modulePath) || isStandardPackage(modulePath) {
+		return service{}, usage("Go itself uses the name %q; choose another, or a module path such as example.com/%s", modulePath, name)
 	}
 	return service{Module: modulePath, Name: name, Version: released()}, nil
 }

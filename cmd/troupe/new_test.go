@@ -68,9 +68,25 @@ func TestNewWritesOnlyValidModulePaths(t *testing.T) {
 		require.Contains(t, readText(t, filepath.Base(want), "go.mod"), "module "+want+"\n")
 	}
 	t.Chdir(t.TempDir())
-	for _, arg := range []string{"../shop", "/srv/shop", "~/shop", `C:\src\shop`, "git@example.com:me/shop", "git@example.com:me/shop.git", "log", "go", "work"} {
+	for _, arg := range []string{"../shop", "/srv/shop", "~/shop", `C:\src\shop`, "git@example.com:me/shop", "git@example.com:me/shop.git", "log", "go", "work",
+		"net/http", "database/sql", "math/rand/v2", "cmd/vet", "syscall/js", "arena"} {
 		require.Contains(t, enter(nil, "troupe new "+arg), "a module path such as example.com/")
-		require.NoDirExists(t, filepath.Base(arg))
+	}
+	created, err := os.ReadDir(".")
+	require.NoError(t, err)
+	require.Empty(t, created)
+}
+
+func TestANewServiceIsNamedAfterItsExecutable(t *testing.T) {
+	for module, name := range map[string]string{
+		"example.com/shop/v2": "shop", "shop/v10": "shop", "example.com/log/v2": "log", "example.com/shop/v1": "v1", "v2": "v2",
+		"example.com/My_Shop/v2": "my-shop", "example.com/v2": "example-com", "example.com/3d/v2": "v2",
+		"net/shop": "shop", "cmd/shop": "shop", "database": "database",
+	} {
+		t.Chdir(t.TempDir())
+		require.Contains(t, enter(nil, "troupe new "+module), "cd "+name+"\n")
+		require.Contains(t, readText(t, name, "go.mod"), "module "+module+"\n")
+		require.Contains(t, readText(t, name, "main.go"), `"`+name+`"`)
 	}
 }
 
@@ -79,7 +95,7 @@ func TestANewServiceIgnoresItsExecutable(t *testing.T) {
 		t.Chdir(t.TempDir())
 		require.Contains(t, enter(nil, "troupe new "+module), "Created the service")
 		for _, file := range []string{".gitignore", ".dockerignore"} {
-			require.Contains(t, readText(t, filepath.Base(module), file), "/"+executable+"\n/"+executable+".exe\n")
+			require.Contains(t, readText(t, executable, file), "/"+executable+"\n/"+executable+".exe\n")
 		}
 	}
 }
