@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/testing/frozen"
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
@@ -103,10 +104,7 @@ func TestTheManagementOperatesTheSagasOfANode(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Management.Socket isn't supported on Windows")
 	}
-	dir, err := os.MkdirTemp("", "bank") // the path of a socket must be short
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	socket, settings := filepath.Join(dir, "s"), &troupe.Settings{}
+	socket, settings := filepath.Join(servertest.SocketDir(t), "s"), &troupe.Settings{}
 	settings.Management.Token, settings.Management.Socket, settings.Management.Writes = "0123456789abcdef", socket, true
 	var bonuses *saga.Sagas[Account]
 	o := troupe.Options{Args: anywhere("-management", "127.0.0.1:0"), Settings: settings}

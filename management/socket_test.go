@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/management"
 )
 
@@ -35,7 +36,7 @@ func TestSocket(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Config.Socket isn't supported on Windows")
 	}
-	path := filepath.Join(t.TempDir(), "s")
+	path := filepath.Join(servertest.SocketDir(t), "s")
 	dead, err := net.Listen("unix", path) // what a process leaves that was killed
 	require.NoError(t, err)
 	dead.(*net.UnixListener).SetUnlinkOnClose(false)

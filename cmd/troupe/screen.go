@@ -118,7 +118,8 @@ func live(c *call, s *screen, p *page) error {
 	refresh := func() {
 		if !reading {
 			reading = true
-			go func() { samples <- c.sample(sort, of) }()
+			// Pass copies, because a key may change sort and of while the goroutine runs.
+			go func(sort, of string) { samples <- c.sample(sort, of) }(sort, of)
 		}
 	}
 	for {

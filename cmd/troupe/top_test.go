@@ -96,22 +96,24 @@ func TestTopInATerminal(t *testing.T) {
 	defer func() { require.NoError(t, sys.Stop(context.Background())) }()
 	cl, err := cluster.Start(context.Background(), sys, cluster.Config{Listen: "127.0.0.1:0"})
 	require.NoError(t, err)
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := filepath.Join(servertest.SocketDir(t), "s")
 	server, err := management.Start(cl, management.Config{Listen: "127.0.0.1:0", Token: token, Socket: socket})
 	require.NoError(t, err)
 	_, err = sys.Spawn("checkout", func() runtime.Actor { return runtime.Func(func(*runtime.Context) {}) })
 	require.NoError(t, err)
 
-	term := terminal{t, filepath.Join(t.TempDir(), "tmux")}
+	term := terminal{t, filepath.Join(servertest.SocketDir(t), "tmux")}
 	program, err := os.Executable()
 	require.NoError(t, err)
-	term.tmux("new-session", "-d", "-x", "100", "-y", "20", "-e", asProgram+"=1", "-e", "TROUPE_NODE=unix:"+socket, "sh")
+	term.tmux("new-session", "-d", "-x", "100", "-y", "20", "-e", asProgram+"=1", "-e", "TROUPE_NODE=unix:"+socket, "-e", "PROGRAM="+program, "sh")
 	defer term.tmux("kill-server")
-	term.tmux("send-keys", "echo be''fore; "+program+" top -every 500ms; echo ended with $?", "Enter")
+	term.tmux("send-keys", `echo be''fore; "$PROGRAM" top -every 500ms; echo ended with $?`, "Enter")
 	shown := term.sees("1 member, leader "+cl.Self().Addr, "the fullest mailbox first", "/user/checkout", keysHelp)
 	require.NotContains(t, shown, "before")
 
-	term.tmux("send-keys", "b")
+	// The later keys arrive while the refresh for the first one is running. Under the race detector,
+	// a race between them changes the program's exit code.
+	term.tmux("send-keys", "onrnwnb")
 	term.sees("the busiest first")
 	term.tmux("resize-window", "-x", "30", "-y", "12")
 	require.Len(t, strings.Split(strings.TrimSpace(term.sees("1 member", keysHelp[:30])), "\n"), 12)

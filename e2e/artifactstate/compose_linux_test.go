@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
 
 // postgresEntry does what the image postgres does with its variables.
@@ -133,7 +134,7 @@ func TestComposeRuns(t *testing.T) {
 // newProject starts Podman's API service, through which program, Docker Compose, runs these files.
 func (p *podman) newProject(t *testing.T, program string, files ...string) *composeProject {
 	t.Helper()
-	socket := "unix://" + filepath.Join(p.dir, "socket")
+	socket := "unix://" + filepath.Join(servertest.SocketDir(t), "socket")
 	service := p.command("system", "service", "--time=0", socket)
 	require.NoError(t, service.Start())
 	t.Cleanup(func() {

@@ -111,7 +111,8 @@ func (s *Server) Run() error {
 		return err
 	}
 	settings := append([]string{
-		"listen_addresses=127.0.0.1", "port=" + strconv.Itoa(s.port), "unix_socket_directories=" + s.dir,
+		"listen_addresses=127.0.0.1", "port=" + strconv.Itoa(s.port),
+		"unix_socket_directories=", // clients use TCP, and the path of s.dir may be too long for a socket
 		"max_connections=200", "shared_buffers=64MB", "log_line_prefix=%m [%p] ",
 	}, s.opt.Settings...)
 	if !s.opt.Durable {

@@ -7,7 +7,7 @@
 // has CI=true; see [Missing].
 //
 // [Run] starts any other program so that it doesn't outlive the tests. Package pgtest uses it for
-// PostgreSQL.
+// PostgreSQL. A server that listens on a Unix socket needs a folder from [SocketDir].
 package servertest
 
 // Design: every server is a child process, started by serve, whose output goes to a file. The

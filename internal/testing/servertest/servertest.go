@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -110,4 +111,25 @@ func awaitOK(url string, trust *tls.Config, ended <-chan struct{}) bool {
 		}
 	}
 	return false
+}
+
+// SocketDir returns a temporary folder for Unix sockets, which is removed when the test ends. Use it
+// instead of t.TempDir, whose path can exceed the limit of about 100 bytes for the path of a socket.
+func SocketDir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp(ShortTempDir(), "troupe")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+// ShortTempDir returns os.TempDir, or /tmp if that path leaves too little room for the name of a Unix
+// socket. Pass it as TMPDIR to a program that creates sockets there.
+func ShortTempDir() string {
+	if dir := os.TempDir(); len(dir) <= 20 || runtime.GOOS == "windows" {
+		return dir
+	}
+	return "/tmp"
 }

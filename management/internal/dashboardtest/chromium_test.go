@@ -30,6 +30,7 @@ func (c *chromium) context(t *testing.T) context.Context {
 	program := chromiumPath(t)
 	c.once.Do(func() {
 		options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.WSURLReadTimeout(2*time.Minute))
+		options = append(options, chromedp.Env("TMPDIR="+servertest.ShortTempDir())) // Chromium creates a socket there
 		if os.Geteuid() == 0 {
 			options = append(options, chromedp.NoSandbox) // Chromium has none for root
 		}
