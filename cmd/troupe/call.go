@@ -204,6 +204,12 @@ func show[T any](c *call, path string, tabulate func(v T, t *table)) error {
 	if err != nil {
 		return err
 	}
+	return display(c, v, body, tabulate)
+}
+
+// display prints a response as [show] does. It calls tabulate only for a table, so a command's
+// result must not depend on that call.
+func display[T any](c *call, v T, body []byte, tabulate func(v T, t *table)) error {
 	if c.json {
 		return c.printBody(body)
 	}

@@ -47,6 +47,15 @@ func unhealthy(format string, args ...any) error {
 	return exit{exitUnhealthy, fmt.Errorf(format, args...)}
 }
 
+// failedCheck is like unhealthy, but also reports partial, the error of a check that is incomplete or
+// couldn't be printed completely. partial may be nil. The finding decides the exit code.
+func failedCheck(partial error, format string, args ...any) error {
+	if partial == nil {
+		return unhealthy(format, args...)
+	}
+	return unhealthy("%s; also, %v", fmt.Sprintf(format, args...), partial)
+}
+
 // shell holds the program's output streams, environment variables and HTTP transport, so that tests
 // can replace them.
 type shell struct {

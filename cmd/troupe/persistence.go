@@ -58,10 +58,12 @@ func showEvents(c *call, id string, query url.Values) error {
 }
 
 func persistenceVerify(c *call, args []string) error {
-	found := 0
-	err := show(c, "/api/v1/persistence-problems"+c.page("prefix", append(args, "")[0]), func(all adminapi.JournalProblems, t *table) {
-		found = len(all.Problems)
-		if found == 0 {
+	all, body, err := read[adminapi.JournalProblems](c, "/api/v1/persistence-problems"+c.page("prefix", append(args, "")[0]))
+	if err != nil {
+		return err
+	}
+	err = display(c, all, body, func(all adminapi.JournalProblems, t *table) {
+		if len(all.Problems) == 0 {
 			t.add("nothing is wrong")
 			return
 		}
@@ -73,8 +75,8 @@ func persistenceVerify(c *call, args []string) error {
 			t.add("there are more")
 		}
 	})
-	if err == nil && found > 0 {
-		err = unhealthy("there are problems in the journal")
+	if len(all.Problems) > 0 {
+		return failedCheck(err, "there are problems in the journal")
 	}
 	return err
 }

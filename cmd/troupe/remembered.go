@@ -20,8 +20,8 @@ func (r remembered) differences() int { return r.Missing.Total + r.Surplus.Total
 
 func shardVerify(c *call, args []string) error {
 	differences, err := c.compare(http.MethodGet, args[0], nil)
-	if err == nil && differences > 0 {
-		err = unhealthy("the store lacks entities or has too many: troupe shard rebuild %s writes it again", args[0])
+	if differences > 0 {
+		return failedCheck(err, "the store lacks entities or has too many: troupe shard rebuild %s writes it again", args[0])
 	}
 	return err
 }
