@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 func actorOf(a actor.ActorInfo) adminapi.Actor {
@@ -156,7 +157,7 @@ func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
 	if h.forwardToHost(w, r) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), inspectTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.sys, inspectTimeout)
 	defer cancel()
 	ref := actorAt(h.sys, "/"+pathRest(r))
 	i, err := actor.Inspect(ctx, ref)
@@ -198,7 +199,7 @@ func (h actorsHandler) forwardToHost(w http.ResponseWriter, r *http.Request) boo
 	if _, runsHere := entityActor(h.sys, region, id); runsHere {
 		return false
 	}
-	host, err := hostOfEntity(r.Context(), region, id)
+	host, err := hostOfEntity(r.Context(), h.sys, region, id)
 	if err != nil || host == "" || host == h.peers.cl.Self().Addr {
 		return false
 	}
@@ -242,7 +243,7 @@ func (h actorsHandler) stop(w http.ResponseWriter, r *http.Request) {
 // refers to the actor as name, and states whether it has stopped or is still stopping.
 func stopActor(w http.ResponseWriter, r *http.Request, sys *actor.System, ref actor.PID, name string) {
 	sys.StopActor(ref)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), stopTimeout)
+	ctx, cancel := sched.WithTimeout(context.WithoutCancel(r.Context()), sys, stopTimeout)
 	defer cancel()
 	if err := actor.AwaitTermination(ctx, ref); err != nil {
 		writeJSON(w, http.StatusOK, adminapi.Message{Message: "Stopping " + name + " after the message that it is handling"})

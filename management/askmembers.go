@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"sync"
 
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 // askMembers sends a GET request for path to every member, 100 at a time, and returns the decoded
@@ -19,11 +19,7 @@ func askMembers[T any](ctx context.Context, p *peers, path string) (answers []T,
 	unasked = []adminapi.NodeError{}
 	for page := range slices.Chunk(knownNodes(p.cl), pageSize) {
 		found, errs := make([]T, len(page)), make([]error, len(page))
-		var asked sync.WaitGroup
-		for i, addr := range page {
-			asked.Go(func() { found[i], errs[i] = askMember[T](ctx, p, addr, path) })
-		}
-		asked.Wait()
+		sched.Each(p.cl.System(), len(page), func(i int) { found[i], errs[i] = askMember[T](ctx, p, page[i], path) })
 		for i, addr := range page {
 			if errs[i] != nil {
 				unasked = append(unasked, adminapi.NodeError{Node: addr, Error: errs[i].Error()})

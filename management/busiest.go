@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 const (
@@ -40,7 +41,7 @@ type busiestHandler struct {
 // measurement is one search for the busiest entities and shards. All requests that arrive while it
 // runs share its result.
 type measurement struct {
-	done   chan struct{}
+	done   actor.Latch
 	result adminapi.Busiest
 }
 
@@ -48,7 +49,7 @@ func (h *busiestHandler) list(w http.ResponseWriter, _ *http.Request) {
 	h.mu.Lock()
 	m, first := h.current, h.current == nil
 	if first {
-		m = &measurement{done: make(chan struct{})}
+		m = &measurement{}
 		h.current = m
 	}
 	h.mu.Unlock()
@@ -57,9 +58,9 @@ func (h *busiestHandler) list(w http.ResponseWriter, _ *http.Request) {
 		h.mu.Lock()
 		h.current = nil
 		h.mu.Unlock()
-		close(m.done)
+		m.done.Open()
 	}
-	<-m.done
+	sched.Join(h.sys, &m.done)
 	writeJSON(w, http.StatusOK, m.result)
 }
 
@@ -68,18 +69,18 @@ func (h *busiestHandler) measure() adminapi.Busiest {
 	var began time.Time // set inside the walk, which may first wait for another walk
 	h.tree.each(context.Background(), func(a actor.ActorInfo) {
 		if began.IsZero() {
-			began = time.Now()
+			began = sched.Now(h.sys)
 		}
 		if a.Processed > 0 && strings.HasPrefix(a.Path, regionRoot) {
 			before[a.Ref] = a.Processed
 		}
 	})
-	time.Sleep(busiestInterval)
+	sched.Sleep(h.sys, busiestInterval)
 	var seconds float64
 	entities, shards := []adminapi.Load{}, map[entityPath]adminapi.Load{}
 	h.tree.each(context.Background(), func(a actor.ActorInfo) {
 		if seconds == 0 {
-			seconds = time.Since(began).Seconds()
+			seconds = sched.Now(h.sys).Sub(began).Seconds()
 		}
 		handled := a.Processed - before[a.Ref]
 		if handled == 0 && a.Waiting == 0 {

@@ -79,5 +79,8 @@ package management
 // stop waiting when the context is done. The functions render and encodeState recover from panics
 // and limit the size of the output.
 //
+// Handlers take their goroutines, waits and timeouts from package internal/sched, so that they also
+// work in the simulator.
+//
 // Start reading with handler.go, then routes.go and peers.go. The dashboard's entry point is
 // dashboard/app.js.

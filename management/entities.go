@@ -49,7 +49,7 @@ func (h entitiesHandler) stop(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusNotFound, name+" doesn't run on "+h.cl.Self().Addr)
 		return
 	}
-	node, err := hostOfShard(r.Context(), region, place.Shard)
+	node, err := hostOfShard(r.Context(), sys, region, place.Shard)
 	if err != nil {
 		writeError(w, r, http.StatusServiceUnavailable, err.Error())
 		return

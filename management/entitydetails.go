@@ -9,9 +9,10 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -88,12 +89,10 @@ func (h detailsHandler) findMember(ctx context.Context, q entityQuery) (best adm
 	bestRank := 0
 	for page := range slices.Chunk(knownNodes(h.cl), pageSize) {
 		answers, errs := make([]peerResponse, len(page)), make([]error, len(page))
-		var asked sync.WaitGroup
-		for i, addr := range page {
-			query := url.Values{"node": {addr}, "include": {partSource}}
-			asked.Go(func() { answers[i], errs[i] = h.peers.ask(ctx, addr, peerRequest{q.path(), query.Encode()}) })
-		}
-		asked.Wait()
+		sched.Each(h.cl.System(), len(page), func(i int) {
+			query := url.Values{"node": {page[i]}, "include": {partSource}}
+			answers[i], errs[i] = h.peers.ask(ctx, page[i], peerRequest{q.path(), query.Encode()})
+		})
 		for i, addr := range page {
 			if errs[i] != nil {
 				unasked = errs[i]
@@ -133,9 +132,9 @@ func rankSource(addr string, answer peerResponse) (source adminapi.EntitySource,
 // unaffected.
 func (h detailsHandler) read(ctx context.Context, region sharding.Region, q entityQuery) (body adminapi.EntityDetails) {
 	body.Source = &adminapi.EntitySource{Node: h.cl.Self().Addr, HostsType: h.hosts(region), ShowsEvents: h.journal != nil}
-	ctx, cancel := context.WithTimeoutCause(ctx, q.timeout(), fmt.Errorf("no result within %v", q.timeout()))
+	ctx, cancel := sched.WithTimeoutCause(ctx, h.cl.System(), q.timeout(), fmt.Errorf("no result within %v", q.timeout()))
 	defer cancel()
-	p := partReader{ctx: ctx, query: q, reads: h.reads}
+	p := partReader{ctx: ctx, sys: h.cl.System(), query: q, reads: h.reads}
 	host := func(ctx context.Context, q entityQuery) (adminapi.EntityHost, error) { return h.host(ctx, region, q) }
 	readPart(&p, partHost, &body.Host, host, func(b *adminapi.EntityHost, why string) { b.Error = why })
 	readPart(&p, partState, &body.Stored, h.state, func(b *adminapi.EntityState, why string) { b.Error = why })
@@ -148,7 +147,7 @@ func (h detailsHandler) read(ctx context.Context, region sharding.Region, q enti
 	readPart(&p, partHistory, &body.History, h.history, func(b *adminapi.EntityHistory, why string) {
 		b.Events, b.Error = append([]adminapi.StoredEvent{}, b.Events...), why
 	})
-	p.running.Wait()
+	sched.Join(p.sys, p.running...)
 	return body
 }
 
@@ -156,9 +155,10 @@ func (h detailsHandler) read(ctx context.Context, region sharding.Region, q enti
 // details.
 type partReader struct {
 	ctx     context.Context
+	sys     *actor.System
 	query   entityQuery
 	reads   map[string]chan struct{}
-	running sync.WaitGroup
+	running []*actor.Latch // one for each read, which opens when the read has ended
 }
 
 // readPart starts a goroutine that calls read and stores the result in *part. If read returns an
@@ -168,11 +168,11 @@ func readPart[T any](p *partReader, name string, part **T, read func(context.Con
 	if !slices.Contains(p.query.parts, name) {
 		return
 	}
-	p.running.Go(func() {
-		body, err := isolated(p.ctx, p.reads[name], func() (T, error) { return read(p.ctx, p.query) })
+	p.running = append(p.running, sched.Go(p.sys, func() {
+		body, err := isolated(p.ctx, p.sys, p.reads[name], func() (T, error) { return read(p.ctx, p.query) })
 		if err != nil {
 			fail(&body, clip(err.Error(), 4*maxNote))
 		}
 		*part = &body
-	})
+	}))
 }

@@ -17,7 +17,7 @@ import (
 // is running there and, if so, its statistics and in-memory state. It queries that node through the
 // route for inspecting actors, because release 0.5 also supports that route.
 func (h detailsHandler) host(ctx context.Context, region sharding.Region, q entityQuery) (body adminapi.EntityHost, err error) {
-	body.Node, err = hostOfEntity(ctx, region, q.id)
+	body.Node, err = hostOfEntity(ctx, h.cl.System(), region, q.id)
 	if err != nil || body.Node == "" {
 		return body, err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -94,8 +95,8 @@ const allocationTimeout = 2 * time.Second
 // hostOfShard asks the coordinator for the address of the node that hosts shard, and returns "" if
 // the shard is unassigned. Unlike a message to an entity, this query doesn't cause the shard to be
 // assigned.
-func hostOfShard(ctx context.Context, region sharding.Region, shard int) (addr string, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, allocationTimeout)
+func hostOfShard(ctx context.Context, sys *actor.System, region sharding.Region, shard int) (addr string, _ error) {
+	ctx, cancel := sched.WithTimeout(ctx, sys, allocationTimeout)
 	defer cancel()
 	state, err := region.State(ctx)
 	if at := slices.IndexFunc(state.Regions, func(s sharding.RegionState) bool { return slices.Contains(s.Shards, shard) }); at >= 0 {
@@ -106,10 +107,10 @@ func hostOfShard(ctx context.Context, region sharding.Region, shard int) (addr s
 
 // hostOfEntity returns the address of the node that hosts the shard of the entity id, or "" if
 // there is none. It asks the coordinator only if this node doesn't know the host.
-func hostOfEntity(ctx context.Context, region sharding.Region, id string) (addr string, _ error) {
+func hostOfEntity(ctx context.Context, sys *actor.System, region sharding.Region, id string) (addr string, _ error) {
 	place := region.Locate(id)
 	if place.Shard < 0 || place.Node.Addr != "" {
 		return place.Node.Addr, nil
 	}
-	return hostOfShard(ctx, region, place.Shard)
+	return hostOfShard(ctx, sys, region, place.Shard)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/management/internal/health"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 // exposition builds a metrics page in the Prometheus text format, version 0.0.4.
@@ -87,9 +88,9 @@ func (h *metricsHandler) scrape(w http.ResponseWriter, r *http.Request) {
 // applicationMetrics calls Config.Metrics and returns the valid metrics. err describes the invalid
 // metrics, or the panic or timeout of the call.
 func (h *metricsHandler) applicationMetrics(ctx context.Context) (valid []Metric, err error) {
-	ctx, cancel := context.WithTimeout(ctx, h.timeout)
+	ctx, cancel := sched.WithTimeout(ctx, h.cl.System(), h.timeout)
 	defer cancel()
-	all, err := health.Call(ctx, func() ([]Metric, error) { return h.application(), nil })
+	all, err := health.Call(ctx, h.cl.System(), func() ([]Metric, error) { return h.application(), nil })
 	taken, last := map[string]bool{}, Metric{}
 	for _, m := range all {
 		invalid := m.validate()

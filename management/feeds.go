@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/internal/health"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 const feedsPath = "/api/v1/feeds"
@@ -108,7 +109,7 @@ func (h feedsHandler) change(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusNotFound, "no feed ["+name+"] runs on "+h.cl.Self().Addr)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), statusTimeout)
 	defer cancel()
 	switch err := operation(ctx, running[i]); {
 	case err == nil:

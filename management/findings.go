@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/management/internal/health"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 // examination is a snapshot of a node's health: the results of its health checks and the doctor's
@@ -97,19 +98,23 @@ func (h doctorHandler) examineOnce() error {
 	_, err := actor.Extension(h.cl.System(), func(sys *actor.System) (examined, error) {
 		doctor.Examine(h.cl) // the first call starts the doctor's background sampling
 		h.cl.OnMemberUp(func() {
-			sys.Clock().AfterFunc(examineAfter, func() {
-				if h.cl.Ended().IsOpen() {
-					return
-				}
-				for _, f := range examine(context.Background(), h.cl, h.accepted).findings {
-					// These two were already logged when they were detected.
-					if f.Rule != storehealth.RuleLosesData && f.Rule != storehealth.RuleSettings {
-						sys.Log().Warn().Str("rule", f.Rule).Str("cure", f.Cure).Msg(f.Problem)
-					}
-				}
-			})
+			// A timer's function must not block, and the health checks may.
+			sys.Clock().AfterFunc(examineAfter, func() { sched.Go(sys, h.logFindings) })
 		})
 		return examined{}, nil
 	})
 	return err
+}
+
+// logFindings logs the doctor's findings, unless the node's membership has ended.
+func (h doctorHandler) logFindings() {
+	if h.cl.Ended().IsOpen() {
+		return
+	}
+	for _, f := range examine(context.Background(), h.cl, h.accepted).findings {
+		// These two were already logged when they were detected.
+		if f.Rule != storehealth.RuleLosesData && f.Rule != storehealth.RuleSettings {
+			h.cl.System().Log().Warn().Str("rule", f.Rule).Str("cure", f.Cure).Msg(f.Problem)
+		}
+	}
 }

@@ -5,12 +5,12 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
-	"sync"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/management/internal/health"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 func newProbes(sys *actor.System, cfg Config) health.Probes {
@@ -19,7 +19,7 @@ func newProbes(sys *actor.System, cfg Config) health.Probes {
 		for _, c := range checks {
 			all = append(all, health.Check(c))
 		}
-		return health.NewProbe(cfg.checkTimeout(), all...)
+		return health.NewProbe(sys, cfg.checkTimeout(), all...)
 	}
 	p := health.Probes{
 		Journal: probe(), Ready: probe(cfg.Ready...), Accepted: cfg.Accepted,
@@ -46,10 +46,9 @@ func (h probesHandler) alive(w http.ResponseWriter, r *http.Request) {
 // ready serves /ready and /startup, which report whether the node should receive traffic.
 func (h probesHandler) ready(w http.ResponseWriter, r *http.Request) {
 	var result health.Result
-	var journal sync.WaitGroup
-	journal.Go(func() { result.Journal = h.probes.Journal.Run(r.Context()) })
+	journal := sched.Go(h.cl.System(), func() { result.Journal = h.probes.Journal.Run(r.Context()) })
 	result.Ready = h.probes.Ready.Run(r.Context())
-	journal.Wait()
+	sched.Join(h.cl.System(), journal)
 	result.Cluster = health.ClusterReady(h.cl)
 	h.write(w, r, result.NotReady())
 }

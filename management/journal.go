@@ -126,7 +126,7 @@ func (h journalHandler) listEvents(w http.ResponseWriter, r *http.Request) {
 		from = highest - min(highest, uint64(limit)) + 1
 	}
 	empty := adminapi.StoredEvents{ID: id, Highest: highest, Events: []adminapi.StoredEvent{}}
-	body, err := isolated(r.Context(), h.reads, func() (adminapi.StoredEvents, error) {
+	body, err := isolated(r.Context(), h.sys, h.reads, func() (adminapi.StoredEvents, error) {
 		page := empty
 		erased, err := h.erasures.erasedTo(r.Context(), id, from, highest)
 		if err == nil {

@@ -55,10 +55,10 @@ func (p *livenessProbe) check(context.Context) error {
 // wait sends the probe's ask, and repeats it after each timeout until it is answered or fails for
 // another reason, such as a shutdown. It then marks the ask as no longer pending.
 func (p *livenessProbe) wait() {
+	// The ask has the system's default timeout, which runs on the system's clock. A deadline in real
+	// time may always lie in the past of that clock, and this loop would then never block.
 	for late := true; late; {
-		ctx, cancel := context.WithTimeout(context.Background(), stuckAfter)
-		late = errors.Is(p.ask(ctx), context.DeadlineExceeded)
-		cancel()
+		late = errors.Is(p.ask(context.Background()), context.DeadlineExceeded)
 	}
 	p.mu.Lock()
 	p.asked = time.Time{}

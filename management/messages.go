@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -97,7 +98,7 @@ func (h messagesHandler) ask(w http.ResponseWriter, r *http.Request, to actor.PI
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), askTimeout)
+	ctx, cancel := sched.WithTimeout(context.WithoutCancel(r.Context()), h.sys, askTimeout)
 	defer cancel()
 	got, err := actor.AskAs[any](ctx, to, msg)
 	letter, dropped := errors.AsType[*actor.DeadLetterError](err)
@@ -131,7 +132,7 @@ func (h messagesHandler) publish(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), receptionistTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.sys, receptionistTimeout)
 	defer cancel()
 	heard, err := pubsub.PublishTo(ctx, h.sys, pathRest(r), msg)
 	switch {

@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"runtime"
 	"slices"
-	"sync"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -74,11 +74,7 @@ func (h nodesHandler) list(w http.ResponseWriter, r *http.Request) {
 	if to < len(members) {
 		body.Next = to
 	}
-	var asked sync.WaitGroup
-	for i, addr := range members[from:to] {
-		asked.Go(func() { body.Nodes[i] = h.figuresOf(r.Context(), addr) })
-	}
-	asked.Wait()
+	sched.Each(h.cl.System(), to-from, func(i int) { body.Nodes[i] = h.figuresOf(r.Context(), members[from+i]) })
 	writeJSON(w, http.StatusOK, body)
 }
 

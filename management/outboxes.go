@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 const (
@@ -35,7 +36,7 @@ type outboxesHandler struct {
 func (h outboxesHandler) list(w http.ResponseWriter, r *http.Request) {
 	body := adminapi.Outboxes{Outboxes: []adminapi.Outbox{}, Unasked: []adminapi.NodeError{}}
 	if r.FormValue("node") != "" {
-		ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+		ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), statusTimeout)
 		defer cancel()
 		for _, o := range courier.Outboxes(h.cl.System()) {
 			body.Outboxes = append(body.Outboxes, h.describe(ctx, o))
@@ -159,7 +160,7 @@ func pathOfReceiver(to outbox.Address) string { return receiversPath + url.PathE
 func (h outboxesHandler) queues(r *http.Request, to *outbox.Address) adminapi.MessageQueues {
 	body := adminapi.MessageQueues{Queues: []adminapi.MessageQueue{}, Unasked: []adminapi.NodeError{}}
 	if r.FormValue("node") != "" {
-		ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+		ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), statusTimeout)
 		defer cancel()
 		for _, o := range courier.Outboxes(h.cl.System()) {
 			body.Queues = append(body.Queues, h.queue(ctx, o, to))

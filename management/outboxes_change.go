@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -85,7 +86,7 @@ func (h outboxesHandler) change(w http.ResponseWriter, r *http.Request) {
 		h.peers.forward(w, r, q.Node, pathOfReceiver(to))
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), attemptTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), attemptTimeout)
 	defer cancel()
 	switch done, err := h.carryOut(ctx, change, q, to); {
 	case err == nil:

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 // Messages that carry management requests between nodes. They use remoting instead of HTTP, because
@@ -113,7 +114,7 @@ func (p *peers) request(ctx context.Context, addr, method string, q peerRequest)
 		return peerResponse{}, fmt.Errorf("%s can't be reached", addr)
 	}
 	// Keep waiting even if the client disconnects. Otherwise the reply would become a dead letter.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.timeout(q))
+	ctx, cancel := sched.WithTimeout(context.WithoutCancel(ctx), p.cl.System(), p.timeout(q))
 	defer cancel()
 	message := any(q)
 	if method != http.MethodGet {

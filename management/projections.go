@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/internal/health"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -43,7 +44,7 @@ func (h projectionsHandler) list(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h projectionsHandler) local(ctx context.Context) []adminapi.Projection {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := sched.WithTimeout(ctx, h.cl.System(), statusTimeout)
 	defer cancel()
 	all := []adminapi.Projection{}
 	for _, p := range projection.Running(h.cl.System()) {
@@ -109,7 +110,7 @@ func (h projectionsHandler) change(w http.ResponseWriter, r *http.Request) {
 
 // command sends a command to a projection of this node, and answers with the new status.
 func (h projectionsHandler) command(w http.ResponseWriter, r *http.Request, p projection.Instance, c actor.Request[projection.Status]) {
-	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), statusTimeout)
 	defer cancel()
 	s, err := actor.Ask(ctx, p.Ref, c)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, actor.ErrTimeout) {

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/pubsub"
 )
 
@@ -35,7 +36,7 @@ func (h registrationsHandler) page(w http.ResponseWriter, r *http.Request,
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return nil, "", false
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), receptionistTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), receptionistTimeout)
 	defer cancel()
 	page, err = list(ctx, h.cl.System(), q.Get("after"), limit+1)
 	if err != nil {

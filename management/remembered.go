@@ -1,7 +1,6 @@
 package management
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"strings"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -49,7 +49,7 @@ func (h rememberedHandler) compare(w http.ResponseWriter, r *http.Request, rebui
 		writeError(w, r, http.StatusNotFound, region.Name()+" remembers no entities: its sharding.Config has no Remember")
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), verifyTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), verifyTimeout)
 	defer cancel()
 	found, err := region.VerifyRemembered(ctx, rebuild)
 	if rebuild {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 // dependencies holds the shared components from which the handlers of one management server are
@@ -44,6 +45,18 @@ func messageRoute(path string, h handlers) route {
 	return route{path: path, handlers: h, perNode: true, takesMessage: true}
 }
 
+// inRealTime returns serve, except that it refuses requests in the simulator. There, an endless
+// stream would never return to the script, and a profile would measure the process of the test.
+func (d *dependencies) inRealTime(serve http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if sched.IsSimulated(d.sys) {
+			writeError(w, r, http.StatusNotImplemented, "a simulated node serves no streams or profiles: read /api/v1/events or /api/v1/log instead")
+			return
+		}
+		serve(w, r)
+	}
+}
+
 func (d *dependencies) routes() routeTable {
 	return slices.Concat(d.akkaRoutes(), d.applicationRoutes(), d.nodeRoutes())
 }
@@ -55,7 +68,7 @@ func (d *dependencies) akkaRoutes() routeTable {
 		clusterRoute("/cluster", handlers{put: members.changeCluster}),
 		nodeRoute("/cluster/members", handlers{get: members.list, http.MethodPost: members.join}),
 		clusterRoute("/cluster/members/", handlers{get: members.get, http.MethodDelete: members.leave, put: members.change}),
-		clusterRoute("/cluster/domain-events", handlers{get: eventsHandler{d.cl, d.slots}.domainEvents}),
+		clusterRoute("/cluster/domain-events", handlers{get: d.inRealTime(eventsHandler{d.cl, d.slots}.domainEvents)}),
 		clusterRoute("/cluster/shards", handlers{get: shards.entityTypes}),
 		clusterRoute("/cluster/shards/", handlers{get: shards.localShards}),
 		clusterRoute("/bootstrap/seed-nodes", handlers{get: members.seedNodes}),
@@ -114,7 +127,7 @@ func (d *dependencies) nodeRoutes() routeTable {
 		nodeRoute("/api/v1/events", handlers{get: d.history.list}),
 		nodeRoute("/api/v1/dead-letters", handlers{get: d.deadLetters.list}),
 		nodeRoute("/api/v1/log", handlers{get: d.log.list}),
-		clusterRoute("/api/v1/log/live", handlers{get: liveLogHandler{d.cl, d.peers, d.slots}.tail}),
+		clusterRoute("/api/v1/log/live", handlers{get: d.inRealTime(liveLogHandler{d.cl, d.peers, d.slots}.tail)}),
 		nodeRoute("/api/v1/log-levels", handlers{get: logLevelsHandler{d.sys, d.cfg.Writes}.list}),
 		nodeRoute("/api/v1/associations", handlers{get: associationsHandler{d.cl}.list}),
 		nodeRoute("/api/v1/health", handlers{get: d.doctor.health}),
@@ -122,7 +135,7 @@ func (d *dependencies) nodeRoutes() routeTable {
 		nodeRoute("/api/v1/slow-turns", handlers{get: d.slowTurns.list}),
 		nodeRoute("/api/v1/ask-cycles", handlers{get: d.askCycles.list}),
 		nodeRoute("/api/v1/runtime", handlers{get: runtimeHandler{d.sys}.get}),
-		{path: profilesPath, handlers: handlers{get: profiles.record}, perNode: true, duration: profileDuration},
+		{path: profilesPath, handlers: handlers{get: d.inRealTime(profiles.record)}, perNode: true, duration: profileDuration},
 		nodeRoute("/api/v1/goroutines", handlers{get: serveGoroutines}),
 		nodeRoute("/api/v1/metrics", handlers{get: d.metrics.scrape}),
 		nodeRoute("/api/v1/build", handlers{get: serveBuild}),

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 )
@@ -140,7 +141,7 @@ func (h sagasHandler) serve(w http.ResponseWriter, r *http.Request, do func(ctx 
 		h.forward(w, r, name)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), sagaTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), sagaTimeout)
 	defer cancel()
 	body, err := do(ctx, types[i], id)
 	_, bad := errors.AsType[badSagaRequest](err)
@@ -225,7 +226,7 @@ func (h sagasHandler) shownState(ctx context.Context, t *saga.Type, stored json.
 	if !kind.Hides() {
 		return stored, nil
 	}
-	text, err := isolated(ctx, h.reads, func() (json.RawMessage, error) {
+	text, err := isolated(ctx, h.cl.System(), h.reads, func() (json.RawMessage, error) {
 		shown, err := kind.JSON(stored)
 		text, _ := render(shown, maxState)
 		return text, err

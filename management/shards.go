@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -67,7 +68,7 @@ func (h shardsHandler) allocation(w http.ResponseWriter, r *http.Request) {
 	if region == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), allocationTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.cl.System(), allocationTimeout)
 	defer cancel()
 	state, err := region.State(ctx)
 	if err != nil {
@@ -100,7 +101,7 @@ func (h shardsHandler) changeRegion(w http.ResponseWriter, r *http.Request) {
 	at := region.Name() + " on " + nodeName(h.cl, h.cl.Self().Addr)
 	switch strings.ToLower(r.FormValue("operation")) {
 	case "drain":
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), drainTimeout)
+		ctx, cancel := sched.WithTimeout(context.WithoutCancel(r.Context()), h.cl.System(), drainTimeout)
 		defer cancel()
 		if region.Drain(ctx) == nil {
 			writeJSON(w, http.StatusOK, adminapi.Message{Message: "Drained " + at})
@@ -128,7 +129,7 @@ func (h shardsHandler) moveShard(w http.ResponseWriter, r *http.Request, region 
 		writeError(w, r, http.StatusNotFound, "there is no member "+r.FormValue("to"))
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), allocationTimeout)
+	ctx, cancel := sched.WithTimeout(context.WithoutCancel(r.Context()), h.cl.System(), allocationTimeout)
 	defer cancel()
 	if err := region.Move(ctx, shard, to.Node); err != nil {
 		writeError(w, r, http.StatusConflict, err.Error())

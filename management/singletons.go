@@ -1,12 +1,12 @@
 package management
 
 import (
-	"context"
 	"net/http"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/singleton"
 )
 
@@ -18,7 +18,7 @@ type singletonsHandler struct{ sys *actor.System }
 // list responds with the singletons that are configured on this node, and the node on which each
 // instance currently runs.
 func (h singletonsHandler) list(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), instancesTimeout)
+	ctx, cancel := sched.WithTimeout(r.Context(), h.sys, instancesTimeout)
 	defer cancel()
 	body := adminapi.Singletons{Singletons: []adminapi.Singleton{}}
 	for _, i := range singleton.Instances(ctx, h.sys) {

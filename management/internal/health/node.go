@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 // Probes holds the health checks of one management server.
@@ -96,19 +97,21 @@ const refreshWait = 2 * time.Second
 // stall the metrics or the API. A probe that is still running after that keeps its previous result
 // until it finishes.
 func (n *Node) Refresh(ctx context.Context) {
-	limit, cancel := context.WithTimeout(context.Background(), refreshWait)
+	if len(n.all()) == 0 {
+		return // without a management server, reading the metrics needn't block at all
+	}
+	sys := n.cl.System()
+	limit, cancel := sched.WithTimeout(context.Background(), sys, refreshWait)
 	defer cancel()
-	_, _ = Call(limit, func() (struct{}, error) { n.runAll(ctx); return struct{}{}, nil })
+	sched.Wait(limit, sys, sched.Go(sys, func() { n.runAll(ctx) }))
 }
 
 func (n *Node) runAll(ctx context.Context) {
-	var running sync.WaitGroup
+	var probes []*Probe
 	for _, p := range n.all() {
-		for _, probe := range []*Probe{p.Journal, p.Ready, p.Alive} {
-			running.Go(func() { probe.Run(ctx) })
-		}
+		probes = append(probes, p.Journal, p.Ready, p.Alive)
 	}
-	running.Wait()
+	sched.Each(n.cl.System(), len(probes), func(i int) { probes[i].Run(ctx) })
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.refreshed = n.cl.System().Clock().Now()
@@ -125,10 +128,10 @@ func (n *Node) RefreshLater() {
 	stale := len(n.probes) > 0 && n.cl.System().Clock().Now().Sub(n.refreshed) >= freshFor
 	n.mu.Unlock()
 	if stale && n.refreshing.CompareAndSwap(false, true) {
-		go func() {
+		sched.Go(n.cl.System(), func() {
 			defer n.refreshing.Store(false)
 			n.runAll(context.Background())
-		}()
+		})
 	}
 }
 

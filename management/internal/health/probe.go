@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
 // Check is a named condition. Run returns an error if the condition isn't met.
@@ -38,17 +39,18 @@ func Describe(all []Failure) string {
 
 // Probe is a set of checks with their latest result.
 type Probe struct {
+	sys     *actor.System
 	checks  []Check
 	timeout time.Duration
 
 	mu      sync.Mutex
-	running chan struct{} // closed when the checks finish; nil if they aren't running
+	running *actor.Latch // opens when the checks finish; nil if they aren't running
 	latest  []Failure
 }
 
 // NewProbe returns a probe that runs checks concurrently, with the given timeout for each run.
-func NewProbe(timeout time.Duration, checks ...Check) *Probe {
-	return &Probe{checks: checks, timeout: timeout}
+func NewProbe(sys *actor.System, timeout time.Duration, checks ...Check) *Probe {
+	return &Probe{sys: sys, checks: checks, timeout: timeout}
 }
 
 // Run runs all checks concurrently, and returns the failures. Concurrent callers share one run, so
@@ -57,16 +59,16 @@ func (p *Probe) Run(ctx context.Context) []Failure {
 	p.mu.Lock()
 	if running := p.running; running != nil {
 		p.mu.Unlock()
-		<-running
+		sched.Join(p.sys, running)
 		return p.Latest()
 	}
-	p.running = make(chan struct{})
+	p.running = new(actor.Latch)
 	p.mu.Unlock()
 
 	failures := p.runChecks(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	close(p.running)
+	p.running.Open()
 	p.running, p.latest = nil, failures
 	return slices.Clone(failures)
 }
@@ -79,16 +81,12 @@ func (p *Probe) Latest() []Failure {
 }
 
 func (p *Probe) runChecks(ctx context.Context) (failures []Failure) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.timeout)
+	ctx, cancel := sched.WithTimeout(context.WithoutCancel(ctx), p.sys, p.timeout)
 	defer cancel()
 	errs := make([]error, len(p.checks))
-	var all sync.WaitGroup
-	for i, c := range p.checks {
-		all.Go(func() {
-			_, errs[i] = Call(ctx, func() (struct{}, error) { return struct{}{}, c.Run(ctx) })
-		})
-	}
-	all.Wait()
+	sched.Each(p.sys, len(p.checks), func(i int) {
+		_, errs[i] = Call(ctx, p.sys, func() (struct{}, error) { return struct{}{}, p.checks[i].Run(ctx) })
+	})
 	for i, err := range errs {
 		if err != nil {
 			failures = append(failures, Failed(p.checks[i].Name, err))
@@ -100,19 +98,15 @@ func (p *Probe) runChecks(ctx context.Context) (failures []Failure) {
 // Call runs the application function f on a separate goroutine and returns its result. It returns
 // an error if f panics or calls runtime.Goexit. If ctx is done first, it returns ctx.Err() and
 // leaves f running.
-func Call[T any](ctx context.Context, f func() (T, error)) (T, error) {
+func Call[T any](ctx context.Context, sys *actor.System, f func() (T, error)) (T, error) {
 	var value, none T
-	done := make(chan error, 1)
-	go func() {
-		err := errors.New("the function ended its goroutine")
-		defer func() { done <- err }()
+	err := errors.New("the function ended its goroutine")
+	done := sched.Go(sys, func() {
 		defer contain.Panic(func(p *actor.PanicError) { err = errors.New(p.Error()) })
 		value, err = f()
-	}()
-	select {
-	case err := <-done:
-		return value, err
-	case <-ctx.Done():
+	})
+	if !sched.Wait(ctx, sys, done) {
 		return none, ctx.Err()
 	}
+	return value, err
 }
