@@ -2,6 +2,9 @@ package simtest
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/remote"
@@ -109,21 +112,79 @@ const releaseTimeout = 90 * time.Second
 // script has returned.
 func (w *World) checkLeaks() {
 	w.t.Helper()
-	w.Until("all resources are released at the end", releaseTimeout, func() string {
-		for _, n := range w.nodes {
-			if !n.Alive() || n.Paused() {
-				continue
-			}
-			r := n.Resources()
-			if w.busy {
-				r.Blocked, r.Timers = 0, 0
-			}
-			if excess := r.excess(n); excess != "" {
-				return fmt.Sprintf("%v has %s: %+v", n, excess, r)
-			}
+	idle := func() string { return w.leak(func(*strand) bool { return false }) }
+	if w.runUntil(releaseTimeout, idle) == "" {
+		return
+	}
+	// Work that only waits for a cut link or for the database is no leak, and finishes once the
+	// fault is over. Healing is left until now, so that the other checks at the end normally see
+	// the world as the script has left it.
+	w.Heal()
+	if w.runUntil(releaseTimeout, idle) == "" {
+		return
+	}
+	// A node that hasn't joined by now may never do so, as when the script has crashed the seeds.
+	w.Until("all resources are released at the end", releaseTimeout, func() string { return w.leak((*strand).waitsToJoin) })
+}
+
+// leak describes the first process that holds more resources than an idle one may, or returns "".
+// It ignores the blocked functions that excused accepts.
+func (w *World) leak(excused func(*strand) bool) string {
+	for _, n := range w.nodes {
+		if !n.Alive() || n.Paused() {
+			continue
 		}
+		r := n.Resources()
+		var blocked []*strand
+		if w.busy {
+			r.Timers = 0
+		} else {
+			blocked = n.proc.blocked(excused)
+		}
+		r.Blocked = len(blocked)
+		if excess := r.excess(n); excess != "" {
+			return fmt.Sprintf("%v has %s: %+v%s", n, excess, r, describeBlocked(blocked))
+		}
+	}
+	return ""
+}
+
+// blocked returns the blocked functions of p in a fixed order, except those that excused accepts.
+func (p *process) blocked(excused func(*strand) bool) (all []*strand) {
+	for _, id := range slices.Sorted(maps.Keys(p.suspended)) {
+		if s := p.suspended[id]; !excused(s) {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// waitsToJoin reports whether s may be blocked merely because its node isn't Up. On such a node,
+// only user code that itself waits for an unrelated latch counts as a leak.
+func (s *strand) waitsToJoin() bool {
+	cl := s.proc.cluster
+	if cl == nil || cl.Up().IsOpen() {
+		return false
+	}
+	waiter := slices.IndexFunc(s.stack(), func(f frame) bool { return !strings.HasPrefix(f.function, module+"/actor.") })
+	return s.latch == cl.Up() || waiter < 0 || s.stack()[waiter].inLibrary()
+}
+
+// describeBlocked lists the calls in which one of the functions is blocked. It prefers a function
+// with user code, and then leaves out the calls within Troupe.
+func describeBlocked(all []*strand) string {
+	var frames []frame
+	for _, s := range all {
+		if own := slices.DeleteFunc(slices.Clone(s.stack()), frame.inLibrary); len(own) > 0 {
+			frames = own
+			break
+		}
+		frames = s.stack()
+	}
+	if len(frames) == 0 {
 		return ""
-	})
+	}
+	return "\nA function waits in:\n" + listFrames(frames, maxFrames) + "\nIf it is meant to keep running, call World.StaysBusy."
 }
 
 // StaysBusy declares that the script deliberately leaves functions running on the nodes when it

@@ -334,6 +334,8 @@ func TestALeakFails(t *testing.T) {
 		n.Go(func() { n.Executor().Wait(&actor.Latch{}) })
 		w.Run(time.Second)
 	}
-	require.Contains(t, failing(t, wait), "a has 1 functions that wait")
+	report := failing(t, wait)
+	require.Contains(t, report, "a has 1 functions that wait")
+	require.Regexp(t, `simtest\.TestALeakFails\.func[\d.]+ \(fail_test\.go:\d+\)`, report)
 	require.NoError(t, Measure(1, func(w *World) { w.StaysBusy(); wait(w) }))
 }

@@ -39,6 +39,9 @@ func library(pkg string) bool {
 	return strings.HasPrefix(pkg, module) && !strings.HasSuffix(pkg, "_test") && !strings.Contains(pkg, "/examples/")
 }
 
+// inLibrary reports whether the frame is a function of Troupe, as opposed to user code.
+func (f frame) inLibrary() bool { return library(f.function) && !strings.HasSuffix(f.file, "_test.go") }
+
 // callers returns the caller's stack, without the frames of the simulator, the Go runtime and test
 // libraries.
 func callers() (frames []frame) {

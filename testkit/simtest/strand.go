@@ -21,6 +21,11 @@ type strand struct {
 	task      actor.Task
 	proc      *process
 	suspended bool
+	latch     *actor.Latch // what the suspended coroutine waits for
+	// frames caches the stack of the suspended coroutine. inspecting is set while [strand.stack]
+	// resumes the coroutine in order to fill it in.
+	frames     []frame
+	inspecting bool
 	// ended is set if the process died while this coroutine was blocked. Only its deferred
 	// functions still run, and any tasks or timers that they start are ignored.
 	ended bool
@@ -72,13 +77,29 @@ func (s *strand) suspend() {
 	if s.ended {
 		runtime.Goexit()
 	}
-	s.suspended = true
-	if !s.yield(struct{}{}) {
-		// The node is dead. End the job by Goexit and not by a panic, from which code
-		// under test may recover.
-		s.ended = true
-		runtime.Goexit()
+	s.suspended, s.frames = true, nil
+	for s.yield(struct{}{}) {
+		if !s.inspecting {
+			return
+		}
+		s.frames = callers()
 	}
+	// The node is dead. End the job by Goexit and not by a panic, from which code
+	// under test may recover.
+	s.ended = true
+	runtime.Goexit()
+}
+
+// stack returns the calls in which the suspended coroutine s is blocked, as [callers] lists them.
+// Recording them at every wait would slow down all runs, so s is resumed for just that purpose,
+// without running any of the code under test.
+func (s *strand) stack() []frame {
+	if s.frames == nil {
+		s.inspecting = true
+		s.next()
+		s.inspecting = false
+	}
+	return s.frames
 }
 
 // run executes task, or job if task is nil, on an idle or new coroutine on behalf of p. It returns
@@ -161,6 +182,7 @@ func (w *World) wait(p *process, g *actor.Latch) {
 		runtime.Goexit()
 	}
 	g.Notify(func() { w.wake(s) })
+	s.latch = g
 	s.suspend()
 }
 

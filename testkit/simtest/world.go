@@ -251,6 +251,15 @@ func That(holds func() bool) Cond {
 func (w *World) Until(why string, bound time.Duration, cond Cond) {
 	w.t.Helper()
 	w.onlyScript("Until")
+	if pending := w.runUntil(bound, cond); pending != "" {
+		w.identity = "until " + w.template(why)
+		w.fail(fmt.Sprintf("not within %v of virtual time: %s: pending: %s", bound, why, pending))
+	}
+}
+
+// runUntil runs the simulation until cond holds, for at most bound. It returns the last result of
+// cond.
+func (w *World) runUntil(bound time.Duration, cond Cond) (pending string) {
 	limit := w.now + int64(bound)
 	// A condition may inspect whole nodes, so it is checked only once a millisecond, and before a
 	// long time without events.
@@ -260,7 +269,7 @@ func (w *World) Until(why string, bound time.Duration, cond Cond) {
 		at, ok := w.nextAt()
 		if w.now >= next || !ok || at > limit || at-w.now > lull {
 			if cond() == "" {
-				return
+				return ""
 			}
 			next = w.now + pace
 			at, ok = w.nextAt() // the condition may have scheduled events
@@ -271,10 +280,7 @@ func (w *World) Until(why string, bound time.Duration, cond Cond) {
 		w.step()
 	}
 	w.now = max(w.now, limit)
-	if pending := cond(); pending != "" {
-		w.identity = "until " + w.template(why)
-		w.fail(fmt.Sprintf("not within %v of virtual time: %s: pending: %s", bound, why, pending))
-	}
+	return cond()
 }
 
 func (w *World) onlyScript(verb string) {
