@@ -56,7 +56,8 @@ var rollWaits = map[roll.State]string{
 	roll.Calling: "the database lists members that may still be running; this is normal after a crash or a restore, " +
 		"and the node forms a cluster unless one of them answers within " + roll.CallFor.String(),
 	roll.Refused: "a running cluster has answered through the database, but this node can't reach it: check the seeds or the discovery, " +
-		"and the firewalls and proxies between the nodes; to start a separate cluster, stop that one first, or use another database",
+		"and the firewalls and proxies between the nodes; to start a separate cluster, stop that one first, or use another database; " +
+		"a program that only reads, such as a report, can run beside that cluster with store.owner: none",
 }
 
 // newRollKeeper returns nil if this node keeps no roll.
