@@ -19,7 +19,8 @@
 //   - A message to an actor on another node arrives at most once. Messages from one sender to one
 //     receiver keep their order, regardless of their sizes and of [Config.Connections]. Within
 //     remoting, only control messages overtake other messages. docs/concepts/delivery.md lists the
-//     exceptions that arise elsewhere, such as with selections.
+//     exceptions, such as selections, or first messages between nodes that differ in
+//     [Config.FrameMax].
 //   - No message is lost silently, and none is lost while its connection stays open. When a
 //     connection breaks, [ConnectionLost] reports how many of its messages were not read, or may
 //     not have been read. Messages that can't be sent become dead letters with a reason. Tell
