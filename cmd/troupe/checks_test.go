@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 
@@ -28,10 +27,8 @@ func troubledNode(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestAFailedCheckExitsWith3InEveryFormat(t *testing.T) {
-	t.Chdir(t.TempDir())
-	require.NoError(t, os.WriteFile("bad.yaml", []byte("cluster: {lisen: x}\n"), 0o600))
 	node := handlers{"10.0.0.1:8558": http.HandlerFunc(troubledNode)}
-	arguments := map[string]string{"cluster wait": "2 -within 1ns", "shard verify": "cart", "config check": "bad.yaml"}
+	arguments := map[string]string{"cluster wait": "2 -within 1ns", "shard verify": "cart"}
 	checks := 0
 	for _, c := range commands() {
 		if !strings.Contains(c.about, "exits with 3") || c.name == "vet" { // vet needs a Go module, and has its own test
@@ -43,6 +40,5 @@ func TestAFailedCheckExitsWith3InEveryFormat(t *testing.T) {
 			require.Regexp(t, "\nexit status 3\n$", enter(node, line), line)
 		}
 	}
-	require.GreaterOrEqual(t, checks, 7)
-	require.Regexp(t, "read configuration: .*\nexit status 1\n$", enter(node, "troupe config check missing.yaml"))
+	require.GreaterOrEqual(t, checks, 6)
 }

@@ -104,7 +104,7 @@ func nodeCommands() []command {
 		{"log show", "[PATH]", "show the node's latest log lines; PATH selects one actor and its descendants", "level limit follow", logShow},
 		{"log level", "[LEVEL] [PATH]", "show the node's log levels, or set LEVEL for the whole node or for the actor at PATH and its descendants", "", logLevel},
 		{"config defaults", "", "print all settings of a configuration file, with their defaults and comments", "", defaults},
-		{"config check", "FILE", "check whether a node could start with FILE and the current environment; exits with 3 if not. Knows only Troupe's settings, not your application's", "flags", checkFile},
+		{"config check", "FILE", "check whether a node could start with FILE and the current environment; knows only Troupe's settings, not your application's", "flags", checkFile},
 		{"config", "[PREFIX]", "show the node's configuration", "", configuration},
 		{"metrics", "[PREFIX]", "show the node's metrics", "", metrics},
 		{"health", "", "show whether the node is alive and ready, and its current problems; exits with 3 if it isn't alive or ready", "", health},

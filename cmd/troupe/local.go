@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -41,16 +40,13 @@ type problems struct{ error }
 // starting a node. It prints any warnings, and returns an error that lists the problems that would
 // prevent a start.
 func checkFile(c *call, args []string) error {
-	if _, err := os.Stat(args[0]); err != nil { // nothing can be checked, so no check has failed
-		return fmt.Errorf("read configuration: %w", err)
-	}
 	flags := append(strings.Fields(c.serviceFlags), "-config", args[0])
 	warnings, err := troupe.Check("service", troupe.Options{Args: flags})
 	for _, warning := range warnings {
 		c.warn(warning)
 	}
 	if err != nil {
-		return exit{exitUnhealthy, problems{err}}
+		return problems{err}
 	}
 	_, err = fmt.Fprintln(c.out, "nothing is wrong")
 	return err

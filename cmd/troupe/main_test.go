@@ -255,9 +255,9 @@ func TestTheCheckReadsWhatANodeReads(t *testing.T) {
 		"the secret's variable":     {file: public, variable: "CLUSTER_SECRET", value: secret},
 		"flags":                     {file: public, flags: "-secret " + secretFile + " -plaintext"},
 		"a warning":                 {variable: "troupe_store_url", value: "x", complaint: "warning: troupe_store_url: ignored"},
-		"no secret":                 {file: public, complaint: "cluster.listen", code: exitUnhealthy},
-		"a mistake in a section":    {file: "http: {grace: -1s}", complaint: ":1: http.grace", code: exitUnhealthy},
-		"the default address":       {file: "management: {listen: '127.0.0.1:2551'}", complaint: "another port", code: exitUnhealthy},
+		"no secret":                 {file: public, complaint: "cluster.listen", code: exitFailed},
+		"a mistake in a section":    {file: "http: {grace: -1s}", complaint: ":1: http.grace", code: exitFailed},
+		"the default address":       {file: "management: {listen: '127.0.0.1:2551'}", complaint: "another port", code: exitFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "shop.yaml")
@@ -279,7 +279,7 @@ func TestCheckingAFile(t *testing.T) {
 	require.NoError(t, os.WriteFile(good, []byte("cluster: {listen: ':1'}\n"), 0o600))
 	require.NoError(t, os.WriteFile(bad, []byte("cluster:\n  lisen: a:1\nmanagement: {writes: yes}\n"), 0o600))
 	require.Equal(t, "nothing is wrong\n", enter(handlers{}, "troupe -timeout 1d -json=no config check "+good))
-	require.Regexp(t, `bad.yaml:2: .*listen.*\ntroupe: .*bad.yaml:3: management.writes .*\n`+"exit status 3\n$", enter(handlers{}, "troupe config check "+bad))
+	require.Regexp(t, `bad.yaml:2: .*listen.*\ntroupe: .*bad.yaml:3: management.writes .*\n`+"exit status 1\n$", enter(handlers{}, "troupe config check "+bad))
 }
 
 func TestANodeWithoutACluster(t *testing.T) {

@@ -10,7 +10,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -24,17 +23,8 @@ import (
 func main() {
 	if err := run(os.Stdout, os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		os.Exit(exitCode(err))
+		os.Exit(1)
 	}
-}
-
-// exitCode lets a script tell a damaged journal (3, as in the troupe command) from a failure to
-// examine it (1).
-func exitCode(err error) int {
-	if errors.Is(err, repair.ErrProblems) {
-		return 3
-	}
-	return 1
 }
 
 func run(out io.Writer, args []string) error {

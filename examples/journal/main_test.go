@@ -33,17 +33,6 @@ func TestAJournalIsCopied(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestDamageHasItsOwnExitCode(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "journal.db")
-	s, err := sqlite.Open(path, sqlite.Config{Repair: true})
-	require.NoError(t, err)
-	require.NoError(t, s.Append(t.Context(), "cart/ada", actor.Epoch{}, []persistence.Event{{Seq: 1, Name: "shop.Added.v1"}}))
-	require.NoError(t, s.SetHead(t.Context(), "cart/ada", persistence.Head{Highest: 5}))
-	require.NoError(t, s.Close())
-	require.Equal(t, 3, exitCode(run(io.Discard, []string{"verify", path})))
-	require.Equal(t, 1, exitCode(run(io.Discard, []string{"verify"})))
-}
-
 func TestSchemaCommands(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "journal.db")
 	output := func(line string) string {
