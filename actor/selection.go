@@ -195,7 +195,8 @@ type selected struct {
 }
 
 // deliverSelected sends e to the actors of this system that match pattern. If some of them refuse
-// the message, the others still receive it, and the result is the first refusal.
+// the message, the others still receive it. Only a program that checks the result gets the first
+// refusal. A router or a Handler could take it to mean that nobody has received the message.
 func (s *System) deliverSelected(pattern string, e refEnvelope) (retry *Latch, err error) {
 	cells := s.matching(pattern)
 	if len(cells) == 0 && !strings.ContainsAny(pattern, "*?") {
@@ -207,7 +208,9 @@ func (s *System) deliverSelected(pattern string, e refEnvelope) (retry *Latch, e
 	}
 	for _, c := range cells {
 		_, refusal := pass(c, e) // a mailbox never asks its sender to retry
-		err = cmp.Or(err, refusal)
+		if e.Checked {
+			err = cmp.Or(err, refusal)
+		}
 	}
 	if len(cells) > 0 {
 		return nil, err
