@@ -4,6 +4,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -37,6 +38,7 @@ func TestAFollowerSurvivesDamageToAnEventThatItHasApplied(t *testing.T) {
 				before := f.next()
 				journal.damaged.Store(before.Seq, true)
 				time.Sleep(30 * time.Second) // the follower verifies its state several times
+				synctest.Wait()
 				require.Equal(t, before, s.follow(t, "a").next())
 
 				s.count(t, "a", "x")
