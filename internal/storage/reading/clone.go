@@ -85,7 +85,7 @@ type walk struct {
 	copies map[referent]reflect.Value
 	bytes  int
 	locks  heldLocks
-	depth  int // number of nested calls of detach
+	depth  int // number of nested calls of detach; 1 for the fields of the value itself
 	// inUnexported is set while the walk copies a value that it reached through an unexported
 	// field.
 	inUnexported bool
@@ -161,13 +161,17 @@ func (w *walk) detachStruct(v reflect.Value) {
 		w.detachSyncMap(v)
 	case isAtomicPointer(t):
 		w.detach(reflect.NewAt(t.Field(0).Type.Elem(), v.Addr().UnsafePointer()).Elem())
-	case w.locks.tryPointedTo(v):
-		outer := w.inUnexported
+	default:
+		outer, locked := w.inUnexported, w.locks.tryPointedTo(v)
 		for i := range v.NumField() {
 			// The fields of an embedded struct are promoted, even if the name of its type is
 			// unexported.
 			w.inUnexported = outer || !v.Field(i).CanSet() && (v.Field(i).Kind() != reflect.Struct || !t.Field(i).Anonymous)
-			w.detach(fieldOf(v, i))
+			// If others use the struct's mutex, they may be using its data too. The exported fields
+			// of the state itself are its stored data, however, which Evolve goes on modifying.
+			if locked || w.depth == 1 && !w.inUnexported {
+				w.detach(fieldOf(v, i))
+			}
 		}
 		w.inUnexported = outer
 	}
@@ -197,7 +201,7 @@ func (w *walk) copyPointer(v reflect.Value, key referent) reflect.Value {
 	if w.inUnexported && hasLock(original.Type()) {
 		return v
 	}
-	if !w.locks.tryPointedTo(original) || !w.locks.tryWithin(original) {
+	if isState := w.depth == 0; !isState && !w.locks.tryPointedTo(original) || !w.locks.tryWithin(original) {
 		return v
 	}
 	copied := reflect.New(original.Type()).Convert(v.Type())

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/storage/reading"
 )
 
 // cache is a map that other goroutines may modify under a mutex.
@@ -122,4 +124,21 @@ func TestTwoPartsWithOneMutexAreBothCopied(t *testing.T) {
 	require.False(t, isSameMap(original[1].counts, copied[1].counts))
 	require.Same(t, copied[0].mu, copied[1].mu)
 	require.NotSame(t, mu, copied[0].mu)
+}
+
+func TestTheExportedFieldsOfAStateAreCopiedWhileItsSharedMutexIsLocked(t *testing.T) {
+	type state struct {
+		Items  map[string]int
+		mu     *sync.Mutex
+		prices map[string]int
+	}
+	original := state{map[string]int{}, new(sync.Mutex), map[string]int{}}
+	original.mu.Lock()
+	defer original.mu.Unlock()
+	byValue, _ := new(reading.Cloner).Clone(original)
+	byPointer, _ := new(reading.Cloner).Clone(&original)
+	for _, copied := range []state{byValue.(state), *byPointer.(*state)} {
+		require.False(t, isSameMap(original.Items, copied.Items))
+		require.True(t, isSameMap(original.prices, copied.prices))
+	}
 }
