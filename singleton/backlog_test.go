@@ -197,9 +197,16 @@ func TestALeavingSenderWaitsForHalfOfItsDeadline(t *testing.T) {
 	}
 }
 
-func TestALeavingHostWaitsForItsSuccessorWithinItsDeadline(t *testing.T) {
-	withFailedHost(t, time.Hour, true, func(f *failedHost) {
-		f.a.stopWithin(16 * time.Second)
-		require.GreaterOrEqual(t, int(f.a.System().Dropped(actor.DropStopped)), len(f.sent))
+func TestADeadlineDoesNotCutTheTransferOfABacklogShort(t *testing.T) {
+	withFailedHost(t, time.Hour, false, func(f *failedHost) {
+		f.a.ref.Tell(tripwire{sync.OnceFunc(func() { f.Stall(f.b.Cluster) })})
+		f.send(f.e)
+		ctx, cancel := context.WithTimeout(context.Background(), 4*time.Second)
+		defer cancel()
+		f.stops.Go(func() { _ = f.a.System().Stop(ctx) }) // the stop continues after its deadline
+		time.Sleep(5 * time.Second)
+		f.Heal(f.b.Cluster)
+		require.Zero(t, f.a.System().Dropped(actor.DropStopped))
+		f.requireAllHandled()
 	})
 }

@@ -41,8 +41,8 @@
 //     the sender is an ask. They go by the buffer's state at the time of the call, so a message can
 //     still be displaced if the instance is lost just after a burst was accepted.
 //   - A leaving node waits about 20 s for an instance to deliver its buffered messages to. If
-//     actor.System.Stop has a deadline that is shorter than the stop budget, this wait and the wait
-//     for a silent next host each take at most half of the time that is left until the deadline.
+//     actor.System.Stop has a deadline that is shorter than the stop budget, this wait takes at
+//     most half of the time that is left until the deadline.
 //   - If the connection to the host has broken, or the host has been silent for about a second,
 //     messages wait on the sender's node, and reach that host or its successor in order. At least
 //     as many can wait as would fit in the connection's buffer, and they don't count towards

@@ -40,7 +40,7 @@ type setup struct {
 // down and replace a dead host.
 func (s *setup) successorTimeout() time.Duration { return 5 * max(s.silence, s.core.Retry) }
 
-// beforeDeadline limits a leaving node's wait for the next host or instance, which began at since.
+// beforeDeadline limits a leaving node's wait for an instance, which began at since.
 // That instance may never start, for example if the next host runs a version of the program that
 // lacks the singleton. The wait must not use up the time that the caller of actor.System.Stop has
 // allowed for stopping the program's own actors.

@@ -75,7 +75,7 @@ func (t *transfer) begin(ctx *actor.Context, messages []envelope, last successio
 	for i, e := range messages {
 		t.backlog = append(t.backlog, &backlogEntry{envelope: e, index: uint64(i)})
 	}
-	t.steps = &core.Transfer{Count: uint64(len(messages)), Retry: t.of.core.Retry, Timeout: beforeDeadline(ctx, ctx.Now(), t.of.successorTimeout())}
+	t.steps = &core.Transfer{Count: uint64(len(messages)), Retry: t.of.core.Retry, Timeout: t.of.successorTimeout()}
 	if len(messages) == 0 { // an instance can start without the state, so don't delay the shutdown
 		t.steps.Timeout = max(warm.Timeout, t.of.silence)
 	}
