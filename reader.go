@@ -24,8 +24,9 @@ type State[S any] struct {
 	// [persistence.Position]. It is 0 if the entity has never stored anything.
 	Seq uint64
 	// Value is a deep copy of the entity's state, including unexported fields, so the caller may
-	// keep and change it. Only values that are immutable or aren't data are shared with the
-	// original: errors such as io.EOF, functions, channels, refs, and services such as a *sql.DB.
+	// keep and change it. These parts are shared with the original: functions, channels, refs,
+	// services such as a *sql.DB, data whose mutex another goroutine holds during the copy, and
+	// pointers to errors. Neither the caller nor Evolve may modify such an error.
 	Value S
 	// Deleted reports that the entity's latest change was to delete its data. Value is then the
 	// initial state.

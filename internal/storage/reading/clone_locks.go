@@ -82,38 +82,67 @@ func (h *heldLocks) tryElements(v reflect.Value) bool {
 	return true
 }
 
-// tryPointedTo tries to lock the mutexes to which the fields of the variable v point, and reports
+// tryPointedTo tries to lock the mutexes outside the variable v to which its fields lead, and reports
 // whether it has locked them all. Only a struct has such mutexes.
 func (h *heldLocks) tryPointedTo(v reflect.Value) bool {
-	if v.Kind() != reflect.Struct || !h.cloner.hasMutexes(v.Type()) {
-		return true
-	}
-	for i := range v.NumField() {
-		if !mayPointToMutex(v.Field(i).Type()) {
-			continue
+	return v.Kind() != reflect.Struct || h.tryGuards(v, false)
+}
+
+// tryGuards tries to lock the mutexes to which v leads through embedded structs and guards; see
+// [isGuard]. outside specifies whether a pointer or a slice has led to v. A mutex that isn't outside is
+// left to [heldLocks.tryWithin].
+func (h *heldLocks) tryGuards(v reflect.Value, outside bool) bool {
+	switch t := v.Type(); {
+	case isLock(t):
+		return !outside || h.try(v.Addr().Interface().(mutex))
+	case !h.cloner.hasMutexes(t):
+	case t.Kind() == reflect.Interface:
+		target := v.Elem()
+		return target.Kind() != reflect.Pointer || !isLock(target.Type().Elem()) || h.tryGuards(target, true)
+	case t.Kind() == reflect.Pointer:
+		return v.IsNil() || h.tryGuards(v.Elem(), true)
+	case t.Kind() == reflect.Struct:
+		for i := range t.NumField() {
+			field := t.Field(i)
+			if (field.Anonymous || isGuard(field.Type, maxGuardDepth)) && !h.tryGuards(fieldOf(v, i), outside) {
+				return false
+			}
 		}
-		target := fieldOf(v, i)
-		if target.Kind() == reflect.Interface {
-			target = target.Elem()
-		}
-		if target.Kind() == reflect.Pointer && isLock(target.Type().Elem()) && !target.IsNil() && !h.try(target.Interface().(mutex)) {
-			return false
+	default:
+		for i := range v.Len() {
+			if !h.tryGuards(v.Index(i), outside || t.Kind() == reflect.Slice) {
+				return false
+			}
 		}
 	}
 	return true
 }
 
-func mayPointToMutex(t reflect.Type) bool {
-	return t == reflect.TypeFor[*sync.Mutex]() || t == reflect.TypeFor[*sync.RWMutex]() || t == reflect.TypeFor[sync.Locker]()
+// maxGuardDepth ends the recursion of [isGuard] in a type that contains itself.
+const maxGuardDepth = 4
+
+// isGuard reports whether t leads to mutexes and to no other data, as *sync.Mutex and []sync.Mutex
+// do. A field of such a type must be there to protect the fields next to it.
+func isGuard(t reflect.Type, depth int) bool {
+	switch kind := t.Kind(); {
+	case isLock(t) || t == reflect.TypeFor[sync.Locker]() || t == reflect.TypeFor[sync.Cond]():
+		return true
+	case depth == 0:
+	case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array:
+		return isGuard(t.Elem(), depth-1)
+	case kind == reflect.Struct:
+		return t.NumField() == 1 && isGuard(t.Field(0).Type, depth-1)
+	}
+	return false
 }
 
-// hasMutexes reports whether a variable of type t contains a mutex or a pointer to one. The private
+// hasMutexes reports whether a variable of type t contains a mutex or a guard. The private
 // mutexes of types such as sync.Map don't count, because they guard none of the program's data.
 func (c *Cloner) hasMutexes(t reflect.Type) bool {
 	if known, ok := c.withMutexes.Load(t); ok {
 		return known.(bool)
 	}
-	found := isLock(t) || mayPointToMutex(t) || t.Kind() == reflect.Array && c.hasMutexes(t.Elem())
+	found := isGuard(t, maxGuardDepth) || t.Kind() == reflect.Array && c.hasMutexes(t.Elem())
 	if t.Kind() == reflect.Struct && t.PkgPath() != "sync" && !isImmutable(t) {
 		for i := range t.NumField() {
 			found = found || c.hasMutexes(t.Field(i).Type)

@@ -34,7 +34,28 @@ type (
 		counts map[string]int
 	}
 	wrappingCache struct{ inner pointingCache }
+	// guardedCache has its mutex somewhere in a field of type G.
+	guardedCache[G any] struct {
+		guard   G
+		counts  map[string]int
+		mutexOf func(G) sync.Locker
+	}
+	named struct {
+		name string
+		mu   *sync.Mutex
+	}
+	namedCache struct {
+		named
+		counts map[string]int
+	}
 )
+
+func (c *guardedCache[G]) parts() (sync.Locker, map[string]int) { return c.mutexOf(c.guard), c.counts }
+func (c *namedCache) parts() (sync.Locker, map[string]int)      { return c.mu, c.counts }
+
+func guardedBy[G any](guard G, mutexOf func(G) sync.Locker) cache {
+	return &guardedCache[G]{guard, map[string]int{"x": 1}, mutexOf}
+}
 
 func (c *nestedCache) parts() (sync.Locker, map[string]int)    { return &c.inner, c.inner.counts }
 func (c *embeddingCache) parts() (sync.Locker, map[string]int) { return &c.mu, c.counts }
@@ -55,6 +76,11 @@ func eachCache(t *testing.T, test func(t *testing.T, c cache)) {
 		"a pointer to a mutex, in a pointer": &pointingCache{new(sync.RWMutex), counts()},
 		"a pointer to a mutex, nested":       &wrappingCache{pointingCache{new(sync.RWMutex), counts()}},
 		"a sync.Locker":                      lockerCache{new(sync.Mutex), counts()},
+		"an embedded pointer to a mutex":     &namedCache{named{"prices", new(sync.Mutex)}, counts()},
+		"a pointer to a wrapped mutex":       guardedBy(new(lockable), func(g *lockable) sync.Locker { return &g.mu }),
+		"a slice of mutexes":                 guardedBy(make([]sync.Mutex, 2), func(g []sync.Mutex) sync.Locker { return &g[1] }),
+		"an array of pointers to mutexes":    guardedBy([2]*sync.Mutex{1: {}}, func(g [2]*sync.Mutex) sync.Locker { return g[1] }),
+		"a sync.Cond":                        guardedBy(sync.NewCond(new(sync.Mutex)), func(g *sync.Cond) sync.Locker { return g.L }),
 	} {
 		t.Run(name, func(t *testing.T) { test(t, c) })
 	}
@@ -86,6 +112,7 @@ func TestOnlyDataWhoseMutexIsLockedIsShared(t *testing.T) {
 		require.Equal(t, counts, copiedCounts)
 		for _, m := range []sync.Locker{mu, copiedMu} {
 			require.True(t, m.(interface{ TryLock() bool }).TryLock(), "a mutex is left locked")
+			m.Unlock()
 		}
 	})
 }
