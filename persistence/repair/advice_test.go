@@ -3,6 +3,7 @@ package repair_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,7 +105,7 @@ func repairLastEvent(t *testing.T, s *persistence.Memory) (kept bool) {
 	require.NoError(t, err)
 	advice, damaged := adviceFor(t, s, highest), withDamage{s, highest}
 	var after, promised uint64
-	if advice != restoreOrDelete {
+	if !strings.HasPrefix(advice, restoreOrDelete) {
 		_, err := fmt.Sscanf(advice, "restore a backup, or truncate after %d, which loses %d events", &after, &promised)
 		require.NoError(t, err, advice)
 	}
@@ -154,6 +155,19 @@ func TestAnEntityThatWasDeletedAndUsedAgainCanBeTruncated(t *testing.T) {
 		count(t, s, eventSourced, append(append(ones(5, false), add{Deletes: true}), ones(4, false)...)...)
 		require.True(t, repairLastEvent(t, s))
 		require.Equal(t, 3, count(t, s, eventSourced, add{}))
+	})
+}
+
+func TestTheAdviceWarnsOfSnapshotsInAnotherStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, snapshots := persistence.NewMemory(), persistence.NewMemory()
+		elsewhere := func(_ *persistence.Memory, cfg persistence.Config[counter]) actor.Receiver[add] {
+			return eventSourced(snapshots, cfg)
+		}
+		count(t, s, elsewhere, ones(25, false)...)
+		require.Contains(t, adviceFor(t, s, 25), "if its snapshots are in another store, do nothing as long as it recovers")
+		require.True(t, repairLastEvent(t, s))
+		require.Equal(t, 24, count(t, s, elsewhere, add{}))
 	})
 }
 

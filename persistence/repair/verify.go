@@ -221,6 +221,10 @@ func (v *verification) cureForDamage(ctx context.Context, id string, head persis
 	if intact {
 		cure += "; but if this is a durable state, do nothing, because it needs only its last event, which is intact"
 	}
+	// Events were deleted, so an id that is no durable state has its snapshots in another store.
+	if head.DeletedTo > 0 {
+		cure += "; if its snapshots are in another store, do nothing as long as it recovers, and otherwise delete its later snapshots there too"
+	}
 	return cure, err
 }
 
