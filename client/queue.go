@@ -2,6 +2,7 @@ package client
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -23,6 +24,8 @@ type queued struct {
 	// forwarded is set for an ask whose request a handler has already received and then forwarded
 	// to the cluster.
 	forwarded bool
+	// cancelled is set when the asker gives up. It is nil unless the message is an ask.
+	cancelled *atomic.Bool
 }
 
 const overhead = 200 // estimated bytes per queued message, excluding its body
@@ -47,16 +50,6 @@ func (s *queue) add(q queued) (dropped []queued) {
 	}
 	dropped, s.all = s.all[:n:n], s.all[n:]
 	return dropped
-}
-
-// withdraw removes the requests of the ask asker.
-func (s *queue) withdraw(asker actor.PID) {
-	s.all = slices.DeleteFunc(s.all, func(q queued) bool {
-		if q.from == asker {
-			s.size -= q.size()
-		}
-		return q.from == asker
-	})
 }
 
 // take removes and returns all queued messages.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -73,7 +74,7 @@ const bodyCapacity = 128 // initial encoding buffer in bytes; enough for most me
 func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Carried) error {
 	q := queued{to: to.pid, msg: msg, from: from, metadata: carried.Metadata, frame: core.Frame{Kind: core.Tell, Target: to.target, Text: carried.Trace}}
 	if deadline, asked := actor.AskDeadline(from); asked {
-		q.frame.Kind, q.deadline = core.Ask, deadline
+		q.frame.Kind, q.deadline, q.cancelled = core.Ask, deadline, new(atomic.Bool)
 		q.forwarded = access.System(o.sys).Asks.IsHandled(from)
 	} else if !from.IsZero() {
 		q.frame.Actor = from.Location().Append(nil)
@@ -90,7 +91,8 @@ func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Ca
 		// Follow the ask itself, and not the ref that was asked, because the request may have
 		// reached the client through a router or a forwarding actor. Register only now, so that a
 		// cancellation that has already happened finds the request.
-		access.System(o.sys).Asks.OnCancel(from, func() { o.cancelAsk(from) })
+		cancelled := q.cancelled // the function must not keep the whole message alive
+		access.System(o.sys).Asks.OnCancel(from, func() { cancelled.Store(true); o.cancelAsk(from) })
 	}
 	return err
 }
@@ -173,14 +175,12 @@ func (o *sendQueue) put(l *framing.Conn, q queued, now time.Time) {
 	}
 }
 
-// cancelAsk notifies the gateway that asker no longer waits for a reply. If the request is still
-// waiting for a connection, it is never sent. An ask has several requests if a router has broadcast
-// it.
+// cancelAsk notifies the gateway that asker no longer waits for a reply. An ask has several requests
+// if a router has broadcast it.
 func (o *sendQueue) cancelAsk(asker actor.PID) {
 	var numbers []uint64
 	o.mu.Lock()
 	l := o.conn
-	o.queue.withdraw(asker)
 	for number, ask := range o.asks { //det:ok they are sorted
 		if ask.from == asker && ask.conn == l {
 			numbers = append(numbers, number)
@@ -246,7 +246,7 @@ func (o *sendQueue) start() {
 }
 
 // open makes l the connection for new messages. It first renews the subscriptions on l and sends
-// the buffered messages, except for asks that have expired.
+// the buffered messages, except for asks that have expired or were cancelled.
 func (o *sendQueue) open(l *framing.Conn) {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
@@ -254,7 +254,7 @@ func (o *sendQueue) open(l *framing.Conn) {
 		l.Put(s.frame(core.Subscribe))
 	}
 	for _, q := range o.queue.take() {
-		if q.deadline.IsZero() || now.Before(q.deadline) {
+		if (q.deadline.IsZero() || now.Before(q.deadline)) && (q.cancelled == nil || !q.cancelled.Load()) {
 			o.put(l, q, now)
 		}
 	}
