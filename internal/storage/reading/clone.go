@@ -29,10 +29,6 @@ type Cloner struct {
 	opaque sync.Map
 	// withMutexes caches the results of hasMutexes, in the same way.
 	withMutexes sync.Map
-	// locking serialises the calls of Clone that lock mutexes inside the values that they copy.
-	// Without it, a call could find a mutex held by another call, conclude that the program is
-	// using the data, and share the data instead of copying it.
-	locking sync.Mutex
 }
 
 // Clone returns a deep copy of value, and the approximate size of the copy in bytes. During the
@@ -85,7 +81,7 @@ type walk struct {
 	copies map[referent]reflect.Value
 	bytes  int
 	locks  heldLocks
-	depth  int // number of nested calls of detach; 1 for the fields of the value itself
+	depth  int // number of nested calls of detach
 	// inUnexported is set while the walk copies a value that it reached through an unexported
 	// field.
 	inUnexported bool
@@ -167,9 +163,9 @@ func (w *walk) detachStruct(v reflect.Value) {
 			// The fields of an embedded struct are promoted, even if the name of its type is
 			// unexported.
 			w.inUnexported = outer || !v.Field(i).CanSet() && (v.Field(i).Kind() != reflect.Struct || !t.Field(i).Anonymous)
-			// If others use the struct's mutex, they may be using its data too. The exported fields
-			// of the state itself are its stored data, however, which Evolve goes on modifying.
-			if locked || w.depth == 1 && !w.inUnexported {
+			// If others use the struct's mutex, they may be using its data too. But data that only
+			// exported fields lead to is stored with the state, and Evolve goes on modifying it.
+			if locked || !w.inUnexported {
 				w.detach(fieldOf(v, i))
 			}
 		}

@@ -5,11 +5,11 @@ import (
 	"sync"
 )
 
-// mutex is a *sync.Mutex or a *sync.RWMutex.
-type mutex interface {
-	sync.Locker
-	TryLock() bool
-}
+// locking serialises the calls of Clone that lock mutexes inside the values that they copy. Without
+// it, a call could find a mutex held by another call, conclude that the program is using the data,
+// and share the data instead of copying it. It covers the whole process, because the states of
+// different entity types and nodes may point to the same mutex.
+var locking sync.Mutex
 
 // heldLocks holds the mutexes that one call of Clone has found in its value.
 //
@@ -21,17 +21,26 @@ type heldLocks struct {
 	cloner *Cloner
 	// acquired records whether each mutex could be locked. Several parts of a value may lead to one
 	// mutex, and all of them must get the same answer.
-	acquired map[mutex]bool
+	acquired map[sync.Locker]bool
 }
 
-// try locks m until [heldLocks.release], and reports whether that was possible.
-func (h *heldLocks) try(m mutex) bool {
+// try locks the mutex in the variable v until [heldLocks.release], and reports whether that was
+// possible. It takes only the read lock of a sync.RWMutex, which the program's readers can share.
+func (h *heldLocks) try(v reflect.Value) bool {
 	if h.acquired == nil {
-		h.cloner.locking.Lock()
-		h.acquired = map[mutex]bool{}
+		locking.Lock()
+		h.acquired = map[sync.Locker]bool{}
+	}
+	var m sync.Locker
+	var tryLock func() bool
+	switch target := v.Addr().Interface().(type) {
+	case *sync.RWMutex:
+		m, tryLock = target.RLocker(), target.TryRLock
+	case *sync.Mutex:
+		m, tryLock = target, target.TryLock
 	}
 	if _, known := h.acquired[m]; !known {
-		h.acquired[m] = m.TryLock()
+		h.acquired[m] = tryLock()
 	}
 	return h.acquired[m]
 }
@@ -43,7 +52,7 @@ func (h *heldLocks) release() {
 		}
 	}
 	if h.acquired != nil {
-		h.cloner.locking.Unlock()
+		locking.Unlock()
 	}
 }
 
@@ -53,7 +62,7 @@ func (h *heldLocks) tryWithin(v reflect.Value) bool {
 	switch {
 	case !h.cloner.hasMutexes(v.Type()):
 	case isLock(v.Type()):
-		return h.try(v.Addr().Interface().(mutex))
+		return h.try(v)
 	case v.Kind() == reflect.Array:
 		return h.tryElements(v)
 	case v.Kind() == reflect.Struct:
@@ -94,7 +103,7 @@ func (h *heldLocks) tryPointedTo(v reflect.Value) bool {
 func (h *heldLocks) tryGuards(v reflect.Value, outside bool) bool {
 	switch t := v.Type(); {
 	case isLock(t):
-		return !outside || h.try(v.Addr().Interface().(mutex))
+		return !outside || h.try(v)
 	case !h.cloner.hasMutexes(t):
 	case t.Kind() == reflect.Interface:
 		target := v.Elem()

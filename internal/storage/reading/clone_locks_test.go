@@ -158,14 +158,38 @@ func TestTheExportedFieldsOfAStateAreCopiedWhileItsSharedMutexIsLocked(t *testin
 		Items  map[string]int
 		mu     *sync.Mutex
 		prices map[string]int
+		Parts  []state
 	}
-	original := state{map[string]int{}, new(sync.Mutex), map[string]int{}}
+	mu := new(sync.Mutex)
+	original := state{map[string]int{}, mu, map[string]int{}, []state{{Items: map[string]int{}, mu: mu}}}
 	original.mu.Lock()
 	defer original.mu.Unlock()
 	byValue, _ := new(reading.Cloner).Clone(original)
 	byPointer, _ := new(reading.Cloner).Clone(&original)
 	for _, copied := range []state{byValue.(state), *byPointer.(*state)} {
 		require.False(t, isSameMap(original.Items, copied.Items))
+		require.False(t, isSameMap(original.Parts[0].Items, copied.Parts[0].Items))
 		require.True(t, isSameMap(original.prices, copied.prices))
 	}
+}
+
+func TestNeitherReadersNorOtherCopiesMakeACopyShareItsData(t *testing.T) {
+	readLocked, idle := new(sync.RWMutex), new(sync.Mutex)
+	readLocked.RLock()
+	defer readLocked.RUnlock()
+	var copies sync.WaitGroup
+	for range 4 {
+		copies.Go(func() {
+			for _, own := range []cache{pointingCache{readLocked, map[string]int{}}, lockerCache{idle, map[string]int{}}} {
+				_, original := own.parts()
+				for range 1000 {
+					if _, copied := cloneOf(own).parts(); isSameMap(original, copied) { // each call has a new Cloner
+						t.Errorf("the copy of a %T shares its map", own)
+						return
+					}
+				}
+			}
+		})
+	}
+	copies.Wait()
 }
