@@ -156,6 +156,12 @@ func TestSubscriber(t *testing.T) {
 
 		_, last := listen(t, a, "last")
 		<-last
+		// The last phase stops the listener without waiting for its mailbox. Virtual time passes only
+		// once every goroutine is idle, so this pause lets the listener handle the last changes.
+		require.NoError(t, a.System().OnStop(actor.PhaseBeforeSystemTerminate, "await the listener", func(context.Context) error {
+			time.Sleep(time.Millisecond)
+			return nil
+		}))
 		w.Stop(a)
 		words := eventsOf(last)
 		require.Equal(t, []string{"left a:1", "exited a:1", "ended: left"}, words)
