@@ -158,6 +158,11 @@ func (m migrator) state(ctx context.Context, conn *pgx.Conn) (st schemaState, er
 	return st, nil
 }
 
+// optionalMigration is applied like any other, but the program also works without it: writes then
+// wait for a VACUUM after a restart of the server. So a deployment whose user may not migrate the
+// schema can still start.
+const optionalMigration = "0007_barrier.expand.sql"
+
 // mismatch returns a [*SchemaError], possibly wrapped, if the schema described by st needs a
 // migration or a repair before this program can use it.
 func (m migrator) mismatch(st schemaState) error {
@@ -167,9 +172,10 @@ func (m migrator) mismatch(st schemaState) error {
 		if s.Kind == migration.Contract {
 			continue
 		}
+		earlier := e.Want
 		e.Want = s.Version
-		missing = missing || !st.Applied(s)
-		if !missing {
+		missing = missing || !st.Applied(s) && s.Name != optionalMigration
+		if e.Have == earlier && st.Applied(s) {
 			e.Have = s.Version
 		}
 	}
@@ -197,7 +203,7 @@ func (m migrator) migrate(ctx context.Context, conn *pgx.Conn) error {
 		}
 	}
 	switch {
-	case mismatch == nil: // at most checksums are missing, and the program works without them
+	case mismatch == nil: // the program works without what may still be missing
 		return nil
 	case err != nil:
 		return permanentError{fmt.Errorf("this user may not migrate the schema (%w); %w", err, mismatch)}

@@ -78,3 +78,15 @@ func prepareSQL(schema string) string {
 CREATE TABLE %[1]s.migration (version integer PRIMARY KEY, applied_at timestamptz NOT NULL DEFAULT now());
 `, schema)
 }
+
+// SchemaOfRelease returns the SQL that creates the default schema of a release whose last migration
+// has the given number.
+func SchemaOfRelease(t *testing.T, version int) string {
+	t.Helper()
+	m, err := newMigrator(Config{}, migrations)
+	require.NoError(t, err)
+	m.scripts = m.scripts[:version]
+	sql, err := m.upgradeSQL(0)
+	require.NoError(t, err)
+	return sql
+}

@@ -41,36 +41,41 @@ func (s metadata) check(id string, cfg Config) error {
 	return persistence.CheckOwner(s.owner, cfg.Owner)
 }
 
+// awaitWritersSQL waits for the writes in progress, and makes later ones wait until the transaction
+// ends; see migration 7. It must run before the transaction reads the metadata, and revokeAllSQL
+// must follow it. That migration is optional, so the statement also works without it.
+const awaitWritersSQL = `DO $$ BEGIN
+	IF has_function_privilege(to_regprocedure('@await_writers()'), 'EXECUTE') THEN PERFORM @await_writers();
+	ELSE LOCK TABLE @head IN EXCLUSIVE MODE; END IF;
+END $$`
+
 // checkOwner returns the journal's metadata. If cfg.Owner is set, checkOwner records it as the
 // owner of a journal that has none or belongs to cfg.TakeOverFrom, and fails if the journal belongs
 // to someone else.
 func checkOwner(ctx context.Context, conn *pgx.Conn, cfg Config) (s metadata, err error) {
-	readOwner := func(tx pgx.Tx) (ready bool, err error) {
+	var changes bool // whether cfg.Owner has to be recorded
+	read := func(tx pgx.Tx) (err error) {
 		s, err = scanMetadata(tx.QueryRow(ctx, qualify(selfSQL, cfg.schema())))
-		return cfg.Owner == "" || cfg.Owner == s.owner, err
+		changes = err == nil && cfg.Owner != "" && cfg.Owner != s.owner
+		if changes && s.owner != "" && s.owner != cfg.TakeOverFrom {
+			return persistence.CheckOwner(s.owner, cfg.Owner)
+		}
+		return err
+	}
+	// Read without locks first, so that a process that is refused doesn't delay the owner's writes.
+	if err := commitFunc(ctx, conn, cfg, read); err != nil || !changes {
+		return s, err
 	}
 	err = commitFunc(ctx, conn, cfg, func(tx pgx.Tx) error {
-		if ready, err := readOwner(tx); ready || err != nil {
-			return err
-		}
-		// Every writing transaction locks heads or its writer's row before it reads the metadata.
-		// The next two statements therefore wait for the writes in progress, and later writes see
-		// the new owner.
-		if _, err := tx.Exec(ctx, qualify("LOCK TABLE @head IN EXCLUSIVE MODE", cfg.schema())); err != nil {
-			return err
-		}
-		if _, err := tx.Exec(ctx, qualify(revokeAllSQL, cfg.schema())); err != nil {
-			return err
-		}
-		if ready, err := readOwner(tx); ready || err != nil {
-			return err
-		}
-		if cfg.Owner != "" && cfg.Owner != s.owner {
-			if s.owner != "" && s.owner != cfg.TakeOverFrom {
-				return persistence.CheckOwner(s.owner, cfg.Owner)
+		for _, sql := range []string{awaitWritersSQL, revokeAllSQL} {
+			if _, err := tx.Exec(ctx, qualify(sql, cfg.schema())); err != nil {
+				return err
 			}
-			s.owner = cfg.Owner
 		}
+		if err := read(tx); err != nil || !changes {
+			return err
+		}
+		s.owner = cfg.Owner
 		_, err := tx.Exec(ctx, qualify("UPDATE @journal SET owner = $1", cfg.schema()), s.owner)
 		return err
 	})
