@@ -75,6 +75,7 @@ ON CONFLICT (kind, entity, name) DO UPDATE SET revision = excluded.revision, eve
 	ofEntity   = "entity = $2"
 	byName     = "entity = $2 AND name IN ($3, $4)"
 	first      = "slice BETWEEN $2 AND $3 ORDER BY at_ns LIMIT $4"
+	firstFrom  = "slice BETWEEN $2 AND $3 AND at_ns >= $5 ORDER BY at_ns LIMIT $4"
 )
 
 // Set implements [Store].
@@ -117,9 +118,13 @@ func (s *SQL) get(ctx context.Context, kind string, key Key, other string) ([]Re
 
 // partials is like Next, but reads only the first maxPayloadPrefix bytes of each payload. Most
 // reminders that a worker reads aren't due yet or are already being delivered, so their values
-// aren't needed.
-func (s *SQL) partials(ctx context.Context, kind string, in Slices, most int) ([]partialRecord, error) {
-	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", maxPayloadPrefix), first, kind, in.From, in.To, most)
+// aren't needed. It skips the reminders whose At is before from.
+func (s *SQL) partials(ctx context.Context, kind string, in Slices, from time.Time, most int) ([]partialRecord, error) {
+	prefix := fmt.Sprintf("substr(payload, 1, %d)", maxPayloadPrefix)
+	if from.Before(time.Unix(0, 0)) { // such as the zero time, for which UnixNano is undefined
+		return s.read(ctx, prefix, first, kind, in.From, in.To, most)
+	}
+	return s.read(ctx, prefix, firstFrom, kind, in.From, in.To, most, from.UnixNano())
 }
 
 func (s *SQL) records(ctx context.Context, condition, kind string, args ...any) (found []Record, err error) {

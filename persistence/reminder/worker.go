@@ -76,8 +76,9 @@ type (
 func (w *worker) PreStart(ctx *actor.Context) error {
 	w.guard, w.started, w.attempts = crashloop.Of(ctx.System()), ctx.Now(), map[string]*crashloop.Attempt{}
 	random := ctx.System().Rand("reminders " + w.kind)
+	_, bounded := w.store.(*SQL)
 	w.scheduler = core.New(core.Config{
-		Slots: w.inFlightMax, Bytes: maxInFlightBytes, ReadEvery: w.readInterval(), Lead: lead,
+		Slots: w.inFlightMax, Bytes: maxInFlightBytes, ReadEvery: w.readInterval(), Lead: lead, Bounded: bounded,
 		Delay: func(failures int) time.Duration { return w.retry.Delay(failures, random) },
 	})
 	w.step(ctx, core.Tick{})
@@ -123,7 +124,7 @@ func (w *worker) step(ctx *actor.Context, event any) {
 	if todo.Read > 0 {
 		w.requested = todo.Read
 		w.reading = w.callStore(ctx, func(c context.Context) (any, error) {
-			items, err := w.next(c, w.slices, todo.Read, now.Add(2*lead))
+			items, err := w.next(c, w.slices, todo.From, todo.Read, now.Add(2*lead))
 			return core.Read{Items: items}, err
 		})
 	}

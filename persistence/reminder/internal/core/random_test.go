@@ -80,7 +80,7 @@ func (w *world) step(o *owner, event any) {
 		w.work(o, func() { w.update(out.Write) }, core.Written{})
 	}
 	if out.Read > 0 {
-		w.read(o, out.Read)
+		w.read(o, out.From, out.Read)
 	}
 	for _, d := range out.Deliver {
 		require.False(w.t, o.keys[d.Key], "%v is delivered twice at the same time", d.Key)
@@ -98,7 +98,7 @@ func (w *world) step(o *owner, event any) {
 }
 
 // read begins a read. It sees a write that is under way, or not, and its end is reported first.
-func (w *world) read(o *owner, most int) {
+func (w *world) read(o *owner, from time.Time, most int) {
 	overlaps := len(o.store) > 0
 	require.False(w.t, slices.ContainsFunc(o.store, func(p pending) bool { return p.read }), "two reads overlap")
 	if overlaps && w.random.IntN(2) == 0 {
@@ -108,6 +108,7 @@ func (w *world) read(o *owner, most int) {
 	rows := slices.SortedFunc(maps.Values(w.rows), func(a, b core.Record) int {
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Name, b.Name))
 	})
+	rows = slices.DeleteFunc(rows, func(r core.Record) bool { return r.At.Before(from) })
 	w.work(o, func() {}, found(rows[:min(most, len(rows))]...))
 	if overlaps && !o.store[0].at.After(o.store[1].at) {
 		o.store[0].at = o.store[1].at.Add(time.Nanosecond)
@@ -166,6 +167,9 @@ func (w *world) user() {
 	}
 	w.set++
 	due := w.soon(60).Truncate(time.Second).Add(time.Second)
+	if w.chance(20) { // long overdue, and so below the lower bound of most reads
+		due = due.Add(-2 * time.Minute)
+	}
 	r := core.Record{Key: key, Revision: fmt.Sprint(w.set), Occurrence: core.Occurrence{Due: due, At: due}}
 	if w.random.IntN(2) == 0 {
 		r.Every = time.Duration(1+w.random.IntN(30)) * time.Second
@@ -212,7 +216,7 @@ func (w *world) run(end time.Time, user bool) {
 func play(t *testing.T, seed uint64, owners int, faults bool) *world {
 	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), faults: faults, prompt: !faults, now: second(0), rows: map[core.Key]core.Record{}, told: map[string]int{}, missed: map[string]int{}, covered: map[string]bool{}, first: map[string]time.Time{}}
 	for range owners {
-		o := &owner{keys: map[core.Key]bool{}, Scheduler: core.New(core.Config{Slots: slots, Bytes: 1, Lead: 100 * time.Millisecond, ReadEvery: 10 * time.Second, Delay: func(n int) time.Duration {
+		o := &owner{keys: map[core.Key]bool{}, Scheduler: core.New(core.Config{Slots: slots, Bytes: 1, Bounded: seed%4 < 2, Lead: 100 * time.Millisecond, ReadEvery: 10 * time.Second, Delay: func(n int) time.Duration {
 			return min(time.Second<<min(n, 10), maxDelay)
 		}})}
 		w.owners = append(w.owners, o)

@@ -16,6 +16,9 @@ type Config struct {
 	// ReadEvery is the maximum interval between two reads of the store, even while the store is
 	// failing.
 	ReadEvery time.Duration
+	// Bounded specifies that the store can use [Actions.From]. Only one read in each ReadEvery then
+	// begins at the earliest time, and finds overdue reminders that no [Changed] has reported.
+	Bounded bool
 	// Lead is how long before its due time an occurrence may be marked as begun in the store. The
 	// scheduler wakes only Lead/2 before the earliest due time, so that one write can mark many
 	// occurrences.
@@ -60,7 +63,10 @@ type Scheduler struct {
 	// next is the earliest known time at which a reminder must be delivered, or the start of its
 	// delivery must be recorded in the store. It is zero if no such time is known.
 	next time.Time
-	read time.Time // when the last read of the store began
+	read time.Time // when the last read of the store without a lower bound began
+	// from is the lower bound for the other reads. No reminder that the scheduler has read, written
+	// or been told of since that read is earlier.
+	from time.Time
 }
 
 // pending is an update of a reminder that the scheduler has yet to store.
@@ -108,6 +114,9 @@ type Actions struct {
 	// are due. 0 means no read. If a read overlaps a write, the caller must report the read's
 	// result first, because it may show the records as they were before the write.
 	Read int
+	// From, unless it is zero, permits the read to skip reminders whose At is earlier. PostgreSQL
+	// keeps delivered reminders as dead rows while a backup runs, and would visit them in each read.
+	From time.Time
 	// Write lists the changes to store.
 	Write []Change
 	// Deliver lists the deliveries to send. The caller must report the result of each as
@@ -125,8 +134,12 @@ func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 	switch e := event.(type) {
 	case Changed:
 		s.expect(e.At.Add(-s.cfg.Lead / 2))
+		s.include(e.At)
 	case Read:
 		s.reading, s.failures = false, 0
+		if len(e.Items) > 0 {
+			s.include(e.Items[0].At)
+		}
 		s.take(now, e.Items, &out)
 	case Written:
 		s.written(now, e.Locked, &out)
@@ -136,7 +149,7 @@ func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 		if !s.reading {
 			s.changes, s.writing = s.withoutMarks(s.changes), 0
 		}
-		s.reading, s.needsRead = false, true
+		s.reading, s.needsRead, s.read = false, true, time.Time{} // the bound may rest on a read that failed
 		s.resume = now.Add(min(s.cfg.Delay(s.failures), s.cfg.ReadEvery))
 		s.failures++
 	case Delivered:
@@ -170,6 +183,13 @@ func (s *Scheduler) expect(at time.Time) {
 	}
 }
 
+// include lowers the bound of the next reads, so that they find a reminder whose At is at.
+func (s *Scheduler) include(at time.Time) {
+	if at.Before(s.from) {
+		s.from = at
+	}
+}
+
 func (s *Scheduler) hold(reminder Key, size int) {
 	s.held[reminder] = size
 	s.bytes += size
@@ -197,6 +217,9 @@ func (s *Scheduler) full() bool {
 func (s *Scheduler) written(now time.Time, locked []Key, out *Actions) {
 	for _, c := range s.changes[:s.writing] {
 		s.release(c.reminder)
+		if c.Next != (Occurrence{}) {
+			s.include(c.Next.At)
+		}
 		switch {
 		case slices.Contains(locked, c.Key):
 			if len(s.locked) == 0 {
@@ -329,6 +352,11 @@ func (s *Scheduler) plan(now time.Time, out *Actions) {
 }
 
 func (s *Scheduler) beginRead(now time.Time, out *Actions) {
-	s.reading, s.needsRead, s.next, s.read = true, false, time.Time{}, now
+	s.reading, s.needsRead, s.next = true, false, time.Time{}
 	out.Read = s.cfg.Slots + s.extra()
+	if s.cfg.Bounded && now.Sub(s.read) < s.cfg.ReadEvery {
+		out.From = s.from
+		return
+	}
+	s.read, s.from = now, now.Add(-s.cfg.ReadEvery)
 }
