@@ -55,7 +55,7 @@ func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq 
 	err := s.write(ctx, 0, w)
 	switch {
 	case err == nil && w.unpurged:
-		err = s.purger.Finish(ctx, id)
+		err = s.purger.FinishAfter(ctx, id, w.purgedTo)
 	case errors.Is(err, persistence.ErrInDoubt):
 		s.purger.Resume(id)
 	}

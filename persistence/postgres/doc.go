@@ -85,6 +85,11 @@ package postgres
 // writer collects requests from the other writers' queues, under the scheduler's mutex. scheduler,
 // connPool, poolGroup and health each guard their own state with a mutex that is never held during
 // a round trip. In the database, heads are locked in the order of their ids. A change of the
-// journal's owner or era locks the whole head table and deletes the rows of all writers.
+// journal's owner or era locks the whole head table, or the table journal during a VACUUM, and
+// deletes the rows of all writers.
+//
+// Dead rows. While a backup's snapshot is open, the server keeps deleted rows, and an index scan
+// visits them all. So a statement that runs repeatedly must bound its range at the end where rows
+// are deleted.
 //
 // Start reading with store.go, then writer.go and transaction.go.

@@ -102,11 +102,15 @@ const (
 	// eventsOfOneSQL reads a page of one persistence id's events by the primary key. A binary
 	// search over the sequence numbers finds the first event after the offset. "tx + 0" keeps the
 	// planner from using the index of all events.
-	eventsOfOneSQL = `WITH RECURSIVE search(low, high) AS (
-			SELECT 0::bigint, coalesce((SELECT seq FROM @event WHERE id = $3 ORDER BY seq DESC LIMIT 1), 0)
+	//
+	// Among deleted events, each step looks at only one sequence number, or it would visit all dead
+	// rows before it. That misses no row that remains, because rows are removed oldest first.
+	eventsOfOneSQL = `WITH RECURSIVE deleted(last) AS (SELECT coalesce((SELECT deleted_to FROM @head WHERE id = $3), 0)),
+		search(low, high) AS (
+			SELECT 0::bigint, coalesce((SELECT seq FROM @event WHERE id = $3 AND seq > last ORDER BY seq DESC LIMIT 1), last) FROM deleted
 			UNION ALL SELECT CASE WHEN unread THEN low ELSE middle END, CASE WHEN unread THEN middle - 1 ELSE high END
-			FROM search, LATERAL (SELECT high - (high - low) / 2 AS middle) m LEFT JOIN LATERAL
-				(SELECT ` + afterSQL + ` AS unread FROM @event WHERE id = $3 AND seq <= middle ORDER BY seq DESC LIMIT 1) e ON true
+			FROM search, deleted, LATERAL (SELECT high - (high - low) / 2 AS middle) m LEFT JOIN LATERAL
+				(SELECT ` + afterSQL + ` AS unread FROM @event WHERE id = $3 AND seq BETWEEN least(middle, last) AND middle ORDER BY seq DESC LIMIT 1) e ON true
 			WHERE low < high) ` +
 		limitedSQL + matchesSQL + ` AND id = $3 AND seq > (SELECT max(low) FROM search) AND (tx + 0, nr) <= ($8::bigint, $9::bigint) ORDER BY seq` + limitedEndSQL
 	deletedSQL = `SELECT tx, nr, id, seq FROM @deletion WHERE ` + withinSQL + ` AND ` + ofIDsSQL + ` AND ($7::text = '' OR tagged) AND NOT superseded LIMIT $10`

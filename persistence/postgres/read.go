@@ -44,8 +44,10 @@ const (
 		pageRangeSQL + `) sized WHERE earlier < $5) e ON true`
 )
 
-// lastSQL selects the sequence number of the last stored event of the persistence id $1.
-const lastSQL = `(SELECT seq FROM @event WHERE id = $1 ORDER BY seq DESC LIMIT 1)`
+// lastSQL selects the sequence number of the last stored event of the persistence id $1, if it is
+// greater than known_to in the enclosing query's head. If all events of the id are deleted, that
+// bound keeps the search from visiting their dead rows.
+const lastSQL = `(SELECT seq FROM @event WHERE id = $1 AND seq > known_to ORDER BY seq DESC LIMIT 1)`
 
 var pageTypes = []uint32{pgtype.TextOID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID}
 

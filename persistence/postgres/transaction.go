@@ -42,8 +42,9 @@ type write struct {
 	single   [1]computedColumns // memory for computed, to save an allocation for a single event
 
 	// The transaction sets the following results, which are valid once the write has succeeded.
-	unpurged bool  // the id has deleted events whose rows remain
-	dropped  int64 // number of snapshots that the write deleted
+	unpurged bool   // the id has deleted events whose rows remain
+	purgedTo uint64 // those rows all have greater sequence numbers than this
+	dropped  int64  // number of snapshots that the write deleted
 }
 
 // span is an inclusive range of sequence numbers.
@@ -79,14 +80,15 @@ const (
 			coalesce(` + unpurgedSQL + `, false)
 		FROM unnest($1::text[]) AS wanted(id) LEFT JOIN LATERAL
 			(SELECT id, known_to, deleted_to, fence, writer FROM @head WHERE id = wanted.id FOR NO KEY UPDATE SKIP LOCKED) h ON true`
-	// formerSQL finds the other writers that may have cached the heads of the ids in $1, and
-	// lastEventsSQL finds each id's last event. They are separate from lockHeadsSQL, because they
-	// must see everything that was committed until the heads were locked. OFFSET 0 keeps the
-	// planner from reading the whole table.
-	formerSQL = `SELECT DISTINCT w.id FROM unnest($1::text[]) AS wanted(id) CROSS JOIN LATERAL
-		(SELECT writer FROM @head WHERE id = wanted.id OFFSET 0) h JOIN @writer w ON w.id = h.writer WHERE w.id <> $2`
-	lastEventsSQL = `SELECT wanted.id, e.seq FROM unnest($1::text[]) AS wanted(id) CROSS JOIN LATERAL
-		(SELECT seq FROM @event WHERE id = wanted.id ORDER BY seq DESC LIMIT 1) e`
+	// latestSQL finds the last event of each id in $1, and the other writer that may have cached its
+	// head. It is separate from lockHeadsSQL, because it must see everything that was committed
+	// until the heads were locked. OFFSET 0 keeps the planner from reading the whole table. See
+	// lastSQL for the lower bound.
+	latestSQL = `SELECT wanted.id, e.seq, w.id FROM unnest($1::text[]) AS wanted(id)
+		LEFT JOIN LATERAL (SELECT known_to, writer FROM @head WHERE id = wanted.id OFFSET 0) h ON true
+		LEFT JOIN LATERAL (SELECT seq FROM @event WHERE id = wanted.id AND seq >= coalesce(known_to, 0) ORDER BY seq DESC LIMIT 1) e ON true
+		LEFT JOIN LATERAL (SELECT id FROM @writer WHERE id = h.writer AND id <> $2 OFFSET 0) w ON true
+		WHERE e.seq IS NOT NULL OR w.id IS NOT NULL`
 	selfSQL        = `SELECT id::text, owner, shift, pg_postmaster_start_time() FROM @journal`
 	insertHeadsSQL = `INSERT INTO @head (id, known_to, deleted_to, fence, writer)
 		SELECT *, $5::uuid FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::bytea[])`
@@ -94,7 +96,11 @@ const (
 		FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::bytea[]) AS new(id, known_to, deleted_to, fence) WHERE h.id = new.id`
 	removeHeadsSQL = `DELETE FROM @head h USING unnest($1::text[]) AS old(id)
 		WHERE h.id = old.id AND NOT EXISTS (SELECT FROM @snapshot s WHERE s.id = old.id OFFSET 0)`
-	deleteEventsSQL = `DELETE FROM @event e USING unnest($1::text[], $2::bigint[]) AS old(id, seq) WHERE e.id = old.id AND e.seq <= old.seq`
+	// deleteEventsSQL deletes the events of each id in $1 that follow the sequence number in $2, up
+	// to the one in $3. Without the lower bound, it would visit all rows that earlier deletions have
+	// left for an open snapshot.
+	deleteEventsSQL = `DELETE FROM @event e USING unnest($1::text[], $2::bigint[], $3::bigint[]) AS old(id, after, last)
+		WHERE e.id = old.id AND e.seq > old.after AND e.seq <= old.last`
 	saveSnapshotSQL = `INSERT INTO @snapshot (id, seq, epoch, name, payload, at, crc) VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (id, seq) DO UPDATE SET epoch = excluded.epoch, name = excluded.name, payload = excluded.payload, at = excluded.at, crc = excluded.crc`
 	// dropSnapshotsSQL deletes the snapshots of the id $1 with sequence numbers from $2 to $3,
@@ -112,6 +118,8 @@ type head struct {
 	changed  bool
 	locked   bool // another transaction or writer holds the head, so writes must wait
 	unpurged bool // rows of deleted events remain, see package purge
+	// purgedTo is a sequence number up to which no rows of events remained when the head was read.
+	purgedTo uint64
 
 	prefetch *prefetched // data read ahead for the id's recovery, or nil
 }
@@ -142,13 +150,9 @@ func begin(ctx context.Context, conn *pgx.Conn, b *pgx.Batch, cfg Config, writer
 	b.Queue(fixedPlansSQL)
 	b.Queue(tx.sql(lockEventsSQL))
 	b.Queue(tx.sql(lockHeadsSQL), ids).Query(func(rows pgx.Rows) error { return tx.scanHeads(rows) })
-	b.Queue(tx.sql(formerSQL), ids, writer).Query(func(rows pgx.Rows) (err error) {
-		tx.former, err = pgx.CollectRows(rows, pgx.RowTo[pgtype.UUID])
-		return err
-	})
-	b.Queue(tx.sql(lastEventsSQL), ids).Query(tx.scanLast)
-	// Read the metadata after taking the locks. A change of owner locks the whole head table, so it
-	// either waits for this transaction or is visible to this query.
+	b.Queue(tx.sql(latestSQL), ids, writer).Query(tx.scanLatest)
+	// Read the metadata after taking the locks. A change of owner or era then either waits for this
+	// transaction or is visible to this query; see awaitWritersSQL.
 	b.Queue(tx.sql(selfSQL)).QueryRow(func(row pgx.Row) (err error) {
 		tx.metadata, err = scanMetadata(row)
 		return err
@@ -181,6 +185,9 @@ func (tx *transaction) scanHeads(rows pgx.Rows) error {
 			return err
 		}
 		h.Head, h.writer, h.stored = persistence.Head{Highest: uint64(known.Int64), DeletedTo: uint64(deletedTo.Int64), Fence: epoch}, writer, true
+		if !unpurged {
+			h.purgedTo = h.DeletedTo
+		}
 	}
 	return rows.Err()
 }
@@ -193,15 +200,19 @@ func isOfNewID(row [][]byte) bool {
 	return known == nil && string(locked) == binaryFalse && string(unpurged) == binaryFalse
 }
 
-// scanLast reads the results of lastEventsSQL, and raises each head's Highest to the id's last
-// stored event. The head rows can be behind, because a writer that has cached a head appends
-// without updating its row.
-func (tx *transaction) scanLast(rows pgx.Rows) error {
+// scanLatest reads the results of latestSQL. It collects the former writers, and raises each head's
+// Highest to the id's last stored event. The head rows can be behind, because a writer that has
+// cached a head appends without updating its row.
+func (tx *transaction) scanLatest(rows pgx.Rows) error {
 	var id pgtype.DriverBytes
-	var seq int64
-	_, err := pgx.ForEachRow(rows, []any{&id, &seq}, func() error {
+	var seq pgtype.Int8
+	var writer pgtype.UUID
+	_, err := pgx.ForEachRow(rows, []any{&id, &seq, &writer}, func() error {
 		h := tx.heads[string(id)]
-		h.Highest = max(h.Highest, uint64(seq))
+		h.Highest = max(h.Highest, uint64(seq.Int64))
+		if writer.Valid && !slices.Contains(tx.former, writer) {
+			tx.former = append(tx.former, writer)
+		}
 		return nil
 	})
 	return err
@@ -265,14 +276,15 @@ func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 	}
 	events := newEventColumns(count)
 	var deletedIDs []string
-	var deletedTo []int64
+	var purgedTo, deletedTo []int64
 	for _, w := range writes {
 		events.add(w)
-		w.unpurged = tx.heads[w.id].unpurged
+		w.unpurged, w.purgedTo = tx.heads[w.id].unpurged, tx.heads[w.id].purgedTo
 		if w.deleteTo > 0 && !w.unpurged {
 			// Use the head's DeletedTo. w.deleteTo may be larger, and cover events that are
 			// appended later in this batch.
 			deletedIDs, deletedTo = append(deletedIDs, w.id), append(deletedTo, bounded(tx.heads[w.id].DeletedTo))
+			purgedTo = append(purgedTo, bounded(w.purgedTo))
 		}
 		if w.deleteTo > 0 && w.unpurged {
 			b.Queue(tx.sql(markSQL), purge.MarkerPrefix+w.id, bounded(tx.heads[w.id].DeletedTo), encodeEpoch(actor.Epoch{}))
@@ -292,7 +304,7 @@ func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 	}
 	if len(deletedIDs) > 0 { // after the insert: one batch may append and delete
 		queueSuperseded(b, writes)
-		b.Queue(tx.sql(deleteEventsSQL), deletedIDs, deletedTo)
+		b.Queue(tx.sql(deleteEventsSQL), deletedIDs, purgedTo, deletedTo)
 	}
 	tx.queuePrefetch(b, writes)
 }

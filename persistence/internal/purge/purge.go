@@ -85,7 +85,7 @@ func Start(store Store) *Purger {
 		for {
 			select {
 			case id := <-p.resumed:
-				retry(ctx, func() error { return p.finish(ctx, id) })
+				retry(ctx, func() error { return p.finish(ctx, id, 0) })
 			case <-ctx.Done():
 				return
 			}
@@ -103,8 +103,12 @@ func (p *Purger) Close() {
 // Finish removes the rows of the deleted events of id. If ctx has a method Progress, Finish calls
 // it after each step. If Finish fails, its error wraps persistence.ErrInDoubt, and the removal
 // continues in the background.
-func (p *Purger) Finish(ctx context.Context, id string) error {
-	if err := p.finish(ctx, id); err != nil {
+func (p *Purger) Finish(ctx context.Context, id string) error { return p.FinishAfter(ctx, id, 0) }
+
+// FinishAfter is like [Purger.Finish], for a caller that knows that the rows up to the sequence
+// number after are gone. The store then needn't search among the dead rows of earlier deletions.
+func (p *Purger) FinishAfter(ctx context.Context, id string, after uint64) error {
+	if err := p.finish(ctx, id, after); err != nil {
 		p.Resume(id)
 		return fmt.Errorf("%w: the events are deleted, and the store goes on removing their rows: %w", persistence.ErrInDoubt, err)
 	}
@@ -124,9 +128,9 @@ func (p *Purger) Resume(id string) {
 	}
 }
 
-func (p *Purger) finish(ctx context.Context, id string) (err error) {
+func (p *Purger) finish(ctx context.Context, id string, after uint64) (err error) {
 	watcher, _ := ctx.(interface{ Progress() })
-	for last, more := uint64(0), true; more; {
+	for last, more := after, true; more; {
 		if last, more, err = p.step(ctx, id, last); err != nil {
 			return err
 		}

@@ -92,7 +92,7 @@ func (p *Purger) finishPage(ctx context.Context, find Finder, after string) (nex
 	retry(ctx, func() error {
 		ids, last, err := find(ctx, after, sweepHeads)
 		for i := 0; err == nil && i < len(ids); i++ {
-			err = p.finish(ctx, ids[i])
+			err = p.finish(ctx, ids[i], 0)
 		}
 		if err == nil {
 			next = last

@@ -1,0 +1,97 @@
+package postgres_test
+
+import (
+	"database/sql"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/persistencetest"
+	"github.com/troupe-go/troupe/persistence/postgres"
+)
+
+// busyID is a persistence id whose old events are deleted while a backup's snapshot is open.
+type busyID struct {
+	t       *testing.T
+	store   *postgres.Store
+	id      string
+	highest uint64
+}
+
+// write appends count events, and then deletes all but the last kept events.
+func (b *busyID) write(count, kept uint64) {
+	for last := b.highest + count; b.highest < last; {
+		next := min(last, b.highest+1000)
+		require.NoError(b.t, b.store.Append(b.t.Context(), b.id, owner, persistencetest.Events(b.id, owner, b.highest+1, next)))
+		b.highest = next
+	}
+	require.NoError(b.t, b.store.DeleteTo(b.t.Context(), b.id, owner, b.highest-kept))
+}
+
+// follow reads the id's events after the last but one, and returns their number.
+func (b *busyID) follow() (events int) {
+	after, err := b.store.OffsetOf(b.t.Context(), b.id, b.highest-1)
+	require.NoError(b.t, err)
+	for _, err := range b.store.Events(b.t.Context(), persistence.Filter{ID: b.id}, after) {
+		require.NoError(b.t, err)
+		events++
+	}
+	return events
+}
+
+// pagesOf returns the number of pages that the server visits for step.
+func pagesOf(t *testing.T, db *sql.DB, step func()) int {
+	_, err := db.Exec("SELECT pg_stat_statements_reset()")
+	require.NoError(t, err)
+	step()
+	// The store's background search for unfinished deletions isn't part of any step.
+	return scalar[int](t, db, `SELECT sum(shared_blks_hit + shared_blks_read)::int FROM pg_stat_statements
+		WHERE query NOT LIKE '%array_agg(id)%' AND query NOT LIKE '%pg_stat_%'`)
+}
+
+func TestDeadRowsDontSlowDownTheJournal(t *testing.T) {
+	t.Parallel()
+	pgtest.Database(t) // skips without PostgreSQL
+	server, err := pgtest.Start(pgtest.Options{Settings: []string{"shared_preload_libraries=pg_stat_statements", "autovacuum=off"}})
+	require.NoError(t, err)
+	t.Cleanup(server.Stop)
+	url := server.URL("postgres")
+	query(t, url, "CREATE EXTENSION pg_stat_statements")
+	s, db := open(t, url, postgres.Config{Timeout: time.Minute, Readers: 1, Writers: 1}), connectSQL(t, url)
+	hold(t, url, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT FROM troupe.event")
+
+	for name, c := range map[string]struct {
+		kept uint64
+		step func(b *busyID)
+	}{
+		"a small deletion": {2, func(b *busyID) { b.write(16, 2) }},
+		"a large deletion": {2, func(b *busyID) { b.write(257, 2) }},
+		"a follower":       {2, func(b *busyID) { require.Equal(b.t, 1, b.follow()) }},
+		"the recovery of an id without events": {0, func(b *busyID) {
+			highest, err := s.Claim(b.t.Context(), b.id, owner)
+			require.NoError(b.t, err)
+			require.Equal(b.t, b.highest, highest)
+			highest, err = s.HighestSeq(b.t.Context(), b.id)
+			require.NoError(b.t, err)
+			require.Equal(b.t, b.highest, highest)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			young, old := &busyID{t: t, store: s, id: name + "/young"}, &busyID{t: t, store: s, id: name + "/old"}
+			young.write(100, c.kept)
+			old.write(50_000, c.kept)
+			cost := func(b *busyID) int {
+				least := 1 << 30
+				for range 3 { // the first run also plans the statements
+					least = min(least, pagesOf(t, db, func() { c.step(b) }))
+				}
+				return least
+			}
+			// 50,000 dead rows fill more than 1,000 pages.
+			require.Less(t, cost(old), cost(young)+400)
+		})
+	}
+}
