@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/persistence/postgres"
 )
@@ -19,6 +20,7 @@ type busyID struct {
 	store   *postgres.Store
 	id      string
 	highest uint64
+	state   bool // the events are the versions of a durable state
 }
 
 // write appends count events, and then deletes all but the last kept events.
@@ -28,7 +30,11 @@ func (b *busyID) write(count, kept uint64) {
 		require.NoError(b.t, b.store.Append(b.t.Context(), b.id, owner, persistencetest.Events(b.id, owner, b.highest+1, next)))
 		b.highest = next
 	}
-	require.NoError(b.t, b.store.DeleteTo(b.t.Context(), b.id, owner, b.highest-kept))
+	ctx := b.t.Context()
+	if b.state {
+		ctx = scan.Superseded(ctx)
+	}
+	require.NoError(b.t, b.store.DeleteTo(ctx, b.id, owner, b.highest-kept))
 }
 
 // follow reads the id's events after the last but one, and returns their number.
@@ -52,8 +58,8 @@ func pagesOf(t *testing.T, db *sql.DB, step func()) int {
 		WHERE query NOT LIKE '%array_agg(id)%' AND query NOT LIKE '%pg_stat_%'`)
 }
 
-func TestDeadRowsDontSlowDownTheJournal(t *testing.T) {
-	t.Parallel()
+// openDuringBackup returns a store on a private server that counts pages and has an open snapshot.
+func openDuringBackup(t *testing.T) (*postgres.Store, *sql.DB) {
 	pgtest.Database(t) // skips without PostgreSQL
 	server, err := pgtest.Start(pgtest.Options{Settings: []string{"shared_preload_libraries=pg_stat_statements", "autovacuum=off"}})
 	require.NoError(t, err)
@@ -62,7 +68,12 @@ func TestDeadRowsDontSlowDownTheJournal(t *testing.T) {
 	query(t, url, "CREATE EXTENSION pg_stat_statements")
 	s, db := open(t, url, postgres.Config{Timeout: time.Minute, Readers: 1, Writers: 1}), connectSQL(t, url)
 	hold(t, url, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT FROM troupe.event")
+	return s, db
+}
 
+func TestDeadRowsDontSlowDownTheJournal(t *testing.T) {
+	t.Parallel()
+	s, db := openDuringBackup(t)
 	for name, c := range map[string]struct {
 		kept uint64
 		step func(b *busyID)
@@ -94,4 +105,33 @@ func TestDeadRowsDontSlowDownTheJournal(t *testing.T) {
 			require.Less(t, cost(old), cost(young)+400)
 		})
 	}
+}
+
+func TestABusyStateDoesntRevisitTheRecordsOfItsDeletions(t *testing.T) {
+	t.Parallel()
+	s, db := openDuringBackup(t)
+	b := &busyID{t: t, store: s, id: "counter/busy", state: true}
+	for b.highest < 1200 {
+		b.write(200, 1)
+	}
+	step := func() { b.write(1, 1) }
+	step()
+	before := pagesOf(t, db, step)
+	for range 400 {
+		step()
+	}
+	require.Less(t, pagesOf(t, db, step), before+100, "each of the 400 deletions must not add a page")
+
+	const recordsSQL = "SELECT count(*) FROM troupe.deletion"
+	at, err := s.OffsetOf(t.Context(), b.id, b.highest)
+	require.NoError(t, err)
+	step()
+	require.Equal(t, 2, scalar[int](t, db, recordsSQL+" WHERE superseded"))
+	require.Equal(t, 1, scalar[int](t, db, recordsSQL+" WHERE tx = $1 AND slice = $2", at.Commit, persistence.SliceOf(b.id)),
+		"a reader that has handled the deleted version must not conclude that the journal has lost it")
+
+	b.state = false // an erasure
+	step()
+	require.Equal(t, 1, scalar[int](t, db, recordsSQL))
+	require.Equal(t, 1, scalar[int](t, db, recordsSQL+" WHERE id = $1 AND seq = $2 AND superseded", b.id, b.highest-1))
 }

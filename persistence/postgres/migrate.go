@@ -158,10 +158,10 @@ func (m migrator) state(ctx context.Context, conn *pgx.Conn) (st schemaState, er
 	return st, nil
 }
 
-// optionalMigration is applied like any other, but the program also works without it: writes then
-// wait for a VACUUM after a restart of the server. So a deployment whose user may not migrate the
-// schema can still start.
-const optionalMigration = "0007_barrier.expand.sql"
+// optionalMigration is applied like any other, but the program also works without it: it only keeps
+// a VACUUM or a backup from delaying writes. So a deployment whose user may not migrate the schema
+// can still start.
+const optionalMigration = "0007_maintenance.expand.sql"
 
 // mismatch returns a [*SchemaError], possibly wrapped, if the schema described by st needs a
 // migration or a repair before this program can use it.

@@ -1,10 +1,9 @@
--- A new era or owner must wait for the writes in progress. Locking the table head does that, but the
--- lock also waits for a VACUUM of that table, which can run for hours. This migration changes no
--- table. It gives begin_era a second way to wait, which earlier releases then use too.
+-- This migration lets writes continue at their speed during a VACUUM or a backup. It changes no table.
+-- It replaces two functions under their old names, so that earlier releases use them too.
 
--- Waits until the transactions that may have read the row in journal have finished writing, and makes
--- later ones wait for the caller's transaction. The caller must not have read that row yet, or two
--- callers could deadlock.
+-- A new era or owner must wait for the writes in progress. This function waits until the transactions
+-- that may have read the row in journal have ended, and makes later ones wait for the caller's
+-- transaction. The caller must not have read that row yet, or two callers could deadlock.
 --
 -- Either of two locks is enough, because a writer of any release locks heads before it reads the row,
 -- and keeps both locks until it commits. An append that locks no head locks the row of its writer
@@ -84,4 +83,39 @@ BEGIN
 		INSERT INTO @era (base, previous, database, shift)
 			SELECT start, past.issued, oid, shifted FROM pg_database WHERE datname = current_database();
 	END IF;
+END $$;
+
+-- Records the newest deleted event of each id, as in migration 6, with one exception. A busy durable
+-- state deletes old versions all the time. While a backup's snapshot is open, each update of its record
+-- would check the uniqueness of the key against all earlier updates. So from its 1024th version on, the
+-- position is kept in a second row, which is replaced under a new key each time. Readers don't notice:
+-- they use only the slice and the position of a row that is marked as superseded.
+CREATE OR REPLACE FUNCTION @record_deletion() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off
+AS $$
+DECLARE
+	states text[] := nullif(current_setting('troupe_deletion.superseded', true), '')::text[];
+	newest record;
+	prefix text;
+BEGIN
+	FOR newest IN SELECT DISTINCT ON (id) id, seq, kind, slice, tx, nr, min(seq) OVER (PARTITION BY id) AS first,
+			bool_or(tags IS NOT NULL) OVER (PARTITION BY id) AS tagged, coalesce(id = ANY (states), false) AS superseded
+		FROM deleted ORDER BY id, tx DESC, nr DESC
+	LOOP
+		IF newest.first > 1024 THEN
+			prefix := 'troupe.superseded/' || newest.id || '/';
+			-- "tx + 0" keeps the planner from using the index of positions.
+			DELETE FROM @deletion WHERE id = prefix || (newest.first - 1) AND tx + 0 <= newest.tx;
+			IF newest.superseded AND (SELECT superseded FROM @deletion WHERE id = newest.id) THEN
+				newest.id := prefix || newest.seq;
+			END IF;
+		END IF;
+		INSERT INTO @deletion AS d
+			VALUES (newest.id, newest.seq, newest.kind, newest.slice, newest.tx, newest.nr, newest.tagged, newest.superseded)
+		ON CONFLICT (id) DO UPDATE SET tagged = d.tagged OR excluded.tagged, superseded = d.superseded OR excluded.superseded,
+			seq = CASE WHEN (excluded.tx, excluded.nr) > (d.tx, d.nr) THEN excluded.seq ELSE d.seq END,
+			nr = CASE WHEN (excluded.tx, excluded.nr) > (d.tx, d.nr) THEN excluded.nr ELSE d.nr END,
+			tx = greatest(excluded.tx, d.tx);
+	END LOOP;
+	RETURN NULL;
 END $$;
