@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
 func TestCalendar(t *testing.T) {
@@ -90,7 +91,7 @@ func TestARecordWithAnUnknownZoneFailsAndStays(t *testing.T) {
 	tab := &table{kind: "x", store: &Memory{}}
 	r := Record{Key: Key{Entity: "e", Name: "n"}, Revision: "1", Occurrence: Occurrence{Due: now, At: now}}
 	require.NoError(t, tab.store.Set(ctx, "x", envelope{cron: "@daily", zone: "Mars/Olympus"}.wrap(r)))
-	items, err := tab.next(ctx, Slices{To: persistence.SliceCount - 1}, time.Time{}, 10, now)
+	items, err := tab.next(ctx, Slices{To: persistence.SliceCount - 1}, core.Period{}, 10, now)
 	require.NoError(t, err, "other reminders aren't affected")
 	require.ErrorContains(t, items[0].Err, "time/tzdata")
 }

@@ -100,9 +100,9 @@ func (f *failing) writing(changes []Change) {
 }
 
 // read updates the failing reminders from a read of the store, and returns their summary. items are
-// the earliest reminders, and most is the number that was requested. A tracked reminder that should
-// be among items but isn't has been cancelled or replaced, and is forgotten.
-func (f *failing) read(items []core.Item, most int) (s failingSummary) {
+// the earliest reminders of a period, and most is the number that was requested. A tracked reminder
+// that should be among items but isn't has been cancelled or replaced, and is forgotten.
+func (f *failing) read(items []core.Item, most int, within core.Period) (s failingSummary) {
 	f.reads++
 	for _, i := range items {
 		if i.Tries < failingAfter-1 {
@@ -119,7 +119,7 @@ func (f *failing) read(items []core.Item, most int) (s failingSummary) {
 	latest := 0
 	for id, entry := range f.all { //det:ok the numbers of the failures differ
 		switch {
-		case entry.lastRead != f.reads && (len(items) < most || entry.next.Before(items[len(items)-1].At)):
+		case entry.lastRead != f.reads && within.Contains(entry.next) && (len(items) < most || entry.next.Before(items[len(items)-1].At)):
 			delete(f.all, id)
 		case entry.number > latest:
 			latest, s.last = entry.number, entry.text

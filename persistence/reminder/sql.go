@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/internal/sqltable"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
 // SQL is a [Store] in a PostgreSQL or SQLite database. If the journal is in the same PostgreSQL
@@ -71,11 +72,11 @@ ON CONFLICT (kind, entity, name) DO UPDATE SET revision = excluded.revision, eve
 
 	// selectRows is a format string. Its arguments are the SQL expression for the payload and the
 	// rest of the WHERE clause.
-	selectRows = "SELECT entity, name, revision, every_ns, type, %s, coalesce(length(payload), 0), due_ns, at_ns, tries FROM troupe_reminder WHERE kind = $1 AND %s"
-	ofEntity   = "entity = $2"
-	byName     = "entity = $2 AND name IN ($3, $4)"
-	first      = "slice BETWEEN $2 AND $3 ORDER BY at_ns LIMIT $4"
-	firstFrom  = "slice BETWEEN $2 AND $3 AND at_ns >= $5 ORDER BY at_ns LIMIT $4"
+	selectRows  = "SELECT entity, name, revision, every_ns, type, %s, coalesce(length(payload), 0), due_ns, at_ns, tries FROM troupe_reminder WHERE kind = $1 AND %s"
+	ofEntity    = "entity = $2"
+	byName      = "entity = $2 AND name IN ($3, $4)"
+	first       = "slice BETWEEN $2 AND $3 ORDER BY at_ns LIMIT $4"
+	firstWithin = "slice BETWEEN $2 AND $3 AND at_ns BETWEEN $5 AND $6 ORDER BY at_ns LIMIT $4"
 )
 
 // Set implements [Store].
@@ -118,13 +119,13 @@ func (s *SQL) get(ctx context.Context, kind string, key Key, other string) ([]Re
 
 // partials is like Next, but reads only the first maxPayloadPrefix bytes of each payload. Most
 // reminders that a worker reads aren't due yet or are already being delivered, so their values
-// aren't needed. It skips the reminders whose At is before from.
-func (s *SQL) partials(ctx context.Context, kind string, in Slices, from time.Time, most int) ([]partialRecord, error) {
+// aren't needed. It skips the reminders outside the period.
+func (s *SQL) partials(ctx context.Context, kind string, in Slices, within core.Period, most int) ([]partialRecord, error) {
 	prefix := fmt.Sprintf("substr(payload, 1, %d)", maxPayloadPrefix)
-	if from.Before(time.Unix(0, 0)) { // such as the zero time, for which UnixNano is undefined
+	if within == (core.Period{}) {
 		return s.read(ctx, prefix, first, kind, in.From, in.To, most)
 	}
-	return s.read(ctx, prefix, firstFrom, kind, in.From, in.To, most, from.UnixNano())
+	return s.read(ctx, prefix, firstWithin, kind, in.From, in.To, most, within.From.UnixNano(), within.To.UnixNano())
 }
 
 func (s *SQL) records(ctx context.Context, condition, kind string, args ...any) (found []Record, err error) {

@@ -135,10 +135,10 @@ type partialRecord struct {
 }
 
 // partials is like [Store.Next], but may return only a prefix of each payload, and may skip the
-// reminders whose At is before from.
-func (t *table) partials(ctx context.Context, in Slices, from time.Time, most int) ([]partialRecord, error) {
+// reminders outside the period.
+func (t *table) partials(ctx context.Context, in Slices, within core.Period, most int) ([]partialRecord, error) {
 	if s, ok := t.store.(*SQL); ok {
-		return s.partials(ctx, t.kind, in, from, most)
+		return s.partials(ctx, t.kind, in, within, most)
 	}
 	records, err := t.store.Next(ctx, t.kind, in, most)
 	partials := make([]partialRecord, len(records))
@@ -148,11 +148,11 @@ func (t *table) partials(ctx context.Context, in Slices, from time.Time, most in
 	return partials, err
 }
 
-// next reads the earliest reminders in the given slices; see [table.partials] for from and most. For
+// next reads the earliest reminders in the given slices; as [table.partials] does. For
 // each reminder that is due by horizon and has replaced another, it also looks up the replaced
 // occurrence, which must be delivered first.
-func (t *table) next(ctx context.Context, in Slices, from time.Time, most int, horizon time.Time) ([]core.Item, error) {
-	partials, err := t.partials(ctx, in, from, most)
+func (t *table) next(ctx context.Context, in Slices, within core.Period, most int, horizon time.Time) ([]core.Item, error) {
+	partials, err := t.partials(ctx, in, within, most)
 	if err != nil {
 		return nil, err
 	}

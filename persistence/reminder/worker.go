@@ -38,8 +38,9 @@ type worker struct {
 	// the write.
 	written   func()
 	storeDown bool
-	writeDown bool // set if a write has failed in the store's current outage
-	requested int  // number of reminders requested in the latest store read
+	writeDown bool        // set if a write has failed in the store's current outage
+	requested int         // number of reminders requested in the latest store read
+	within    core.Period // period to which that read was limited
 	failing   failing
 
 	guard   *crashloop.Guard
@@ -118,13 +119,13 @@ func (w *worker) Receive(ctx *actor.Context, msg signal) {
 func (w *worker) step(ctx *actor.Context, event any) {
 	now := ctx.Now()
 	if read, ok := event.(core.Read); ok {
-		w.health.setFailing(w.slices, w.failing.read(read.Items, w.requested))
+		w.health.setFailing(w.slices, w.failing.read(read.Items, w.requested, w.within))
 	}
 	todo := w.scheduler.Step(now, event)
 	if todo.Read > 0 {
-		w.requested = todo.Read
+		w.requested, w.within = todo.Read, todo.Within
 		w.reading = w.callStore(ctx, func(c context.Context) (any, error) {
-			items, err := w.next(c, w.slices, todo.From, todo.Read, now.Add(2*lead))
+			items, err := w.next(c, w.slices, todo.Within, todo.Read, now.Add(2*lead))
 			return core.Read{Items: items}, err
 		})
 	}

@@ -80,7 +80,7 @@ func (w *world) step(o *owner, event any) {
 		w.work(o, func() { w.update(out.Write) }, core.Written{})
 	}
 	if out.Read > 0 {
-		w.read(o, out.From, out.Read)
+		w.read(o, out.Within, out.Read)
 	}
 	for _, d := range out.Deliver {
 		require.False(w.t, o.keys[d.Key], "%v is delivered twice at the same time", d.Key)
@@ -98,7 +98,7 @@ func (w *world) step(o *owner, event any) {
 }
 
 // read begins a read. It sees a write that is under way, or not, and its end is reported first.
-func (w *world) read(o *owner, from time.Time, most int) {
+func (w *world) read(o *owner, within core.Period, most int) {
 	overlaps := len(o.store) > 0
 	require.False(w.t, slices.ContainsFunc(o.store, func(p pending) bool { return p.read }), "two reads overlap")
 	if overlaps && w.random.IntN(2) == 0 {
@@ -108,7 +108,7 @@ func (w *world) read(o *owner, from time.Time, most int) {
 	rows := slices.SortedFunc(maps.Values(w.rows), func(a, b core.Record) int {
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Name, b.Name))
 	})
-	rows = slices.DeleteFunc(rows, func(r core.Record) bool { return r.At.Before(from) })
+	rows = slices.DeleteFunc(rows, func(r core.Record) bool { return !within.Contains(r.At) })
 	w.work(o, func() {}, found(rows[:min(most, len(rows))]...))
 	if overlaps && !o.store[0].at.After(o.store[1].at) {
 		o.store[0].at = o.store[1].at.Add(time.Nanosecond)

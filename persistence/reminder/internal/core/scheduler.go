@@ -16,7 +16,7 @@ type Config struct {
 	// ReadEvery is the maximum interval between two reads of the store, even while the store is
 	// failing.
 	ReadEvery time.Duration
-	// Bounded specifies that the store can use [Actions.From]. Only one read in each ReadEvery then
+	// Bounded specifies that the store can use [Actions.Within]. Only one read in each ReadEvery then
 	// begins at the earliest time, and finds overdue reminders that no [Changed] has reported.
 	Bounded bool
 	// Lead is how long before its due time an occurrence may be marked as begun in the store. The
@@ -63,7 +63,7 @@ type Scheduler struct {
 	// next is the earliest known time at which a reminder must be delivered, or the start of its
 	// delivery must be recorded in the store. It is zero if no such time is known.
 	next time.Time
-	read time.Time // when the last read of the store without a lower bound began
+	read time.Time // when the last read of the store without bounds began
 	// from is the lower bound for the other reads. No reminder that the scheduler has read, written
 	// or been told of since that read is earlier.
 	from time.Time
@@ -108,15 +108,23 @@ type (
 	}
 )
 
+// Period is an inclusive range of the times of delivery attempts. The zero Period is unlimited.
+type Period struct{ From, To time.Time }
+
+// Contains reports whether at lies in the period.
+func (p Period) Contains(at time.Time) bool {
+	return p == Period{} || !at.Before(p.From) && !at.After(p.To)
+}
+
 // Actions lists the work that the caller of [Scheduler.Step] must perform.
 type Actions struct {
 	// Read is the number of reminders to read from the store, earliest first, whether or not they
 	// are due. 0 means no read. If a read overlaps a write, the caller must report the read's
 	// result first, because it may show the records as they were before the write.
 	Read int
-	// From, unless it is zero, permits the read to skip reminders whose At is earlier. PostgreSQL
-	// keeps delivered reminders as dead rows while a backup runs, and would visit them in each read.
-	From time.Time
+	// Within limits the read to a period. PostgreSQL keeps delivered and cancelled reminders as dead
+	// rows while a backup runs, and would otherwise visit them in each read.
+	Within Period
 	// Write lists the changes to store.
 	Write []Change
 	// Deliver lists the deliveries to send. The caller must report the result of each as
@@ -355,7 +363,8 @@ func (s *Scheduler) beginRead(now time.Time, out *Actions) {
 	s.reading, s.needsRead, s.next = true, false, time.Time{}
 	out.Read = s.cfg.Slots + s.extra()
 	if s.cfg.Bounded && now.Sub(s.read) < s.cfg.ReadEvery {
-		out.From = s.from
+		// This read won't tell when later reminders are due, so the next poll is needed.
+		out.Within, s.next = Period{s.from, now.Add(2 * s.cfg.ReadEvery)}, s.read.Add(s.cfg.ReadEvery)
 		return
 	}
 	s.read, s.from = now, now.Add(-s.cfg.ReadEvery)

@@ -97,21 +97,23 @@ func runSteps(t *testing.T, lead time.Duration, tests map[string][]step) {
 // Reads between two polls skip the times of reminders that were delivered long ago.
 func TestOnlyPollsReadFromTheEarliestTime(t *testing.T) {
 	s := core.New(core.Config{Slots: 2, Bytes: 100, ReadEvery: 10 * time.Second, Bounded: true, Delay: func(int) time.Duration { return time.Second }})
-	from := func(at int) core.Actions { return core.Actions{Read: 2, From: second(at)} }
+	within := func(from, to time.Time) core.Actions {
+		return core.Actions{Read: 2, Within: core.Period{From: from, To: to}}
+	}
 	overdue := marked(once("a", 5, "1"), 0)
 	for i, step := range []step{
 		{100, core.Tick{}, read},
 		{100, found(), wake(110)},
-		{103, core.Changed{At: second(103)}, from(90)},
+		{103, core.Changed{At: second(103)}, within(second(90), second(123))},
 		{103, found(), wake(110)}, // that read doesn't postpone the poll
-		{104, core.Changed{At: second(50)}, from(50)},
+		{104, core.Changed{At: second(50)}, within(second(50), second(124))},
 		{104, core.StoreFailed{}, wake(105)},
 		{105, core.Tick{}, read},
 		{105, found(), wake(115)},
 		{115, core.Tick{}, read},
 		{115, found(overdue), send(125, deliver(overdue)...)},
 		{116, delivered(overdue), write(over(overdue))},
-		{116, core.Written{}, core.Actions{Read: 2, From: overdue.At}}, // more of a backlog may follow
+		{116, core.Written{}, within(overdue.At, second(136))}, // more of a backlog may follow
 	} {
 		require.Equal(t, step.want, s.Step(second(step.at), step.event), "step %d", i)
 	}
