@@ -110,7 +110,8 @@ cassandra: ## three Cassandra servers and three nodes under kills, freezes and p
 drills: ## check the dashboard's headline in a browser during each fault (needs Chromium)
 	go test ./management/internal/dashboardtest -run '^Test(Drills|MembersComeAndGo)$$' -v -drills
 
-soak: ## the sample service under load for 20 minutes: no heap and no number of goroutines may grow (SOAK=20m)
+soak: ## a year of deploys and history, then the sample service under load for 20 minutes: no cost may grow (SOAK=20m)
+	go test -count=1 -timeout 3h ./e2e/aging -v -aging full
 	go test -timeout 24h ./e2e/artifactstate -run '^TestNothingGrows$$' -v -soak $(or $(SOAK),20m)
 
 cluster: ## measure failure detection in simulation

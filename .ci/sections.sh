@@ -10,7 +10,7 @@ quick_sections='gofmt rules records build vet staticcheck test modules tools qui
 # --full continues with these sections, which run alone ...
 first_sections='integration'
 # ... then with those that mostly wait for real processes, and beside them those that only compute ...
-waiting_sections='install openapi upgrade runbooks deploy kills drill scaling kafka cassandra'
+waiting_sections='install openapi upgrade runbooks deploy kills drill scaling aging kafka cassandra'
 computing_sections='troupevet workflows api msgpack racebuild simulation matrix'
 # ... and ends with those that need an idle machine.
 last_sections='race limits multinode overload manual'
@@ -241,6 +241,12 @@ section_drill() {
 section_scaling() {
 	need_postgres
 	go test -vet=off -count=1 -timeout 20m ./e2e/scaling -v -scaling short | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+}
+
+# A service with ten times the history costs no more memory, rows or pages.
+section_aging() {
+	need_postgres
+	go test -vet=off -count=1 -timeout 20m ./e2e/aging -v -aging short
 }
 
 # The simulator and the drill find each flaw that can be planted in the shop.
