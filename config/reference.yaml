@@ -157,8 +157,9 @@ cluster:
   #        # Both are read for each connection, so they can be replaced at any time.
   #        certificate:
   #        key:
-  #        # authorities is the file with the certificates of the authorities to trust. Default:
-  #        # those that the system trusts.
+  #        # authorities is the file with the certificates of the authorities to trust. A server
+  #        # reads it for each connection, and a client only at startup. Default: those that the
+  #        # system trusts.
   #        authorities:
   #        # serverName is the name that the server's certificate must have. Default: the host that
   #        # is called.
@@ -186,8 +187,9 @@ cluster:
   #        # Both are read for each connection, so they can be replaced at any time.
   #        certificate:
   #        key:
-  #        # authorities is the file with the certificates of the authorities to trust. Default:
-  #        # those that the system trusts.
+  #        # authorities is the file with the certificates of the authorities to trust. A server
+  #        # reads it for each connection, and a client only at startup. Default: those that the
+  #        # system trusts.
   #        authorities:
   #        # serverName is the name that the server's certificate must have. Default: the host that
   #        # is called.
@@ -247,8 +249,8 @@ cluster:
   #    # are read for each connection, so they can be replaced at any time.
   #    certificate:
   #    key:
-  #    # authorities is the file with the certificates of the authorities to trust. Default: those
-  #    # that the system trusts.
+  #    # authorities is the file with the certificates of the authorities to trust. A server reads it
+  #    # for each connection, and a client only at startup. Default: those that the system trusts.
   #    authorities:
   #    # serverName is the name that the server's certificate must have. Default: the host that is
   #    # called.
@@ -371,8 +373,9 @@ cluster:
     #      # Both are read for each connection, so they can be replaced at any time.
     #      certificate:
     #      key:
-    #      # authorities is the file with the certificates of the authorities to trust. Default:
-    #      # those that the system trusts.
+    #      # authorities is the file with the certificates of the authorities to trust. A server
+    #      # reads it for each connection, and a client only at startup. Default: those that the
+    #      # system trusts.
     #      authorities:
     #      # serverName is the name that the server's certificate must have. Default: the host that
     #      # is called.
@@ -788,8 +791,8 @@ management:
   #  # are read for each connection, so they can be replaced at any time.
   #  certificate:
   #  key:
-  #  # authorities is the file with the certificates of the authorities to trust. Default: those that
-  #  # the system trusts.
+  #  # authorities is the file with the certificates of the authorities to trust. A server reads it
+  #  # for each connection, and a client only at startup. Default: those that the system trusts.
   #  authorities:
   #  # serverName is the name that the server's certificate must have. Default: the host that is
   #  # called.
@@ -1001,8 +1004,9 @@ sharding:
   #      # Both are read for each connection, so they can be replaced at any time.
   #      certificate:
   #      key:
-  #      # authorities is the file with the certificates of the authorities to trust. Default: those
-  #      # that the system trusts.
+  #      # authorities is the file with the certificates of the authorities to trust. A server reads
+  #      # it for each connection, and a client only at startup. Default: those that the system
+  #      # trusts.
   #      authorities:
   #      # serverName is the name that the server's certificate must have. Default: the host that is
   #      # called.

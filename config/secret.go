@@ -1,15 +1,12 @@
 package config
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
 	"reflect"
 	"regexp"
 	"strings"
-	"sync/atomic"
 
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/remote"
@@ -125,66 +122,6 @@ func (d *decoder) watchKeys(c *remote.Config) {
 	if tcp, ok := c.Transport.(*transport.TCP); ok && c.Keys == nil {
 		c.Keys = d.keys[tcp.TLS]
 	}
-}
-
-// tlsFiles configures TLS for connections other than those between nodes, such as HTTP. The files
-// are in PEM format.
-type tlsFiles struct {
-	// Certificate and Key name the files with the certificate to present and its private key. Both
-	// are read for each connection, so they can be replaced at any time.
-	Certificate, Key string
-	// Authorities is the file with the certificates of the authorities to trust. Default: those
-	// that the system trusts.
-	Authorities string
-	// ServerName is the name that the server's certificate must have. Default: the host that is
-	// called.
-	ServerName string
-	// ClientCertificates makes this server refuse clients that have no certificate issued by one of
-	// the Authorities.
-	ClientCertificates bool
-}
-
-func (f tlsFiles) config() (*tls.Config, error) {
-	if err := checkSizes(f.Certificate, f.Key, f.Authorities); err != nil {
-		return nil, err
-	}
-	c := &tls.Config{ServerName: f.ServerName}
-	if f.Authorities != "" {
-		content, err := os.ReadFile(f.Authorities)
-		if err != nil {
-			return nil, err
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(content) {
-			return nil, fmt.Errorf("%s has no certificate; it must be PEM", f.Authorities)
-		}
-	}
-	if f.ClientCertificates {
-		if c.RootCAs == nil {
-			return nil, errors.New("clientCertificates needs authorities")
-		}
-		c.ClientCAs, c.ClientAuth = c.RootCAs, tls.RequireAndVerifyClientCert
-	}
-	if f.Certificate == "" && f.Key == "" {
-		return c, nil
-	}
-	first, err := tls.LoadX509KeyPair(f.Certificate, f.Key)
-	if err != nil {
-		return nil, fmt.Errorf("load certificate %q and key %q: %w", f.Certificate, f.Key, err)
-	}
-	latest := new(atomic.Pointer[tls.Certificate])
-	latest.Store(&first)
-	current := func() (*tls.Certificate, error) {
-		// While the two files are being replaced, they may not match. Keep the last valid pair
-		// then.
-		if now, err := tls.LoadX509KeyPair(f.Certificate, f.Key); err == nil {
-			latest.Store(&now)
-		}
-		return latest.Load(), nil
-	}
-	c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current() }
-	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return current() }
-	return c, nil
 }
 
 func (c catalog) isSecret(t reflect.Type) bool {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/ops/pemfile"
 )
 
 // Keys holds a certificate, its private key and the trusted authorities, which are read from PEM
@@ -279,7 +280,7 @@ func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	if _, err := pemBlocks(cert); err != nil {
+	if _, err := pemfile.Blocks(cert); err != nil {
 		return tls.Certificate{}, err
 	}
 	return tls.X509KeyPair(cert, key)
@@ -290,7 +291,7 @@ func readAuthorities(file string) ([]*x509.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load authorities: %w", err)
 	}
-	blocks, err := pemBlocks(b)
+	blocks, err := pemfile.Blocks(b)
 	if err != nil {
 		return nil, fmt.Errorf("load authorities %s: %w", file, err)
 	}

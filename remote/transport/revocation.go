@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/troupe-go/troupe/internal/ops/pemfile"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -35,7 +36,7 @@ func loadRevocations(file string, authorities []*x509.Certificate) (map[serial]s
 	if err != nil {
 		return revoked, fmt.Errorf("load revocations: %w", err)
 	}
-	blocks, failure := pemBlocks(b)
+	blocks, failure := pemfile.Blocks(b)
 	if len(blocks) == 0 && failure == nil {
 		blocks = []*pem.Block{{Bytes: b}} // no PEM blocks, so assume DER
 	}

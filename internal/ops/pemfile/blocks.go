@@ -1,4 +1,4 @@
-package transport
+package pemfile
 
 import (
 	"bytes"
@@ -6,10 +6,10 @@ import (
 	"fmt"
 )
 
-// pemBlocks returns the blocks of a PEM file. Package pem skips a block that is damaged or cut
+// Blocks returns the blocks of a PEM file. Package pem skips a block that is damaged or cut
 // off, which would silently drop an authority or a revocation list; here that is an error,
 // which is returned together with the readable blocks.
-func pemBlocks(b []byte) (all []*pem.Block, err error) {
+func Blocks(b []byte) (all []*pem.Block, err error) {
 	b = bytes.TrimPrefix(b, []byte("\ufeff"))
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		all = append(all, block)
