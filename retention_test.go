@@ -104,6 +104,32 @@ func (a *archive) waiting() error {
 	return gate.Err()
 }
 
+// hangingDeletions is a store that never answers a deletion of an account's events.
+type hangingDeletions struct{ *persistence.Memory }
+
+func (s hangingDeletions) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
+	if id == "account/busy" {
+		<-ctx.Done()
+	}
+	return s.Memory.DeleteTo(ctx, id, epoch, seq)
+}
+
+func TestAHangingDeletionDoesNotUseUpTheTimeOfAHandOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := hangingDeletions{persistence.NewMemory()}
+		a := &archive{t: t, backend: troupe.Backend{Store: store, Offsets: &projection.Memory{}}, released: true}
+		a.start("a")
+		for range 6 {
+			a.change("busy", 1)
+		}
+		began := time.Now()
+		require.NoError(t, a.node.System().Stop(context.Background()))
+		require.Less(t, time.Since(began), 4*time.Second, "a hand-off is forced after 8 s")
+		require.Equal(t, 6, a.stored("busy"))
+		time.Sleep(2 * time.Minute)
+	})
+}
+
 func TestDeletionsWaitForAProjectionThatMustSeeEverything(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

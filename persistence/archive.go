@@ -97,6 +97,26 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, e
 	return kept, a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, kept[0]-1)
 }
 
+// removeIfErased deletes the snapshot with the sequence number seq, which was just saved, if the
+// entity's data was erased during the save. It asks the journal, because a later incarnation may
+// have done the erasure. An erasure deletes the events before the snapshots, so if the event seq is
+// still there, any erasure has yet to delete the snapshots, and will find this one.
+func (a archive) removeIfErased(l *idleTimeout, seq uint64) error {
+	erased := false
+	for first, err := range a.cfg.Journal.Replay(l, a.cfg.ID, seq, SeqMax) {
+		if err != nil {
+			return err
+		}
+		erased = first.Seq > seq && first.Name == DeletedName
+		break
+	}
+	if !erased {
+		return nil
+	}
+	l.progress()
+	return a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, seq)
+}
+
 // oldEnough returns the highest sequence number, at most seq, up to which the events are old enough
 // to delete under Config.KeepEventsFor. It returns 0 if none is.
 func (a archive) oldEnough(l *idleTimeout, seq uint64) (last uint64, err error) {

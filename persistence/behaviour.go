@@ -59,7 +59,7 @@ type RecoveryCompleted struct {
 }
 
 // SnapshotSaved signals that a snapshot is stored, and that the snapshots and events it
-// replaces are deleted.
+// replaces are deleted. An actor that has stopped or restarted by then receives no signal.
 type SnapshotSaved struct {
 	// Seq is the number of the last event in the snapshot.
 	Seq uint64

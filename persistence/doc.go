@@ -56,6 +56,9 @@
 //     order. Deleting events never loses a message, unless the actor runs on Troupe 0.5.
 //   - Snapshots are only an optimization. A damaged or unreadable snapshot is skipped, and events
 //     are deleted only when a stored snapshot covers them.
+//   - A snapshot, and the deletion of old events, snapshots or states, continues after its actor
+//     has stopped. It delays a passivation or a hand-off by at most half a second, and the system's
+//     shutdown by at most two seconds. If it is cut short, the next deletion catches up.
 //   - An older release of the application doesn't destroy unknown fields: stored fields that its Go
 //     types lack. A durable state keeps an unknown field with the struct that contained it, until
 //     that struct is removed or replaced. The struct is identified by its fields with the tag
@@ -106,9 +109,10 @@ package persistence
 //
 // An entity has no lock, because only the actor's turns touch it. Calls to the store run on other
 // goroutines under a timeout, and are abandoned if the store ignores its context. Such work may
-// outlive the actor, so it uses only the read-only storage struct and its own copies. The data that
-// a system's entities share is in the type counts, and is safe for concurrent use. When
-// idleTimeout.mu and deadlines.mu are both held, idleTimeout.mu is taken first.
+// outlive the actor, so it uses only the read-only storage struct and its own copies. Snapshots and
+// deletions do so on purpose; see cleanup.go. The data that a system's entities share is in the
+// type counts, and is safe for concurrent use. When idleTimeout.mu and deadlines.mu are both held,
+// idleTimeout.mu is taken first.
 //
 // Start reading with pipeline.go, which lists the stages of a command and their invariants, then
 // entity.go and replay.go.

@@ -145,7 +145,6 @@ func (e *entity) saveSnapshot(ctx *actor.Context) {
 }
 
 func (e *entity) snapshotEnded(ctx *actor.Context, seq uint64, err error) {
-	e.store.counts.snapshotEnded(err)
 	switch {
 	case err == nil:
 		e.signal(ctx, SnapshotSaved{Seq: seq})

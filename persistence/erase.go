@@ -10,7 +10,7 @@ import (
 // state, so the earlier data no longer has any effect. Then it erases the earlier events and
 // snapshots. If the store or the process fails in between, the next recovery completes the erasure.
 
-// erasure returns a function, for actor.Go or actor.Await, that erases the entity's events and
+// erasure returns a function, for actor.Await, that erases the entity's events and
 // snapshots up to the sequence number to. It calls [storage.eraseTo] under the write timeout.
 func (s *storage) erasure(to uint64) func(context.Context) (any, error) {
 	return timed(s, func(l *idleTimeout) (any, error) { return nil, s.eraseTo(l, to) })

@@ -239,7 +239,7 @@ func (r *reminderSet) erase(ctx *actor.Context, deletion uint64, then func()) {
 // the original erasure was interrupted.
 func (r *reminderSet) eraseInBackground(ctx *actor.Context, deletion uint64) {
 	if r.store.reminderStore() != nil {
-		actor.Go(ctx, r.erasure(deletion), func(_ any, err error) { r.erasureEnded(ctx, err) })
+		cleanUp(ctx, r.store, cleanUpKey{kind: reminderCleanUp}, r.erasure(deletion), func(_ any, err error) { r.erasureEnded(ctx, err) })
 	}
 }
 
@@ -286,7 +286,7 @@ func (r *reminderSet) removeRows(ctx *actor.Context, outdated []string) {
 		}
 		return nil, err
 	})
-	actor.Go(ctx, work, func(_ any, err error) {
+	cleanUp(ctx, r.store, cleanUpKey{kind: reminderCleanUp, reminder: outdated[0]}, work, func(_ any, err error) {
 		if err != nil {
 			ctx.Log().Debug().Str("id", r.store.cfg.ID).Err(err).Msg("outdated reminder not removed; it is dropped when it is due")
 		}

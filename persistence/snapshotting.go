@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -8,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // snapshotter is the part of an [entity] that saves snapshots in the background, one at a time. A
@@ -46,6 +48,7 @@ func (s *snapshotter) apply(stored []Event) {
 // forgets its snapshots.
 func (s *snapshotter) applyDeletion(to uint64) {
 	s.erased, s.kept, s.omissions = to, nil, omissions{}
+	s.store.mayBeErased.Store(true)
 }
 
 // due reports whether to save a snapshot after a command. before and after are the entity's
@@ -94,36 +97,75 @@ func (p snapshotParts) around(snap Snapshot, omitted omissions) Snapshot {
 var errErased = errors.New("the actor has deleted its data meanwhile")
 
 // save stores a snapshot of state at the sequence number seq in the background, and calls ended
-// with the result on a turn of the actor. It encodes the state before it returns, so later commands
-// may change the state.
+// with the result on a turn of the actor, unless the actor has stopped by then. It encodes the
+// state before it returns, so later commands may change the state.
 func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, parts snapshotParts, ended func(error)) {
 	store := s.store
 	snap, err := store.encodeSnapshot(state, seq)
 	if err != nil {
+		store.counts.snapshotEnded(err)
 		ended(err)
 		return
 	}
 	snap.Time = ctx.Now()
 	s.saving = true
-	if !s.unchecked {
-		s.storeInBackground(ctx, parts.around(snap, s.omissions), ended)
-		return
-	}
-	listed := s.ignored
-	check := timed(store, func(l *idleTimeout) (ignoredFields, error) { return archive{store}.checkIgnored(l, listed, seq) })
-	actor.Go(ctx, check, func(ignored ignoredFields, err error) {
-		if err == nil && seq <= s.erased {
-			err = errErased
-		}
-		if err != nil {
-			s.saving = false
-			ended(err)
+	forget := access.Turn(ctx).Incarnation().OnEnd(func(bool, error) { store.mayBeErased.Store(true) })
+	task := snapshotTask{archive: archive{store}, snap: snap, parts: parts, kept: s.kept, omissions: s.omissions}
+	cleanUp(ctx, store, cleanUpKey{kind: historyCleanUp}, task.run, func(after snapshotTask, err error) {
+		forget()
+		s.saving = false
+		if seq <= s.erased {
+			ended(errors.Join(errErased, err))
 			return
 		}
-		s.omissions = s.checked(ignored)
-		s.warnOfIgnored(ctx)
-		s.storeInBackground(ctx, parts.around(snap, s.omissions), ended)
+		s.kept = after.kept
+		if s.unchecked && !after.unchecked {
+			s.omissions = after.omissions
+			s.warnOfIgnored(ctx)
+		}
+		ended(err)
 	})
+}
+
+// snapshotTask is the work of saving one snapshot. It has copies of the [snapshotter]'s data,
+// because it runs on another goroutine and may outlive the actor.
+type snapshotTask struct {
+	archive
+	snap  Snapshot
+	parts snapshotParts
+	kept  []uint64
+	omissions
+}
+
+// run saves the snapshot and deletes what it makes obsolete. It returns the task with updated kept
+// and omissions. It also counts the result, which the actor may not live to see.
+func (t snapshotTask) run(ctx context.Context) (_ snapshotTask, err error) {
+	if t.unchecked {
+		t.omissions, err = t.check(ctx)
+	}
+	if err == nil {
+		snap, kept := t.parts.around(t.snap, t.omissions), t.kept
+		t.kept, err = timed(t.storage, func(l *idleTimeout) ([]uint64, error) { return archive{t.storage}.save(l, snap, kept) })(ctx)
+		// Even a save that has failed may have stored the snapshot.
+		if t.mayBeErased.Load() && ctx.Err() == nil {
+			_, failed := timed(t.storage, func(l *idleTimeout) (any, error) { return nil, archive{t.storage}.removeIfErased(l, snap.Seq) })(ctx)
+			err = errors.Join(err, failed)
+		}
+	}
+	if err == nil || ctx.Err() == nil {
+		t.counts.snapshotEnded(err)
+	}
+	return t, err
+}
+
+// check returns the task's omissions with their unknown fields reclassified; see
+// [archive.checkIgnored]. After an error, it returns them unchanged.
+func (t snapshotTask) check(ctx context.Context) (omissions, error) {
+	ignored, err := timed(t.storage, func(l *idleTimeout) (ignoredFields, error) { return t.checkIgnored(l, t.ignored, t.snap.Seq) })(ctx)
+	if err != nil {
+		return t.omissions, err
+	}
+	return t.checked(ignored), nil
 }
 
 // encodeSnapshot returns the snapshot of the state after the event seq, without its time.
@@ -134,19 +176,4 @@ func (s *storage) encodeSnapshot(state statePointer, seq uint64) (Snapshot, erro
 	}
 	payload = s.counts.layouts.Mark(s.sys.Registry(), name, payload, SnapshotMax)
 	return Snapshot{PersistenceID: s.cfg.ID, Seq: seq, Epoch: s.cfg.Epoch, Name: name, Payload: payload}, nil
-}
-
-// storeInBackground writes snap on another goroutine, and calls ended with the result. If the
-// entity deleted its data during the write, storeInBackground erases the snapshot again.
-func (s *snapshotter) storeInBackground(ctx *actor.Context, snap Snapshot, ended func(error)) {
-	store, kept := s.store, s.kept
-	work := timed(store, func(l *idleTimeout) ([]uint64, error) { return archive{store}.save(l, snap, kept) })
-	actor.Go(ctx, work, func(kept []uint64, err error) {
-		s.saving, s.kept = false, kept
-		if snap.Seq > s.erased {
-			ended(err)
-			return
-		}
-		actor.Go(ctx, store.erasure(s.erased), func(_ any, err error) { ended(errors.Join(errErased, err)) })
-	})
 }

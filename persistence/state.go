@@ -157,7 +157,7 @@ func (w *wholeStates) drop(ctx *actor.Context, to uint64) {
 			return cfg.Journal.DeleteTo(scan.Superseded(l), cfg.ID, cfg.Epoch, to)
 		})
 	})
-	actor.Go(ctx, work, func(_ any, err error) {
+	cleanUp(ctx, w.store, cleanUpKey{kind: historyCleanUp}, work, func(_ any, err error) {
 		w.dropping = false
 		if err != nil { // the next deletion covers these too
 			ctx.Log().Debug().Str("id", cfg.ID).Err(err).Msg("earlier states not deleted")

@@ -55,7 +55,7 @@ func StatsOf(sys *actor.System) Stats {
 }
 
 // counts holds the data that all persistent actors of a system share: statistics, caches, recovery
-// permits and deadlines. Durations are in nanoseconds.
+// permits, clean-ups and deadlines. Durations are in nanoseconds.
 type counts struct {
 	mistakes *mistake.Reporter // reports programming mistakes; cached to save a look-up per start
 	layouts  fields.Index
@@ -76,8 +76,9 @@ type counts struct {
 	recovering                           atomic.Int64
 	waiting, running                     atomic.Int64 // numbers of queued and running recoveries
 
-	permits defaultPermits
-	stripes []stripe
+	permits  defaultPermits
+	cleanUps cleanUps
+	stripes  []stripe
 }
 
 // maxDamagedKnown is how many damaged events a node remembers, so that it warns only once of each.
@@ -87,7 +88,7 @@ func newCounts(sys *actor.System) *counts {
 	mistakes := mistakesOf(sys)
 	mistakes.IgnoreFieldsOf(reflect.TypeFor[Timed](), reflect.TypeFor[Refusal]())
 	damaged, _ := lru.New[Position, struct{}](maxDamagedKnown) // the size is positive
-	return &counts{mistakes: mistakes, damaged: damaged, stripes: newStripes(sys, runtime.GOMAXPROCS(0))}
+	return &counts{mistakes: mistakes, damaged: damaged, cleanUps: cleanUps{sys: sys}, stripes: newStripes(sys, runtime.GOMAXPROCS(0))}
 }
 
 func (c *counts) snapshotEnded(err error) {

@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
-// storage holds the configuration and dependencies of an [entity]. Apart from hasSent, it doesn't
-// change after the start. Background work may time out and outlive the actor, so it may use only
-// the storage and its own copies of other data.
+// storage holds the configuration and dependencies of an [entity]. Apart from its atomic fields,
+// it doesn't change after the start. Background work may time out and outlive the actor, so it may
+// use only the storage and its own copies of other data.
 type storage struct {
 	durableState bool // whether each event is a whole state; see [NewState]
 	// mixedCommands is set if the behaviour's command type is an interface, so that the concrete
@@ -23,13 +23,16 @@ type storage struct {
 	// hasSent is set if the entity may have sent durable messages, so that deleting its events must
 	// wait for their delivery. It is set before the first message is stored, and before a recovery
 	// deletes anything.
-	hasSent   atomic.Bool
-	cfg       settings
-	checker   AppendChecker // checks the journal's own append limits; nil if it has none
-	behaviour typedBehaviour
-	hooks     any // the user's behaviour, for the optional interfaces that it may implement
-	sys       *actor.System
-	counts    *counts
+	hasSent atomic.Bool
+	// mayBeErased is set once the entity's data may be erased during the save of a snapshot: before
+	// this incarnation erases the data, and when it ends, since a later one may do so.
+	mayBeErased atomic.Bool
+	cfg         settings
+	checker     AppendChecker // checks the journal's own append limits; nil if it has none
+	behaviour   typedBehaviour
+	hooks       any // the user's behaviour, for the optional interfaces that it may implement
+	sys         *actor.System
+	counts      *counts
 }
 
 // check validates the entity's behaviour and configuration, and verifies that its event and state

@@ -215,6 +215,16 @@ func TestOutdatedRemindersAreRemovedOneAtATime(t *testing.T) {
 	})
 }
 
+func TestACancelledReminderIsRemovedAlthoughItsEntityStops(t *testing.T) {
+	withDiary(t, func(t *testing.T, d *diary, p planner) {
+		d.rows.cancelTakes.Store(int64(100 * time.Millisecond))
+		d.do(p.None().Remind(after("deadline", 3600)))
+		d.do(p.None().CancelReminder("deadline").ThenStop())
+		d.route(d.open())
+		d.expect("")
+	})
+}
+
 func TestEventsOfADeliveryAreStoredOnce(t *testing.T) {
 	withDiary(t, func(t *testing.T, d *diary, p planner) {
 		d.rows.down.Store("Cancel", true)

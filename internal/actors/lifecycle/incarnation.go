@@ -15,6 +15,9 @@ type Incarnation interface {
 	// failure, or nil if there was none, and must not block. Unlike actor.Go, a registration
 	// doesn't delay a [Drain]. The returned function unregisters f, and is safe for concurrent use.
 	OnEnd(f func(restarts bool, failure error)) (stop func() bool)
+	// InBackground calls start. The work that start begins with actor.Go is background work, which
+	// doesn't delay a [Drain].
+	InBackground(start func())
 }
 
 // Insistent can be embedded in a request type. If the receiver leaves such a request unhandled, the

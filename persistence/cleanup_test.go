@@ -1,0 +1,213 @@
+package persistence_test
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/persistencetest"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+// distant is a store whose calls take a millisecond, except those that a test slows down.
+type distant struct {
+	*persistencetest.Faulty
+	memory *persistence.Memory
+	slowed atomic.Int64 // number of slowed calls in progress
+}
+
+// newDistant returns a store in which the calls of the kind slow take the given time.
+func newDistant(sys *actor.System, slow op, takes time.Duration) *distant {
+	d := &distant{memory: persistence.NewMemory()}
+	d.Faulty = persistencetest.NewFaulty(d.memory, func(o op, _ string, _ int) persistencetest.Fault {
+		if o != slow {
+			return persistencetest.Slow(sys.Clock(), time.Millisecond)
+		}
+		return persistencetest.Fault{Hold: func(ctx context.Context) {
+			d.slowed.Add(1)
+			defer d.slowed.Add(-1)
+			persistencetest.Slow(sys.Clock(), takes).Hold(ctx)
+		}}
+	})
+	return d
+}
+
+// pruning returns the settings of a wallet that keeps only the events after its second last
+// snapshot.
+func (d *distant) pruning(every int) persistence.Config[purse] {
+	return persistence.Config[purse]{Journal: d, Snapshots: d, SnapshotEvery: every, SnapshotsKept: 1, DeleteEvents: true}
+}
+
+func (d *distant) snapshots(t *testing.T) (seqs []uint64) {
+	for to := persistence.SeqMax; ; to = seqs[len(seqs)-1] - 1 {
+		snap, err := d.memory.LoadSnapshot(t.Context(), id, to)
+		require.NoError(t, err)
+		if snap.Seq == 0 {
+			return seqs
+		}
+		seqs = append(seqs, snap.Seq)
+	}
+}
+
+// visit starts a wallet, has it store one event and stop itself, and waits until it has stopped.
+func visit(t *testing.T, sys *actor.System, cfg persistence.Config[purse]) {
+	ref := spawn(t, sys, wallet{}, cfg)
+	ask(t, ref, leave{})
+	gone(t, sys, ref)
+}
+
+func TestOldEventsAreDeletedAlthoughEachIncarnationStoresOneEvent(t *testing.T) {
+	for name, end := range map[string]func(*actor.System, actor.Ref[command]){
+		"Stop":       func(sys *actor.System, ref actor.Ref[command]) { sys.StopActor(ref) },
+		"PoisonPill": func(_ *actor.System, ref actor.Ref[command]) { ref.PID().Tell(actor.PoisonPill{}) },
+		"Drain":      func(_ *actor.System, ref actor.Ref[command]) { ref.PID().Tell(lifecycle.Drain{}) },
+		"restart":    func(_ *actor.System, ref actor.Ref[command]) { ref.Tell(explode{}) },
+		"system":     func(sys *actor.System, _ actor.Ref[command]) { require.NoError(t, sys.Stop(context.Background())) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := newDistant(system(t), persistencetest.OpSaveSnapshot, 700*time.Millisecond)
+				for range 10 {
+					sys := system(t)
+					ref := spawn(t, sys, wallet{}, store.pruning(5))
+					ask(t, ref, deposit{Amount: 1})
+					end(sys, ref)
+					time.Sleep(time.Second)
+				}
+				require.Len(t, names(t, store.memory, id), 5)
+				require.Equal(t, []uint64{10, 5}, store.snapshots(t))
+			})
+		})
+	}
+}
+
+func TestThenStopNeitherCancelsTheCleanUpNorWaitsForIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		store := newDistant(sys, persistencetest.OpDeleteTo, 3*time.Second)
+		for range 20 {
+			began := time.Now()
+			visit(t, sys, store.pruning(5))
+			require.Less(t, time.Since(began), 10*time.Millisecond)
+			time.Sleep(time.Second)
+		}
+		time.Sleep(3 * time.Second)
+		require.Len(t, names(t, store.memory, id), 5)
+		require.Equal(t, []uint64{20, 15}, store.snapshots(t))
+		require.EqualValues(t, 4, persistence.StatsOf(sys).Snapshots)
+	})
+}
+
+func TestADurableStateThatStopsDeletesItsEarlierStates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		store := newDistant(sys, persistencetest.OpDeleteTo, 100*time.Millisecond)
+		for range 40 {
+			ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[pay] {
+				return persistence.NewState(till{}, persistence.Config[purse]{ID: id, Journal: store})
+			})
+			require.NoError(t, err)
+			_, err = actor.Ask(t.Context(), ref, pay{Amount: 1})
+			require.NoError(t, err)
+			sys.StopActor(ref)
+			time.Sleep(time.Second)
+		}
+		require.Len(t, names(t, store.memory, id), 1)
+	})
+}
+
+func TestAHangingCleanUpDelaysAHandOffAndAShutdownOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		store := newDistant(sys, persistencetest.OpDeleteTo, time.Hour)
+		ref := spawn(t, sys, wallet{}, store.pruning(1))
+		ask(t, ref, deposit{Amount: 1})
+		time.Sleep(time.Second)
+		ask(t, ref, deposit{Amount: 1})
+		began := time.Now()
+		ref.PID().Tell(lifecycle.Drain{})
+		gone(t, sys, ref)
+		require.Equal(t, 500*time.Millisecond, time.Since(began))
+		require.NoError(t, sys.Stop(t.Context()))
+		require.Equal(t, 2500*time.Millisecond, time.Since(began))
+		require.Zero(t, store.slowed.Load())
+
+		store.Decide(nil)
+		visit(t, system(t), store.pruning(1))
+		time.Sleep(time.Second)
+		require.Len(t, names(t, store.memory, id), 1, "the next snapshot catches up")
+	})
+}
+
+func TestARunningActorLearnsOfASlowSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		store, p := newDistant(sys, persistencetest.OpSaveSnapshot, time.Second), testkit.NewProbe(t, sys)
+		ask(t, spawn(t, sys, snapshotting(p), store.pruning(1)), deposit{Amount: 1})
+		p.Expect(persistence.SnapshotSaved{Seq: 1})
+	})
+}
+
+func TestTheCleanUpsOfStoppedActorsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		store := newDistant(sys, persistencetest.OpSaveSnapshot, time.Hour)
+		cfg := store.pruning(1)
+		cfg.WriteTimeout = time.Minute
+		for range 10 {
+			visit(t, sys, cfg)
+		}
+		synctest.Wait()
+		require.EqualValues(t, 1, store.slowed.Load(), "one for each persistence id")
+		for i := range 1100 {
+			cfg.ID = fmt.Sprint("wallet/", i)
+			visit(t, sys, cfg)
+		}
+		synctest.Wait()
+		require.EqualValues(t, 1024, store.slowed.Load())
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		require.Zero(t, store.slowed.Load())
+		visit(t, sys, cfg)
+		synctest.Wait()
+		require.EqualValues(t, 1, store.slowed.Load(), "the finished ones no longer count")
+	})
+}
+
+func TestASnapshotThatOutlivesItsActorDoesNotBringErasedDataBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		store := newDistant(sys, persistencetest.OpSaveSnapshot, 3*time.Second)
+		visit(t, sys, store.pruning(1))
+		ask(t, spawn(t, sys, wallet{}, store.pruning(100)), erase{})
+		require.EqualValues(t, 1, store.slowed.Load())
+		time.Sleep(time.Minute)
+		require.Empty(t, store.snapshots(t))
+	})
+}
+
+// The journal may have lost events, as in a failover. A snapshot of them would stop all recoveries.
+func TestAFailedWriteCancelsTheSnapshotInProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		store := newDistant(sys, persistencetest.OpSaveSnapshot, 3*time.Second)
+		ref := spawn(t, sys, wallet{}, store.pruning(1))
+		ask(t, ref, deposit{Amount: 1})
+		synctest.Wait()
+		store.Decide(func(op, string, int) persistencetest.Fault {
+			return persistencetest.Fault{Before: persistence.ErrConflict}
+		})
+		_, err := actor.Ask(t.Context(), ref, deposit{Amount: 1})
+		require.ErrorIs(t, err, persistence.ErrConflict)
+		time.Sleep(time.Minute)
+		require.Empty(t, store.snapshots(t))
+	})
+}
