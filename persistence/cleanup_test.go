@@ -137,7 +137,8 @@ func TestAHangingCleanUpDelaysAHandOffAndAShutdownOnlyBriefly(t *testing.T) {
 		gone(t, sys, ref)
 		require.Equal(t, 500*time.Millisecond, time.Since(began))
 		require.NoError(t, sys.Stop(t.Context()))
-		require.Equal(t, 2500*time.Millisecond, time.Since(began))
+		// Stop also waits for the monitor of the scheduler, which may be asleep for a millisecond.
+		require.InDelta(t, 2500*time.Millisecond, time.Since(began), float64(time.Millisecond))
 		require.Zero(t, store.slowed.Load())
 
 		store.Decide(nil)
