@@ -3,6 +3,8 @@ package persistence
 import (
 	"fmt"
 	"slices"
+
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 // archive reads, writes and prunes the stored snapshots of an entity, outside the actor's turns.
@@ -53,13 +55,17 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	return content, nil
 }
 
+// keptSnapshots is what an entity knows about its stored snapshots. The zero value knows nothing.
+type keptSnapshots struct {
+	seqs []uint64 // sequence numbers of the snapshots known to be stored, oldest first
+	// from is the sequence number below which the entity has deleted all snapshots.
+	from uint64
+}
+
 // save checks that snap can be decoded, stores it, and deletes the snapshots beyond
 // Config.SnapshotsKept. With Config.DeleteEvents, it also deletes the events that the oldest
-// remaining snapshot covers.
-//
-// kept holds the sequence numbers of the snapshots known to be stored, oldest first. save returns
-// the updated list.
-func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, error) {
+// remaining snapshot covers. It returns the updated kept, even after an error.
+func (a archive) save(l *idleTimeout, snap Snapshot, kept keptSnapshots) (keptSnapshots, error) {
 	read, err := a.read(snap)
 	if err != nil {
 		return kept, fmt.Errorf("it could not be read again, so it isn't stored: %w", err)
@@ -72,19 +78,20 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, e
 	// A release that knows the ignored fields will skip this snapshot, so it still needs the events
 	// and the earlier complete snapshots.
 	if len(read.ignored) > 0 {
-		return nil, a.dropIncomplete(l, snap.Seq)
+		return keptSnapshots{}, a.dropIncomplete(l, snap.Seq)
 	}
 	most := a.cfg.snapshotsKept()
 	if a.cfg.DeleteEvents {
 		most++ // the snapshot at which the remaining events begin stays too
 	}
-	kept, err = a.findOlder(l, append(slices.Clone(kept), snap.Seq), most)
-	if err != nil || len(kept) < most {
+	kept.seqs, err = a.findOlder(l, append(slices.Clone(kept.seqs), snap.Seq), most)
+	if err != nil || len(kept.seqs) < most {
 		return kept, err
 	}
-	kept = kept[len(kept)-most:]
+	kept.seqs = kept.seqs[len(kept.seqs)-most:]
+	oldest := kept.seqs[0]
 	if a.cfg.DeleteEvents {
-		to, err := a.oldEnough(l, kept[0])
+		to, err := a.oldEnough(l, oldest)
 		if err == nil && to > 0 {
 			cfg := a.cfg
 			err = cfg.deleteWhenRead(l, a.deletion(to, false), func(l *idleTimeout) error { return cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to) })
@@ -94,7 +101,11 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, e
 		}
 		l.progress()
 	}
-	return kept, a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, kept[0]-1)
+	if err := a.cfg.Snapshots.DeleteSnapshots(scan.WithFirstSnapshot(l, a.cfg.ID, kept.from), a.cfg.ID, 0, oldest-1); err != nil {
+		return kept, err
+	}
+	kept.from = oldest
+	return kept, nil
 }
 
 // removeIfErased deletes the snapshot with the sequence number seq, which was just saved, if the

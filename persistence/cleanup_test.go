@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -210,5 +211,35 @@ func TestAFailedWriteCancelsTheSnapshotInProgress(t *testing.T) {
 		require.ErrorIs(t, err, persistence.ErrConflict)
 		time.Sleep(time.Minute)
 		require.Empty(t, store.snapshots(t))
+	})
+}
+
+// deletedRanges is a snapshot store that records its deletions, and fails the second.
+type deletedRanges struct {
+	persistence.SnapshotStore
+	ranges chan [2]uint64
+}
+
+func (d deletedRanges) DeleteSnapshots(ctx context.Context, id string, from, to uint64) error {
+	d.ranges <- [2]uint64{max(from, scan.FirstSnapshot(ctx, id)), to}
+	if len(d.ranges) == 2 {
+		return persistence.ErrUnavailable
+	}
+	return d.SnapshotStore.DeleteSnapshots(ctx, id, from, to)
+}
+
+// During a backup, PostgreSQL would visit every snapshot that was deleted in the same range before.
+func TestADeletionOfSnapshotsBeginsWhereTheLastSuccessfulOneEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, memory := system(t), persistence.NewMemory()
+		store := deletedRanges{memory, make(chan [2]uint64, 10)}
+		ref := spawn(t, sys, wallet{}, persistence.Config[purse]{Journal: memory, Snapshots: store, SnapshotEvery: 5, SnapshotsKept: 1})
+		for range 20 {
+			ask(t, ref, deposit{Amount: 1})
+			time.Sleep(time.Second)
+		}
+		for _, want := range [][2]uint64{{0, 4}, {5, 9}, {5, 14}, {15, 19}} {
+			require.Equal(t, want, <-store.ranges)
+		}
 	})
 }

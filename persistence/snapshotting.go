@@ -16,8 +16,8 @@ import (
 // snapshot that falls due in between is skipped.
 type snapshotter struct {
 	store  *storage
-	kept   []uint64 // sequence numbers of the snapshots known to be stored, oldest first
-	erased uint64   // sequence number up to which the data is erased; no snapshot of it may remain
+	kept   keptSnapshots
+	erased uint64 // sequence number up to which the data is erased; no snapshot of it may remain
 	saving bool
 	omissions
 }
@@ -28,7 +28,7 @@ type snapshotter struct {
 func newSnapshotter(store *storage, snapshot uint64, omitted omissions) snapshotter {
 	s := snapshotter{store: store, omissions: omitted}
 	if snapshot > 0 {
-		s.kept = []uint64{snapshot}
+		s.kept.seqs = []uint64{snapshot}
 	}
 	return s
 }
@@ -47,7 +47,7 @@ func (s *snapshotter) apply(stored []Event) {
 // applyDeletion records that the entity has erased its data up to the sequence number to, and
 // forgets its snapshots.
 func (s *snapshotter) applyDeletion(to uint64) {
-	s.erased, s.kept, s.omissions = to, nil, omissions{}
+	s.erased, s.kept, s.omissions = to, keptSnapshots{}, omissions{}
 	s.store.mayBeErased.Store(true)
 }
 
@@ -133,7 +133,7 @@ type snapshotTask struct {
 	archive
 	snap  Snapshot
 	parts snapshotParts
-	kept  []uint64
+	kept  keptSnapshots
 	omissions
 }
 
@@ -145,7 +145,7 @@ func (t snapshotTask) run(ctx context.Context) (_ snapshotTask, err error) {
 	}
 	if err == nil {
 		snap, kept := t.parts.around(t.snap, t.omissions), t.kept
-		t.kept, err = timed(t.storage, func(l *idleTimeout) ([]uint64, error) { return archive{t.storage}.save(l, snap, kept) })(ctx)
+		t.kept, err = timed(t.storage, func(l *idleTimeout) (keptSnapshots, error) { return archive{t.storage}.save(l, snap, kept) })(ctx)
 		// Even a save that has failed may have stored the snapshot.
 		if t.mayBeErased.Load() && ctx.Err() == nil {
 			_, failed := timed(t.storage, func(l *idleTimeout) (any, error) { return nil, archive{t.storage}.removeIfErased(l, snap.Seq) })(ctx)

@@ -115,6 +115,7 @@ func (s *Store) removeHead(ctx context.Context, id string, unused func(persisten
 // DeleteSnapshots implements [persistence.SnapshotStore]. Many snapshots are deleted in several
 // transactions, oldest first.
 func (s *Store) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
+	fromSeq = max(fromSeq, scan.FirstSnapshot(ctx, id))
 	for {
 		w := &write{id: id, drop: &span{bounded(fromSeq), bounded(toSeq)}}
 		if err := s.write(ctx, 0, w); err != nil {
