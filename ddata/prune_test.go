@@ -72,3 +72,55 @@ func TestANodeThatLeftIsPruned(t *testing.T) {
 		w.Until("the count goes on", time.Minute, func() bool { return everything(t, nodes[0]) == "13"+want[2:] })
 	})
 }
+
+// Every node changes a key of each type, and is later replaced; one node of each deploy crashes.
+// The store keeps a single list of former nodes for these keys, and never again writes a key that
+// only the first node has changed.
+func TestDeploysLeaveOneListOfFormerNodes(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		const deploys = 4
+		w.CutOff = true
+		store := &ddata.Memory{}
+		cfg := ddata.Config{PruneAfter: time.Minute, Durable: []string{""}, Store: store}
+		stored := func() (lists int, old ddata.Record) {
+			records, err := store.Load(context.Background(), "data")
+			require.NoError(t, err)
+			for _, r := range records {
+				if r.Key[0] == 0 {
+					lists++
+				} else if r.Key == "old" {
+					old = r
+				}
+			}
+			return lists, old
+		}
+		nodes := startWith(t, w, cfg, "a:1", "b:1", "c:1")
+		change(t, nodes[0], "old", func(m ddata.PNCounterMap[string]) ddata.PNCounterMap[string] { return m.Add("a", 1) })
+		var pruned ddata.Record
+		for i := range 3 * deploys {
+			w.Seeds = []string{nodes[0].Self().Addr}
+			n := startWith(t, w, cfg, fmt.Sprintf("n%02d:1", i))[0]
+			change(t, n, "count", func(c ddata.PNCounter) ddata.PNCounter { return c.Add(1) })
+			change(t, n, "set", func(s ddata.ORSet[string]) ddata.ORSet[string] { return s.Add("all") })
+			change(t, n, "counts", func(m ddata.PNCounterMap[string]) ddata.PNCounterMap[string] { return m.Add("a", 1).Add("b", -1) })
+			change(t, n, "sets", func(m ddata.ORMultiMap[string, string]) ddata.ORMultiMap[string, string] { return m.Add("a", "all") })
+			if i%3 == 1 {
+				w.Crash(nodes[0].Cluster)
+			} else {
+				w.Stop(nodes[0].Cluster)
+			}
+			nodes = append(nodes[1:], n)
+			if i%3 == 2 {
+				time.Sleep(5 * time.Minute)
+			}
+			if i == 2 {
+				_, pruned = stored()
+			}
+		}
+		lists, old := stored()
+		require.Equal(t, 2, lists, "one for the old key, and one for the others")
+		require.Equal(t, pruned, old)
+		require.Empty(t, nodes[0].data.Traces("old"))
+		require.Equal(t, "12 [all] 12 -12 [all]", everything(t, nodes[0]))
+	})
+}

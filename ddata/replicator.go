@@ -34,7 +34,7 @@ func newReplicator(d *Data) *replicator {
 var errInterrupted = errors.New("the replicator has restarted")
 
 func (r *replicator) PreStart(ctx *actor.Context) error {
-	r.saving = time.Time{}
+	r.saving, r.surveying = time.Time{}, false
 	r.saved(ctx, nil, errInterrupted) // fail any store write that a restart interrupted
 	r.d.run(byReplicator, func(*core.Core, time.Time) (nothing core.Output) {
 		r.d.replicas.ForgetProbes()
@@ -57,6 +57,7 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		r.step(m)
 	case tick:
 		r.checkStore(ctx)
+		r.survey(ctx)
 		r.checkCopy(ctx)
 		r.probe(ctx, func(c *core.Core, now time.Time) core.Output { return c.Tick(now) })
 		r.scheduleTick(ctx)

@@ -68,6 +68,7 @@ type saver struct {
 	d         *Data
 	saving    time.Time // start of the running Store.Save call; zero if none
 	storeDown bool      // set while writes to the store fail or hang
+	surveying bool      // set while the store is being read for a survey
 }
 
 // save writes batch to the store in the background, and passes the result to the protocol core.
@@ -90,6 +91,36 @@ func (s *saver) save(ctx *actor.Context, batch []Replacement) {
 		s.report(failure)
 		s.saving, s.storeDown = time.Time{}, failure != nil
 	})
+}
+
+// survey reads the store in the background, if the protocol core suspects that it holds lists of
+// former nodes to which no value refers. The core then deletes those lists.
+func (s *saver) survey(ctx *actor.Context) {
+	d, began := s.d, ctx.Now()
+	if s.surveying || d.cfg.Store == nil || !d.surveyDue(began) {
+		return
+	}
+	s.surveying = true
+	actor.Go(ctx, func(c context.Context) (core.Survey, error) {
+		records, err := d.readStore(c)
+		return core.NewSurvey(records), err
+	}, func(found core.Survey, err error) {
+		s.surveying = false
+		if err != nil {
+			ctx.Log().Warn().Err(err).Str("data", d.cfg.name()).Msg("the store can't be read, so unused lists of former nodes stay in it; trying again later")
+			return
+		}
+		d.run(byReplicator, func(c *core.Core, now time.Time) (nothing core.Output) {
+			c.Surveyed(began, now, found)
+			return nothing
+		})
+	})
+}
+
+func (d *Data) surveyDue(now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.core.SurveyDue(now)
 }
 
 // report publishes the store's failure for the doctor. A nil failure means that the store works.

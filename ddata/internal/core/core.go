@@ -126,7 +126,7 @@ type Core struct {
 
 // New returns a Core that holds no keys yet.
 func New(cfg Config) *Core {
-	c := &Core{cfg: cfg, store: storeState{records: map[string]stored{}, failed: map[string]bool{}}}
+	c := &Core{cfg: cfg, store: storeState{records: map[string]stored{}, sets: map[uint64]storedSet{}, failed: map[string]bool{}}}
 	c.store.removals = removals{orphans: map[string]bool{}, pause: cfg.PruneAfter}
 	c.sizes.large, c.partSums.large = map[string]int{}, map[string]*entry{}
 	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, maxItem)
@@ -343,7 +343,7 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Reconcile:
 		c.reconcile(now, from, m, out)
 	case Pull:
-		out.send(from, c.page(m.After))
+		c.answerPull(from, m, out)
 	case Page:
 		if c.crossZone.has(from) {
 			c.mergeZonePage(now, from, m, out)
@@ -359,9 +359,7 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 			c.prune(m.Set)
 		}
 	case WantRetired:
-		if replicas, err := c.retired.Get(m.Set); err == nil {
-			out.send(from, Retired{replicas})
-		}
+		c.sendRetired(from, m.Set, out)
 	case Retired:
 		c.retired.Add(m.Replicas)
 	}

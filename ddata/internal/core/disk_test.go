@@ -19,6 +19,7 @@ import (
 type disk struct {
 	records map[string]core.Record
 	broken  bool
+	saved   func(batch []core.Replacement)         // called after each write, if set
 	pending map[membership.Node][]core.Replacement // what a node is writing
 }
 
@@ -39,6 +40,9 @@ func (d *disk) save(batch []core.Replacement) (others []core.Record) {
 			d.records[r.Key] = r.Record
 		}
 	}
+	if d.saved != nil {
+		d.saved(batch)
+	}
 	return others
 }
 
@@ -55,6 +59,9 @@ func (m *mesh) write() {
 		d := m.disks[n]
 		if d == nil {
 			continue
+		}
+		if m.cores[n].SurveyDue(m.now) {
+			m.cores[n].Surveyed(m.now, m.now, core.NewSurvey(d.load()))
 		}
 		if batch := d.pending[n]; batch == nil {
 			if batch := m.cores[n].Save(m.now); len(batch) > 0 {

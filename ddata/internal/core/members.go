@@ -42,6 +42,9 @@ type Members struct {
 	// SettingsUnknown is true if some replica hasn't yet sent the digest of its retention settings
 	// (see [Hello]). SettingsDiffer is true if some replica's digest differs from this node's.
 	SettingsUnknown, SettingsDiffer bool
+	// SetsNeeded is true if some replica runs a release that expects stored sets of retired replicas
+	// never to be deleted; see [Hello.RenewsSets].
+	SetsNeeded bool
 }
 
 // SetMembers replaces the core's membership information. It then re-evaluates the pending

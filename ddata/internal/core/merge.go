@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -124,16 +123,10 @@ func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Out
 func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *Output) (complete bool) {
 	complete = true
 	for _, i := range items {
-		var unknown *crdt.UnknownSetError
-		err := c.mergeRemote(now, from, i, out)
-		switch {
-		case !errors.As(err, &unknown):
-			if err != nil {
-				out.Problems = append(out.Problems, err)
-			}
-		case complete:
+		if err := c.mergeRemote(now, from, i, out); requestRetired(from, err, out) {
 			complete = false
-			requestRetired(from, err, out)
+		} else if err != nil {
+			out.Problems = append(out.Problems, err)
 		}
 	}
 	return complete

@@ -45,6 +45,9 @@ type (
 		Replicas []crdt.Replica
 		// Reconciles is true if the sender supports [Reconcile]. Optional.
 		Reconciles bool
+		// RenewsSets is true if the sender renews a stored set of retired replicas before it refers
+		// to it, so that unused sets may be deleted. Optional, and only sent with Reconciles.
+		RenewsSets bool
 	}
 	// Imports carries changes that the sender has received from another zone and forwards to the
 	// nodes of its own zone. It isn't acknowledged.
@@ -144,7 +147,8 @@ type (
 	// WantRetired asks which retired replicas (removed nodes) belong to the set with the id Set. It
 	// is answered with a [Retired].
 	WantRetired struct{ Set uint64 }
-	// Retired answers a [WantRetired] with the removed nodes that belong to the requested set.
+	// Retired lists the removed nodes that belong to a set. It answers a [WantRetired], or precedes
+	// a [Page] that refers to the set.
 	Retired struct{ Replicas []crdt.Replica }
 )
 
@@ -252,6 +256,9 @@ func (m Changes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 		b = appendReplicas(wire.AppendBool(wire.AppendUint64(append(b, optional), m.Hello.Settings), m.Hello.Ask), m.Hello.Replicas)
 		if m.Hello.Reconciles {
 			b = append(b, optional)
+			if m.Hello.RenewsSets {
+				b = append(b, optional)
+			}
 		}
 	}
 	return b, nil
@@ -262,7 +269,7 @@ func (m *Changes) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Items = readItems(r)
 	if hasOptional(r) {
-		m.Hello = &Hello{r.Uint64(), r.Bool(), readReplicas(r), hasOptional(r)}
+		m.Hello = &Hello{r.Uint64(), r.Bool(), readReplicas(r), hasOptional(r), hasOptional(r)}
 	}
 	return r.Err()
 }

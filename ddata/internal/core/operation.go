@@ -328,7 +328,7 @@ func (c *Core) write(now time.Time, from membership.Node, m Write, out *Output) 
 			}
 			continue
 		}
-		complete = complete && !requestRetired(from, err, out)
+		complete = !requestRetired(from, err, out) && complete
 		if complete {
 			answer.Refused = append(answer.Refused, Refusal{i.Key, err.Error()})
 		}

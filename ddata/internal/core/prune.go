@@ -77,7 +77,8 @@ func (c *Core) beginPruning(now time.Time, out *Output) {
 	if len(gone) == 0 {
 		return
 	}
-	// crdt.Prune requires the new set to include all sets that the values already refer to.
+	// Members of earlier releases give the round's set to every value that they prune, so it must
+	// include all sets that the values already refer to.
 	for set := range c.scan.sets { //det:ok a set, which is sorted
 		replicas, err := c.retired.Get(set)
 		if err != nil {
@@ -86,6 +87,9 @@ func (c *Core) beginPruning(now time.Time, out *Output) {
 		gone = append(gone, replicas...)
 	}
 	set := c.retired.Add(gone)
+	if len(c.planPruning(set)) == 0 {
+		return
+	}
 	c.round = &pruneRound{set: set, trace: c.trace(set)}
 	gone, _ = c.retired.Get(set)
 	for _, n := range c.members {
@@ -160,28 +164,42 @@ func (c *Core) endPruning(out *Output) {
 	c.round = nil
 }
 
-// prune removes the metadata about a set of removed nodes from all values. set is the id of that
-// set in c.retired. Nodes that miss the [Prune] message receive the pruned values by gossip.
-func (c *Core) prune(set uint64) {
-	for _, e := range c.entries.All() {
-		if e.Value == nil {
-			continue
-		}
-		value, err := crdt.Prune(e.Value, set, &c.retired)
-		if err == nil && !crdt.Same(e.Value, value) {
-			e.Value = value
-			c.newVersion(e)
+// prune removes the metadata about a set of removed nodes from the values that [Core.planPruning]
+// selects. all is the id of that set in c.retired. Nodes that miss the [Prune] message receive the
+// pruned values by gossip.
+func (c *Core) prune(all uint64) {
+	for _, g := range c.planPruning(all) {
+		set := c.retired.Add(append(g.earlier(&c.retired), g.gone...))
+		for _, e := range g.entries {
+			value, err := crdt.Prune(e.Value, set, &c.retired)
+			if err == nil && !crdt.Same(e.Value, value) {
+				e.Value = value
+				c.newVersion(e)
+			}
 		}
 	}
 }
 
 // requestRetired reports whether err is a [crdt.UnknownSetError]. If so, it requests the unknown
-// set of retired replicas from the node that sent the value.
+// set of retired replicas from the node that sent the value, unless out has that request already.
 func requestRetired(from membership.Node, err error, out *Output) bool {
 	var unknown *crdt.UnknownSetError
 	if !errors.As(err, &unknown) {
 		return false
 	}
-	out.send(from, WantRetired{unknown.Set})
+	requested := func(s Send) bool {
+		want, ok := s.Msg.(WantRetired)
+		return ok && want.Set == unknown.Set && s.To == from
+	}
+	if !slices.ContainsFunc(out.Sends, requested) {
+		out.send(from, WantRetired{unknown.Set})
+	}
 	return true
+}
+
+// sendRetired sends a set of retired replicas to another node, if this node knows the set.
+func (c *Core) sendRetired(to membership.Node, set uint64, out *Output) {
+	if replicas, err := c.retired.Get(set); err == nil {
+		out.send(to, Retired{replicas})
+	}
 }

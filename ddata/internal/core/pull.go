@@ -40,6 +40,20 @@ func (c *Core) pullTimeout() time.Duration {
 	return min(max(c.cfg.ResendEvery*time.Duration(max(1, c.pulls-1)), 2*c.pageTook), 8*c.cfg.ResendEvery)
 }
 
+// answerPull sends a page, preceded by the sets of retired replicas that its values refer to. A new
+// node of an earlier release would request only one set each time that it receives the page.
+func (c *Core) answerPull(from membership.Node, m Pull, out *Output) {
+	p := c.page(m.After)
+	var sets []uint64
+	for _, i := range p.Items {
+		sets = append(sets, setsOf(i.Value)...)
+	}
+	for _, set := range distinct(sets) {
+		c.sendRetired(from, set, out)
+	}
+	out.send(from, p)
+}
+
 // page builds the reply to a [Pull], with the items whose keys are greater than after. Items that
 // are too large for a message are skipped, and listed in Omitted.
 func (c *Core) page(after string) Page {

@@ -86,6 +86,7 @@ type candidate struct {
 	// reconciles is set if the member has announced support for [Reconcile], the exchange that
 	// finds the differing entries of a large value.
 	reconciles bool
+	renewsSets bool // whether the member has announced [Hello.RenewsSets]
 }
 
 // NewReplicas returns the Replicas of a node. settings is a digest of its settings, see [Hello].
@@ -138,6 +139,7 @@ func (r *Replicas) Describe(m *Members) {
 				m.Reconciling = append(m.Reconciling, c.Node)
 			}
 			m.SettingsDiffer = m.SettingsDiffer || c.settings != r.settings
+			m.SetsNeeded = m.SetsNeeded || !c.renewsSets
 		case c.Probe || c.presence == present:
 			m.SettingsUnknown = true
 		}
@@ -261,7 +263,7 @@ func (r *Replicas) greetedBy(now time.Time, from membership.Node, m *Hello, out 
 		return
 	}
 	r.changed = r.changed || !c.hello
-	c.hello, c.settings, c.reconciles = true, m.Settings, m.Reconciles
+	c.hello, c.settings, c.reconciles, c.renewsSets = true, m.Settings, m.Reconciles, m.RenewsSets
 	if !r.confirm(now, c, out) && m.Ask {
 		r.greet(now, c, false, out)
 	}
@@ -290,7 +292,7 @@ func (r *Replicas) confirm(now time.Time, c *candidate, out *Output) bool {
 }
 
 func (r *Replicas) greet(now time.Time, to *candidate, ask bool, out *Output) {
-	hello := &Hello{Settings: r.settings, Ask: ask, Reconciles: true}
+	hello := &Hello{Settings: r.settings, Ask: ask, Reconciles: true, RenewsSets: true}
 	for _, c := range r.members {
 		if to.Local && c.Local && c.presence == present {
 			hello.Replicas = append(hello.Replicas, crdt.Replica(c.Node.UID))

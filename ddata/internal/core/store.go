@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -66,14 +64,18 @@ type storeState struct {
 	limit  int // maximum keys per batch; 0 means saveKeys
 	cursor string
 
+	sets       map[uint64]storedSet // last known state of the record of each set of retired replicas
+	nextSurvey time.Time            // when to next check whether a stored set has become unused
+
 	removals
 	writeStreak
 }
 
 type stored struct {
 	revision  int64
-	version   uint64 // latest entry.version that the stored record contains
-	inherited bool   // whether the record is unchanged since this node loaded it
+	version   uint64   // latest entry.version that the stored record contains
+	sets      []uint64 // sets of retired replicas that the stored value refers to
+	inherited bool     // whether the record is unchanged since this node loaded it
 }
 
 type writing struct {
@@ -94,21 +96,6 @@ type version struct {
 	number uint64
 }
 
-// setPrefix begins the key of each record that stores a set of retired replicas. These keys end
-// with *, so they can't collide with users' keys. The sets are written before the values, and are
-// never deleted, because another node that shares the store may need them.
-const setPrefix = "\x00"
-
-func setKey(set uint64) string { return setPrefix + strconv.FormatUint(set, 16) + "*" }
-
-func setOf(key string) (set uint64, ok bool) {
-	if !strings.HasPrefix(key, setPrefix) || !strings.HasSuffix(key, "*") {
-		return 0, false
-	}
-	set, err := strconv.ParseUint(key[1:len(key)-1], 16, 64)
-	return set, err == nil
-}
-
 // Load initialises the core with the records from the store. It must be called before any other
 // method.
 func (c *Core) Load(now time.Time, records []Record) error {
@@ -116,11 +103,11 @@ func (c *Core) Load(now time.Time, records []Record) error {
 	// Load the sets of retired replicas first, because a value that refers to an unknown set can't
 	// be merged.
 	for _, r := range records {
-		if _, ok := setOf(r.Key); ok {
+		if set, ok := setOf(r.Key); ok {
 			if err := c.loadSet(r); err != nil {
 				return err
 			}
-			c.store.records[r.Key] = stored{revision: r.Revision}
+			c.store.sets[set] = storedSet{revision: r.Revision, since: now}
 		}
 	}
 	var out Output
@@ -172,7 +159,7 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 		return fmt.Errorf("the stored key %q: %w", r.Key, err)
 	}
 	e, ok := c.entries.Get(r.Key) // ok is false if the key has expired
-	was := stored{revision: r.Revision, version: c.store.records[r.Key].version}
+	was := stored{revision: r.Revision, version: c.store.records[r.Key].version, sets: setsOf(i.Value)}
 	if !c.durable(r.Key) {
 		c.store.orphans[r.Key] = true
 	}
@@ -236,47 +223,53 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 	if c.cfg.Durable == nil || len(d.writing) > 0 || now.Before(d.retry) || now.Before(d.resume) || d.unsaved.Len() == 0 {
 		return nil
 	}
-	add := func(key string, version uint64, value []byte) {
-		was := d.records[key].revision
-		r := Replacement{Record{Key: key, Value: value}, was}
-		if value != nil {
-			r.Revision = 1 + c.cfg.Random.Int64N(1<<62)
-		}
-		batch = append(batch, r)
-		d.writing = append(d.writing, writing{key, stored{revision: r.Revision, version: version}, value})
+	size, limit := 0, cmp.Or(d.limit, saveKeys)
+	add := func(r Replacement, version uint64, sets []uint64) {
+		batch, size = append(batch, r), size+len(r.Value)
+		d.writing = append(d.writing, writing{r.Key, stored{revision: r.Revision, version: version, sets: sets}, r.Value})
 	}
-	for _, set := range c.retired.Sets() {
-		if d.records[setKey(set)].revision == 0 {
-			replicas, _ := c.retired.Get(set) // can't fail: the set is there
-			add(setKey(set), 0, appendReplicas([]byte{recordFormat}, replicas))
+	added := map[uint64]bool{}
+	addSet := func(set uint64, needed bool) {
+		if !added[set] {
+			added[set] = true
+			add(c.setChange(now, set, needed), 0, nil)
 		}
 	}
-	size, limit := 0, len(batch)+cmp.Or(d.limit, saveKeys)
 	for key := range d.roundRobin() {
 		if len(batch) >= limit || size >= saveBytes {
 			break
 		}
 		d.cursor = key
-		if _, set := setOf(key); set { // a no-op write, whose conflict returns the stored set
-			batch = append(batch, Replacement{Record: Record{Key: key}})
-			d.writing = append(d.writing, writing{key: key})
+		if set, ok := setOf(key); ok {
+			addSet(set, false)
 			continue
 		}
-		var value []byte
+		r := Replacement{Record{Key: key}, d.records[key].revision}
+		var sets []uint64
 		if e, ok := c.entries.Get(key); ok && c.isKept(key) {
-			value = e.record()
+			sets = setsOf(e.Value)
+			// The value must wait for a later batch. In this one, the store could skip the write of
+			// a set and still write the value.
+			if first := d.unrenewed(now, key, sets); len(first) > 0 {
+				for _, set := range first {
+					addSet(set, true)
+				}
+				continue
+			}
+			r.Revision, r.Value = c.newRevision(), e.record()
 		} else if !c.mayRemove(now, key) {
 			d.postpone(key)
 			continue
 		}
-		size += len(value)
-		add(key, c.version(key), value)
+		add(r, c.version(key), sets)
 	}
 	if len(batch) > 0 {
 		d.beginWrite(now)
 	}
 	return batch
 }
+
+func (c *Core) newRevision() int64 { return 1 + c.cfg.Random.Int64N(1<<62) }
 
 // roundRobin yields all unsaved keys in round-robin order, starting after d.cursor and wrapping around.
 func (d *storeState) roundRobin() iter.Seq[string] {
@@ -306,6 +299,15 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 	}
 	before := d.failure
 	d.writing = nil
+	if now.Sub(d.began) >= renewedFor {
+		// The store has ignored its timeout, or the process was paused. The values may have arrived
+		// after another node had deleted their sets.
+		for _, w := range written {
+			for _, set := range w.sets {
+				c.restoreSet(set)
+			}
+		}
+	}
 	if err != nil {
 		d.failure, d.retry, d.limit = err, now.Add(retryAfter), max(len(written)/2, 1)
 		for _, w := range written {
@@ -324,7 +326,12 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 		there[r.Key] = r
 	}
 	for _, w := range written {
-		if r, ok := there[w.key]; ok {
+		r, skipped := there[w.key]
+		if set, ok := setOf(w.key); ok {
+			c.savedSet(now, set, w, r, skipped)
+			continue
+		}
+		if skipped {
 			c.mergeConflict(now, r, &out)
 			c.noteContained(w, r)
 			continue
@@ -355,18 +362,16 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 // revision for the next attempt.
 func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
 	d := &c.store
-	_, set := setOf(r.Key)
-	var err error
-	switch {
-	case r.Revision == 0: // the record was deleted; write it again
+	if r.Revision == 0 { // the record was deleted; write it again
 		d.records[r.Key] = stored{version: d.records[r.Key].version}
-	case set:
-		err = c.loadSet(r)
-		d.records[r.Key] = stored{revision: r.Revision}
-		d.unsaved = d.unsaved.Delete(r.Key)
-		delete(d.failed, r.Key)
-	default:
-		err = c.loadRecord(now, r, out)
+		return
+	}
+	err := c.loadRecord(now, r, out)
+	for _, set := range d.records[r.Key].sets {
+		// A writer of an earlier release doesn't notice if the set was deleted before it joined.
+		if d.sets[set].revision == 0 {
+			c.restoreSet(set)
+		}
 	}
 	var unknown *crdt.UnknownSetError
 	if errors.As(err, &unknown) { // read that set, and then this record again
@@ -420,14 +425,17 @@ func (c *Core) Verify(records []Record) {
 	for _, r := range records {
 		there[r.Key] = r.Value
 	}
-	for _, set := range c.retired.Sets() {
-		if there[setKey(set)] == nil {
-			delete(c.store.records, setKey(set))
-		}
-	}
 	for _, s := range c.slots {
-		if c.durable(s.Key) && !bytes.Equal(there[s.Key], s.record()) {
+		if !c.durable(s.Key) {
+			continue
+		}
+		if !bytes.Equal(there[s.Key], s.record()) {
 			c.unsaved(s.Key)
+		}
+		for _, set := range setsOf(s.Value) {
+			if there[setKey(set)] == nil {
+				c.restoreSet(set)
+			}
 		}
 	}
 }

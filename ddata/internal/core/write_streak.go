@@ -57,7 +57,7 @@ func (c *Core) SavePause(now time.Time) time.Duration { return c.store.resume.Su
 // noteContained marks the version that w tried to write as stored.
 func (c *Core) noteContained(w writing, there Record) {
 	was := c.store.records[w.key]
-	if _, set := setOf(w.key); set || w.value == nil || there.Revision == 0 || was.revision != there.Revision || was.version >= w.version {
+	if w.value == nil || there.Revision == 0 || was.revision != there.Revision || was.version >= w.version {
 		return
 	}
 	mine, theirs := readItem(readRecord(Record{Value: w.value})), entry{Item: readItem(readRecord(there))}

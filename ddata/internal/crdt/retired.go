@@ -2,7 +2,6 @@ package crdt
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -60,9 +59,6 @@ func (p *RetiredSets) Get(set uint64) ([]Replica, error) {
 	}
 	return nil, &UnknownSetError{set}
 }
-
-// Sets returns the ids of all sets, sorted.
-func (p *RetiredSets) Sets() []uint64 { return slices.Sorted(maps.Keys(p.sets)) }
 
 // Keep deletes every set for which keep returns false.
 func (p *RetiredSets) Keep(keep func(set uint64) bool) {
