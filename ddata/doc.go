@@ -51,7 +51,8 @@
 //   - A node that missed the deletion of a key can't bring the key back, unless the node was cut
 //     off for half of [Config.DeletedFor].
 //   - The metadata about a removed node is eventually pruned to 8 bytes, while the node's changes
-//     are kept. See [Config.PruneAfter].
+//     are kept. See [Config.PruneAfter]. Pruning changes only the keys that the node has changed,
+//     and waits if it would need more space than it frees.
 //   - If the cluster has zones, all zones share the data, but reads and writes wait only for nodes
 //     of the local zone: [Majority] means a majority of that zone. A change usually reaches the
 //     other zones 100 ms later than a message would. A zone that is cut off keeps working, and the

@@ -20,10 +20,14 @@ type (
 // each node may have its own. The parameter data is the [Config.Name], which serves as a namespace
 // for the keys.
 //
+// Besides the durable keys, a store holds lists of former nodes, whose keys begin with a zero byte.
+// A node calls Load when it starts, and again before it deletes lists that are no longer used.
+//
 // The methods block until they have finished or ctx is done, and must be safe for concurrent use.
 // Every implementation must pass the conformance tests of package ddatatest.
 type Store interface {
-	// Load returns all records, in any order.
+	// Load returns all records, in any order. The result must reflect every Save that has finished,
+	// so don't read it from a cache or from a replica that lags behind.
 	Load(ctx context.Context, data string) ([]Record, error)
 	// Save applies changes in one atomic transaction, and returns when they are durable. Each
 	// change is a compare-and-swap: it applies only if the key's record has the revision Was, or if

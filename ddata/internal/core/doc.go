@@ -25,6 +25,11 @@
 // for a digest of their metadata about the removed node. If all digests are equal, every member
 // prunes that metadata; see [crdt.Prune]. The removed node is then called a retired replica.
 //
+// A pruned value refers to a set of retired replicas, which includes all that were pruned from it.
+// A round changes only the values that have metadata to prune, and keeps their sets short; see
+// prune_plan.go. A set is dropped from memory and deleted from the store when no value refers to
+// it; see stored_sets.go.
+//
 // # Zones
 //
 // Reads and writes count only the nodes of their own zone. A few nodes of each zone, its zone
@@ -77,5 +82,6 @@ package core
 //     was pruned.
 //   - At most one batch is being written to the store. Each write is a compare-and-swap, and a
 //     conflicting record is merged before the next attempt, so nodes can share a store.
+//   - The store holds every set of retired replicas that a stored value refers to.
 //
 // Start reading with core.go, then operation.go and gossip.go.

@@ -119,7 +119,7 @@ func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Out
 
 // mergeAll merges items that another node has sent. complete is false if an item couldn't be merged
 // because its pruned metadata refers to a set of removed nodes that this node doesn't know.
-// mergeAll then requests that set from the sender, and the item must be sent again.
+// mergeAll then requests all such sets from the sender, and the items must be sent again.
 func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *Output) (complete bool) {
 	complete = true
 	for _, i := range items {

@@ -66,7 +66,8 @@ func (c *Core) scanReplicas(now time.Time, out *Output) {
 }
 
 // beginPruning starts a pruning round for the nodes that have been gone for PruneAfter, if there
-// are any. It asks every replica for a digest of its metadata about these nodes.
+// are any and pruning them is worthwhile. It asks every replica for a digest of its metadata about
+// these nodes.
 func (c *Core) beginPruning(now time.Time, out *Output) {
 	var gone []crdt.Replica
 	for r, since := range c.scan.since { //det:ok a set, which is sorted
