@@ -105,7 +105,8 @@ func (g *pruneGroup) earlier(p *crdt.RetiredSets) []crdt.Replica {
 func (g *pruneGroup) pays(p *crdt.RetiredSets, kept map[uint64]bool) bool {
 	replaced := 0
 	for _, set := range g.sets {
-		if replicas, _ := p.Get(set); !kept[set] {
+		if !kept[set] {
+			replicas, _ := p.Get(set) // can't fail: the sets of all values are known
 			replaced = max(replaced, len(replicas))
 		}
 	}
