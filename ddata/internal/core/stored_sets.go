@@ -124,7 +124,7 @@ func (c *Core) SurveyDue(now time.Time) bool {
 	if len(d.sets) == 0 || now.Before(d.nextSurvey) || !c.mayDeleteSets(now) {
 		return false
 	}
-	d.nextSurvey = now.Add(c.unusedFor())
+	d.nextSurvey = now.Add(c.unusedFor() / 4)
 	used := d.usedSets()
 	for set, s := range d.sets { //det:ok only the existence of such a set matters
 		if !used[set] && now.Sub(s.since) >= c.unusedFor() && !now.Before(s.foreignUntil) {
@@ -175,7 +175,6 @@ func NewSurvey(records []Record) Survey {
 // began to read the store.
 func (c *Core) Surveyed(began, now time.Time, s Survey) {
 	d := &c.store
-	d.nextSurvey = now.Add(c.unusedFor())
 	own := d.usedSets()
 	for set, revision := range s.revisions { //det:ok each is changed by itself
 		was := d.sets[set]
