@@ -26,6 +26,9 @@ type IDReader interface {
 	// IDs returns up to limit persistence ids in byte order. It lists the ids that begin with
 	// prefix, are greater than after, and have ever had an event. It returns the same errors as
 	// HighestSeq.
+	//
+	// When package saga lists sagas, ctx lets Troupe's stores omit the deleted ones, so a wrapper
+	// should pass ctx on.
 	IDs(ctx context.Context, prefix, after string, limit int) ([]string, error)
 }
 

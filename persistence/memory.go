@@ -6,10 +6,12 @@ import (
 	"iter"
 	"slices"
 	"sort"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/sagalist"
 	"github.com/troupe-go/troupe/persistence/internal/provisional"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
@@ -23,8 +25,9 @@ type Memory struct {
 	mu           sync.Mutex
 	id           string // random id of the journal, generated on first use
 	ids          map[string]*memoryID
-	log          []place    // references to the events of all ids, in append order
-	listeners    []listener // callbacks registered with Notify, oldest first
+	sagas        map[string]*memoryID // the entries of ids that belong to sagas and aren't deleted
+	log          []place              // references to the events of all ids, in append order
+	listeners    []listener           // callbacks registered with Notify, oldest first
 	nextListener uint64
 }
 
@@ -112,7 +115,7 @@ func (m *Memory) append(id string, epoch actor.Epoch, events []Event) (tell []li
 	if err != nil {
 		return nil, err
 	}
-	entry.head = head
+	m.setHead(id, entry, head)
 	for _, e := range events {
 		e.PersistenceID, e.Epoch = id, epoch
 		entry.events = append(entry.events, copyEvent(e))
@@ -141,8 +144,23 @@ func (m *Memory) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq
 	deleted := head.DeletedTo - entry.head.DeletedTo
 	entry.recordDeletion(deleted, scan.IsSuperseded(ctx))
 	entry.events, entry.places = slices.Clone(entry.events[deleted:]), slices.Clone(entry.places[deleted:])
-	entry.head = head
+	m.setHead(id, entry, head)
 	return nil
+}
+
+// setHead changes the head of id, whose data is in entry, and updates m.sagas. The caller holds
+// m.mu.
+func (m *Memory) setHead(id string, entry *memoryID, head Head) {
+	entry.head = head
+	switch {
+	case !strings.HasPrefix(id, sagalist.SagaPrefix):
+	case head.Highest == 0 || head.DeletedTo > 0:
+		delete(m.sagas, id)
+	case m.sagas == nil:
+		m.sagas = map[string]*memoryID{id: entry}
+	default:
+		m.sagas[id] = entry
+	}
 }
 
 // Replay implements [EventReader].

@@ -10,6 +10,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/troupe-go/troupe/internal/storage/sagalist"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -152,8 +153,13 @@ func (m *Memory) IDs(ctx context.Context, prefix, after string, limit int) (ids 
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for id, entry := range m.ids { //det:ok sorted below
-		if entry.head.Highest > 0 && id > after && strings.HasPrefix(id, prefix) {
+	candidates := m.ids
+	_, skips := sagalist.SkipsDeleted(ctx, prefix)
+	if skips && strings.HasPrefix(prefix, sagalist.SagaPrefix) {
+		candidates = m.sagas
+	}
+	for id, entry := range candidates { //det:ok sorted below
+		if entry.head.Highest > 0 && id > after && strings.HasPrefix(id, prefix) && (!skips || entry.head.DeletedTo == 0) {
 			ids = append(ids, id)
 		}
 	}

@@ -39,7 +39,8 @@ func (m *Memory) SetHead(ctx context.Context, id string, h Head) error {
 	}
 	entry.events = slices.DeleteFunc(slices.Clone(entry.events), func(e Event) bool { return outside(e.Seq) })
 	entry.snapshots = slices.DeleteFunc(slices.Clone(entry.snapshots), func(s Snapshot) bool { return s.Seq > h.Highest })
-	entry.places, entry.head = places, h
+	entry.places = places
+	m.setHead(id, entry, h)
 	return nil
 }
 

@@ -53,7 +53,8 @@ type Config[S any] struct {
 	Deadline time.Duration
 	// KeepFor is how long a finished saga is kept before it is deleted automatically, as if by
 	// [Type.Delete]. Default 0: sagas are kept. Setting it costs one reminder and one deletion for
-	// each saga. Sagas that finished while it was 0 are never deleted automatically.
+	// each saga. Sagas that finished while it was 0 are never deleted automatically. In PostgreSQL
+	// and SQLite, it also adds an index to the journal, with which [Type.List] skips deleted sagas.
 	KeepFor time.Duration
 	// Journal stores the sagas' events, and records which sagas must be restarted after a crash.
 	Journal persistence.Journal

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/storage/sagalist"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -40,7 +42,9 @@ const maxPage = 1000
 // A query for an unfinished status uses an index, and costs about one read for each returned saga.
 // The order is stable but arbitrary, and the query fails while any node with the sagas' role
 // doesn't answer. All other queries read up to 1000 sagas for each page, in the order of their ids,
-// and require a journal that is a persistence.IDReader.
+// and require a journal that is a persistence.IDReader. Deleted sagas don't count towards the 1000
+// in memory, SQLite and PostgreSQL. Cassandra skips up to 10,000 of them for each page, and other
+// journals may skip none.
 func (t *Type) List(ctx context.Context, q Query) (page Page, err error) {
 	q.Limit, q.Status = min(cmp.Or(q.Limit, 100), maxPage), Status(strings.ToLower(strings.TrimSpace(string(q.Status))))
 	switch {
@@ -63,12 +67,12 @@ func (t *Type) List(ctx context.Context, q Query) (page Page, err error) {
 
 // scan answers q by listing the persistence ids in the journal and reading each saga.
 func (t *Type) scan(ctx context.Context, q Query) (page Page, err error) {
-	reader, ok := t.journal.(persistence.IDReader)
+	reader, ok := journals.UnwrapBreakers(t.journal).(persistence.IDReader)
 	if !ok {
 		return page, fmt.Errorf("%w: a %T can't list its ids, so only unfinished sagas can be listed; ask for one of their statuses", persistence.ErrInvalid, t.journal)
 	}
 	limited, end := t.limited(ctx, storeTimeout)
-	ids, err := reader.IDs(limited, t.persistenceID(""), t.persistenceID(q.After), maxPage+1)
+	ids, err := reader.IDs(sagalist.SkipDeleted(limited), t.persistenceID(""), t.persistenceID(q.After), maxPage+1)
 	end()
 	if err != nil {
 		return page, err

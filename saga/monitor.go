@@ -9,6 +9,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/storage/sagalist"
 )
 
 // monitor is an actor that runs on each node for each saga type. It periodically counts the
@@ -42,9 +44,21 @@ const (
 	maxChecks = 10
 )
 
-// PreStart schedules the first count of the parked sagas to run immediately.
+// PreStart schedules the first count of the parked sagas to run immediately. If deleted sagas will
+// accumulate, it also asks the journal for the index with which a list skips them.
 func (m *monitor) PreStart(ctx *actor.Context) error {
 	ctx.AfterKey(tick{}, 0, tick{})
+	if indexer, ok := journals.UnwrapBreakers(m.journal).(sagalist.SagaIndexer); ok && m.keepFor > 0 {
+		actor.Go(ctx, func(ctx context.Context) (any, error) {
+			ctx, end := m.limited(ctx, storeTimeout)
+			defer end()
+			return nil, indexer.IndexSagas(ctx)
+		}, func(_ any, err error) {
+			if err != nil {
+				ctx.Log().Info().Str("sagas", m.name).Err(err).Msg("the journal has no index of sagas, so listing them slows down as more are deleted")
+			}
+		})
+	}
 	return nil
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/internal/storage/erasures"
 	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/storage/sagalist"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -145,7 +146,7 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 func Types(sys *actor.System) []*Type { return component.All[*Type](sys) }
 
 // kindOf returns the name of the entity type of the sagas with the given name.
-func kindOf(name string) string { return "saga-" + name }
+func kindOf(name string) string { return sagalist.SagaPrefix + name }
 
 func (t *Type) persistenceID(id string) string { return t.index.kind + "/" + id }
 

@@ -6,11 +6,17 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // idsAtOnce is the maximum number of ids that one query reads, which keeps its result to about
 // 1 MiB.
 const idsAtOnce = 1000
+
+// skippingBatches is the number of batches of heads in which one call of IDs omits deleted ids, if
+// it is asked to. Cassandra can only find those by reading their heads. After these batches, IDs
+// returns deleted ids too, so that the call ends in time and its caller can continue after them.
+const skippingBatches = 10
 
 // IDs implements [persistence.IDReader]. It reads the head of each id that it returns.
 func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) ([]string, error) {
@@ -19,8 +25,10 @@ func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) ([]str
 	}
 	from := max(prefix, after[:min(len(after), persistence.IDMax)]+"\x00")
 	var ids, candidates []string
+	skips, batches := storekit.SkipsDeleted(ctx, prefix), 0
 	confirm := func() error {
-		confirmed, err := s.withEvents(ctx, candidates)
+		batches++
+		confirmed, err := s.withEvents(ctx, candidates, skips && batches <= skippingBatches)
 		ids, candidates = append(ids, confirmed...), nil
 		return err
 	}
@@ -42,11 +50,12 @@ func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) ([]str
 }
 
 // withEvents returns those of ids that have stored an event, reusing the slice. The index also
-// contains ids whose first append failed, or that a repair has removed.
-func (s *Store) withEvents(ctx context.Context, ids []string) ([]string, error) {
+// contains ids whose first append failed, or that a repair has removed. If skipsDeleted is set,
+// it also omits the ids whose first event was deleted.
+func (s *Store) withEvents(ctx context.Context, ids []string, skipsDeleted bool) ([]string, error) {
 	err := forEach(ctx, len(ids), func(ctx context.Context, i int) error {
 		h, err := s.readHead(ctx, ids[i])
-		if h.Highest == 0 {
+		if h.Highest == 0 || skipsDeleted && h.DeletedTo > 0 {
 			ids[i] = ""
 		}
 		return err

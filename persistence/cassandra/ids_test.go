@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/sagalist"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
@@ -105,4 +106,21 @@ func TestACopyToCassandraAndBackIsSound(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, persistence.Head{Highest: 6, DeletedTo: uint64(3 * i), Fence: owner}, head)
 	}
+}
+
+func TestOneCallSkipsALimitedNumberOfDeletedIDs(t *testing.T) {
+	s, ctx := newJournal(t).open(cassandra.Config{}), t.Context()
+	for i := range 30 {
+		id := fmt.Sprintf("saga-trip/%02d", i)
+		require.NoError(t, s.Append(ctx, id, actor.Epoch{}, persistencetest.Events(id, actor.Epoch{}, 1, 2)))
+		if i != 29 {
+			require.NoError(t, s.DeleteTo(ctx, id, actor.Epoch{}, 1))
+		}
+	}
+	ids, err := s.IDs(sagalist.SkipDeleted(ctx), "saga-trip/", "", 2)
+	require.NoError(t, err)
+	require.Equal(t, []string{"saga-trip/20", "saga-trip/21"}, ids, "ten batches of two were skipped")
+	ids, err = s.IDs(sagalist.SkipDeleted(ctx), "saga-trip/", ids[1], 2)
+	require.NoError(t, err)
+	require.Equal(t, []string{"saga-trip/29"}, ids)
 }

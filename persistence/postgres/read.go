@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/troupe-go/troupe/internal/storage/sagalist"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/paging"
 	"github.com/troupe-go/troupe/persistence/internal/prefetch"
@@ -151,6 +152,9 @@ func (s *Store) HighestSeq(ctx context.Context, id string) (uint64, error) {
 
 // IDs implements [persistence.IDReader].
 func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) (ids []string, err error) {
+	if end, skips := sagalist.SkipsDeleted(ctx, prefix); skips {
+		return s.undeletedIDs(ctx, prefix, after, end, limit)
+	}
 	err = s.read(ctx, func(ctx context.Context) error {
 		rows, err := s.readers.Query(ctx, s.sql(`SELECT id FROM @head WHERE id >= $1 AND id > $2 AND known_to > 0 ORDER BY id LIMIT $3`), prefix, after, max(limit, 0))
 		if err == nil {

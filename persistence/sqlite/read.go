@@ -101,7 +101,8 @@ func (s *Store) ids(ctx context.Context, prefix, after string, limit int) (ids [
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
-	rows, err := s.readers.query(ctx, "SELECT id FROM head WHERE id >= ? AND id > ? AND highest > 0 ORDER BY id LIMIT ?", prefix, after, max(limit, 0))
+	query, args := idsQuery(ctx, prefix, after, limit)
+	rows, err := s.readers.query(ctx, query, args...)
 	if err != nil {
 		return nil, s.readError(ctx, err)
 	}

@@ -3,6 +3,7 @@ package storekit
 import (
 	"context"
 
+	"github.com/troupe-go/troupe/internal/storage/sagalist"
 	"github.com/troupe-go/troupe/persistence/internal/notify"
 	"github.com/troupe-go/troupe/persistence/internal/provisional"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
@@ -19,6 +20,15 @@ func OnRelease(ctx context.Context, remove func()) { provisional.OnRelease(ctx, 
 // Superseded reports whether the DeleteTo call that received ctx deletes only outdated versions of
 // a durable state. Such events must not be reported to readers as missed.
 func Superseded(ctx context.Context) bool { return scan.IsSuperseded(ctx) }
+
+// SkipsDeleted reports whether the IDs call that received ctx and prefix may omit the ids whose
+// first event was deleted. A list of sagas allows that, so that it needn't read each deleted saga.
+// The store may omit any number of those ids, but must return fewer ids than the limit only if no
+// others follow.
+func SkipsDeleted(ctx context.Context, prefix string) bool {
+	_, skips := sagalist.SkipsDeleted(ctx, prefix)
+	return skips
+}
 
 // Listeners implements persistence.Notifier. The zero value is ready for use, and must not be
 // copied. It is safe for concurrent use.
