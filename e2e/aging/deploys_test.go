@@ -204,7 +204,8 @@ func TestDeploysLeaveNothingBehind(t *testing.T) {
 		assertLevel(t, "events of a sensor that stops after each command", young.sensorEvents, old.sensorEvents, 2*snapshotEvery)
 		assertLevel(t, "versions of a durable state", young.gateStates, old.gateStates, 32)
 		assertLevel(t, "rows of distributed data", young.keyRows, old.keyRows, 3)
-		assertLevel(t, "bytes of distributed data", young.keyBytes, old.keyBytes, 200)
+		// The id of each node that has changed the counter stays, and takes eight bytes.
+		assertLevel(t, "bytes of distributed data", young.keyBytes, old.keyBytes, 8*replaced+200)
 		assertLevel(t, "writes of keys that nobody has touched", young.permitWrites, old.permitWrites, 0)
 	})
 }

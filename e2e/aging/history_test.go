@@ -18,8 +18,8 @@ import (
 const sample = 32
 
 // rowsLeft is the number of rows that a deleted ticket and its deleted payment keep together, by
-// table. docs/operate/years.md explains why they are needed.
-var rowsLeft = map[string]int{"head": 2, "event": 2, "deletion": 2, "snapshot": 0, "reminder": 0, "lease": 0, "projection": 0, "writer": 0}
+// table. docs/operate/databases.md explains why they are needed.
+var rowsLeft = map[string]int{"head": 2, "event": 4, "deletion": 2, "snapshot": 0, "reminder": 0, "lease": 0, "projection": 0, "writer": 0}
 
 func TestDeletedEntitiesCostNoWork(t *testing.T) {
 	tickets := size(t, 300, 5000)
