@@ -90,7 +90,7 @@ func (f tlsFiles) parseAuthorities(contents [][]byte) (*x509.CertPool, error) {
 // the file of authorities. Package tls checks a resumed session against the same authorities, so a
 // session ticket doesn't outlast the removal of its authority.
 func followAuthorities(c *tls.Config, authorities *pemfile.Reloader[*x509.CertPool]) {
-	first := c.RootCAs
+	first, unchanged := c.RootCAs, c.RootCAs.Clone()
 	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		// The result replaces all settings of the server. An HTTP server has its own copy of c, to
 		// which package http has added HTTP/2, and which the program may have changed.
@@ -98,7 +98,7 @@ func followAuthorities(c *tls.Config, authorities *pemfile.Reloader[*x509.CertPo
 		if s := serverOf(handshake); s != nil && s.TLSConfig != nil && (s.TLSConfig.RootCAs == first || s.TLSConfig.ClientCAs == first) {
 			base = s.TLSConfig
 		}
-		if base.ClientCAs != first { // the server doesn't verify its clients with this file
+		if base.ClientCAs != first || !first.Equal(unchanged) { // the program has chosen the authorities itself
 			return nil, nil
 		}
 		now := authorities.Current(logUnusable(handshake, func(err error) error { return fmt.Errorf("load authorities: %w", err) }))
