@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -67,6 +68,11 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	if cfg.Socket != "" {
 		if s.socket, err = listenAt(cfg.Socket); err != nil {
 			return nil, errors.Join(err, l.Close())
+		}
+		// The first of Serve and ServeTLS to run sets up HTTP/2 for both, but Serve does so only if the
+		// TLS configuration names it. Otherwise the port could offer HTTP/2 without serving it.
+		if c := s.http.TLSConfig; c != nil && !slices.Contains(c.NextProtos, "h2") {
+			c.NextProtos = append(slices.Clip(c.NextProtos), "h2")
 		}
 		go s.serve(cl, func() error { return s.http.Serve(s.socket) })
 	}

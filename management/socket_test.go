@@ -2,6 +2,7 @@ package management_test
 
 import (
 	"context"
+	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/testing/servertest"
+	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/management"
 )
 
@@ -66,4 +68,25 @@ func TestSocket(t *testing.T) {
 
 	require.NoError(t, c.cl.System().Stop(t.Context()))
 	require.NoFileExists(t, path)
+}
+
+func TestAPortWithTLSServesHTTP2BesideASocket(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Config.Socket isn't supported on Windows")
+	}
+	authority := testca.New("127.0.0.1")
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: authority.Pool()}, ForceAttemptHTTP2: true, DisableKeepAlives: true}}
+	node := start(t, management.Config{}).cl
+	for range 10 { // the port and the socket start in either order
+		server, err := management.Start(node, management.Config{
+			Listen: "127.0.0.1:0", Token: token, Socket: filepath.Join(servertest.SocketDir(t), "s"),
+			TLS: &tls.Config{Certificates: []tls.Certificate{*authority.Issue()}},
+		})
+		require.NoError(t, err)
+		answer, err := client.Get("https://" + server.Addr() + "/alive")
+		require.NoError(t, err)
+		require.NoError(t, answer.Body.Close())
+		require.Equal(t, 2, answer.ProtoMajor)
+		require.NoError(t, server.Close())
+	}
 }
