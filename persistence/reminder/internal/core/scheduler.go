@@ -64,8 +64,8 @@ type Scheduler struct {
 	// delivery must be recorded in the store. It is zero if no such time is known.
 	next time.Time
 	read time.Time // when the last read of the store without bounds began
-	// from is the lower bound for the other reads. No reminder that the scheduler has read, written
-	// or been told of since that read is earlier.
+	// from is the lower bound for the next read, if that has bounds. No reminder that the scheduler
+	// has read, written or been told of since the last read began is earlier.
 	from time.Time
 }
 
@@ -365,7 +365,8 @@ func (s *Scheduler) beginRead(now time.Time, out *Actions) {
 	if s.cfg.Bounded && now.Sub(s.read) < s.cfg.ReadEvery {
 		// This read won't tell when later reminders are due, so the next poll is needed.
 		out.Within, s.next = Period{s.from, now.Add(2 * s.cfg.ReadEvery)}, s.read.Add(s.cfg.ReadEvery)
-		return
+	} else {
+		s.read = now
 	}
-	s.read, s.from = now, now.Add(-s.cfg.ReadEvery)
+	s.from = now.Add(-s.cfg.ReadEvery) // the result lowers it again if an earlier reminder remains
 }

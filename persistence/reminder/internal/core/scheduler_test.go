@@ -114,6 +114,8 @@ func TestOnlyPollsReadFromTheEarliestTime(t *testing.T) {
 		{115, found(overdue), send(125, deliver(overdue)...)},
 		{116, delivered(overdue), write(over(overdue))},
 		{116, core.Written{}, within(overdue.At, second(136))}, // more of a backlog may follow
+		{116, found(), wake(125)},
+		{117, core.Changed{At: second(117)}, within(second(106), second(137))},
 	} {
 		require.Equal(t, step.want, s.Step(second(step.at), step.event), "step %d", i)
 	}
