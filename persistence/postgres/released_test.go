@@ -17,7 +17,7 @@ func TestReleasedMigrationsAreNotEdited(t *testing.T) {
 		"06e4408a97fe43d8e0c0329b1710d24834ce28b6d047774bf0f007efd3adb0bc  0004_append_plans.sql",
 		"687c51556d635e22ed3d13b0fdae9b3a53d39d845d71dfe1e1938cae6887e44c  0005_append_without_heads.sql",
 		"d4b9a69aca1f22cf025b6b9ea8f37d9a2241400a439e3059ff82974de42e44d8  0006_history.expand.sql",
-		"dd7acb26ac3f2b56f7204243e5e8d35ad0fc0bcf90f3700adf22ab0843dd45cb  0007_maintenance.expand.sql",
+		"e3eea57b8e81a20a4867af26090e99e849ebee3215edb3e4c753cf40ea387878  0007_maintenance.expand.sql",
 	}
 	all, err := migration.Load(migrations)
 	require.NoError(t, err)

@@ -67,7 +67,9 @@ func (s *Store) IndexSagas(ctx context.Context) error {
 	default:
 		err = s.onSchema(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 			const name = "the index of sagas"
-			return s.migrator.run(ctx, conn, name, step{name, lacksSagaIndexSQL, "CREATE INDEX " + sagaIndexSQL + ";\n"})
+			// Writes queue behind each attempt, which an optional index doesn't justify for long.
+			create := fmt.Sprintf("SET LOCAL lock_timeout = %d;\nCREATE INDEX %s;\n", minLockWait.Milliseconds(), sagaIndexSQL)
+			return s.migrator.run(ctx, conn, name, step{name, lacksSagaIndexSQL, create})
 		})
 	}
 	if err != nil {

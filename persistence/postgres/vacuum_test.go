@@ -138,3 +138,25 @@ func TestTheStoreWorksWithoutMigration7(t *testing.T) {
 	appendInTurns(t, open(t, url, postgres.Config{Owner: "west", Timeout: time.Minute}))
 	require.True(t, scalar[bool](t, db, appliedSQL))
 }
+
+func TestAnAdministratorMayApplyMigration7(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	role, own := newRole(t, url)
+	query(t, url, "CREATE SCHEMA troupe AUTHORIZATION "+role+"; ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
+	query(t, own, postgres.SchemaOfRelease(t, 6))
+	query(t, url, postgres.SchemaOfRelease(t, 7))
+	appendInTurns(t, open(t, own, postgres.Config{Timeout: time.Minute})) // the first write begins an era
+}
+
+func TestWritesDontQueueBehindTheIndexOfSagas(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	s := open(t, url, postgres.Config{Timeout: time.Minute})
+	// The trigger runs before the statement waits for its lock.
+	query(t, url, `CREATE FUNCTION report() RETURNS event_trigger LANGUAGE plpgsql AS
+			'BEGIN IF nextval(''public.attempts'') > 2 THEN RAISE ''waits %'', current_setting(''lock_timeout''); END IF; END';
+		CREATE SEQUENCE attempts; CREATE EVENT TRIGGER report ON ddl_command_start WHEN TAG IN ('CREATE INDEX') EXECUTE FUNCTION report()`)
+	hold(t, url, "LOCK TABLE troupe.event IN SHARE UPDATE EXCLUSIVE MODE")
+	require.ErrorContains(t, s.IndexSagas(t.Context()), "waits 50ms", "the third attempt waits no longer than the first")
+}

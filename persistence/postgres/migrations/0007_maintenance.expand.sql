@@ -1,9 +1,9 @@
--- This migration lets writes continue at their speed during a VACUUM or a backup. It changes no table.
--- It replaces two functions under their old names, so that earlier releases use them too.
+-- This migration keeps a VACUUM from stopping writes, and makes a backup slow them less.
+-- It changes no table. It replaces two functions under their old names, so that earlier releases use them too.
 
 -- A new era or owner must wait for the writes in progress. This function waits until the transactions
 -- that may have read the row in journal have ended, and makes later ones wait for the caller's
--- transaction. The caller must not have read that row yet, or two callers could deadlock.
+-- transaction. The caller must hold no lock on journal yet, or two callers would block each other.
 --
 -- Either of two locks is enough, because a writer of any release locks heads before it reads the row,
 -- and keeps both locks until it commits. An append that locks no head locks the row of its writer
@@ -16,18 +16,19 @@ DECLARE
 	patience interval := nullif(current_setting('statement_timeout')::interval, '0') / 2;
 	-- After deadlock_timeout, the server cancels an ordinary autovacuum that is in the way.
 	wait     interval := least(current_setting('deadlock_timeout')::interval + '250 ms', patience);
+	here     oid      := (SELECT oid FROM pg_database WHERE datname = current_database());
+	earlier  text[]   := ARRAY(SELECT virtualtransaction FROM pg_locks WHERE granted AND database = here AND relation = '@journal'::regclass);
 	vacuum   integer;
 	readers  text;
 BEGIN
-	PERFORM pg_advisory_xact_lock(hashtext('troupe writers'), '@journal'::regclass::oid::integer);
 	LOOP
 		BEGIN
 			PERFORM set_config('lock_timeout', ceil(1000 * extract(epoch FROM wait))::text, true);
 			LOCK TABLE @head IN EXCLUSIVE MODE;
 			EXIT;
 		EXCEPTION WHEN lock_not_available THEN
-			SELECT pid INTO vacuum FROM pg_locks WHERE granted AND mode = 'ShareUpdateExclusiveLock' AND relation = '@head'::regclass
-				AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
+			SELECT pid INTO vacuum FROM pg_locks
+				WHERE granted AND database = here AND relation = '@head'::regclass AND mode = 'ShareUpdateExclusiveLock';
 		END;
 		-- The lock on journal also blocks readers, on standbys too, so it is only for this case.
 		CONTINUE WHEN vacuum IS NULL;
@@ -36,8 +37,8 @@ BEGIN
 			LOCK TABLE @journal IN ACCESS EXCLUSIVE MODE;
 			EXIT;
 		EXCEPTION WHEN lock_not_available THEN
-			SELECT string_agg(DISTINCT pid::text, ', ') INTO readers FROM pg_locks WHERE granted AND relation = '@journal'::regclass
-				AND pid <> pg_backend_pid() AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
+			SELECT string_agg(DISTINCT pid::text, ', ') INTO readers FROM pg_locks -- those that have held it all the time
+				WHERE granted AND relation = '@journal'::regclass AND virtualtransaction = ANY (earlier);
 		END;
 		-- Fail before the statement times out, so that the error can name the cause.
 		IF readers IS NOT NULL AND clock_timestamp() > statement_timestamp() + patience THEN
@@ -47,6 +48,12 @@ BEGIN
 		END IF;
 	END LOOP;
 	PERFORM set_config('lock_timeout', usual, true);
+END $$;
+
+-- begin_era runs with the rights of its owner, who may not be the user that runs this migration.
+DO $$
+BEGIN
+	EXECUTE 'ALTER FUNCTION @await_writers() OWNER TO ' || (SELECT proowner::regrole FROM pg_proc WHERE oid = '@begin_era'::regproc);
 END $$;
 
 -- Begins an era unless the newest one lasts. It must be called at the isolation level READ COMMITTED.
@@ -61,14 +68,16 @@ BEGIN
 	IF current_setting('transaction_read_only') = 'on' THEN
 		RETURN;
 	END IF;
-	-- This is the lock of await_writers. It comes before history reads the table journal, because a
-	-- caller that had read that table and waited here would be in the way of the first caller.
-	PERFORM pg_advisory_xact_lock(hashtext('troupe writers'), '@journal'::regclass::oid::integer);
-	IF (SELECT lasting FROM @history(0)) THEN
-		RETURN;
-	END IF;
+	BEGIN
+		IF (SELECT lasting FROM @history(0)) THEN
+			RETURN;
+		END IF;
+		-- history has read the table journal. Only rolling this block back releases that lock.
+		RAISE no_data_found;
+	EXCEPTION WHEN no_data_found THEN
+	END;
 	PERFORM @await_writers();
-	IF (SELECT lasting FROM @history(0)) THEN -- a call that began before this migration doesn't take that lock
+	IF (SELECT lasting FROM @history(0)) THEN
 		RETURN;
 	END IF;
 	DELETE FROM @writer WHERE server <> '-infinity'; -- the others are heartbeats
