@@ -30,15 +30,20 @@ func TestDeletedEntitiesCostNoWork(t *testing.T) {
 		parked += count
 		d.awaitDeleted(parked)
 	}
-	measure := func(total int) (rows map[string]int, work, list usages) {
+	measure := func(total int) (rows map[string]int, work usages, listPages int) {
 		park(total-parked, 32)
 		d.exec("VACUUM ANALYZE")
 		work = d.measure(func() { park(sample, 1) })
-		list = d.measure(func() {
+		list := func() {
 			page, err := n.payments.List(t.Context(), saga.Query{})
 			require.NoError(t, err)
 			assert.Equal(t, saga.Page{}, page, "all payments are deleted")
-		})
+		}
+		list() // the first scan of an index also visits the rows that were deleted since the vacuum
+		listed := d.measure(list)
+		ids := listed.take("ORDER BY id LIMIT")
+		require.Equal(t, 1, ids.calls)
+		listPages = ids.pages + listed.take("SELECT h.highest").pages // the second statement replays a saga
 		rows = map[string]int{}
 		for table := range rowsLeft {
 			rows[table] = d.number("SELECT count(*) FROM troupe." + table)
@@ -46,7 +51,7 @@ func TestDeletedEntitiesCostNoWork(t *testing.T) {
 		// The list of running sagas keeps up to 1,000 events for each shard, which takes longer to reach.
 		assert.Less(t, d.number("SELECT max(n) FROM (SELECT count(*) AS n FROM troupe.event GROUP BY id) events"), 1100, "events of one id")
 		rows["event"] -= d.number("SELECT count(*) FROM troupe.event WHERE kind = 'troupe-entities'")
-		return rows, work, list
+		return rows, work, listPages
 	}
 	youngRows, youngWork, youngList := measure(tickets)
 	oldRows, oldWork, oldList := measure(age * tickets)
@@ -56,7 +61,7 @@ func TestDeletedEntitiesCostNoWork(t *testing.T) {
 		assertLevel(t, "rows of the table "+table, youngRows[table], oldRows[table], left*(age-1)*tickets+tickets)
 	}
 	assertLevelPages(t, youngWork, oldWork, 30)
-	assertLevel(t, "pages for a list of sagas", youngList.take("").pages, oldList.take("").pages, 100)
+	assertLevel(t, "pages for a list of sagas", youngList, oldList, 20)
 }
 
 // holdSnapshot keeps a snapshot open until the test ends, as pg_dump does while it runs.

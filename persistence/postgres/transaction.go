@@ -104,9 +104,10 @@ const (
 	saveSnapshotSQL = `INSERT INTO @snapshot (id, seq, epoch, name, payload, at, crc) VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (id, seq) DO UPDATE SET epoch = excluded.epoch, name = excluded.name, payload = excluded.payload, at = excluded.at, crc = excluded.crc`
 	// dropSnapshotsSQL deletes the snapshots of the id $1 with sequence numbers from $2 to $3,
-	// oldest first. It deletes at most $4 of them, or all if $4 is NULL.
-	dropSnapshotsSQL = `DELETE FROM @snapshot WHERE id = $1 AND seq = ANY (ARRAY
-		(SELECT seq FROM @snapshot WHERE id = $1 AND seq BETWEEN $2 AND $3 ORDER BY seq LIMIT $4))`
+	// oldest first. It deletes at most $4 of them, or all if $4 is NULL. It uses a range, because
+	// for a list of sequence numbers the planner may visit all rows of the id, including dead ones.
+	dropSnapshotsSQL = `DELETE FROM @snapshot WHERE id = $1 AND seq BETWEEN $2 AND (SELECT max(seq) FROM
+		(SELECT seq FROM @snapshot WHERE id = $1 AND seq BETWEEN $2 AND $3 ORDER BY seq LIMIT $4) oldest)`
 	storedSQL = `SELECT epoch, crc FROM @event WHERE id = $1 AND seq = $2`
 )
 
