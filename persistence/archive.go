@@ -108,24 +108,14 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept keptSnapshots) (keptSn
 	return kept, nil
 }
 
-// removeIfErased deletes the snapshot with the sequence number seq, which was just saved, if the
-// entity's data was erased during the save. It asks the journal, because a later incarnation may
-// have done the erasure. An erasure deletes the events before the snapshots, so if the event seq is
-// still there, any erasure has yet to delete the snapshots, and will find this one.
-func (a archive) removeIfErased(l *idleTimeout, seq uint64) error {
-	erased := false
+// isUnusable reports whether no recovery can use the snapshot with the sequence number seq, because
+// an erasure or a later deletion has passed it. An erasure deletes the events before the snapshots,
+// so if the event seq is still there, any erasure has yet to delete the snapshots, and will find it.
+func (a archive) isUnusable(l *idleTimeout, seq uint64) (bool, error) {
 	for first, err := range a.cfg.Journal.Replay(l, a.cfg.ID, seq, SeqMax) {
-		if err != nil {
-			return err
-		}
-		erased = first.Seq > seq && first.Name == DeletedName
-		break
+		return err == nil && (first.Seq > seq+1 || first.Seq > seq && first.Name == DeletedName), err
 	}
-	if !erased {
-		return nil
-	}
-	l.progress()
-	return a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, seq)
+	return false, nil
 }
 
 // oldEnough returns the highest sequence number, at most seq, up to which the events are old enough

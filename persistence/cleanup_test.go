@@ -184,15 +184,78 @@ func TestTheCleanUpsOfStoppedActorsAreBounded(t *testing.T) {
 	})
 }
 
-func TestASnapshotThatOutlivesItsActorDoesNotBringErasedDataBack(t *testing.T) {
+// lateSnapshots is a snapshot store that takes a second to store a snapshot, and as long to answer.
+type lateSnapshots struct {
+	*persistence.Memory
+	stubborn bool // whether it stores the snapshot even if the call is cancelled
+}
+
+func (s lateSnapshots) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
+	pause := func() {
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+		}
+	}
+	if s.stubborn {
+		ctx = context.WithoutCancel(ctx)
+	}
+	pause()
+	defer pause()
+	return s.Memory.SaveSnapshot(ctx, snap)
+}
+
+func TestALateSnapshotDoesNotBringErasedDataBack(t *testing.T) {
+	for name, c := range map[string]struct{ stubborn, stops, moves, reused, shutsDown bool }{
+		"in the same incarnation":     {stubborn: true},
+		"before a shutdown":           {shutsDown: true},
+		"in the next incarnation":     {stubborn: true, stops: true},
+		"stopped, before a shutdown":  {stops: true, shutsDown: true},
+		"on another node":             {stops: true, moves: true},
+		"on a node that then uses it": {stops: true, moves: true, reused: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys, memory := system(t), persistence.NewMemory()
+				cfg := persistence.Config[purse]{Journal: memory, Snapshots: lateSnapshots{memory, c.stubborn}, SnapshotEvery: 1, DeleteEvents: true}
+				ref := spawn(t, sys, wallet{}, cfg)
+				if c.stops {
+					ask(t, ref, leave{})
+					gone(t, sys, ref)
+					if c.moves {
+						sys = system(t)
+					}
+					cfg.SnapshotEvery = 100
+					ref = spawn(t, sys, wallet{}, cfg)
+				} else {
+					ask(t, ref, deposit{Amount: 1})
+				}
+				ask(t, ref, erase{})
+				if c.reused { // retention removes the event that records the erasure
+					ask(t, ref, deposit{Amount: 1})
+					require.NoError(t, memory.DeleteTo(t.Context(), id, actor.Epoch{}, 2))
+				}
+				if c.shutsDown {
+					require.NoError(t, sys.Stop(t.Context()))
+				}
+				time.Sleep(time.Minute)
+				snap, err := memory.LoadSnapshot(t.Context(), id, 1)
+				require.NoError(t, err)
+				require.Zero(t, snap.Seq)
+			})
+		})
+	}
+}
+
+func TestAShutdownDoesNotWaitOnAClockThatStandsStill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sys := system(t)
-		store := newDistant(sys, persistencetest.OpSaveSnapshot, 3*time.Second)
-		visit(t, sys, store.pruning(1))
-		ask(t, spawn(t, sys, wallet{}, store.pruning(100)), erase{})
-		require.EqualValues(t, 1, store.slowed.Load())
-		time.Sleep(time.Minute)
-		require.Empty(t, store.snapshots(t))
+		sys := testkit.New(t, actor.Config{Clock: testkit.NewClock(), Registry: system(t).Registry()})
+		memory := persistence.NewMemory()
+		cfg := persistence.Config[purse]{Journal: memory, Snapshots: lateSnapshots{Memory: memory}, SnapshotEvery: 1}
+		ask(t, spawn(t, sys, wallet{}, cfg), deposit{Amount: 1})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
+		defer cancel()
+		require.NoError(t, sys.Stop(ctx))
 	})
 }
 

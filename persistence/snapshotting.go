@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,7 @@ func (s *snapshotter) apply(stored []Event) {
 // forgets its snapshots.
 func (s *snapshotter) applyDeletion(to uint64) {
 	s.erased, s.kept, s.omissions = to, keptSnapshots{}, omissions{}
-	s.store.mayBeErased.Store(true)
+	s.store.counts.cleanUps.erased(s.store.cfg.ID, to)
 }
 
 // due reports whether to save a snapshot after a command. before and after are the entity's
@@ -109,7 +110,7 @@ func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, p
 	}
 	snap.Time = ctx.Now()
 	s.saving = true
-	forget := access.Turn(ctx).Incarnation().OnEnd(func(bool, error) { store.mayBeErased.Store(true) })
+	forget := access.Turn(ctx).Incarnation().OnEnd(func(bool, error) { store.ended.Store(true) })
 	task := snapshotTask{archive: archive{store}, snap: snap, parts: parts, kept: s.kept, omissions: s.omissions}
 	cleanUp(ctx, store, cleanUpKey{kind: historyCleanUp}, task.run, func(after snapshotTask, err error) {
 		forget()
@@ -146,16 +147,35 @@ func (t snapshotTask) run(ctx context.Context) (_ snapshotTask, err error) {
 	if err == nil {
 		snap, kept := t.parts.around(t.snap, t.omissions), t.kept
 		t.kept, err = timed(t.storage, func(l *idleTimeout) (keptSnapshots, error) { return archive{t.storage}.save(l, snap, kept) })(ctx)
-		// Even a save that has failed may have stored the snapshot.
-		if t.mayBeErased.Load() && ctx.Err() == nil {
-			_, failed := timed(t.storage, func(l *idleTimeout) (any, error) { return nil, archive{t.storage}.removeIfErased(l, snap.Seq) })(ctx)
-			err = errors.Join(err, failed)
-		}
+		err = cmp.Or(t.removeIfErased(ctx), err) // even a save that has failed may have stored the snapshot
 	}
 	if err == nil || ctx.Err() == nil {
 		t.counts.snapshotEnded(err)
 	}
 	return t, err
+}
+
+// removeIfErased deletes the task's snapshot if the entity's data was erased during the save.
+func (t snapshotTask) removeIfErased(ctx context.Context) error {
+	seq := t.snap.Seq
+	erased := t.erasedTo.Load() >= seq
+	if erased {
+		ctx = t.counts.cleanUps.life // the erasure has cancelled ctx
+	}
+	if ctx.Err() != nil || !erased && !t.ended.Load() {
+		return nil
+	}
+	_, err := timed(t.storage, func(l *idleTimeout) (_ any, err error) {
+		if !erased { // the entity may have moved to another node
+			erased, err = t.isUnusable(l, seq)
+		}
+		if !erased {
+			return nil, err
+		}
+		l.progress()
+		return nil, t.cfg.Snapshots.DeleteSnapshots(l, t.cfg.ID, seq, seq)
+	})(ctx)
+	return err
 }
 
 // check returns the task's omissions with their unknown fields reclassified; see
