@@ -43,7 +43,7 @@ func (s metadata) check(id string, cfg Config) error {
 
 // awaitWritersSQL waits for the writes in progress, and makes later ones wait until the transaction
 // ends; see migration 7. It must run before the transaction reads the metadata, and revokeAllSQL
-// must follow it. That migration is optional, so the statement also works without it.
+// must run later. That migration is optional, so the statement also works without it.
 const awaitWritersSQL = `DO $$ BEGIN
 	IF has_function_privilege(to_regprocedure('@await_writers()'), 'EXECUTE') THEN PERFORM @await_writers();
 	ELSE LOCK TABLE @head IN EXCLUSIVE MODE; END IF;
@@ -67,12 +67,15 @@ func checkOwner(ctx context.Context, conn *pgx.Conn, cfg Config) (s metadata, er
 		return s, err
 	}
 	err = commitFunc(ctx, conn, cfg, func(tx pgx.Tx) error {
-		for _, sql := range []string{awaitWritersSQL, revokeAllSQL} {
-			if _, err := tx.Exec(ctx, qualify(sql, cfg.schema())); err != nil {
-				return err
-			}
+		if _, err := tx.Exec(ctx, qualify(awaitWritersSQL, cfg.schema())); err != nil {
+			return err
 		}
+		// Another process may hold the other of the two locks that awaitWritersSQL can take. Reading
+		// waits for that process, and must come first, because it also needs the writers' rows.
 		if err := read(tx); err != nil || !changes {
+			return err
+		}
+		if _, err := tx.Exec(ctx, qualify(revokeAllSQL, cfg.schema())); err != nil {
 			return err
 		}
 		s.owner = cfg.Owner
