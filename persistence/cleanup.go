@@ -3,7 +3,6 @@ package persistence
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -21,9 +20,8 @@ import (
 // its actor.
 //
 // That is safe beside a later incarnation, because a clean-up concerns only sequence numbers that
-// were already stored when it began. The one exception is a snapshot that arrives after an
-// erasure. An erasure on the same node therefore cancels the save, and the save finally removes its
-// snapshot if there has been an erasure on any node; see snapshotTask.removeIfErased.
+// were already stored when it began. The one exception, a snapshot that arrives after an erasure,
+// is handled by snapshotTask.removeIfErased.
 //
 // A clean-up may still be cut short: by a crash, by the limits below, or by the claim of a new
 // owner. A recovery then saves the missing snapshot, and each deletion of events, snapshots or
@@ -46,10 +44,13 @@ type cleanUps struct {
 	sys   *actor.System
 	setUp sync.Once
 	life  *ending.Context // context that is cancelled when the system has stopped
+	// saves is cancelled shortly before a stopping system gives up its clean-ups. That ends the saves
+	// of snapshots while there is still time to remove a snapshot of erased data.
+	saves *ending.Context
 
 	mu      sync.Mutex
-	running map[string][]*cleanUpJob // the jobs of each persistence id
-	idle    *actor.Latch             // opens when no job is running; nil until the system stops
+	running int
+	idle    *actor.Latch // opens when running drops to 0; nil until the system stops
 	// orphans holds the clean-ups that have outlived their actors. There is at most one for each
 	// key, because successive incarnations would mostly repeat each other's work.
 	orphans map[cleanUpKey]*cleanUpJob
@@ -75,7 +76,6 @@ const (
 type cleanUpJob struct {
 	*ending.Context
 	key   cleanUpKey
-	store *storage // storage of the incarnation that began the job
 	done  actor.Latch
 	ended bool // whether the work has returned; guarded by cleanUps.mu
 }
@@ -85,7 +85,7 @@ type cleanUpJob struct {
 func cleanUp[R any](ctx *actor.Context, s *storage, key cleanUpKey, work func(context.Context) (R, error), then func(R, error)) {
 	all, incarnation := &s.counts.cleanUps, access.Turn(ctx).Incarnation()
 	key.id = s.cfg.ID
-	job := &cleanUpJob{Context: ending.WithValues(incarnation.Values()), key: key, store: s}
+	job := &cleanUpJob{Context: ending.WithValues(incarnation.Values()), key: key}
 	end := all.begin(job)
 	forget := incarnation.OnEnd(func(_ bool, failure error) {
 		// After a failure of the store, the journal may no longer match the actor's state. It may
@@ -102,7 +102,7 @@ func cleanUp[R any](ctx *actor.Context, s *storage, key cleanUpKey, work func(co
 		defer contain.PanicAs(&err)
 		value, err = work(job)
 		// Nobody else would report the error. Being fenced is normal after a hand-off.
-		if err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, ErrFenced) && all.isOrphan(job) {
+		if err != nil && job.Err() == nil && all.saves.Err() == nil && !errors.Is(err, ErrFenced) && all.isOrphan(job) {
 			s.sys.Log().Warn().Str("id", key.id).Err(err).Msg("a snapshot or a deletion has failed after its actor stopped; a later one catches up")
 		}
 	})
@@ -123,7 +123,7 @@ func cleanUp[R any](ctx *actor.Context, s *storage, key cleanUpKey, work func(co
 // begin counts job as running until end is called, and cancels it if the system stops before.
 func (all *cleanUps) begin(job *cleanUpJob) (end func()) {
 	all.setUp.Do(func() {
-		all.life, all.running, all.orphans = ending.New(), map[string][]*cleanUpJob{}, map[cleanUpKey]*cleanUpJob{}
+		all.life, all.saves, all.orphans = ending.New(), ending.New(), map[cleanUpKey]*cleanUpJob{}
 		all.sys.Stopped().Notify(func() { all.life.End(context.Canceled) })
 		// This fails if the last phase has begun, when there is no time left to wait.
 		_ = all.sys.OnStop(actor.PhaseActorSystemTerminate, "finish snapshots and deletions", all.finish)
@@ -131,7 +131,7 @@ func (all *cleanUps) begin(job *cleanUpJob) (end func()) {
 	forget := ending.AfterFunc(all.life, func() { job.End(context.Canceled) })
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	all.running[job.key.id] = append(all.running[job.key.id], job)
+	all.running++
 	return func() {
 		forget()
 		job.End(context.Canceled)
@@ -152,29 +152,11 @@ func (all *cleanUps) remove(job *cleanUpJob) (idle *actor.Latch) {
 	if all.orphans[job.key] == job {
 		delete(all.orphans, job.key)
 	}
-	id := job.key.id
-	all.running[id] = slices.DeleteFunc(all.running[id], func(other *cleanUpJob) bool { return other == job })
-	if len(all.running[id]) == 0 {
-		delete(all.running, id)
-	}
-	if len(all.running) > 0 {
+	all.running--
+	if all.running > 0 {
 		return nil
 	}
 	return all.idle
-}
-
-// erased cancels the clean-ups of the history of id, which an erasure up to the sequence number to
-// has made pointless. It also informs those that earlier incarnations have begun.
-func (all *cleanUps) erased(id string, to uint64) {
-	all.mu.Lock()
-	jobs := slices.Clone(all.running[id])
-	all.mu.Unlock()
-	for _, job := range jobs {
-		if job.key.kind == historyCleanUp {
-			job.store.erasedTo.Store(to)
-			job.End(context.Canceled)
-		}
-	}
 }
 
 // adopt reports whether job may continue without its actor, and counts it as an orphan if so.
@@ -200,7 +182,7 @@ func (all *cleanUps) finish(ctx context.Context) error {
 	idle := new(actor.Latch)
 	all.mu.Lock()
 	all.idle = idle
-	running := len(all.running)
+	running := all.running
 	all.mu.Unlock()
 	wait := shutdownWait
 	if left, limited := ending.TimeLeft(ctx, all.sys.Clock().Now()); limited {
@@ -208,8 +190,9 @@ func (all *cleanUps) finish(ctx context.Context) error {
 	}
 	// A clock that only a test advances, such as testkit.Clock, would never end the wait.
 	_, manual := all.sys.Clock().(interface{ Advance(time.Duration) })
-	if running > 0 && !manual {
-		await.Within(ctx, all.sys, idle, wait)
+	if running > 0 && !manual && !await.Within(ctx, all.sys, idle, wait-wait/4) {
+		all.saves.End(context.Canceled)
+		await.Within(ctx, all.sys, idle, wait/4)
 	}
 	return nil
 }

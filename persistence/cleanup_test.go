@@ -138,8 +138,9 @@ func TestAHangingCleanUpDelaysAHandOffAndAShutdownOnlyBriefly(t *testing.T) {
 		gone(t, sys, ref)
 		require.Equal(t, 500*time.Millisecond, time.Since(began))
 		require.NoError(t, sys.Stop(t.Context()))
-		// Stop also waits for the monitor of the scheduler, which may be asleep for a millisecond.
-		require.InDelta(t, 2500*time.Millisecond, time.Since(began), float64(time.Millisecond))
+		// The store is cancelled after 1.5 s. Stop also waits for the monitor of the scheduler, which
+		// takes a few naps of a millisecond, depending on how the goroutines are scheduled.
+		require.InDelta(t, 2*time.Second, time.Since(began), float64(100*time.Millisecond))
 		require.Zero(t, store.slowed.Load())
 
 		store.Decide(nil)
@@ -184,40 +185,49 @@ func TestTheCleanUpsOfStoppedActorsAreBounded(t *testing.T) {
 	})
 }
 
-// lateSnapshots is a snapshot store that takes a second to store a snapshot, and as long to answer.
+// lateSnapshots is a snapshot store that takes a second to store a snapshot, and two more to answer.
 type lateSnapshots struct {
 	*persistence.Memory
 	stubborn bool // whether it stores the snapshot even if the call is cancelled
 }
 
 func (s lateSnapshots) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
-	pause := func() {
+	pause := func(d time.Duration) {
 		select {
-		case <-time.After(time.Second):
+		case <-time.After(d):
 		case <-ctx.Done():
 		}
 	}
 	if s.stubborn {
 		ctx = context.WithoutCancel(ctx)
 	}
-	pause()
-	defer pause()
+	pause(time.Second)
+	defer pause(2 * time.Second)
 	return s.Memory.SaveSnapshot(ctx, snap)
 }
 
 func TestALateSnapshotDoesNotBringErasedDataBack(t *testing.T) {
-	for name, c := range map[string]struct{ stubborn, stops, moves, reused, shutsDown bool }{
+	for name, c := range map[string]struct{ stubborn, stops, moves, reused, shutsDown, unreadable bool }{
 		"in the same incarnation":     {stubborn: true},
 		"before a shutdown":           {shutsDown: true},
 		"in the next incarnation":     {stubborn: true, stops: true},
 		"stopped, before a shutdown":  {stops: true, shutsDown: true},
 		"on another node":             {stops: true, moves: true},
 		"on a node that then uses it": {stops: true, moves: true, reused: true},
+		"moved, before a shutdown":    {stops: true, moves: true, shutsDown: true},
+		"while reads fail":            {stops: true, unreadable: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				sys, memory := system(t), persistence.NewMemory()
-				cfg := persistence.Config[purse]{Journal: memory, Snapshots: lateSnapshots{memory, c.stubborn}, SnapshotEvery: 1, DeleteEvents: true}
+				var readsFail atomic.Bool
+				first, journal := sys, persistencetest.NewFaulty(memory, func(o op, _ string, _ int) persistencetest.Fault {
+					if o == persistencetest.OpReplay && readsFail.CompareAndSwap(true, false) {
+						return persistencetest.Refuse()
+					}
+					return persistencetest.Fault{}
+				})
+				cfg := persistence.Config[purse]{Journal: journal, Snapshots: lateSnapshots{memory, c.stubborn}, SnapshotEvery: 1, DeleteEvents: true}
 				ref := spawn(t, sys, wallet{}, cfg)
 				if c.stops {
 					ask(t, ref, leave{})
@@ -235,8 +245,9 @@ func TestALateSnapshotDoesNotBringErasedDataBack(t *testing.T) {
 					ask(t, ref, deposit{Amount: 1})
 					require.NoError(t, memory.DeleteTo(t.Context(), id, actor.Epoch{}, 2))
 				}
+				readsFail.Store(c.unreadable)
 				if c.shutsDown {
-					require.NoError(t, sys.Stop(t.Context()))
+					require.NoError(t, first.Stop(t.Context()))
 				}
 				time.Sleep(time.Minute)
 				snap, err := memory.LoadSnapshot(t.Context(), id, 1)
@@ -245,6 +256,19 @@ func TestALateSnapshotDoesNotBringErasedDataBack(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAnErasureLeavesTheSameIDInAnotherJournalAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		erased, kept := persistence.NewMemory(), newDistant(sys, persistencetest.OpSaveSnapshot, time.Second)
+		visit(t, sys, kept.pruning(1))
+		ref := spawn(t, sys, wallet{}, persistence.Config[purse]{Journal: erased, Snapshots: erased})
+		ask(t, ref, deposit{Amount: 1})
+		ask(t, ref, erase{})
+		time.Sleep(time.Minute)
+		require.Equal(t, []uint64{1}, kept.snapshots(t))
+	})
 }
 
 func TestAShutdownDoesNotWaitOnAClockThatStandsStill(t *testing.T) {

@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // snapshotter is the part of an [entity] that saves snapshots in the background, one at a time. A
@@ -49,7 +52,7 @@ func (s *snapshotter) apply(stored []Event) {
 // forgets its snapshots.
 func (s *snapshotter) applyDeletion(to uint64) {
 	s.erased, s.kept, s.omissions = to, keptSnapshots{}, omissions{}
-	s.store.counts.cleanUps.erased(s.store.cfg.ID, to)
+	s.store.mayBeErased.Store(true)
 }
 
 // due reports whether to save a snapshot after a command. before and after are the entity's
@@ -110,7 +113,7 @@ func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, p
 	}
 	snap.Time = ctx.Now()
 	s.saving = true
-	forget := access.Turn(ctx).Incarnation().OnEnd(func(bool, error) { store.ended.Store(true) })
+	forget := access.Turn(ctx).Incarnation().OnEnd(func(bool, error) { store.mayBeErased.Store(true) })
 	task := snapshotTask{archive: archive{store}, snap: snap, parts: parts, kept: s.kept, omissions: s.omissions}
 	cleanUp(ctx, store, cleanUpKey{kind: historyCleanUp}, task.run, func(after snapshotTask, err error) {
 		forget()
@@ -141,41 +144,48 @@ type snapshotTask struct {
 // run saves the snapshot and deletes what it makes obsolete. It returns the task with updated kept
 // and omissions. It also counts the result, which the actor may not live to see.
 func (t snapshotTask) run(ctx context.Context) (_ snapshotTask, err error) {
+	saving, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer ending.AfterFunc(t.counts.cleanUps.saves, cancel)()
 	if t.unchecked {
-		t.omissions, err = t.check(ctx)
+		t.omissions, err = t.check(saving)
 	}
+	var removed error // errErased if the snapshot had to be removed again
 	if err == nil {
 		snap, kept := t.parts.around(t.snap, t.omissions), t.kept
-		t.kept, err = timed(t.storage, func(l *idleTimeout) (keptSnapshots, error) { return archive{t.storage}.save(l, snap, kept) })(ctx)
-		err = cmp.Or(t.removeIfErased(ctx), err) // even a save that has failed may have stored the snapshot
+		t.kept, err = timed(t.storage, func(l *idleTimeout) (keptSnapshots, error) { return archive{t.storage}.save(l, snap, kept) })(saving)
+		// Even a save that has failed may have stored the snapshot.
+		if t.mayBeErased.Load() && ctx.Err() == nil {
+			erased, failed := t.removeIfErased(ctx)
+			if err = errors.Join(err, failed); erased {
+				removed = errErased
+			}
+		}
 	}
-	if err == nil || ctx.Err() == nil {
-		t.counts.snapshotEnded(err)
+	if err == nil || saving.Err() == nil {
+		t.counts.snapshotEnded(cmp.Or(err, removed))
 	}
 	return t, err
 }
 
-// removeIfErased deletes the task's snapshot if the entity's data was erased during the save.
-func (t snapshotTask) removeIfErased(ctx context.Context) error {
-	seq := t.snap.Seq
-	erased := t.erasedTo.Load() >= seq
-	if erased {
-		ctx = t.counts.cleanUps.life // the erasure has cancelled ctx
-	}
-	if ctx.Err() != nil || !erased && !t.ended.Load() {
-		return nil
-	}
-	_, err := timed(t.storage, func(l *idleTimeout) (_ any, err error) {
-		if !erased { // the entity may have moved to another node
-			erased, err = t.isUnusable(l, seq)
-		}
-		if !erased {
-			return nil, err
+// removeIfErased deletes the task's snapshot if the entity's data was erased during the save. It
+// asks the journal, because the erasure may have been postponed, or done on another node. A deleted
+// entity may never start again to catch up, so removeIfErased tries again after a failure.
+func (t snapshotTask) removeIfErased(ctx context.Context) (erased bool, err error) {
+	const attempts, pause = 3, time.Second
+	remove := timed(t.storage, func(l *idleTimeout) (bool, error) {
+		unusable, err := t.isUnusable(l, t.snap.Seq)
+		if !unusable {
+			return false, err
 		}
 		l.progress()
-		return nil, t.cfg.Snapshots.DeleteSnapshots(l, t.cfg.ID, seq, seq)
-	})(ctx)
-	return err
+		return true, t.cfg.Snapshots.DeleteSnapshots(l, t.cfg.ID, t.snap.Seq, t.snap.Seq)
+	})
+	for attempt := 1; ; attempt++ {
+		if erased, err = remove(ctx); err == nil || attempt == attempts || await.Sleep(ctx, t.sys, pause) != nil {
+			return erased, err
+		}
+	}
 }
 
 // check returns the task's omissions with their unknown fields reclassified; see

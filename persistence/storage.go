@@ -24,16 +24,15 @@ type storage struct {
 	// wait for their delivery. It is set before the first message is stored, and before a recovery
 	// deletes anything.
 	hasSent atomic.Bool
-	// erasedTo is set to the last erased sequence number if this node erases the entity's data during
-	// the save of a snapshot. ended is set if the incarnation ends during such a save.
-	erasedTo  atomic.Uint64
-	ended     atomic.Bool
-	cfg       settings
-	checker   AppendChecker // checks the journal's own append limits; nil if it has none
-	behaviour typedBehaviour
-	hooks     any // the user's behaviour, for the optional interfaces that it may implement
-	sys       *actor.System
-	counts    *counts
+	// mayBeErased is set once the entity's data may be erased during the save of a snapshot: before
+	// this incarnation erases the data, and when it ends, since a later one may do so.
+	mayBeErased atomic.Bool
+	cfg         settings
+	checker     AppendChecker // checks the journal's own append limits; nil if it has none
+	behaviour   typedBehaviour
+	hooks       any // the user's behaviour, for the optional interfaces that it may implement
+	sys         *actor.System
+	counts      *counts
 }
 
 // check validates the entity's behaviour and configuration, and verifies that its event and state
