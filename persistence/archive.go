@@ -62,29 +62,31 @@ type keptSnapshots struct {
 	from uint64
 }
 
-// save checks that snap can be decoded, stores it, and deletes the snapshots beyond
-// Config.SnapshotsKept. With Config.DeleteEvents, it also deletes the events that the oldest
-// remaining snapshot covers. It returns the updated kept, even after an error.
-func (a archive) save(l *idleTimeout, snap Snapshot, kept keptSnapshots) (keptSnapshots, error) {
+// save checks that snap can be decoded, and stores it. It reports whether the snapshot is complete,
+// which means that its writer has ignored no stored fields.
+func (a archive) save(l *idleTimeout, snap Snapshot) (complete bool, err error) {
 	read, err := a.read(snap)
 	if err != nil {
-		return kept, fmt.Errorf("it could not be read again, so it isn't stored: %w", err)
+		return false, fmt.Errorf("it could not be read again, so it isn't stored: %w", err)
 	}
 	l.progress()
-	if err := a.cfg.Snapshots.SaveSnapshot(l, snap); err != nil {
-		return kept, err
-	}
-	l.progress()
+	return len(read.ignored) == 0, a.cfg.Snapshots.SaveSnapshot(l, snap)
+}
+
+// prune deletes the snapshots beyond Config.SnapshotsKept, after the one with the sequence number
+// seq was saved. With Config.DeleteEvents, it also deletes the events that the oldest remaining
+// snapshot covers. It returns the updated kept, even after an error.
+func (a archive) prune(l *idleTimeout, seq uint64, complete bool, kept keptSnapshots) (_ keptSnapshots, err error) {
 	// A release that knows the ignored fields will skip this snapshot, so it still needs the events
 	// and the earlier complete snapshots.
-	if len(read.ignored) > 0 {
-		return keptSnapshots{}, a.dropIncomplete(l, snap.Seq)
+	if !complete {
+		return keptSnapshots{}, a.dropIncomplete(l, seq)
 	}
 	most := a.cfg.snapshotsKept()
 	if a.cfg.DeleteEvents {
 		most++ // the snapshot at which the remaining events begin stays too
 	}
-	kept.seqs, err = a.findOlder(l, append(slices.Clone(kept.seqs), snap.Seq), most)
+	kept.seqs, err = a.findOlder(l, append(slices.Clone(kept.seqs), seq), most)
 	if err != nil || len(kept.seqs) < most {
 		return kept, err
 	}
@@ -109,13 +111,15 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept keptSnapshots) (keptSn
 }
 
 // isUnusable reports whether no recovery can use the snapshot with the sequence number seq, because
-// an erasure or a later deletion has passed it. An erasure deletes the events before the snapshots,
-// so if the event seq is still there, any erasure has yet to delete the snapshots, and will find it.
+// an erasure or a later deletion has passed it, or because the journal has lost that event. An
+// erasure deletes the events before the snapshots, so if the event seq is still there, any erasure
+// has yet to delete the snapshots, and will find this one.
 func (a archive) isUnusable(l *idleTimeout, seq uint64) (bool, error) {
 	for first, err := range a.cfg.Journal.Replay(l, a.cfg.ID, seq, SeqMax) {
 		return err == nil && (first.Seq > seq+1 || first.Seq > seq && first.Name == DeletedName), err
 	}
-	return false, nil
+	highest, err := a.cfg.Journal.HighestSeq(l, a.cfg.ID)
+	return err == nil && highest < seq, err
 }
 
 // oldEnough returns the highest sequence number, at most seq, up to which the events are old enough

@@ -21,7 +21,7 @@ import (
 //
 // That is safe beside a later incarnation, because a clean-up concerns only sequence numbers that
 // were already stored when it began. The one exception, a snapshot that arrives after an erasure,
-// is handled by snapshotTask.removeIfErased.
+// is handled by archive.removeIfUnusable.
 //
 // A clean-up may still be cut short: by a crash, by the limits below, or by the claim of a new
 // owner. A recovery then saves the missing snapshot, and each deletion of events, snapshots or
@@ -101,8 +101,9 @@ func cleanUp[R any](ctx *actor.Context, s *storage, key cleanUpKey, work func(co
 		defer forget()
 		defer contain.PanicAs(&err)
 		value, err = work(job)
-		// Nobody else would report the error. Being fenced is normal after a hand-off.
-		if err != nil && job.Err() == nil && all.saves.Err() == nil && !errors.Is(err, ErrFenced) && all.isOrphan(job) {
+		// Nobody else would report the error. Being fenced is normal after a hand-off, and an
+		// unusable snapshot after an erasure.
+		if err != nil && job.Err() == nil && all.saves.Err() == nil && !errors.Is(err, ErrFenced) && !errors.Is(err, errUnusable) && all.isOrphan(job) {
 			s.sys.Log().Warn().Str("id", key.id).Err(err).Msg("a snapshot or a deletion has failed after its actor stopped; a later one catches up")
 		}
 	})

@@ -258,6 +258,36 @@ func TestALateSnapshotDoesNotBringErasedDataBack(t *testing.T) {
 	}
 }
 
+func TestALateSnapshotOfLostEventsIsRemovedAndDeletesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		store := newDistant(sys, persistencetest.OpSaveSnapshot, time.Second)
+		visit(t, sys, store.pruning(1))
+		time.Sleep(time.Minute)
+		visit(t, sys, store.pruning(1))
+		require.NoError(t, store.memory.SetHead(t.Context(), id, persistence.Head{Highest: 1})) // as after a failover
+		time.Sleep(time.Minute)
+		require.Equal(t, []uint64{1}, store.snapshots(t))
+		require.Len(t, names(t, store.memory, id), 1)
+	})
+}
+
+// Only one clean-up of an id outlives its actor, so the second save is cancelled.
+func TestACancelledSaveRemovesItsSnapshotOfErasedData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, memory := system(t), persistence.NewMemory()
+		cfg := persistence.Config[purse]{Journal: memory, Snapshots: lateSnapshots{memory, true}, SnapshotEvery: 1}
+		visit(t, sys, cfg)
+		visit(t, sys, cfg)
+		cfg.SnapshotEvery = 100
+		ask(t, spawn(t, sys, wallet{}, cfg), erase{})
+		time.Sleep(time.Minute)
+		snap, err := memory.LoadSnapshot(t.Context(), id, 2)
+		require.NoError(t, err)
+		require.Zero(t, snap.Seq)
+	})
+}
+
 func TestAnErasureLeavesTheSameIDInAnotherJournalAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := system(t)

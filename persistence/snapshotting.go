@@ -1,7 +1,6 @@
 package persistence
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,7 +97,10 @@ func (p snapshotParts) around(snap Snapshot, omitted omissions) Snapshot {
 
 // errErased reports that a snapshot was discarded, because the entity deleted its data while the
 // snapshot was being saved.
-var errErased = errors.New("the actor has deleted its data meanwhile")
+var (
+	errErased   = errors.New("the actor has deleted its data meanwhile")
+	errUnusable = errors.New("the snapshot was removed, because the journal no longer has its events")
+)
 
 // save stores a snapshot of state at the sequence number seq in the background, and calls ended
 // with the result on a turn of the actor, unless the actor has stopped by then. It encodes the
@@ -143,49 +145,57 @@ type snapshotTask struct {
 
 // run saves the snapshot and deletes what it makes obsolete. It returns the task with updated kept
 // and omissions. It also counts the result, which the actor may not live to see.
-func (t snapshotTask) run(ctx context.Context) (_ snapshotTask, err error) {
-	saving, cancel := context.WithCancel(ctx)
+func (t snapshotTask) run(job context.Context) (_ snapshotTask, err error) {
+	ctx, cancel := context.WithCancel(job)
 	defer cancel()
 	defer ending.AfterFunc(t.counts.cleanUps.saves, cancel)()
+	defer func() {
+		if err == nil || ctx.Err() == nil {
+			t.counts.snapshotEnded(err)
+		}
+	}()
 	if t.unchecked {
-		t.omissions, err = t.check(saving)
-	}
-	var removed error // errErased if the snapshot had to be removed again
-	if err == nil {
-		snap, kept := t.parts.around(t.snap, t.omissions), t.kept
-		t.kept, err = timed(t.storage, func(l *idleTimeout) (keptSnapshots, error) { return archive{t.storage}.save(l, snap, kept) })(saving)
-		// Even a save that has failed may have stored the snapshot.
-		if t.mayBeErased.Load() && ctx.Err() == nil {
-			erased, failed := t.removeIfErased(ctx)
-			if err = errors.Join(err, failed); erased {
-				removed = errErased
-			}
+		if t.omissions, err = t.check(ctx); err != nil {
+			return t, err
 		}
 	}
-	if err == nil || saving.Err() == nil {
-		t.counts.snapshotEnded(cmp.Or(err, removed))
+	stored, snap, kept := t.archive, t.parts.around(t.snap, t.omissions), t.kept
+	complete, err := timed(t.storage, func(l *idleTimeout) (bool, error) { return stored.save(l, snap) })(ctx)
+	// Even a save that has failed or was cancelled may have stored the snapshot.
+	if t.mayBeErased.Load() {
+		err = errors.Join(err, stored.removeIfUnusable(snap.Seq))
+	}
+	if err == nil {
+		t.kept, err = timed(t.storage, func(l *idleTimeout) (keptSnapshots, error) { return stored.prune(l, snap.Seq, complete, kept) })(ctx)
 	}
 	return t, err
 }
 
-// removeIfErased deletes the task's snapshot if the entity's data was erased during the save. It
-// asks the journal, because the erasure may have been postponed, or done on another node. A deleted
-// entity may never start again to catch up, so removeIfErased tries again after a failure.
-func (t snapshotTask) removeIfErased(ctx context.Context) (erased bool, err error) {
+// removeIfUnusable deletes the snapshot with the sequence number seq, and returns errUnusable, if the
+// entity's data was erased or lost during the save. It asks the journal, because the erasure may
+// have been postponed, or done on another node. A deleted entity may never start again to catch up,
+// so only the end of the system cancels removeIfUnusable, and it tries again after a failure.
+func (a archive) removeIfUnusable(seq uint64) error {
 	const attempts, pause = 3, time.Second
-	remove := timed(t.storage, func(l *idleTimeout) (bool, error) {
-		unusable, err := t.isUnusable(l, t.snap.Seq)
+	remove := timed(a.storage, func(l *idleTimeout) (bool, error) {
+		unusable, err := a.isUnusable(l, seq)
 		if !unusable {
 			return false, err
 		}
 		l.progress()
-		return true, t.cfg.Snapshots.DeleteSnapshots(l, t.cfg.ID, t.snap.Seq, t.snap.Seq)
+		return true, a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, seq, seq)
 	})
-	for attempt := 1; ; attempt++ {
-		if erased, err = remove(ctx); err == nil || attempt == attempts || await.Sleep(ctx, t.sys, pause) != nil {
-			return erased, err
+	life := a.counts.cleanUps.life
+	for attempt := 1; life.Err() == nil; attempt++ {
+		switch removed, err := remove(life); {
+		case err == nil && removed:
+			return errUnusable
+		case err == nil || attempt == attempts:
+			return err
 		}
+		_ = await.Sleep(life, a.sys, pause) // the loop's condition notices a cancellation
 	}
+	return life.Err()
 }
 
 // check returns the task's omissions with their unknown fields reclassified; see
