@@ -110,16 +110,22 @@ func (a archive) prune(l *idleTimeout, seq uint64, complete bool, kept keptSnaps
 	return kept, nil
 }
 
-// isUnusable reports whether no recovery can use the snapshot with the sequence number seq, because
-// an erasure or a later deletion has passed it, or because the journal has lost that event. An
-// erasure deletes the events before the snapshots, so if the event seq is still there, any erasure
-// has yet to delete the snapshots, and will find this one.
-func (a archive) isUnusable(l *idleTimeout, seq uint64) (bool, error) {
-	for first, err := range a.cfg.Journal.Replay(l, a.cfg.ID, seq, SeqMax) {
-		return err == nil && (first.Seq > seq+1 || first.Seq > seq && first.Name == DeletedName), err
+// isUnusable reports whether no recovery may use snap, because an erasure or a later deletion has
+// passed it, or because the journal has lost its last event. An erasure deletes the events before
+// the snapshots, so if that event is still there, any erasure has yet to delete the snapshots, and
+// will find this one.
+func (a archive) isUnusable(l *idleTimeout, snap Snapshot) (bool, error) {
+	for first, err := range a.cfg.Journal.Replay(l, a.cfg.ID, snap.Seq, SeqMax) {
+		switch {
+		case err != nil:
+			return false, err
+		case first.Seq == snap.Seq: // an event that is younger than the snapshot has replaced a lost one
+			return first.Time.After(snap.Time), nil
+		}
+		return first.Seq > snap.Seq+1 || first.Name == DeletedName, nil
 	}
 	highest, err := a.cfg.Journal.HighestSeq(l, a.cfg.ID)
-	return err == nil && highest < seq, err
+	return err == nil && highest < snap.Seq, err
 }
 
 // oldEnough returns the highest sequence number, at most seq, up to which the events are old enough

@@ -269,6 +269,12 @@ func TestALateSnapshotOfLostEventsIsRemovedAndDeletesNothing(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Equal(t, []uint64{1}, store.snapshots(t))
 		require.Len(t, names(t, store.memory, id), 1)
+
+		visit(t, sys, store.pruning(2))
+		require.NoError(t, store.memory.SetHead(t.Context(), id, persistence.Head{Highest: 1}))
+		visit(t, sys, store.pruning(100))
+		time.Sleep(time.Minute)
+		require.Equal(t, []uint64{1}, store.snapshots(t), "the event that the snapshot ends with is another one now")
 	})
 }
 

@@ -163,7 +163,7 @@ func (t snapshotTask) run(job context.Context) (_ snapshotTask, err error) {
 	complete, err := timed(t.storage, func(l *idleTimeout) (bool, error) { return stored.save(l, snap) })(ctx)
 	// Even a save that has failed or was cancelled may have stored the snapshot.
 	if t.mayBeErased.Load() {
-		err = errors.Join(err, stored.removeIfUnusable(snap.Seq))
+		err = errors.Join(err, stored.removeIfUnusable(snap))
 	}
 	if err == nil {
 		t.kept, err = timed(t.storage, func(l *idleTimeout) (keptSnapshots, error) { return stored.prune(l, snap.Seq, complete, kept) })(ctx)
@@ -171,19 +171,19 @@ func (t snapshotTask) run(job context.Context) (_ snapshotTask, err error) {
 	return t, err
 }
 
-// removeIfUnusable deletes the snapshot with the sequence number seq, and returns errUnusable, if the
-// entity's data was erased or lost during the save. It asks the journal, because the erasure may
-// have been postponed, or done on another node. A deleted entity may never start again to catch up,
-// so only the end of the system cancels removeIfUnusable, and it tries again after a failure.
-func (a archive) removeIfUnusable(seq uint64) error {
+// removeIfUnusable deletes snap, and returns errUnusable, if the entity's data was erased or lost
+// during the save. It asks the journal, because the erasure may have been postponed, or done on
+// another node. A deleted entity may never start again to catch up, so only the end of the system
+// cancels removeIfUnusable, and it tries again after a failure.
+func (a archive) removeIfUnusable(snap Snapshot) error {
 	const attempts, pause = 3, time.Second
 	remove := timed(a.storage, func(l *idleTimeout) (bool, error) {
-		unusable, err := a.isUnusable(l, seq)
+		unusable, err := a.isUnusable(l, snap)
 		if !unusable {
 			return false, err
 		}
 		l.progress()
-		return true, a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, seq, seq)
+		return true, a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, snap.Seq, snap.Seq)
 	})
 	life := a.counts.cleanUps.life
 	for attempt := 1; life.Err() == nil; attempt++ {
