@@ -53,9 +53,10 @@ func pagesOf(t *testing.T, db *sql.DB, step func()) int {
 	_, err := db.Exec("SELECT pg_stat_statements_reset()")
 	require.NoError(t, err)
 	step()
-	// The store's background search for unfinished deletions isn't part of any step.
+	// The store's background search for unfinished deletions isn't part of any step. Appends don't
+	// count either, because they need fewer pages for whichever id is the last in the index.
 	return scalar[int](t, db, `SELECT sum(shared_blks_hit + shared_blks_read)::int FROM pg_stat_statements
-		WHERE query NOT LIKE '%array_agg(id)%' AND query NOT LIKE '%pg_stat_%'`)
+		WHERE query NOT LIKE ALL (ARRAY['%array_agg(id)%', '%pg_stat_%', '%troupe.append(%', 'INSERT INTO troupe.event%'])`)
 }
 
 // openDuringBackup returns a store on a private server that counts pages and has an open snapshot.
@@ -102,7 +103,9 @@ func TestDeadRowsDontSlowDownTheJournal(t *testing.T) {
 				return least
 			}
 			// 50,000 dead rows fill more than 1,000 pages.
-			require.Less(t, cost(old), cost(young)+400)
+			costOfOld, costOfYoung := cost(old), cost(young)
+			t.Log(costOfOld, "pages for the old id, and", costOfYoung, "for the young one")
+			require.Less(t, costOfOld, costOfYoung+400)
 		})
 	}
 }
