@@ -124,8 +124,15 @@ func (all usages) take(part string) (sum usage) {
 func assertLevelPages(t *testing.T, young, old usages, slack int) {
 	t.Helper()
 	for _, text := range slices.Sorted(maps.Keys(old)) {
-		if before, now := young[text].pagesPerCall(), old[text].pagesPerCall(); now > 10 {
-			assertLevel(t, fmt.Sprintf("pages for %.100s", text), before, now, before+slack)
+		before, now := young[text].pagesPerCall(), old[text].pagesPerCall()
+		// The text of an update of reminders depends on the size of its batch, so the young service may
+		// not have run it. Such a statement may visit ten pages for each operation of the sample.
+		allowed := before + slack
+		if young[text].calls == 0 {
+			allowed = 10 * sample
+		}
+		if now > 10 {
+			assertLevel(t, fmt.Sprintf("pages for %.100s", text), before, now, allowed)
 		}
 	}
 }
