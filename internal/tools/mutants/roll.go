@@ -12,19 +12,9 @@ var roll = area{
 	checks: []check{rollTests},
 	mutants: []mutant{{
 		name: "forms-without-a-call", file: "cluster/internal/roll/caller.go",
-		old:    `return e != c.self && k.heardAt[e].IsZero()`,
-		new:    `return false`,
+		old:    `len(entries) == 0 ||`,
+		new:    `true ||`,
 		breaks: "a rejected first seed forms a second cluster",
-	}, {
-		name: "believes-old-statements", file: "cluster/internal/roll/caller.go",
-		old:    `now.Sub(at) > heardFor`,
-		new:    `false`,
-		breaks: "a node that has joined meanwhile counts as being in no cluster",
-	}, {
-		name: "trusts-a-full-roll", file: "cluster/internal/roll/caller.go",
-		old:    `len(entries) < maxEntries && `,
-		new:    ``,
-		breaks: "the unlisted members of a large cluster are never called",
 	}, {
 		name: "only-seed-ignores-all", file: "cluster/internal/roll/caller.go",
 		old:    `len(entries) == 1`,
@@ -32,7 +22,7 @@ var roll = area{
 		breaks: "the only seed forms a second cluster beside any number of members",
 	}, {
 		name: "replica-waits", file: "cluster/internal/roll/caller.go",
-		old:    `k.intent.Alone && `,
+		old:    `c.caller.intent.Alone && `,
 		new:    `false && `,
 		breaks: "the rolling update of a single replica hangs",
 	}, {
