@@ -15,6 +15,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -88,7 +89,7 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 	flags.Bool("backup-incomplete", false, "with -backup: succeed even if a second SQLite journal can't be copied")
 	text("take-over-from", &s.Store.TakeOverFrom, "take over a store that belongs to this `owner`, another cluster; stop all of that cluster's nodes first")
 	text("http", &s.HTTP.Listen, "`address` of the application's HTTP server, or none (default "+s.HTTP.listen()+")")
-	text("listen", &c.Listen, "`address` to listen on for other nodes (default "+cmp.Or(c.Listen, clusterListenDefault)+")")
+	text("listen", &c.Listen, "`address` to listen on for other nodes (default "+cmp.Or(c.Listen, clusterListenDefault)+"; with -discovery database, all interfaces)")
 	text("advertise", &c.Advertise, "`address` by which the other nodes know this node, if it differs from -listen")
 	text("management", &s.Management.Listen, "`address` of the management server, for operators and probes, or none (default "+cmp.Or(s.Management.Listen, "127.0.0.1:8558")+")")
 	flags.Func("seeds", "`addresses` of the seed nodes, comma-separated and the same on all nodes (default: this node alone)", func(v string) error {
@@ -97,6 +98,7 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 		}
 		return nil
 	})
+	flags.Func("discovery", "`way` to find the other nodes without seeds: database, or none (default none)", s.setDiscovery)
 	flags.Func("roles", "`roles` of this node, comma-separated", func(v string) error {
 		c.Roles = setting.SplitList(v)
 		return nil
@@ -138,6 +140,19 @@ func (s *Settings) setConnectionsMax(text string) error {
 		return errors.New("want a number")
 	}
 	s.Store.ConnectionsMax = most
+	return nil
+}
+
+func (s *Settings) setDiscovery(text string) error {
+	switch strings.ToLower(setting.Trim(text)) {
+	case "": // ignore an empty value, as from an unset shell variable
+	case "database":
+		s.Cluster.Discovery = cluster.DiscoveryDatabase
+	case None:
+		s.Cluster.Discovery = cluster.DiscoveryNone
+	default:
+		return errors.New("want database or none; other kinds of discovery are set in the section cluster.bootstrap")
+	}
 	return nil
 }
 

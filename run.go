@@ -150,6 +150,9 @@ func (p *process) run(ctx context.Context, name string, o Options, signals bool)
 	}
 	// Runs after the actors that use the store have stopped.
 	defer func() { err = errors.Join(err, p.storage.close()) }()
+	if err := p.storage.prepareDiscovery(ctx, s); err != nil {
+		return err
+	}
 	p.storage.configure(s, cmp.Or(o.JournalKey, journalSetting))
 	p.warnings = append(p.warnings, s.reserveShutdown()...)
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
@@ -24,6 +25,10 @@ type Settings struct {
 	// Config holds the sections system, cluster, management, sharding and entityTypes. Two
 	// addresses behave differently from their documentation in the underlying packages:
 	// Cluster.Listen defaults to "127.0.0.1:2551", and Management.Listen may be [None].
+	//
+	// If Cluster.Discovery is the database, Cluster.Listen defaults to port 2551 of all interfaces,
+	// and Cluster.Advertise to the address from which the node reaches the database. That default of
+	// Listen is chosen before Options.Configure runs, so set Discovery in one of the other sources.
 	config.Config
 	// Store specifies where events, snapshots, reminders and projection offsets are stored.
 	Store StoreSettings
@@ -125,9 +130,10 @@ func (h HTTPSettings) Validate() error {
 }
 
 const (
-	clusterListenDefault = "127.0.0.1:2551"
-	httpListenDefault    = "127.0.0.1:8080"
-	drainDefault         = 5 * time.Second
+	clusterListenDefault   = "127.0.0.1:2551"
+	discoveryListenDefault = ":2551" // with discovery through the database, this means all interfaces
+	httpListenDefault      = "127.0.0.1:8080"
+	drainDefault           = 5 * time.Second
 )
 
 func (h HTTPSettings) listen() string       { return cmp.Or(setting.Trim(h.Listen), httpListenDefault) }
@@ -151,12 +157,16 @@ func (s *Settings) owner(service string) string {
 	c := s.Cluster
 	origin := cmp.Or(c.Advertise, c.Remote.Advertise, c.Listen, c.Remote.Listen)
 	switch {
-	case len(c.Seeds) > 0:
+	case len(c.Seeds) > 0 && !s.discoversThroughDatabase():
 		origin = c.Seeds[0]
-	case c.Bootstrap != nil || c.JoinLater:
+	case c.Bootstrap != nil || c.JoinLater || s.discoversThroughDatabase():
 		origin = "discovery"
 	}
 	return cmp.Or(c.Name, service) + "@" + origin
+}
+
+func (s *Settings) discoversThroughDatabase() bool {
+	return s.Cluster.Discovery == cluster.DiscoveryDatabase
 }
 
 // clone returns a copy that shares none of the maps and slices that this package changes.

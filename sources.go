@@ -22,6 +22,8 @@ import (
 const (
 	tokenVariable  = "TROUPE_TOKEN" // management token; the troupe command reads it too
 	secretVariable = "CLUSTER_SECRET"
+	// alsoVariable holds a second secret that the node accepts while the first is being replaced.
+	alsoVariable = "CLUSTER_SECRET_ALSO"
 )
 
 // storeVariable is the environment variable from which package config reads Store.URL.
@@ -199,21 +201,33 @@ func (s *Settings) readFlags(flags *flag.FlagSet, args []string, plaintextIsSet 
 	return s.readSecretVariable(plaintextIsSet)
 }
 
-// readSecretVariable reads the cluster's shared secret from CLUSTER_SECRET, unless a secret is
-// already configured. Using the variable also allows unencrypted connections, unless plaintextIsSet
-// reports that the user has set Plaintext explicitly.
+// readSecretVariable reads the cluster's shared secret from CLUSTER_SECRET, and a second one from
+// CLUSTER_SECRET_ALSO, unless a secret is already configured. Using the variables also allows
+// unencrypted connections, unless plaintextIsSet reports that the user has set Plaintext explicitly.
 func (s *Settings) readSecretVariable(plaintextIsSet bool) error {
-	wire, text := &s.Cluster.Remote, os.Getenv(secretVariable)
-	if text == "" || len(wire.Secrets) > 0 {
+	wire := &s.Cluster.Remote
+	first, second := os.Getenv(secretVariable), os.Getenv(alsoVariable)
+	hasSecond := strings.TrimSpace(second) != ""
+	switch {
+	case len(wire.Secrets) > 0 || first == "" && !hasSecond:
 		return nil
+	case first == "":
+		return fmt.Errorf("%s is set without %s: put the secret that this node presents into %[2]s", alsoVariable, secretVariable)
 	}
-	secret, err := remote.NewSecret([]byte(text))
+	secret, err := remote.NewSecret([]byte(first))
 	if err != nil {
 		return fmt.Errorf("%s: %w", secretVariable, err)
 	}
+	wire.Secrets = []remote.Secret{secret}
+	if hasSecond {
+		also, err := remote.NewSecret([]byte(second))
+		if err != nil {
+			return fmt.Errorf("%s: %w", alsoVariable, err)
+		}
+		wire.Secrets = append(wire.Secrets, also)
+	}
 	// The variable is a shortcut for private networks, so it implies Plaintext. TLS still applies
 	// if it is configured, and package remote and the doctor report unencrypted traffic.
-	wire.Secrets = []remote.Secret{secret}
 	if !plaintextIsSet {
 		wire.Plaintext = true
 	}
@@ -224,7 +238,11 @@ func (s *Settings) readSecretVariable(plaintextIsSet bool) error {
 // settings.
 func (s *Settings) complete(o Options) error {
 	if s.Cluster.Remote.Listen == "" {
-		s.Cluster.Listen = cmp.Or(s.Cluster.Listen, clusterListenDefault)
+		fallback := clusterListenDefault
+		if s.discoversThroughDatabase() {
+			fallback = discoveryListenDefault
+		}
+		s.Cluster.Listen = cmp.Or(s.Cluster.Listen, fallback)
 	}
 	if o.Configure != nil {
 		if err := o.Configure(s); err != nil {
@@ -237,5 +255,5 @@ func (s *Settings) complete(o Options) error {
 	if err := s.HTTP.Validate(); err != nil {
 		return fmt.Errorf("HTTP: %w", err)
 	}
-	return nil
+	return s.checkDiscovery()
 }

@@ -181,7 +181,8 @@ type foreignStore struct{ cause *persistence.OwnerError }
 func (e foreignStore) Unwrap() error { return e.cause }
 
 func (e foreignStore) Error() string {
-	return fmt.Sprintf("the store belongs to the cluster %[1]q, and this node is of %[2]q: pass the -seeds of that cluster, or other -data; "+
+	return fmt.Sprintf("the store belongs to the cluster %[1]q, and this node is of %[2]q: pass the -seeds or the -discovery of that cluster, or other -data; "+
+		"if that cluster is changing how its nodes find each other, set store.owner to %[1]s; "+
 		"or, once no node of that cluster runs any more, pass -take-over-from %[1]s", e.cause.Owner, e.cause.Caller)
 }
 
@@ -215,23 +216,32 @@ func (st *storage) configure(s *Settings, journalKey string) {
 // any. They decide partitions under the strategy LeaseMajority. If the database belongs to this
 // cluster alone, the node also asks it before forming a cluster.
 func (st *storage) offerLeases(sys *actor.System) error {
-	provider, ok := st.store.(lease.StoreProvider)
-	if !ok {
-		return nil
-	}
-	leases := provider.Leases()
-	if isNil(leases) {
+	leases := st.leases()
+	if leases == nil {
 		return nil
 	}
 	owner.SetJournalLeases(sys, leases)
-	if !st.exclusive {
-		return nil
-	}
-	// Members read the roll every second, which would keep a serverless database awake.
-	if s, ok := leases.(interface{ LetsDatabaseSleep() bool }); !ok || !s.LetsDatabaseSleep() {
+	if st.exclusive && !letsDatabaseSleep(leases) {
 		owner.SetRoll(sys, owner.Roll{Store: leases, Owner: st.owner})
 	}
 	return nil
+}
+
+// leases returns the lease store in the journal's database, or nil if there is none.
+func (st *storage) leases() lease.Store {
+	if provider, ok := st.store.(lease.StoreProvider); ok {
+		if leases := provider.Leases(); !isNil(leases) {
+			return leases
+		}
+	}
+	return nil
+}
+
+// letsDatabaseSleep reports whether the database of leases must be able to go idle. Members read the
+// roll every second, which would keep a serverless database awake.
+func letsDatabaseSleep(leases lease.Store) bool {
+	s, ok := leases.(interface{ LetsDatabaseSleep() bool })
+	return ok && s.LetsDatabaseSleep()
 }
 
 // backend returns the stores for the node that runs on sys. It also logs which databases are open,

@@ -46,6 +46,10 @@ type Config struct {
 	// Kubernetes. It replaces Seeds. Set it to a Config of package cluster/bootstrap.
 	// Default: none.
 	Bootstrap Bootstrapper
+	// Discovery can be set to the database. The node then finds its cluster through the database of
+	// its journal, so it needs neither Seeds nor Bootstrap, and any node can form the cluster. This
+	// works only on nodes that package troupe starts with a store. Default: none.
+	Discovery Discovery
 	// Zone is the region or data centre of this node: at most 63 letters, digits, - and _. Each
 	// zone has its own seeds, leader, downing decisions, singletons and shards, and keeps running
 	// if it is cut off from the other zones. Seeds must list only nodes of this zone. Default: all

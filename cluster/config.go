@@ -49,6 +49,9 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("Bootstrap: %w", err))
 		}
 	}
+	if err := c.validateDiscovery(); err != nil {
+		errs = append(errs, err)
+	}
 	if err := c.zoneTable(membership.Node{}).Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("Zone, OtherZones: %w", err))
 	}
@@ -61,6 +64,16 @@ func (c Config) Validate() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func (c Config) validateDiscovery() error {
+	switch {
+	case c.Discovery > DiscoveryDatabase:
+		return fmt.Errorf("Discovery %d: want DiscoveryNone or DiscoveryDatabase", c.Discovery)
+	case c.Discovery == DiscoveryDatabase && c.Zone != "":
+		return errors.New("Discovery through the database would join the nodes of all zones into one cluster: use Seeds or Bootstrap with a Zone")
+	}
+	return nil
 }
 
 // waits reports whether the node waits for an explicit join call, from the application or the

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/internal/roll"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
@@ -120,6 +121,7 @@ func (d *daemon) PreStart(ctx *actor.Context) error {
 	actor.Subscribe[remote.ConnectionLost](d.c.sys, ctx.Self())
 	actor.Subscribe[ended.Departure](d.c.sys, ctx.Self())
 	actor.Subscribe[lifeline.Ended](d.c.sys, ctx.Self())
+	d.roll.subscribe(ctx)
 	ctx.EveryKey(compareDue{}, compareEvery, compareDue{})
 	if !d.cfg.waits() {
 		d.step(ctx, membership.Start{})
@@ -158,7 +160,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.step(ctx, m)
 	case Command:
 		d.execute(ctx, m)
-	case rollDue, rollTimeout, roll.Input:
+	case rollDue, rollTimeout, roll.Input, component.ConnectionRefused:
 		d.roll.receive(ctx, m)
 	case tick:
 		d.tick(ctx)
@@ -280,6 +282,7 @@ func (d *daemon) notConnected(ctx *actor.Context, m remote.NotConnected) {
 	if !d.over && slices.ContainsFunc(d.others, func(z membership.Zone) bool { _, ok := z.State.At(m.Addr); return ok }) {
 		d.heartbeats.Tell(zoneUnconnected{m.Addr})
 	}
+	d.roll.receive(ctx, m)
 	d.admitter.apply(ctx, admission.NotConnected{Addr: m.Addr, Why: m.Text})
 	d.step(ctx, membership.NoAnswer{
 		Addr: m.Addr, UID: m.UID, Why: m.Text, Refused: m.Cause == remote.CauseRefused, Self: m.Cause == remote.CauseSelf, Gone: m.Cause == remote.CauseGone,

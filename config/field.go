@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/remote"
@@ -161,6 +162,7 @@ func (c catalog) branches(t reflect.Type) (all []branch) {
 // words lists, for each enumeration type, the names that the file uses for the values 0, 1, 2 and
 // so on.
 var words = map[reflect.Type][]string{
+	reflect.TypeFor[cluster.Discovery]():        {"none", "database"},
 	reflect.TypeFor[membership.Compatibility](): {"enforce", "warn", "ignore"},
 	reflect.TypeFor[remote.Class]():             {"member", "client", "observer"},
 }

@@ -258,6 +258,10 @@ cluster:
   #    # clientCertificates makes this server refuse clients that have no certificate issued by one
   #    # of the authorities.
   #    clientCertificates: false
+  # discovery can be set to the database. The node then finds its cluster through the database of
+  # its journal, so it needs neither seeds nor bootstrap, and any node can form the cluster. This
+  # works only on nodes that package troupe starts with a store. Default: none.
+  discovery: none
   # zone is the region or data centre of this node: at most 63 letters, digits, - and _. Each zone
   # has its own seeds, leader, downing decisions, singletons and shards, and keeps running if it is
   # cut off from the other zones. Seeds must list only nodes of this zone. Default: all nodes are in

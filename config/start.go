@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/clustered/ownaddr"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -156,6 +157,10 @@ func withSystem(c actor.Config, f func(*actor.System) error) error {
 func dryRunRemoting(c cluster.Config) error {
 	r := c.Remote
 	r.Listen, r.Advertise = cmp.Or(c.Listen, r.Listen), cmp.Or(c.Advertise, r.Advertise)
+	if c.Discovery == cluster.DiscoveryDatabase {
+		// The node finds its address only where it runs, so use one that is reserved for examples.
+		r.Listen, r.Advertise, _ = ownaddr.Complete(r.Listen, r.Advertise, func() (netip.Addr, error) { return netip.ParseAddr("192.0.2.1") })
+	}
 	if err := r.Validate(); err != nil {
 		return err
 	}

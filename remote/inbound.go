@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -435,7 +436,9 @@ func (i *inbound) refuseDialer(t *dialerRefusal) error {
 	i.node.stats.refused.Add(1)
 	peer, no := wire.Printable(t.who.Addr), t.why
 	i.node.warnOnce("refused "+peer+" "+wire.Printable(no.Text), func() {
-		i.node.logUntrusted().Str("from", i.conn.Peer()).Str("peer", peer).Msg("connection refused: " + cmp.Or(t.note, no.Text))
+		why := cmp.Or(t.note, no.Text)
+		i.node.logUntrusted().Str("from", i.conn.Peer()).Str("peer", peer).Msg("connection refused: " + why)
+		i.node.sys.Publish(component.ConnectionRefused{Peer: peer, Why: wire.Printable(why)})
 	})
 	if len(i.node.currentSecrets()) > 0 {
 		no = no.Redacted()

@@ -20,10 +20,11 @@ type (
 	JoinSeeds struct{ Addrs []string }
 	// HoldForming keeps the core from forming a cluster while Held is set; see [Core.WantsToForm].
 	// The node keeps trying to join. Config.GiveUpAfter doesn't end this wait unless Refused is set,
-	// which means that a cluster is known to be running.
+	// which means that a cluster is known to be running. With AnyNode, the node wants to form a
+	// cluster even if it isn't the first seed, because the sender lets only one node do that.
 	//
 	// HoldForming is for Troupe's own packages.
-	HoldForming struct{ Held, Refused bool }
+	HoldForming struct{ Held, Refused, AnyNode bool }
 	// SetVersion sets the version of the application. It is ignored once the node has
 	// started to join.
 	SetVersion struct{ AppVersion string }

@@ -237,8 +237,14 @@ func (c *Core) ask(to Node) {
 //
 // In both cases, the node first waits for ListenFor, so that the members of an existing cluster can
 // find it and invite it.
+//
+// With [HoldForming].AnyNode, the seeds only provide contacts, and have SeedTimeout to answer.
 func (c *Core) mayForm() bool {
 	listened := c.seeding.toldToForm || !c.now.Before(c.seeding.since.Add(c.cfg.ListenFor))
+	if c.hold.AnyNode {
+		asked := len(c.seeding.others) == 0 || !c.now.Before(c.seeding.since.Add(c.cfg.SeedTimeout))
+		return asked && listened && len(c.freshInviters()) == 0
+	}
 	return c.seeding.first && c.enoughIdle() && listened && len(c.freshInviters()) == 0
 }
 

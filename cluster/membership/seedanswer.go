@@ -82,6 +82,9 @@ func (s seeding) pending() string {
 	for _, a := range s.answers {
 		heard = append(heard, a.addr+" "+a.text)
 	}
+	if len(heard) == 0 && len(s.inviters) > 0 {
+		return fmt.Sprintf("the member %s has invited it, and hasn't answered its request yet", s.inviters[0].by.Addr)
+	}
 	if len(heard) == 0 {
 		return "it is about to form one"
 	}

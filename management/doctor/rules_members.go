@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
@@ -14,17 +15,22 @@ import (
 // pauseLong is the threshold above which the doctor reports Heartbeat.AcceptablePause as too long.
 const pauseLong = 15 * time.Second
 
+// discovers reports whether the node can find its cluster without seeds.
+func (f *facts) discovers() bool {
+	return f.config.Bootstrap != nil || f.config.Discovery == cluster.DiscoveryDatabase
+}
+
 // memberRules check the seed nodes, the failure detector's settings and how the members are
 // deployed.
 var memberRules = []rule{
 	{"one-seed", false, "list at least two seeds, the same ones in the same order on all nodes", func(f *facts) string {
-		if f.config.Bootstrap != nil || len(f.config.Seeds) != 1 || f.voters("") < 2 {
+		if f.discovers() || len(f.config.Seeds) != 1 || f.voters("") < 2 {
 			return ""
 		}
 		return fmt.Sprintf("%s is the only seed: while it is down, nobody can join", f.config.Seeds[0])
 	}},
 	{"seeds-gone", false, "update Seeds to addresses of members", func(f *facts) string {
-		if f.config.Bootstrap != nil || len(f.config.Seeds) == 0 || !f.joined() ||
+		if f.discovers() || len(f.config.Seeds) == 0 || !f.joined() ||
 			slices.ContainsFunc(f.members, func(m membership.Member) bool { return slices.Contains(f.config.Seeds, m.Addr) }) {
 			return ""
 		}
@@ -33,7 +39,7 @@ var memberRules = []rule{
 	}},
 	{"form-quorum", true, "leave FormQuorum 0, or set it to more than half of the seeds", func(f *facts) string {
 		n, seeds := f.config.Membership.FormQuorum, len(f.config.Seeds)
-		if n <= 0 || seeds < 2 || n*2 > seeds {
+		if f.config.Discovery == cluster.DiscoveryDatabase || n <= 0 || seeds < 2 || n*2 > seeds {
 			return ""
 		}
 		return fmt.Sprintf("FormQuorum is %d of %d seeds: seeds that restart during a partition can form a second cluster", n, seeds)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
@@ -82,7 +83,9 @@ func (a *rollAccess) waitsFor(d time.Duration) bool { return a.busy && a.w.Elaps
 
 // checkForming checks MB-11 at the moment when p, which has a roll, becomes Up in the view v.
 func (m *Membership) checkForming(p *process, v membership.View) error {
-	if v.SelfMember().UpNumber != 1 || p.roll.failed || p.roll.waitsFor(rollTimeout) {
+	// With discovery through the database, neither a failure nor a single replica is an excuse.
+	discovers := p.config.Discovery == cluster.DiscoveryDatabase
+	if v.SelfMember().UpNumber != 1 || !discovers && (p.roll.failed || p.roll.waitsFor(rollTimeout)) {
 		return nil
 	}
 	var able []*Node // the members of other clusters that could have answered
@@ -96,7 +99,7 @@ func (m *Membership) checkForming(p *process, v membership.View) error {
 			able = append(able, n)
 		}
 	}
-	replacesSingleReplica := len(able) == 1 && len(p.config.Seeds) <= 1 && p.config.Bootstrap == nil
+	replacesSingleReplica := len(able) == 1 && len(p.config.Seeds) <= 1 && p.config.Bootstrap == nil && !discovers
 	if len(able) == 0 || replacesSingleReplica {
 		return nil
 	}

@@ -26,7 +26,8 @@ type Clustered struct {
 	// Roles are the roles of the node.
 	Roles []string
 	// Adjust, if not nil, changes the configuration before it is used. The strategy LeaseMajority
-	// uses the world's database, unless Adjust sets Lease.Store.
+	// uses the world's database, unless Adjust sets Lease.Store. So does discovery through the
+	// database, with which Seeds can be empty.
 	Adjust func(n *Node, cfg *cluster.Config)
 	// Open and Then are optional callbacks. Open is called as soon as the node has begun to join,
 	// and Then is called when the node is Up. If either returns an error, the process exits.
@@ -51,6 +52,9 @@ func (c Clustered) boot(n *Node) error {
 		c.Adjust(n, &cfg)
 	}
 	cfg.Remote.Connections = cmp.Or(cfg.Remote.Connections, n.w.swarm.Connections)
+	if _, ok := owner.RollOf(sys); !ok && cfg.Discovery == cluster.DiscoveryDatabase {
+		owner.SetRoll(sys, owner.Roll{Store: n.Store().Leases(), Owner: cmp.Or(cfg.Name, sys.Name()) + "@discovery"})
+	}
 	p.watchRoll()
 	if p.roll != nil {
 		cfg.Membership.CreatedAfter = max(cfg.Membership.CreatedAfter, n.w.disk.stamps[p.roll.Owner])

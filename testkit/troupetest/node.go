@@ -109,6 +109,7 @@ func (n *Node) start() {
 	sys := testkit.Start(t, testkit.Config{System: s.System, CheckRegistrations: true, Local: n.cfg.Local})
 	c := &s.Cluster
 	c.Listen, c.Advertise, c.Seeds, c.Bootstrap, c.JoinLater = address, address, nil, nil, true
+	c.Discovery = cluster.DiscoveryNone
 	c.Roles, c.Remote.Transport, c.Membership.CreatedAfter = slices.Concat(c.Roles, n.cfg.Roles), memnet.New().Node(address), n.created
 	owner.SetJournalLeases(sys, lease.NewMemory()) // for settings with the strategy LeaseMajority
 	cl, err := cluster.Open(sys, *c)

@@ -39,8 +39,9 @@ func Simulate(w *simtest.World, setup func(n *troupe.Node) error, cfg ...Config)
 	return s
 }
 
-// Add adds a node with the given roles. All nodes are seeds, and the first forms the cluster. Add
-// doesn't wait; see [simtest.World.AllUp].
+// Add adds a node with the given roles. All nodes are seeds, and the first forms the cluster. With
+// discovery through the database, only nodes without a store use those seeds. Add doesn't wait; see
+// [simtest.World.AllUp].
 func (s *Simulation) Add(name string, roles ...string) *simtest.Node {
 	s.world.T().Helper()
 	node := s.world.Node(name, simtest.Clustered{
@@ -64,6 +65,12 @@ func (s *Simulation) adjust(node *simtest.Node, simulated *cluster.Config) {
 	c := s.cfg.Settings.Cluster
 	c.Listen, c.Advertise, c.Roles, c.Remote.Transport = simulated.Listen, "", simulated.Roles, simulated.Remote.Transport
 	c.Seeds, c.Bootstrap, c.JoinLater, c.Membership.CreatedAfter = slices.Clone(s.seeds), nil, true, int64(s.stamp)
+	if !s.cfg.hasStore(c.Roles...) {
+		c.Discovery = cluster.DiscoveryNone
+	}
+	if c.Discovery == cluster.DiscoveryDatabase {
+		c.Seeds = nil
+	}
 	*simulated = c
 	if s.cfg.hasStore(c.Roles...) && c.Zone == "" && s.cfg.Settings.Store.Owner != troupe.None {
 		// Simulations that share a world are separate clusters, so each needs an owner of its own.
@@ -90,6 +97,9 @@ func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {
 			s.world.Failf("node %v has failed: %v", node, err)
 		}
 	})
+	if cl.Config().Discovery == cluster.DiscoveryDatabase {
+		return cl.JoinSeeds(node.Addr())
+	}
 	return cl.JoinSeeds(s.seeds...)
 }
 

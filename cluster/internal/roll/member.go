@@ -19,6 +19,13 @@ type member struct {
 	view     []string             // the entries of the members that this node knows
 	exited   []string             // the entries in view whose members have stopped all their work
 	deleteAt map[string]time.Time // when to delete each entry that isn't in view
+
+	// The remaining fields serve discovery through the database.
+
+	listed  bool    // whether this member's entry has been on the roll since its last call
+	calls   bool    // whether this round calls another cluster, which has deleted that entry
+	visits  bool    // whether this round continues with the list of callers
+	callers callers // the callers that this round has read
 }
 
 func (c *Core) setMembers(now time.Time, in Members) {
@@ -59,10 +66,16 @@ func (c *Core) end(now time.Time) {
 }
 
 func (c *Core) completeAsMember(now time.Time, op operation, r Result) Effect {
-	if op == reading && r.Err == nil {
-		if next := c.revise(now, decode(r.Record)).after(r.Record); next.Owner != r.Record.Owner {
+	m := &c.member
+	switch {
+	case op == reading && r.Err == nil:
+		roll := decode(r.Record)
+		c.planVisit(roll)
+		if next := c.revise(now, roll).after(r.Record); next.Owner != r.Record.Owner {
 			return c.write(now, updating, r.Record, next)
 		}
+	case c.state == Member && m.visits && (op >= readingCallers || op == updating && r.Err == nil):
+		return c.completeVisit(now, op, r)
 	}
 	conflict := errors.Is(r.Err, lease.ErrChanged)
 	switch {
@@ -82,7 +95,9 @@ func (c *Core) completeAsMember(now time.Time, op operation, r Result) Effect {
 func (c *Core) revise(now time.Time, roll content) content {
 	m := &c.member
 	// An answer deletes unknown entries early. It has to write anyway, and a leftover entry would
-	// make a single replica look like a cluster of two to its successor.
+	// make a single replica look like a cluster of two to its successor. Discovery through the
+	// database has no rule for single replicas, and there the entry may belong to a node that has just
+	// joined.
 	answers := roll.called && c.state == Member
 	roll.entries = slices.DeleteFunc(roll.entries, func(e string) bool {
 		if e == c.self {
@@ -95,13 +110,13 @@ func (c *Core) revise(now time.Time, roll content) content {
 		if m.deleteAt[e].IsZero() {
 			m.deleteAt[e] = now.Add(strangerFor)
 		}
-		return answers || !now.Before(m.deleteAt[e])
+		return answers && !c.discovers || !now.Before(m.deleteAt[e])
 	})
 	// A deleted entry that reappears belongs to a running node, and counts as unknown from then on.
 	maps.DeleteFunc(m.deleteAt, func(e string, _ time.Time) bool { return !slices.Contains(roll.entries, e) })
 	if c.state == Member && !slices.Contains(roll.entries, c.self) && len(roll.entries) < maxEntries {
 		roll.entries = append(roll.entries, c.self)
 	}
-	roll.called = roll.called && !answers
+	roll.called = roll.called && !answers || m.calls
 	return roll
 }

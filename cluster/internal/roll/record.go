@@ -19,9 +19,11 @@ const (
 
 // Name returns the name of the roll in a store with the given owner. A cluster that takes the store
 // over has another owner, so the members of the former cluster don't keep it from forming.
-func Name(owner string) string {
+func Name(owner string) string { return "troupe-roll-" + hashOf(owner) }
+
+func hashOf(owner string) string {
 	sum := sha256.Sum256([]byte(owner))
-	return "troupe-roll-" + hex.EncodeToString(sum[:8])
+	return hex.EncodeToString(sum[:8])
 }
 
 // entryOf returns the six characters that stand for an address on the roll.
@@ -48,6 +50,11 @@ func (c content) after(old lease.Record) lease.Record {
 	if c.called {
 		words = append(words, callMark)
 	}
-	// The roll uses neither the token nor the TTL, but a store may expect those of a held lease.
-	return lease.Record{Version: old.Version + 1, Owner: strings.Join(words, " "), Token: 1, TTL: CallFor}
+	return successor(old, strings.Join(words, " "))
+}
+
+// successor returns the record that replaces old with the given text.
+func successor(old lease.Record, text string) lease.Record {
+	// This package uses neither the token nor the TTL, but a store may expect those of a held lease.
+	return lease.Record{Version: old.Version + 1, Owner: text, Token: 1, TTL: CallFor}
 }

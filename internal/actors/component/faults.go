@@ -102,6 +102,11 @@ func (b *FaultBoard) expire(kind FaultKind) {
 	maps.DeleteFunc(b.faults[kind], func(_ string, f Fault) bool { return !f.expires.IsZero() && !now.Before(f.expires) })
 }
 
+// ConnectionRefused is the event that is published when remoting refuses a dialer during the
+// handshake, once for each dialer and reason. A node that waits for an invitation reports it as the
+// likely cause. Both texts are printable, but Peer is only what the dialer claims.
+type ConnectionRefused struct{ Peer, Why string }
+
 // Refusal is the event that is published when a store refuses a write because the data has a newer
 // owner. Package troupe then checks whether another cluster has replaced this node.
 type Refusal struct {
