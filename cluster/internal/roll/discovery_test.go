@@ -22,7 +22,7 @@ func discovering(addrs ...string) *world {
 
 var alone = Intent{Form: true, Alone: true}
 
-// Commit COMMIT first wrote this format. Nodes of different releases share the record, so these
+// Commit 6af8023a first wrote this format. Nodes of different releases share the record, so these
 // values must never change.
 func TestTheStoredFormatOfCallers(t *testing.T) {
 	require.Equal(t, "troupe-callers-e6744e2735dcb34c", CallersName("shop@10.0.0.1:2551"))

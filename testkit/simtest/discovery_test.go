@@ -1,0 +1,150 @@
+package simtest_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/testkit/simtest"
+)
+
+// discovers makes a node find its cluster through the world's database alone.
+func discovers(_ *simtest.Node, cfg *cluster.Config) {
+	cfg.Discovery, cfg.Seeds = cluster.DiscoveryDatabase, nil
+}
+
+// discoveringFleet starts size nodes at the same moment. They use discovery through the database.
+func discoveringFleet(w *simtest.World, size int, strategy downing.Strategy) (nodes []*simtest.Node) {
+	for range size {
+		nodes = append(nodes, w.Node(fmt.Sprint("n", len(w.Nodes())), simtest.Clustered{Adjust: func(n *simtest.Node, cfg *cluster.Config) {
+			discovers(n, cfg)
+			cfg.Downing = strategy
+		}}))
+	}
+	return nodes
+}
+
+func TestNodesThatStartTogetherDiscoverOneCluster(t *testing.T) {
+	for size, within := range map[int]time.Duration{1: time.Second, 2: 2 * time.Second, 10: 3 * time.Second, 25: 6 * time.Second} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				w.Until("all are up", within, w.AllUp(discoveringFleet(w, size, nil)...))
+				w.Run(5 * time.Second)
+				discoveringFleet(w, 1, nil)
+				w.Until("a new node has joined", 2*time.Second, w.AllUp(w.Nodes()...))
+				require.Len(w.T(), w.Members().Clusters(), 1)
+			})
+		})
+	}
+}
+
+// Between the random faults, all nodes stop at once, gracefully or not, and start again together,
+// perhaps during an outage of the database. MB-11 checks each cluster that forms.
+func TestDiscoveryInChaos(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		r := w.Rand("discovery")
+		var strategy downing.Strategy
+		if r.IntN(3) == 0 {
+			strategy = downing.LeaseMajority{}
+		}
+		swarm := sometimesCutAtChange(w, sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm"))))
+		w.SetSwarm(swarm)
+		nodes := discoveringFleet(w, 2+r.IntN(5), strategy)
+		w.Chaos(time.Minute, nodes...)
+		w.SetSwarm(swarm)
+		for _, n := range nodes {
+			if n.Alive() && r.IntN(2) == 0 {
+				w.Stop(n)
+			}
+		}
+		w.Run(time.Duration(r.IntN(3)) * time.Second)
+		for _, n := range nodes {
+			if n.Alive() {
+				w.Crash(n)
+			}
+		}
+		if r.IntN(2) == 0 {
+			w.Outage(time.Duration(1+r.IntN(30)) * time.Second)
+		}
+		for _, n := range nodes {
+			w.Restart(n)
+		}
+		w.Chaos(time.Minute, nodes...)
+		w.Until("all in one cluster", 5*time.Minute, w.AllUp(nodes...))
+	})
+}
+
+func TestNoClusterFormsDuringAnOutageWithDiscovery(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.Outage(0)
+		nodes := discoveringFleet(w, 3, nil)
+		w.Run(2 * time.Minute)
+		require.Empty(w.T(), w.Members().Clusters())
+		require.ErrorContains(w.T(), nodes[0].Cluster().Ready(), "it can't find its cluster through the database")
+		w.Heal()
+		w.Until("all are up", 5*time.Second, w.AllUp(nodes...))
+	})
+}
+
+func TestTheSecondOfTwoNodesFormsAClusterAfterLosingTheFirstAndTheDatabase(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		nodes := discoveringFleet(w, 2, downing.LeaseMajority{})
+		w.Until("both are up", 5*time.Second, w.AllUp(nodes...))
+		w.Run(15 * time.Second)
+		lost := w.Rand("lost").IntN(2)
+		w.PowerOff(nodes[lost])
+		w.Outage(0)
+		w.Run(time.Minute)
+		require.Equal(w.T(), 2, nodes[1-lost].Process(), "the survivor couldn't decide, and has restarted")
+		w.Heal()
+		w.Until("the survivor is up", 18*time.Second, w.AllUp(nodes[1-lost]))
+	})
+}
+
+// Nothing writes to the journal here, so fencing can't end the older cluster.
+func TestTwoClustersMeetThroughTheDatabase(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		r := w.Rand("sizes")
+		older := discoveringFleet(w, 1+r.IntN(3), nil)
+		w.Until("the first cluster is up", 5*time.Second, w.AllUp(older...))
+		w.Run(5 * time.Second)
+		pause := time.Duration(20+r.IntN(40)) * time.Second
+		for _, n := range older {
+			w.Pause(n, pause)
+		}
+		w.Until("a second cluster is up", 20*time.Second, w.AllUp(discoveringFleet(w, 1+r.IntN(3), nil)...))
+		require.Len(w.T(), w.Members().Clusters(), 2)
+		w.Until("one cluster remains", 3*time.Minute, w.AllUp(w.Nodes()...))
+	})
+}
+
+// The first update adds discovery to the seeds, and the second removes the seeds. Both are undone.
+func TestAClusterWithSeedsMovesToDiscoveryAndBack(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newSite(w, "a", "b", "c", "d")
+		both := func(cfg *cluster.Config) { cfg.Discovery = cluster.DiscoveryDatabase }
+		for _, s.adjust = range []func(*cluster.Config){both, func(cfg *cluster.Config) { discovers(nil, cfg) }, both, nil} {
+			for _, n := range s.nodes {
+				w.Until("the node has stopped", time.Minute, w.Stop(n))
+				w.Restart(n)
+				w.Until("all are up", 5*time.Second, w.AllUp(s.nodes...))
+			}
+		}
+		require.Len(w.T(), w.Members().Clusters(), 1)
+	})
+}
+
+func TestWithDiscoveryAnySeedFormsTheCluster(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newSite(w, "a", "b", "c")
+		s.adjust = func(cfg *cluster.Config) { cfg.Discovery = cluster.DiscoveryDatabase }
+		s.restart(0)
+		w.Restart(s.nodes[1])
+		w.Restart(s.nodes[2])
+		w.Until("the others are up without the first seed", 20*time.Second, w.AllUp(s.nodes[1:]...))
+	})
+}
