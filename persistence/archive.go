@@ -55,7 +55,7 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	return content, nil
 }
 
-// keptSnapshots is what an entity knows about its stored snapshots. The zero value knows nothing.
+// keptSnapshots tracks which snapshots of an entity are stored. In the zero value, none is known.
 type keptSnapshots struct {
 	seqs []uint64 // sequence numbers of the snapshots known to be stored, oldest first
 	// from is the sequence number below which the entity has deleted all snapshots.

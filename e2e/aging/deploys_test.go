@@ -144,7 +144,7 @@ func (f *fleet) deploy() {
 	time.Sleep(3 * forgetAfter)
 }
 
-// footprint is what the service occupies at one moment.
+// footprint measures the memory and the storage that the service occupies at one moment.
 type footprint struct {
 	heapKB, goroutines, series      int
 	sensorEvents, gateStates        int

@@ -45,7 +45,7 @@ func setOf(key string) (set uint64, ok bool) {
 	return set, err == nil
 }
 
-// storedSet is what this node knows about the record of a set.
+// storedSet holds the revision and the age of the stored record of a set, as this node last saw it.
 type storedSet struct {
 	revision int64
 	since    time.Time // when this node learnt the revision; the record is at least that old
