@@ -25,7 +25,11 @@ type comparer struct {
 // It also declares the role of the downing strategy. That role is only used during a partition, so
 // a role that no member has would otherwise go unnoticed until then.
 func (d comparer) declareOwn(cfg Config) error {
-	should := ownSettings(cfg.downing(), cfg.Heartbeat.withDefaults(), cfg.membership(d.c.name, d.c.self))
+	m := cfg.membership(d.c.name, d.c.self)
+	if cfg.Discovery == DiscoveryDatabase {
+		m.Seeds = nil // any node may form the cluster, so the first seeds needn't match
+	}
+	should := ownSettings(cfg.downing(), cfg.Heartbeat.withDefaults(), m)
 	own := Declaration{Kind: kindCluster, Name: d.c.name, Should: should}
 	if err := own.check(); err != nil {
 		return err

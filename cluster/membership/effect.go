@@ -53,9 +53,8 @@ type (
 	// Met reports that a connection to Node has been established, which shows which incarnation
 	// runs at its address.
 	Met struct{ Node Node }
-	// Discovered reports that service discovery has found Node, which is a member of a cluster with
-	// the same name as this one. If it is a different cluster, the two clusters learn of each
-	// other.
+	// Discovered reports that discovery has found Node, which the core then invites. If Node is a
+	// member of another cluster with the same name, the two clusters learn of each other.
 	Discovered struct{ Node Node }
 	// Deferred carries the join request of a node that hasn't passed the admission check yet. The
 	// core doesn't admit the node, but takes the request as evidence that an older incarnation at

@@ -135,11 +135,12 @@ func (c *Core) met(n Node) {
 	}
 }
 
-// discovered handles a node n that may belong to another cluster with the same name as this one. If
-// this node may invite others, it invites n, unless n is a member or has been removed.
+// discovered handles a node n that looks for a cluster, or may belong to another cluster with the
+// same name as this one. If this node may invite others, it invites n, unless n has been removed.
+// That includes a member, which may have missed its Welcome.
 func (c *Core) discovered(n Node) {
 	switch {
-	case !c.representsCluster() || c.state.has(n):
+	case !c.representsCluster():
 	case c.state.Buried(n):
 		c.rejectRemoved(n)
 	default:

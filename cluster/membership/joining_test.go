@@ -244,3 +244,35 @@ func TestShutdownOfAllWithSomebodyUnreachable(t *testing.T) {
 	w.until("ready", 10*time.Second, func() bool { return b.core.View().SelfMember().Status == ReadyForShutdown })
 	require.Nil(t, b.ended)
 }
+
+// A node without seeds has nobody to ask once it has lost contact with the member that admitted it.
+func TestAnInvitedNodeThatMissedItsWelcome(t *testing.T) {
+	admit := func(t *testing.T) (w *world, b, x *simNode) {
+		w = newWorld(t, 1)
+		w.form("a", "b")
+		a, b, x := w.nodes[addrOf("a")], w.nodes[addrOf("b")], w.start("x")
+		w.step(x, HoldForming{Held: true, Refused: true, AnyNode: true})
+		w.step(x, JoinSeeds{[]string{addrOf("x")}})
+		w.step(a, Discovered{x.node})
+		w.until("the request to join", time.Second, func() bool { return x.core.seeding.phase == joinWaiting })
+		w.cut(true, []string{"x"}, []string{"a", "b"})
+		w.step(a, Received{Join{From: x.node, Cluster: a.core.cfg.Cluster}})
+		w.run(8 * time.Second)
+		require.True(t, b.core.state.has(x.node))
+		require.False(t, x.core.joined())
+		return w, b, x
+	}
+	t.Run("is invited again", func(t *testing.T) {
+		w, b, x := admit(t)
+		w.cut(false, []string{"x"}, []string{"a", "b"})
+		w.step(b, Discovered{x.node})
+		w.until("cluster", 5*time.Second, w.allUp("a", "b", "x"))
+	})
+	t.Run("stops if no invitation arrives", func(t *testing.T) {
+		w, _, x := admit(t)
+		w.run(25 * time.Second)
+		require.Nil(t, x.ended)
+		w.until("end", 5*time.Second, w.ended(x))
+		require.Equal(t, Evicted, x.ended.Reason)
+	})
+}

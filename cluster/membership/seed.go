@@ -176,6 +176,11 @@ func (c *Core) referred(to Node) {
 	c.seeding.ask = c.now
 }
 
+// reinvitedWithin is how long a node that relies on invitations waits for another one, after it has
+// asked to be admitted and then lost contact. It may have been admitted and removed in the meantime.
+// Members don't invite a removed node, and without seeds it has nobody to ask, so only a restart helps.
+const reinvitedWithin = 30 * time.Second
+
 // seed advances this node's attempt to join. Depending on what is due, it gives up, forms a new
 // cluster, or repeats its requests to the seeds or to the chosen member.
 func (c *Core) seed() {
@@ -194,6 +199,10 @@ func (c *Core) seed() {
 		chosen := c.seeding.target
 		c.startSeeding()
 		c.invitedBy(chosen)
+	}
+	if s := c.seeding; c.hold.AnyNode && s.phase == joinAsking && !s.target.IsZero() && !c.now.Before(s.since.Add(reinvitedWithin)) {
+		c.end(Evicted, fmt.Sprintf("it asked %s to admit it, and no member has answered since, so it may have been declared dead", s.target.Addr))
+		return
 	}
 	if c.WantsToForm() && !c.hold.Held {
 		c.form()

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,9 +37,14 @@ type rollAccess struct {
 	ableSince time.Duration
 }
 
-// watchRoll makes p subject to the invariant MB-11, if p has been given a roll.
-func (p *process) watchRoll() {
-	if r, ok := owner.RollOf(p.sys); ok {
+// watchRoll makes p subject to the invariant MB-11, if p has been given a roll. If cfg asks for
+// discovery through the database, the roll is by default in the world's database.
+func (p *process) watchRoll(cfg cluster.Config) {
+	r, ok := owner.RollOf(p.sys)
+	if !ok && cfg.Discovery == cluster.DiscoveryDatabase {
+		r, ok = owner.Roll{Store: p.node.Store().Leases(), Owner: cmp.Or(cfg.Name, p.sys.Name()) + "@discovery"}, true
+	}
+	if ok {
 		p.node.storeOwner = r.Owner
 		p.roll = &rollAccess{Roll: r, w: p.w}
 		owner.SetRoll(p.sys, owner.Roll{Store: p.roll, Owner: r.Owner})

@@ -52,10 +52,7 @@ func (c Clustered) boot(n *Node) error {
 		c.Adjust(n, &cfg)
 	}
 	cfg.Remote.Connections = cmp.Or(cfg.Remote.Connections, n.w.swarm.Connections)
-	if _, ok := owner.RollOf(sys); !ok && cfg.Discovery == cluster.DiscoveryDatabase {
-		owner.SetRoll(sys, owner.Roll{Store: n.Store().Leases(), Owner: cmp.Or(cfg.Name, sys.Name()) + "@discovery"})
-	}
-	p.watchRoll()
+	p.watchRoll(cfg)
 	if p.roll != nil {
 		cfg.Membership.CreatedAfter = max(cfg.Membership.CreatedAfter, n.w.disk.stamps[p.roll.Owner])
 	}

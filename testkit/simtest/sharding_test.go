@@ -328,6 +328,14 @@ func TestShardedPersistentEntitiesSurviveChaos(t *testing.T) {
 	})
 }
 
+// The same service survives if its nodes find each other through the database.
+func TestShardedEntitiesSurviveChaosWithDiscovery(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		swarm := sometimesCutAtChange(w, sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm"))))
+		survive(w, &tour{}, swarm, false, func(s *service) { s.adjust = discovers })
+	})
+}
+
 // Under crashes, graceful stops and clean partitions no entity ever runs twice: a node that is
 // cut off from the majority has stopped before its entities start there.
 func TestNothingRunsTwiceUnderCleanPartitions(t *testing.T) {

@@ -23,7 +23,8 @@ type Simulation struct {
 	db    *sql.DB
 	stamp uint64 // highest cluster stamp among the epochs in the journal
 
-	seeds   []string
+	seeds   []string // addresses of all nodes
+	stores  []string // addresses of the nodes that have a store
 	running map[*simtest.Node]*troupe.Node
 }
 
@@ -40,15 +41,28 @@ func Simulate(w *simtest.World, setup func(n *troupe.Node) error, cfg ...Config)
 }
 
 // Add adds a node with the given roles. All nodes are seeds, and the first forms the cluster. With
-// discovery through the database, only nodes without a store use those seeds. Add doesn't wait; see
-// [simtest.World.AllUp].
+// discovery through the database, any node with a store can form it, and those nodes are the seeds
+// of the others. Add doesn't wait; see [simtest.World.AllUp].
 func (s *Simulation) Add(name string, roles ...string) *simtest.Node {
 	s.world.T().Helper()
-	node := s.world.Node(name, simtest.Clustered{
-		Roles: slices.Concat(s.cfg.Settings.Cluster.Roles, s.cfg.Roles, roles), Adjust: s.adjust, Open: s.open,
-	})
+	roles = slices.Concat(s.cfg.Settings.Cluster.Roles, s.cfg.Roles, roles)
+	node := s.world.Node(name, simtest.Clustered{Roles: roles, Adjust: s.adjust, Open: s.open})
 	s.seeds = append(s.seeds, node.Addr())
+	if s.cfg.hasStore(roles...) {
+		s.stores = append(s.stores, node.Addr())
+	}
 	return node
+}
+
+// seedsOf returns the addresses through which node joins.
+func (s *Simulation) seedsOf(node *simtest.Node) []string {
+	switch {
+	case s.cfg.Settings.Cluster.Discovery != cluster.DiscoveryDatabase || len(s.stores) == 0:
+		return slices.Clone(s.seeds)
+	case slices.Contains(s.stores, node.Addr()):
+		return []string{node.Addr()}
+	}
+	return slices.Clone(s.stores)
 }
 
 // Fleet adds size nodes with the given roles, named node1, node2 and so on. While a failure is
@@ -64,12 +78,9 @@ func (s *Simulation) Fleet(size int, roles ...string) (nodes []*simtest.Node) {
 func (s *Simulation) adjust(node *simtest.Node, simulated *cluster.Config) {
 	c := s.cfg.Settings.Cluster
 	c.Listen, c.Advertise, c.Roles, c.Remote.Transport = simulated.Listen, "", simulated.Roles, simulated.Remote.Transport
-	c.Seeds, c.Bootstrap, c.JoinLater, c.Membership.CreatedAfter = slices.Clone(s.seeds), nil, true, int64(s.stamp)
+	c.Seeds, c.Bootstrap, c.JoinLater, c.Membership.CreatedAfter = s.seedsOf(node), nil, true, int64(s.stamp)
 	if !s.cfg.hasStore(c.Roles...) {
 		c.Discovery = cluster.DiscoveryNone
-	}
-	if c.Discovery == cluster.DiscoveryDatabase {
-		c.Seeds = nil
 	}
 	*simulated = c
 	if s.cfg.hasStore(c.Roles...) && c.Zone == "" && s.cfg.Settings.Store.Owner != troupe.None {
@@ -97,10 +108,7 @@ func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {
 			s.world.Failf("node %v has failed: %v", node, err)
 		}
 	})
-	if cl.Config().Discovery == cluster.DiscoveryDatabase {
-		return cl.JoinSeeds(node.Addr())
-	}
-	return cl.JoinSeeds(s.seeds...)
+	return cl.JoinSeeds(s.seedsOf(node)...)
 }
 
 // Node returns the troupe.Node that was passed to setup in the current process of node. It returns

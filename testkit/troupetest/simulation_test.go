@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit/simtest"
 	"github.com/troupe-go/troupe/testkit/troupetest"
@@ -123,5 +125,18 @@ func TestFastForwardDeliversRemindersOnTime(t *testing.T) {
 		require.WithinDuration(w.T(), begun.Add(24*time.Hour+5*time.Second), times["overdue"], 2*time.Second)
 		require.WithinDuration(w.T(), begun.Add(reviewTimeout), times["compensated"], 2*time.Second)
 		require.Less(w.T(), w.Elapsed(), 10*time.Minute, "the time that was simulated")
+	})
+}
+
+// The first node has no store, so it must wait for a cluster that one of the others forms.
+func TestASimulationWithDiscoveryThroughTheDatabase(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		cfg := troupetest.Config{StoreRoles: []string{"books"}}
+		cfg.Settings.Cluster.Discovery = cluster.DiscoveryDatabase
+		s := troupetest.Simulate(w, func(*troupe.Node) error { return nil }, cfg)
+		s.Add("front")
+		s.Fleet(2, "books")
+		w.Until("the nodes are up", 5*time.Second, w.AllUp(w.Nodes()...))
+		require.Len(w.T(), w.Members().Clusters(), 1)
 	})
 }

@@ -12,17 +12,17 @@ var roll = area{
 	checks: []check{rollTests},
 	mutants: []mutant{{
 		name: "forms-without-a-call", file: "cluster/internal/roll/caller.go",
-		old:    `len(entries) == 0 ||`,
+		old:    `listed == 0 ||`,
 		new:    `true ||`,
 		breaks: "a rejected first seed forms a second cluster",
 	}, {
 		name: "only-seed-ignores-all", file: "cluster/internal/roll/caller.go",
-		old:    `len(entries) == 1`,
-		new:    `len(entries) >= 1`,
+		old:    `listed == 1`,
+		new:    `listed >= 1`,
 		breaks: "the only seed forms a second cluster beside any number of members",
 	}, {
 		name: "replica-waits", file: "cluster/internal/roll/caller.go",
-		old:    `c.caller.intent.Alone && `,
+		old:    `k.intent.Alone && `,
 		new:    `false && `,
 		breaks: "the rolling update of a single replica hangs",
 	}, {
@@ -105,6 +105,26 @@ var roll = area{
 		old:    ` && slices.Contains(m.exited, e)`,
 		new:    ``,
 		breaks: "a restarted seed forms a cluster beside a member that is still leaving",
+	}, {
+		name: "newcomer-ignores-a-replica", file: "cluster/internal/roll/caller.go",
+		old:    ` && !c.discovers`,
+		new:    ``,
+		breaks: "a stray node forms a second cluster beside a single member",
+	}, {
+		name: "keeps-copied-callers", file: "cluster/internal/roll/discovery.go",
+		old:    `r.Owner == ""`,
+		new:    `true`,
+		breaks: "a cluster on a copy of the database invites a node of the original",
+	}, {
+		name: "read-only-is-silence", file: "cluster/internal/roll/discovery.go",
+		old:    `k.unanswered >= probeAfter`,
+		new:    `false`,
+		breaks: "a newcomer forms a cluster as soon as a read-only database accepts writes again",
+	}, {
+		name: "rivals-never-meet", file: "cluster/internal/roll/discovery.go",
+		old:    `takesPart && m.listed && !listed`,
+		new:    `false`,
+		breaks: "two clusters on one database keep running",
 	}, {
 		name: "seed-is-not-held", file: "cluster/membership/seed.go",
 		old:    `c.WantsToForm() && !c.hold.Held`,
