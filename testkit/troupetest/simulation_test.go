@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -139,4 +140,41 @@ func TestASimulationWithDiscoveryThroughTheDatabase(t *testing.T) {
 		w.Until("the nodes are up", 5*time.Second, w.AllUp(w.Nodes()...))
 		require.Len(w.T(), w.Members().Clusters(), 1)
 	})
+}
+
+type ping struct{ actor.Returns[bool] }
+
+type pinged struct{}
+
+func (pinged) Receive(ctx *actor.Context, _ ping) { ctx.Reply(true) }
+
+// The oldest node's processes die before they can register with the new shard coordinator.
+func TestEntitiesFailOverFromANodeThatCrashesAsSoonAsItIsUp(t *testing.T) {
+	simtest.Replay(t, func(w *simtest.World) {
+		w.StaysBusy()
+		var crashing *simtest.Node
+		entities := map[string]*troupe.Entities[ping]{} // by the node's address
+		s := troupetest.Simulate(w, func(n *troupe.Node) (err error) {
+			addr := n.Cluster().Self().Addr
+			if crashing != nil && addr == crashing.Addr() {
+				n.Cluster().OnMemberUp(func() { n.System().Clock().AfterFunc(0, func() { crashing.Exit("the disk is full") }) })
+			}
+			if err := n.Register(troupe.Named[ping]("test.Ping.v1")); err != nil {
+				return err
+			}
+			entities[addr], err = troupe.Sharded(n, "pinged", func(*troupe.Entity) actor.Receiver[ping] { return pinged{} })
+			return err
+		})
+		nodes := s.Fleet(3)
+		w.Until("the nodes are up", time.Minute, w.AllUp(nodes...))
+		w.Run(12 * time.Second)
+		crashing = nodes[0]
+		crashing.Exit("the disk is full")
+		w.Run(20 * time.Second)
+
+		answered := false
+		nodes[2].Go(func() { answered, _ = actor.Ask(context.Background(), entities[nodes[2].Addr()].Ref("a"), ping{}) })
+		w.Run(5 * time.Second)
+		require.True(w.T(), answered)
+	}, 1, 2, 3, 4)
 }

@@ -110,6 +110,48 @@ func TestNothingIsGrantedBeforeTheDeadAreKnown(t *testing.T) {
 	})
 }
 
+// The oldest node keeps crashing, and each of its processes dies within the removal margin of the
+// one before.
+func TestHostsThatDiedWithoutShardsDoNotDelayANewCoordinator(t *testing.T) {
+	for name, c := range map[string]struct {
+		lastUp            uint64 // the crashing processes have the up-numbers 4 and 5
+		registers, delays bool
+	}{
+		"they have registered":                        {lastUp: 5, registers: true},
+		"they became Up after the coordinator":        {lastUp: 3},
+		"one may have shards of the last coordinator": {lastUp: 4, delays: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := three()
+			crashing, healthy := all[0], all[1:]
+			r := roster.New("", healthy[0].Node)
+			r.Update(time.Unix(1000, 0), all)
+			s := newScene(t, r, healthy[0].Node)
+			s.LastUp = c.lastUp
+			s.see(healthy)
+			s.hosts(healthy[0].Node)
+			s.hosts(healthy[1].Node)
+			for i := range uint64(2) {
+				s.after(time.Second)
+				crashing.UID, crashing.UpNumber = 100+i, 4+i
+				s.see(append(slices.Clone(healthy), crashing))
+				if c.registers {
+					s.hosts(crashing.Node)
+				}
+				s.see(healthy)
+			}
+			s.after(900 * time.Millisecond)
+			require.False(t, s.Active(), "the first process may still host any shard")
+			s.after(200 * time.Millisecond)
+			require.Equal(t, !c.delays, s.Active())
+
+			s.after(s.Margin)
+			require.True(t, s.Active())
+			require.Len(t, s.peers, len(healthy), "an active coordinator forgets the dead")
+		})
+	}
+}
+
 // settled is a coordinator on a with regions on a, b and c; b hosts shards 1 and 2.
 func settled(t *testing.T) (s *scene, a, b, c Node) {
 	all := three()

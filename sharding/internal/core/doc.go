@@ -30,10 +30,11 @@
 //
 // Nothing is stored. A new coordinator asks every host for its shards, and treats the reports as
 // authoritative. It waits until each host has answered, is known to have no region, or has been out
-// of the membership for the removal margin. If two regions claim the same shard, the newer epoch
-// wins, and the other region is told to stop it. A region is refused if its configured number of
-// shards differs from that of the regions that host shards. A region whose journal differs from
-// theirs is granted no shards.
+// of the membership for the removal margin. It skips the margin of a host that became Up after the
+// coordinator had started, because no earlier coordinator can have granted it a shard. If two
+// regions claim the same shard, the newer epoch wins, and the other region is told to stop it. A
+// region is refused if its configured number of shards differs from that of the regions that host
+// shards. A region whose journal differs from theirs is granted no shards.
 package core
 
 // Design
