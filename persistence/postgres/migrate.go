@@ -65,7 +65,8 @@ func (s *Store) Finalize(ctx context.Context) error {
 }
 
 // onSchema runs the schema operation f on a separate connection, so that it doesn't occupy a
-// reader's or writer's connection while it waits for a lock.
+// reader's or writer's connection while it waits for a lock. That connection exceeds the node's
+// budget, so onSchema is only for operations that an operator requests.
 func (s *Store) onSchema(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
 	if s.closed.Load() {
 		return persistence.ErrClosed
@@ -267,19 +268,30 @@ func (m migrator) apply(ctx context.Context, conn *pgx.Conn, scripts []migration
 // run runs steps in one transaction, and retries while tables are locked, until shortly before the
 // deadline of ctx. The transaction is a single message, so a process that freezes holds no lock.
 func (m migrator) run(ctx context.Context, conn *pgx.Conn, what string, steps ...step) error {
+	return m.retry(ctx, what, func(wait time.Duration) error { return m.attempt(ctx, conn, wait, steps...) })
+}
+
+// attempt runs steps in one transaction, which waits at most the duration wait for each lock.
+func (m migrator) attempt(ctx context.Context, conn *pgx.Conn, wait time.Duration, steps ...step) error {
+	left := m.timeLeft(ctx)
+	_, err := conn.PgConn().Exec(ctx, m.transactionSQL(steps, max(min(wait, left/2), time.Millisecond), max(left, time.Millisecond))).ReadAll()
+	if err == nil || unanswered(err) {
+		return err
+	}
+	if _, failed := conn.Exec(ctx, "ROLLBACK"); failed != nil {
+		return fmt.Errorf("%v, and the rollback failed: %w", err, failed) // not wrapping err prevents a retry
+	}
+	return err
+}
+
+// retry calls attempt with growing waits for locks, until it isn't blocked or the deadline of ctx is
+// near. what names the operation in errors.
+func (m migrator) retry(ctx context.Context, what string, attempt func(wait time.Duration) error) error {
 	for wait := minLockWait; ; wait = min(2*wait, maxLockWait) {
-		left := m.timeLeft(ctx)
-		_, err := conn.PgConn().Exec(ctx, m.transactionSQL(steps, max(min(wait, left/2), time.Millisecond), max(left, time.Millisecond))).ReadAll()
-		if err == nil {
-			return nil
-		}
-		if unanswered(err) {
-			return fmt.Errorf("%s: %w", what, err)
-		}
-		if _, failed := conn.Exec(ctx, "ROLLBACK"); failed != nil {
-			return fmt.Errorf("%s: %w", what, errors.Join(err, failed))
-		}
+		err := attempt(wait)
 		switch c := code(err); {
+		case err == nil:
+			return nil
 		case c == queryCanceled:
 			return fmt.Errorf("%w: %s was rolled back: %w: it took longer than Timeout, or waited for another migration; raise Timeout, or run the SQL of postgres.Migrations or postgres.Finalization",
 				persistence.ErrUnavailable, what, err)

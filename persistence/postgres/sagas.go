@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/internal/storage/sagalist"
 )
@@ -65,15 +67,25 @@ func (s *Store) IndexSagas(ctx context.Context) error {
 	case size > maxIndexedBytes:
 		err = errors.New("the journal is too large to be indexed while writes wait")
 	default:
-		err = s.onSchema(ctx, func(ctx context.Context, conn *pgx.Conn) error {
-			const name = "the index of sagas"
-			// Writes queue behind each attempt, which an optional index doesn't justify for long.
-			create := fmt.Sprintf("SET LOCAL lock_timeout = %d;\nCREATE INDEX %s;\n", minLockWait.Milliseconds(), sagaIndexSQL)
-			return s.migrator.run(ctx, conn, name, step{name, lacksSagaIndexSQL, create})
-		})
+		err = s.createSagaIndex(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("index the sagas: %w; let the owner of the tables run: CREATE INDEX CONCURRENTLY IF NOT EXISTS %s", err, s.sql(sagaIndexSQL))
 	}
 	return nil
+}
+
+// createSagaIndex builds the index on a writer's connection, so that the node stays within its
+// budget. Writes wait for each attempt anyway, and can use the connection between the attempts.
+func (s *Store) createSagaIndex(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.timeout())
+	defer cancel()
+	const name = "the index of sagas"
+	create := step{name, lacksSagaIndexSQL, "CREATE INDEX " + sagaIndexSQL + ";\n"}
+	return explain(s.migrator.retry(ctx, name, func(time.Duration) error {
+		return withConnection(ctx, s.writing, s.cfg, func(conn *pgxpool.Conn) error {
+			// Writes queue behind each attempt, which an optional index doesn't justify for long.
+			return s.migrator.attempt(ctx, conn.Conn(), minLockWait, create)
+		})
+	}))
 }
