@@ -8,8 +8,8 @@ import (
 )
 
 // shares holds a node's maximum number of connections for each purpose. The limits are separate, so
-// the application's queries can't use up the connections of the journal. Leases use the writers'
-// connections.
+// the application's queries can't use up the connections of the journal. Leases borrow the
+// connections of the writers and the readers; see leases.onConnection.
 type shares struct {
 	writers, readers int
 	listener         int // connections that LISTEN for other processes' commits

@@ -62,6 +62,12 @@ func queueBegin(b *pgx.Batch, cfg Config) {
 // commitBatch runs the statements that queue adds as one transaction, in one round trip. If the
 // server has become read-only, commitBatch reconnects and tries once more.
 func commitBatch(ctx context.Context, pool *connPool, cfg Config, queue func(b *pgx.Batch)) error {
+	return commitBatchOn(ctx, pool, pool.AcquireFunc, cfg, queue)
+}
+
+// commitBatchOn is like commitBatch, but obtains its connection from onConnection.
+func commitBatchOn(ctx context.Context, pool *connPool, onConnection func(context.Context, func(*pgxpool.Conn) error) error,
+	cfg Config, queue func(b *pgx.Batch)) error {
 	send := func(conn *pgxpool.Conn) error {
 		b := &pgx.Batch{}
 		queueBegin(b, cfg)
@@ -69,7 +75,7 @@ func commitBatch(ctx context.Context, pool *connPool, cfg Config, queue func(b *
 		b.Queue("COMMIT")
 		return confirmed(conn.Conn().PgConn(), func() error { return conn.SendBatch(ctx, b).Close() })
 	}
-	attempt := func(ctx context.Context) error { return pool.AcquireFunc(ctx, send) }
+	attempt := func(ctx context.Context) error { return onConnection(ctx, send) }
 	err := whileFull(ctx, pool, cfg, attempt)
 	if code(err) == readOnlyTransaction {
 		pool.Reset()

@@ -79,14 +79,15 @@ package postgres
 // connPool. When the server reaches its connection limit, the node's poolGroup shrinks some pools
 // so that the more important ones can connect. Everything except LISTEN must also work through a
 // pooler in transaction mode, so settings are local to a transaction, and prepared statements have
-// a fallback.
+// a fallback. Leases have no pool. They take the first free connection of the writers or the
+// readers, and interrupt a read if both stay blocked (lease.go, readgate.go).
 //
 // Locks. Each writer is used by one goroutine, and has no mutex. The exception is that the shared
 // writer collects requests from the other writers' queues, under the scheduler's mutex. scheduler,
-// connPool, poolGroup and health each guard their own state with a mutex that is never held during
-// a round trip. In the database, heads are locked in the order of their ids. A change of the
-// journal's owner or era locks the whole head table, or the table journal during a VACUUM, and
-// deletes the rows of all writers.
+// connPool, poolGroup, readGate and health each guard their own state with a mutex that is never
+// held during a round trip. In the database, heads are locked in the order of their ids. A change
+// of the journal's owner or era locks the whole head table, or the table journal during a VACUUM,
+// and deletes the rows of all writers.
 //
 // Dead rows. While a backup's snapshot is open, the server keeps deleted rows, and an index scan
 // visits them all. So a statement that runs repeatedly must bound its range at the end where rows

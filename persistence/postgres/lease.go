@@ -6,13 +6,16 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/persistence"
 )
 
 // Leases returns a store for leases in the same database. It works until the Store is
-// closed.
+// closed. Leases share the journal's connections, but don't wait for blocked writes or reads: if
+// all of those connections stay busy, a read is interrupted, and repeated afterwards.
 func (s *Store) Leases() lease.Store { return leases{s} }
 
 type leases struct{ *Store }
@@ -28,7 +31,9 @@ func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 	var r lease.Record
 	var version, token, ttl int64
 	err := l.readFrom(ctx, l.writing, func(ctx context.Context) error {
-		return l.writing.QueryRow(ctx, l.sql("SELECT version, owner, token, ttl FROM @lease WHERE name = $1"), name).Scan(&version, &r.Owner, &token, &ttl)
+		return l.onConnection(ctx, func(conn *pgxpool.Conn) error {
+			return conn.QueryRow(ctx, l.sql("SELECT version, owner, token, ttl FROM @lease WHERE name = $1"), name).Scan(&version, &r.Owner, &token, &ttl)
+		})
 	})
 	if errors.Is(err, pgx.ErrNoRows) {
 		return lease.Record{}, nil
@@ -61,7 +66,7 @@ func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) e
 	limited, cancel := context.WithTimeout(ctx, l.cfg.timeout())
 	defer cancel()
 	var changed int64
-	err := commitBatch(limited, l.writing, l.cfg, func(b *pgx.Batch) {
+	err := commitBatchOn(limited, l.writing, l.onConnection, l.cfg, func(b *pgx.Batch) {
 		b.Queue(replicateSQL)
 		b.Queue(l.sql(sql), args...).Exec(func(tag commandTag) error {
 			changed = tag.RowsAffected()
@@ -75,4 +80,82 @@ func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) e
 		return lease.ErrChanged
 	}
 	return nil
+}
+
+const (
+	// askReadersAfter is how long a lease operation waits for a connection of the writers before it
+	// accepts one of the readers too.
+	askReadersAfter = 50 * time.Millisecond
+	// interruptAfter is how much longer it waits before it interrupts a read. With a lower value, a
+	// server that is merely slow would have to repeat more reads.
+	interruptAfter = 500 * time.Millisecond
+)
+
+// onConnection calls use with the first connection that the writers or the readers can spare.
+//
+// Nodes stop if their leases don't answer, so a lock on the event table must not delay them. A pool
+// for leases would be simpler, but the smallest budget has no connection left for it, and in the
+// others it would raise the number of connections of every idle node.
+func (l leases) onConnection(ctx context.Context, use func(*pgxpool.Conn) error) error {
+	conn, pool, err := l.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	err = use(conn)
+	conn.Release()
+	if pool == l.readers && code(err) == readOnlyTransaction { // the caller resets only the writers' pool
+		pool.Reset()
+	}
+	return err
+}
+
+// acquire returns a connection and its pool. It reports only the errors of the writers' pool, which
+// its callers retry. It interrupts no write, because the outcome of that write would be in doubt.
+func (l leases) acquire(ctx context.Context) (*pgxpool.Conn, *connPool, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type offer struct {
+		conn *pgxpool.Conn
+		pool *connPool
+		err  error
+	}
+	offers := make(chan offer)
+	ask := func(pool *connPool) {
+		conn, err := pool.Acquire(ctx)
+		if err != nil && pool == l.readers {
+			return
+		}
+		select {
+		case offers <- offer{conn, pool, err}:
+		case <-ctx.Done():
+			if err == nil {
+				conn.Release()
+			}
+		}
+	}
+	go ask(l.writing)
+	left, _ := ending.TimeLeft(ctx, time.Now()) // the callers have set a deadline
+	// A lease with a short TTL needs the rest of its time to connect again and to query.
+	patience := max(min(interruptAfter, left/3), askReadersAfter)
+	timer := time.NewTimer(askReadersAfter)
+	defer timer.Stop()
+	var interrupt func()
+	for {
+		select {
+		case o := <-offers:
+			return o.conn, o.pool, o.err
+		case <-ctx.Done():
+			return nil, nil, ctx.Err()
+		case <-timer.C:
+		}
+		if interrupt == nil {
+			go ask(l.readers)
+		} else {
+			interrupt()
+		}
+		// Choose the read before the wait, so that it is spared if it ends in time, and so that
+		// operations that wait together interrupt the same one.
+		interrupt = l.reads.newest()
+		timer.Reset(patience)
+	}
 }

@@ -40,6 +40,7 @@ const (
 // because each task runs again in the next period.
 type maintenance struct {
 	cfg              Config
+	reads            *readGate
 	readers, writing *connPool
 	heartbeat        pgtype.UUID // id of the store's heartbeat row; null if it writes no heartbeats
 
@@ -56,8 +57,8 @@ type maintenance struct {
 // startMaintenance starts the store's periodic tasks. pooled specifies whether the store connects
 // through a pooler. If heartbeats are needed, it writes the first one before it returns; ctx
 // applies only to that write.
-func startMaintenance(ctx context.Context, cfg Config, readers, writing *connPool, pooled bool) *maintenance {
-	u := &maintenance{cfg: cfg, readers: readers, writing: writing}
+func startMaintenance(ctx context.Context, cfg Config, reads *readGate, readers, writing *connPool, pooled bool) *maintenance {
+	u := &maintenance{cfg: cfg, reads: reads, readers: readers, writing: writing}
 	running, stop := context.WithCancel(context.Background())
 	u.stop = stop
 	if pooled || mayLoseSessionLocks(cfg, writing.uncapped) {
@@ -144,9 +145,12 @@ func (u *maintenance) every(ctx context.Context, period time.Duration, f func(ct
 // write executes sql with the id of the store's heartbeat row as its parameter.
 func (u *maintenance) write(ctx context.Context, sql string) {
 	u.run(func() error {
-		return commitBatch(ctx, u.readers, u.cfg, func(b *pgx.Batch) {
-			b.Queue(asynchronousSQL)
-			b.Queue(qualify(sql, u.cfg.schema()), u.heartbeat)
+		// The statement may wait for a lock on a reader's connection, and is safe to repeat.
+		return u.reads.run(ctx, func(ctx context.Context) error {
+			return commitBatch(ctx, u.readers, u.cfg, func(b *pgx.Batch) {
+				b.Queue(asynchronousSQL)
+				b.Queue(qualify(sql, u.cfg.schema()), u.heartbeat)
+			})
 		})
 	})
 }

@@ -105,7 +105,7 @@ func TestMaintenanceDoesNotCountAsUseOfTheStore(t *testing.T) {
 	unused, err := pool(s.readers.Config().ConnString(), s.cfg, 1)
 	require.NoError(t, err)
 	defer unused.Close()
-	u, beats := startMaintenance(ctx, Config{CheckEvery: -1}, p, unused, true), 0
+	u, beats := startMaintenance(ctx, Config{CheckEvery: -1}, newReadGate(1), p, unused, true), 0
 	defer u.close()
 	beat := u.ifUsed(func(ctx context.Context) {
 		beats++

@@ -215,12 +215,12 @@ func (s *Store) newestSnapshot(ctx context.Context, id string, to int64) (persis
 // read calls f, which queries the readers' pool, with a context that expires after Config.Timeout.
 // It retries if a connection is dead, as all may be after a server restart. It also retries after a
 // serialization failure, which even a read can cause if the database's default isolation level is
-// SERIALIZABLE.
+// SERIALIZABLE, and after a lease has taken its connection.
 func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) error {
-	return s.readFrom(ctx, s.readers, f)
+	return s.readFrom(ctx, s.readers, func(ctx context.Context) error { return s.reads.run(ctx, f) })
 }
 
-// readFrom is like [Store.read], for a function f that queries pool.
+// readFrom is like [Store.read], for a function f that queries pool. It bypasses the [readGate].
 func (s *Store) readFrom(ctx context.Context, pool *connPool, f func(ctx context.Context) error) error {
 	if s.closed.Load() {
 		return persistence.ErrClosed

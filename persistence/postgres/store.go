@@ -26,6 +26,7 @@ type Store struct {
 	metadata     metadata
 	group        *poolGroup
 	readers      *connPool
+	reads        *readGate
 	writing      *connPool
 	writers      []*writer
 	scheduler    *scheduler
@@ -95,7 +96,7 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, cfg.timeout())
 	defer cancel()
-	s := &Store{cfg: cfg, group: newPoolGroup(cfg)}
+	s := &Store{cfg: cfg, group: newPoolGroup(cfg), reads: newReadGate(cfg.readers())}
 	var err error
 	if s.migrator, err = newMigrator(cfg, scripts); err != nil {
 		return nil, err
@@ -134,7 +135,7 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 		s.cfg = cfg
 	}
 	s.health = newHealth(cfg.OnChange, s.probe)
-	s.maintenance = startMaintenance(ctx, cfg, s.readers, s.writing, pooled)
+	s.maintenance = startMaintenance(ctx, cfg, s.reads, s.readers, s.writing, pooled)
 	s.stopTrimming = startTrimming(cfg, 1, s.readers, s.writing)
 	s.hints = startHints(cfg, s.readers, &s.group.preempted)
 	s.committed.Add(s.hints.committed)
