@@ -132,9 +132,9 @@ type Cluster struct {
 	// view holds the current *membership.View, and is written with eventsMu held. It isn't an
 	// atomic.Pointer, because that instantiation would make importers compile 90 more functions.
 	view atomic.Value
-	// last is the event that ended this node's membership, or nil until then. It is written once,
-	// before the ended latch opens.
-	last     concurrent.Pointer[membership.Ended]
+	// last describes why this node's membership has ended, and is nil until then. It is written
+	// once, before the ended latch opens.
+	last     concurrent.Pointer[membershipEnd]
 	checksMu sync.Mutex
 	checks   []readyCheck // readiness checks added with ReadyWhen; guarded by checksMu
 	// faults describes the settings that differ from other nodes and make this node unready.
@@ -222,13 +222,14 @@ func (c *Cluster) Done() <-chan struct{} { return c.ended.Done() }
 
 // Err returns the reason why this node's membership has ended, or nil if it hasn't. The error wraps
 // [ErrLeft], [ErrDowned], [ErrEvicted], [ErrIncompatible], [ErrNotJoined], [ErrSuperseded] or
-// [ErrFailed].
+// [ErrFailed]. If the node has stopped because it couldn't reach the lease store, the error says so,
+// and also wraps the store's error.
 func (c *Cluster) Err() error {
 	last := concurrent.Load(&c.last)
 	if last == nil {
 		return nil
 	}
-	return endError(c.self, *last)
+	return last.err(c.self)
 }
 
 // OnMemberUp calls f once, when this node becomes Up, or immediately if that has already happened.

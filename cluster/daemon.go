@@ -482,10 +482,11 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	if reason == membership.NotJoined {
 		detail = cmp.Or(d.c.joinObstacle(), detail)
 	}
+	last := newMembershipEnd(reason, detail, d.leaseStoreErr(reason))
 	d.roll.end(ctx, reason)
 	d.admitter.endApplication()
-	event := membership.Ended{Reason: reason, Detail: detail}
-	concurrent.Store(&d.c.last, &event) // from here on, the heartbeat actor neither sends nor answers
+	event := last.event()
+	concurrent.Store(&d.c.last, last) // from here on, the heartbeat actor neither sends nor answers
 	d.heartbeats.Tell(actor.PoisonPill{})
 	logEvent(ctx, event)
 	d.tell(Change{View: d.c.emptyView(), Events: []membership.Event{event}})
@@ -496,6 +497,19 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	d.c.settled.Open()
 	d.c.exiting.Open()
 	d.c.sys.BeginStop(event.String())
+}
+
+// leaseStoreErr returns the failure of the lease store that makes this node's membership end for
+// the given reason, or nil. It doesn't ask who has downed this node, because the first member of a
+// side to give up on the store downs the other members of that side too.
+func (d *daemon) leaseStoreErr(reason membership.Reason) error {
+	switch x := d.downer.expeller.core; {
+	case reason == membership.Downed && x != nil:
+		return x.StoreErr()
+	case reason == membership.NotJoined && d.roll != nil && d.roll.core.Blocks():
+		return d.roll.core.Err()
+	}
+	return nil
 }
 
 // execute carries out an administrative command, such as downing a member. If the command has a

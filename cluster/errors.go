@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
 // Reasons why a node is no longer in a cluster. Test the error of [Cluster.Err] for them
@@ -73,10 +74,38 @@ var reasonErrors = map[membership.Reason]error{
 	membership.NotJoined: ErrNotJoined, membership.Superseded: ErrSuperseded,
 }
 
-func endError(self membership.Node, e membership.Ended) error {
-	err := fmt.Errorf("node %v: %w", self, reasonErrors[e.Reason])
-	if e.Detail != "" {
-		err = fmt.Errorf("%w: %s", err, e.Detail)
+// membershipEnd describes why a node's membership has ended.
+type membershipEnd struct {
+	reason membership.Reason
+	detail error // further explanation, which may wrap a cause; nil if there is none
+}
+
+// newMembershipEnd combines the membership core's reason and detail with storeErr, the failure of the
+// lease store that has led to the end. detail may be empty, and storeErr nil.
+func newMembershipEnd(reason membership.Reason, detail string, storeErr error) *membershipEnd {
+	e := &membershipEnd{reason: reason}
+	switch {
+	case storeErr != nil && detail != "":
+		e.detail = fmt.Errorf("%s; %w: %w", detail, owner.ErrLeaseStore, storeErr)
+	case storeErr != nil:
+		e.detail = fmt.Errorf("%w: %w", owner.ErrLeaseStore, storeErr)
+	case detail != "":
+		e.detail = errors.New(detail)
+	}
+	return e
+}
+
+func (e *membershipEnd) event() membership.Ended {
+	if e.detail == nil {
+		return membership.Ended{Reason: e.reason}
+	}
+	return membership.Ended{Reason: e.reason, Detail: e.detail.Error()}
+}
+
+func (e *membershipEnd) err(self membership.Node) error {
+	err := fmt.Errorf("node %v: %w", self, reasonErrors[e.reason])
+	if e.detail != nil {
+		err = fmt.Errorf("%w: %w", err, e.detail)
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func (c *Cluster) Unsubscribe(who actor.Addressable) { c.daemon.Tell(unsubscribe
 func (c *Cluster) lastChange(from subscribeOptions) Change {
 	ended := membership.Ended{Reason: membership.Failed}
 	if last := concurrent.Load(&c.last); last != nil {
-		ended = *last
+		ended = last.event()
 	}
 	return Change{View: c.State(), Events: append(from.of(c.State()), ended)}
 }
@@ -89,7 +89,7 @@ func (c *Cluster) follow(f *eventQueue) {
 	defer c.eventsMu.Unlock()
 	f.queue = f.from.of(c.State())
 	if last := concurrent.Load(&c.last); last != nil {
-		f.queue = append(f.queue, *last)
+		f.queue = append(f.queue, last.event())
 		return
 	}
 	c.eventQueues = append(c.eventQueues, f)

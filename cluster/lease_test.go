@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/cluster/lease/leasetest"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
@@ -57,6 +59,7 @@ func TestLeaseMajority(t *testing.T) { // F-15
 			for _, n := range nodes[1:] {
 				<-n.Done()
 				require.ErrorIs(t, n.Err(), cluster.ErrDowned)
+				require.NotContains(t, n.Err().Error(), "lease store", "the store has answered")
 			}
 			w.AwaitUp(15*time.Second, nodes[0])
 		})
@@ -74,6 +77,46 @@ func TestLeaseMajority(t *testing.T) { // F-15
 			w.AwaitUp(15*time.Second, nodes[1:]...)
 			<-nodes[0].Done()
 			require.ErrorIs(t, nodes[0].Err(), cluster.ErrDowned)
+		})
+	})
+	errDown := errors.New("connection refused")
+	for name, c := range map[string]struct {
+		fail func(*leasetest.Faulty)
+		text string
+	}{
+		"refuses": {func(f *leasetest.Faulty) { f.Refuse(errDown) }, errDown.Error()},
+		"hangs":   {func(f *leasetest.Faulty) { f.Hang(true) }, "no answer of the store within 5s"},
+	} {
+		t.Run("the store "+name+": every node names it as the reason for its end", func(t *testing.T) {
+			inCluster(t, func(t *testing.T, w *clustertest.World) {
+				store := leasetest.NewFaulty(lease.NewMemory())
+				w.Configure = settings(store)
+				nodes := w.Start("a:1", "b:1", "c:1")
+				c.fail(store)
+				w.Stall(nodes[0])
+				for _, n := range nodes {
+					<-n.Done()
+					require.ErrorIs(t, n.Err(), cluster.ErrDowned)
+					require.Equal(t, cluster.ExitDowned, cluster.ExitCode(n.Err()))
+					require.Equal(t, name == "refuses", errors.Is(n.Err(), errDown))
+					require.ErrorContains(t, n.Err(), "couldn't reach the lease store: "+c.text)
+					<-n.System().Stopped().Done()
+					require.Contains(t, n.System().StopReason(), "couldn't reach the lease store")
+				}
+			})
+		})
+	}
+	t.Run("a failing store isn't blamed while all links work", func(t *testing.T) {
+		inCluster(t, func(t *testing.T, w *clustertest.World) {
+			store := leasetest.NewFaulty(lease.NewMemory())
+			w.Configure = settings(store)
+			nodes := w.Start("a:1", "b:1")
+			store.Refuse(errDown)
+			<-time.After(7 * time.Second)
+			require.NoError(t, nodes[1].Down("b:1"))
+			<-nodes[1].Done()
+			require.ErrorIs(t, nodes[1].Err(), cluster.ErrDowned)
+			require.NotErrorIs(t, nodes[1].Err(), errDown)
 		})
 	})
 	t.Run("a strategy that needs a lease is refused without one", func(t *testing.T) {

@@ -125,7 +125,7 @@ func (r Runner) live(ctx context.Context, sys *actor.System) (wasUp, asked bool,
 	cl.Ended().Notify(func() {
 		// When the membership ends, the daemon stops the system with the Ended event as the reason.
 		// Any other reason shows that a stop had been requested before.
-		stoppedFirst.Store(sys.Stopping() && sys.StopReason() != concurrent.Load(&cl.last).String())
+		stoppedFirst.Store(sys.Stopping() && sys.StopReason() != concurrent.Load(&cl.last).event().String())
 		cancel(cl.Err())
 		stopping.Open()
 	})

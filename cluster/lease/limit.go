@@ -75,13 +75,11 @@ func (l limited) do(ctx context.Context, op func(context.Context) error) error {
 		case result <- err:
 		default:
 		}
+		// Cancel op only now, or its context.Canceled could take the place of the timeout error.
+		cancel(err)
 		done.Open()
 	}
-	timer := l.sys.Clock().AfterFunc(l.most, func() {
-		late := fmt.Errorf("no answer of the store within %v", l.most)
-		cancel(late)
-		end(late)
-	})
+	timer := l.sys.Clock().AfterFunc(l.most, func() { end(fmt.Errorf("no answer of the store within %v", l.most)) })
 	defer timer.Stop()
 	l.sys.Executor().Go(func() {
 		err := errors.New("the store has called runtime.Goexit")

@@ -3,6 +3,7 @@ package troupetest
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -104,7 +105,8 @@ func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {
 	}
 	s.running[node] = n
 	cl.System().Stopped().Notify(func() {
-		if err := n.Err(); err != nil {
+		// A node that stops during a simulated outage of the lease store behaves correctly.
+		if err := n.Err(); err != nil && !errors.Is(err, owner.ErrLeaseStore) {
 			s.world.Failf("node %v has failed: %v", node, err)
 		}
 	})

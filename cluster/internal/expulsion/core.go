@@ -2,6 +2,7 @@ package expulsion
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -82,7 +83,8 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	case !stopAt.IsZero() && !now.Before(stopAt):
 		c.phase = outside
 		c.effects = nil // a node that stops must not go on to expel the others
-		c.conclude(Unconfirmed{cmp.Or(c.failure, errSlow)})
+		c.failure = cmp.Or(c.failure, errSlow)
+		c.conclude(Unconfirmed{c.failure})
 	case c.phase != outside && !now.Before(c.readAt):
 		c.read(now)
 	}
@@ -98,6 +100,17 @@ func (c *Core) Next() time.Time {
 		return c.readAt
 	}
 	return stopAt
+}
+
+// StoreErr returns the error of the latest operation if the store has failed while this node depends
+// on it, because another side may expel the node. Otherwise it returns nil. Losing the lease to
+// another node is no failure of the store.
+func (c *Core) StoreErr() error {
+	_, held := errors.AsType[*lease.HeldError](c.failure)
+	if held || errors.Is(c.failure, lease.ErrChanged) || c.exposedAt().IsZero() {
+		return nil
+	}
+	return c.failure
 }
 
 // stopAt returns when this node must stop unless the store confirms again that it isn't expelled,
