@@ -42,7 +42,8 @@ type countedConn struct {
 
 func (c *countedConn) Write(b []byte) (int, error) {
 	c.started.Do(func() {
-		if c.isSession = len(b) > 5 && b[4] == 0 && b[5] == 3; c.isSession { // protocol version 3
+		c.isSession = len(b) > 5 && b[4] == 0 && b[5] == 3 // protocol version 3
+		if c.isSession {
 			c.count.add(1)
 		}
 	})
