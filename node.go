@@ -15,7 +15,6 @@ import (
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/persistence"
@@ -242,20 +241,8 @@ func callTask(ctx context.Context, task func(context.Context) error) (err error)
 
 // Err returns the first failure of a [Node.OnUp] task, the HTTP server or the store, or nil if
 // there was none. That failure either caused the node to stop, or lost work during the stop. [Run]
-// returns it too. Such a failure includes a lease store that the node couldn't reach, if that has
-// ended its membership. For the other reasons why a membership ends, see [cluster.Cluster.Err].
+// returns it too.
 func (n *Node) Err() error {
-	if err := n.firstFailure(); err != nil {
-		return err
-	}
-	if err := n.cluster.Err(); errors.Is(err, owner.ErrLeaseStore) {
-		return err
-	}
-	return nil
-}
-
-// firstFailure returns the error that fail has recorded, or nil.
-func (n *Node) firstFailure() error {
 	n.failureMu.Lock()
 	defer n.failureMu.Unlock()
 	return n.failure

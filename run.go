@@ -16,7 +16,6 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
-	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -179,9 +178,6 @@ func (p *process) run(ctx context.Context, name string, o Options, signals bool)
 	p.node.closeHTTP()
 	if errors.Is(err, cluster.ErrSuperseded) && errors.Is(p.node.Err(), persistence.ErrFenced) {
 		return p.node.Err() // the underlying cause of ErrSuperseded
-	}
-	if errors.Is(err, owner.ErrLeaseStore) {
-		return errors.Join(err, p.node.firstFailure()) // Node.Err would repeat err
 	}
 	return errors.Join(err, p.node.Err())
 }

@@ -46,7 +46,7 @@ func TestANodeThatStopsWithoutItsLeaseStoreReturnsTheCause(t *testing.T) {
 		network.Stall("a:1", "b:1")
 		time.Sleep(30 * time.Second)
 		for _, n := range []*troupe.Node{a, b} {
-			for _, err := range []error{n.Cluster().Err(), n.Err(), n.Stop(t.Context())} {
+			for _, err := range []error{n.Cluster().Err(), n.Stop(t.Context())} {
 				require.ErrorIs(t, err, cluster.ErrDowned)
 				require.ErrorIs(t, err, persistence.ErrUnavailable)
 				require.Equal(t, 1, strings.Count(err.Error(), "couldn't reach the lease store"), err)
@@ -71,7 +71,7 @@ func TestLeaseMajorityUsesTheJournalsDatabase(t *testing.T) {
 		network.Stall("a:1", "b:1")
 		time.Sleep(20 * time.Second)
 		require.ErrorIs(t, b.Cluster().Err(), cluster.ErrDowned)
-		require.NoError(t, b.Err(), "losing the decision is no failure of the store")
+		require.NotContains(t, b.Cluster().Err().Error(), "reach the lease store", "losing the decision is no failure of the store")
 		require.True(t, a.Cluster().IsSingleMember())
 		record, err := db.Get(t.Context(), "bank-downing")
 		require.NoError(t, err)

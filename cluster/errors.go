@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
 // Reasons why a node is no longer in a cluster. Test the error of [Cluster.Err] for them
@@ -74,6 +73,8 @@ var reasonErrors = map[membership.Reason]error{
 	membership.NotJoined: ErrNotJoined, membership.Superseded: ErrSuperseded,
 }
 
+var errLeaseStore = errors.New("the node couldn't reach the lease store")
+
 // membershipEnd describes why a node's membership has ended.
 type membershipEnd struct {
 	reason membership.Reason
@@ -86,9 +87,9 @@ func newMembershipEnd(reason membership.Reason, detail string, storeErr error) *
 	e := &membershipEnd{reason: reason}
 	switch {
 	case storeErr != nil && detail != "":
-		e.detail = fmt.Errorf("%s; %w: %w", detail, owner.ErrLeaseStore, storeErr)
+		e.detail = fmt.Errorf("%s; %w: %w", detail, errLeaseStore, storeErr)
 	case storeErr != nil:
-		e.detail = fmt.Errorf("%w: %w", owner.ErrLeaseStore, storeErr)
+		e.detail = fmt.Errorf("%w: %w", errLeaseStore, storeErr)
 	case detail != "":
 		e.detail = errors.New(detail)
 	}

@@ -3,7 +3,6 @@ package troupetest
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -105,8 +104,7 @@ func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {
 	}
 	s.running[node] = n
 	cl.System().Stopped().Notify(func() {
-		// A node that stops during a simulated outage of the lease store behaves correctly.
-		if err := n.Err(); err != nil && !errors.Is(err, owner.ErrLeaseStore) {
+		if err := n.Err(); err != nil {
 			s.world.Failf("node %v has failed: %v", node, err)
 		}
 	})

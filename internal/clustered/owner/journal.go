@@ -1,15 +1,10 @@
 package owner
 
 import (
-	"errors"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/actors/component"
 )
-
-// ErrLeaseStore marks the error of a node whose membership has ended because its lease store failed.
-var ErrLeaseStore = errors.New("the node couldn't reach the lease store")
 
 type journalLeases struct{ store lease.Store }
 
