@@ -19,16 +19,14 @@ type Table struct {
 }
 
 // Make creates the table name by running statements, unless it exists. After one successful call,
-// Make returns without querying the database.
+// Make returns without querying the database. If the user may not create or read the table, the
+// error contains the SQL that an owner has to run.
 func (t *Table) Make(ctx context.Context, db *sql.DB, name string, statements ...string) error {
 	if t.made.Load() {
 		return nil
 	}
-	exists := func() bool {
-		var n int
-		return db.QueryRowContext(ctx, "SELECT count(*) FROM "+name+" WHERE 1 = 0").Scan(&n) == nil
-	}
-	if !exists() {
+	access := probe(ctx, db, name)
+	if access != nil && !denied(access) {
 		err := Transact(ctx, db, func(tx *sql.Tx) error {
 			for _, s := range statements {
 				if _, err := tx.ExecContext(ctx, s); err != nil {
@@ -37,15 +35,48 @@ func (t *Table) Make(ctx context.Context, db *sql.DB, name string, statements ..
 			}
 			return nil
 		})
-		if err != nil && !exists() { // another node may have created it at the same time
-			if outage.SQLState(err) == insufficientPrivilege {
-				err = fmt.Errorf("%w; let the owner of the schema run: %s", err, strings.Join(strings.Fields(strings.Join(statements, "; ")), " "))
+		if err != nil {
+			access = probe(ctx, db, name) // another node may have created it at the same time
+		}
+		if err != nil && access != nil {
+			if denied(err) {
+				create := strings.Join(strings.Fields(strings.Join(statements, "; ")), " ")
+				err = fmt.Errorf("%w; let the owner of the schema run: %s; %s", err, create, grantSQL(ctx, db, name))
 			}
 			return fmt.Errorf("make the table %s: %w", name, err)
 		}
 	}
+	if denied(access) {
+		return fmt.Errorf("use the table %s: %w; make sure that the user has USAGE on its schema, and let the owner of the table run: %s",
+			name, access, grantSQL(ctx, db, name))
+	}
 	t.made.Store(true)
 	return nil
+}
+
+// probe returns nil if the table exists and the user may read it.
+func probe(ctx context.Context, db *sql.DB, table string) error {
+	var n int
+	return db.QueryRowContext(ctx, "SELECT count(*) FROM "+table+" WHERE 1 = 0").Scan(&n)
+}
+
+// denied reports whether PostgreSQL has refused a statement because the user lacks a privilege.
+func denied(err error) bool { return outage.SQLState(err) == insufficientPrivilege }
+
+// grantSQL returns the PostgreSQL statement that lets the user of db read and write the table.
+func grantSQL(ctx context.Context, db *sql.DB, table string) string {
+	var user string
+	if db.QueryRowContext(ctx, "SELECT quote_ident(current_user)").Scan(&user) != nil {
+		user = "<the user>"
+	}
+	return "GRANT SELECT, INSERT, UPDATE, DELETE ON " + table + " TO " + user
+}
+
+// NotWritable returns the error for a table of a PostgreSQL journal that is missing, or to which
+// the user may not write.
+func NotWritable(table string) error {
+	return fmt.Errorf("there is no table %s to which this user may write: if it exists, grant the user USAGE on its schema, "+
+		"and SELECT, INSERT, UPDATE and DELETE on it; otherwise open the journal first, which makes it", table)
 }
 
 // DefaultSchema is the schema of a journal in PostgreSQL, unless its program chooses another.
@@ -84,7 +115,7 @@ func (t *Table) Find(ctx context.Context, db *sql.DB, schema, name string, state
 	case hasJoint && (schema != "" || !hasOwn):
 		found = joint
 	case schema != "" && err == nil:
-		return "", fmt.Errorf("there is no table %s to which this user may write: open the journal first, which makes it", joint)
+		return "", NotWritable(joint)
 	default:
 		if err := t.Make(ctx, db, own, statements...); err != nil {
 			return "", err

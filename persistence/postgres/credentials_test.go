@@ -60,3 +60,18 @@ func TestPasswordsAndCertificatesCanBeRotated(t *testing.T) {
 	_, err := s.Claim(t.Context(), "x", owner)
 	require.NoError(t, err)
 }
+
+func TestAnUnknownAuthorityIsExplained(t *testing.T) {
+	server := ownServer(t, pgtest.Options{})
+	certificate, key := selfSigned(t, "private")
+	for name, data := range map[string][]byte{"server.crt": certificate, "server.key": key, "postgresql.auto.conf": []byte("ssl = on\n")} {
+		require.NoError(t, server.WriteFile("data/"+name, data))
+	}
+	require.NoError(t, server.Shutdown())
+	require.NoError(t, server.Run())
+	url := strings.Replace(server.URL("postgres"), "sslmode=disable", "sslmode=verify-full", 1)
+	_, err := postgres.Open(t.Context(), url, postgres.Config{})
+	require.ErrorContains(t, err, "PGSSLROOTCERT")
+	t.Setenv("PGSSLROOTCERT", server.Dir()+"/data/server.crt")
+	open(t, url, postgres.Config{})
+}

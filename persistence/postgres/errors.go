@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,7 +36,7 @@ var advice = map[string]string{
 	readOnlyTransaction:   "the server is read-only; name all servers in the URL, so that the one that takes writes is found",
 	"28":                  "check user and password in the URL, and pg_hba.conf on the server",
 	"3D000":               "create the database, or name another one in the URL",
-	insufficientPrivilege: "grant the user the rights on the schema and its tables",
+	insufficientPrivilege: "grant the user the rights on the schema and its tables, and EXECUTE on its functions, as docs/operate/schema-migrations.md shows",
 	undefinedTable:        "the tables are gone; restore them from a backup, or start again to make new ones",
 	"53100":               "the server's disk is full; free some space, nothing has to be restarted",
 	tooManyConnections:    "the server has no connection left: raise max_connections, lower ConnectionsMax (or Readers and Writers), or put a pooler in between",
@@ -70,6 +71,9 @@ var (
 
 const poolerFullAdvice = "the pooler has no connection left: raise the limit that it names, or lower ConnectionsMax"
 
+const unknownAuthorityAdvice = "if a private authority has signed the server's certificate, as on Amazon RDS, " +
+	"name the file with that authority's certificate in PGSSLROOTCERT, or in the URL's parameter sslrootcert"
+
 // isFull reports whether err means that a connection limit was reached: that of the server or a
 // pooler, or a pool's temporary cap.
 func isFull(err error) bool {
@@ -88,6 +92,8 @@ func poolerReports(err error, texts []string) bool {
 func adviceFor(err error) string {
 	c := code(err)
 	switch {
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return unknownAuthorityAdvice
 	case poolerReports(err, poolerFullTexts):
 		return poolerFullAdvice
 	case isFull(err):

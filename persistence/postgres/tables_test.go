@@ -3,6 +3,8 @@ package postgres_test
 import (
 	"context"
 	"database/sql"
+	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -90,4 +92,46 @@ func TestTablesAreMadeInTheirSchema(t *testing.T) {
 		require.Equal(t, 1, scalar[int](t, db, "SELECT count(*) FROM "+c.want+".troupe_fence, "+c.want+".troupe_data"))
 	}
 	require.Zero(t, scalar[int](t, db, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"))
+}
+
+func claimFence(t *testing.T, url string) error {
+	return (&fencing.SQL{DB: connectSQL(t, url)}).Claim(t.Context(), "guard", owner)
+}
+
+func saveData(t *testing.T, url string) error {
+	record := ddata.Record{Key: "k", Revision: 1, Value: []byte{1}}
+	_, err := (&ddata.SQL{DB: connectSQL(t, url)}).Save(t.Context(), "data", []ddata.Replacement{{Record: record}})
+	return err
+}
+
+func TestErrorsAboutTablesContainTheSQLThatHelps(t *testing.T) {
+	t.Parallel()
+	for name, use := range map[string]func(*testing.T, string) error{
+		"fencing": claimFence,
+		"data":    saveData,
+		"reminders": func(t *testing.T, url string) error {
+			return tableWrites(connectSQL(t, url), "")["set a reminder"](t.Context())
+		},
+		"offsets": func(t *testing.T, url string) error {
+			return tableWrites(connectSQL(t, url), "")["claim a projection"](t.Context())
+		},
+	} {
+		for _, exists := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", exists=", exists), func(t *testing.T) {
+				url := pgtest.Database(t)
+				query(t, url, "REVOKE CREATE ON SCHEMA public FROM PUBLIC") // the default from PostgreSQL 15 on
+				_, restricted := newRole(t, url)
+				if exists {
+					require.NoError(t, use(t, url))
+				}
+				err := use(t, restricted)
+				require.Error(t, err)
+				_, advice, found := strings.Cut(err.Error(), " run: ")
+				require.True(t, found, err)
+				require.Equal(t, !exists, strings.Contains(advice, "CREATE TABLE"), err)
+				query(t, url, advice)
+				require.NoError(t, use(t, restricted))
+			})
+		}
+	}
 }

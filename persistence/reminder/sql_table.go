@@ -99,7 +99,7 @@ func (s *SQL) choose(ctx context.Context, kind string) (table string, certain bo
 		if at := slices.IndexFunc(writable, func(j journalSchema) bool { return j.name == s.Schema }); at >= 0 {
 			return writable[at].table(), true, nil
 		}
-		return "", false, fmt.Errorf("there is no table %s.reminder to which this user may write: open the journal first, which makes it", s.Schema)
+		return "", false, sqltable.NotWritable(s.Schema + ".reminder")
 	case s.Journal != nil:
 		table, err = s.ofJournal(ctx, kind, all)
 		return table, true, err
