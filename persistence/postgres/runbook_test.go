@@ -1,11 +1,14 @@
 package postgres_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
@@ -44,6 +48,87 @@ func restore(t *testing.T, file string) *pgtest.Server {
 	tool(t, to, "pg_restore", "--single-transaction", "--dbname="+to.URL("postgres"), file)
 	query(t, to.URL("postgres"), "ANALYZE")
 	return to
+}
+
+// manual returns the first block of commands after the given text on a page of docs/operate.
+func manual(t *testing.T, page, after string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/operate/" + page)
+	require.NoError(t, err)
+	block := regexp.MustCompile(`(?s)` + regexp.QuoteMeta(after) + ".*?\n\n(?:(    .*?)\n\n|```sql\n(.*?)```)").FindSubmatch(text)
+	require.NotNil(t, block, after)
+	return string(block[1]) + string(block[2])
+}
+
+// as returns the URL of a server's database "shop" for the given user.
+func as(user string, server *pgtest.Server) string {
+	return strings.Replace(server.URL("shop"), "postgres@", user+"@", 1)
+}
+
+// managedServer starts a server with an empty database "shop". As at a cloud provider, its owner
+// "admin" may create roles and databases, but is no superuser.
+func managedServer(t *testing.T) *pgtest.Server {
+	server := runbookServer(t)
+	query(t, server.URL("postgres"), "CREATE ROLE admin LOGIN CREATEROLE CREATEDB")
+	query(t, server.URL("postgres"), "CREATE DATABASE shop OWNER admin")
+	return server
+}
+
+func TestRunbookBackupAndRestoreWithoutASuperuser(t *testing.T) {
+	for name, c := range map[string]struct {
+		backupUser string
+		newServer  bool
+	}{"the owner's backup on a new server": {"shop", true}, "the administrator's backup on the same server": {"admin", false}} {
+		t.Run(name, func(t *testing.T) {
+			old, dir := managedServer(t), t.TempDir()
+			query(t, as("admin", old), "CREATE ROLE shop LOGIN; GRANT CREATE ON DATABASE shop TO shop; GRANT CREATE ON SCHEMA public TO shop")
+			run := func(variable, after string) {
+				cmd := exec.Command("sh", "-ec", manual(t, "databases.md", after))
+				cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(os.Environ(), variable), t.Output(), t.Output()
+				require.NoError(t, cmd.Run(), after)
+			}
+			goBack(t, openShop(t, as("shop", old)), func() {
+				from := "DATABASE_URL=" + as(c.backupUser, old)
+				if c.backupUser == "admin" {
+					run(from, "Neither command needs a superuser")
+				}
+				run(from, "### PostgreSQL")
+			}, func() string {
+				next := old
+				if c.newServer {
+					next = managedServer(t)
+					run("NEW_DATABASE_URL="+as("admin", next), "On a new server, first")
+				} else {
+					query(t, old.URL("postgres"), "DROP DATABASE shop WITH (FORCE)")
+					query(t, old.URL("postgres"), "CREATE DATABASE shop OWNER admin")
+					query(t, as("admin", old), "REVOKE shop FROM admin")
+				}
+				run("NEW_DATABASE_URL="+as("admin", next), "Then restore the dump")
+				return as("shop", next)
+			})
+		})
+	}
+}
+
+// The administrator owns the tables, and has withdrawn the default right of all users to call functions.
+func TestRunbookPrivileges(t *testing.T) {
+	server := managedServer(t)
+	admin, user := as("admin", server), as("shop", server)
+	migrations, err := postgres.Migrations("troupe", 0)
+	require.NoError(t, err)
+	query(t, admin, "CREATE ROLE shop LOGIN; ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
+	query(t, admin, migrations)
+	query(t, admin, "CREATE TABLE booked (key text NOT NULL); GRANT SELECT, INSERT ON booked TO shop")
+	require.NoError(t, errors.Join(claimFence(t, admin), saveData(t, admin)))
+
+	query(t, admin, manual(t, "schema-migrations.md", "### Privileges"))
+	s := &shop{t: t}
+	s.start(user)
+	defer s.stop()
+	s.serve()
+
+	query(t, admin, manual(t, "schema-migrations.md", "The tables `troupe_fence` and `troupe_data`"))
+	require.NoError(t, errors.Join(claimFence(t, user), saveData(t, user)))
 }
 
 func promote(t *testing.T, standby *pgtest.Server) {
