@@ -13,6 +13,8 @@ RUN --mount=type=cache,target=/cache go build -trimpath -ldflags=-X=main.version
 FROM scratch
 # For databases with a certificate.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+# For reminders in a time zone, if the program doesn't import time/tzdata.
+COPY --from=build /usr/share/zoneinfo /usr/share/zoneinfo
 COPY --from=build /artifactstate /artifactstate
 USER 65532:65532
 EXPOSE 2551 8082 8558

@@ -63,8 +63,8 @@ job "artifactstate" {
         network_mode = "host"
         args = [
           "-node=entity",
-          "-listen=${NOMAD_IP_cluster}:2551",
-          "-http=${NOMAD_IP_http}:8082",
+          "-listen=[${NOMAD_IP_cluster}]:2551", # IPv6 needs the brackets, and IPv4 allows them
+          "-http=[${NOMAD_IP_http}]:8082",
           "-discover=dns:artifactstate-nodes.service.consul",
           "-required=2", # more than half of count
           "-secret=${NOMAD_SECRETS_DIR}/cluster-secret",

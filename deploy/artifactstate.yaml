@@ -3,7 +3,7 @@
 #
 #   ADDRESS=10.0.0.1 artifactstate -node entity -data postgres:// -config artifactstate.yaml
 cluster:
-  listen: ${ADDRESS}:2551
+  listen: "[${ADDRESS}]:2551" # IPv6 needs the brackets, and IPv4 allows them
   seeds: ["10.0.0.1:2551", "10.0.0.2:2551", "10.0.0.3:2551"]
   # Endpoints come and go, so only nodes with entities decide who survives a partition.
   downing:
@@ -16,6 +16,6 @@ cluster:
     secrets: [{file: /etc/artifactstate/cluster-secret}]
     plaintext: true
 management:
-  listen: ${ADDRESS}:8558
+  listen: "[${ADDRESS}]:8558"
   token: {file: /etc/artifactstate/management-token}
   accepted: [plaintext] # the network is private

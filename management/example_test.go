@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -74,7 +75,7 @@ func Example_kubernetes() {
 		return
 	}
 	cl, err := cluster.Open(sys, cluster.Config{
-		Listen: os.Getenv("POD_IP") + ":2551",
+		Listen: net.JoinHostPort(os.Getenv("POD_IP"), "2551"),
 		Bootstrap: bootstrap.Config{
 			Discovery: bootstrap.Kubernetes{Selector: "app=shop"},
 			Required:  2, // a majority of 3 replicas

@@ -65,6 +65,7 @@ func (p *podman) buildGo(t *testing.T, more ...string) {
 	certificates, err := os.ReadFile("/etc/ssl/certs/ca-certificates.crt")
 	require.NoError(t, err, "install ca-certificates")
 	require.NoError(t, os.WriteFile(filepath.Join(trusted, "ca-certificates.crt"), certificates, 0o644))
+	require.NoError(t, os.MkdirAll(filepath.Join(base, "root", "usr", "share", "zoneinfo"), 0o755))
 	goRoot, modules := goEnv(t, "GOROOT"), goEnv(t, "GOMODCACHE")
 	require.NoError(t, os.WriteFile(filepath.Join(base, "Dockerfile"), []byte(golang), 0o644))
 	writeFile(t, filepath.Join(base, "root", "wrapper", "go"), fmt.Sprintf(goWrapper, goEnv(t, "GOFLAGS"), goRoot+"/bin/go"))

@@ -81,8 +81,9 @@ func checkMemory(t *testing.T, goLimit, limit string) {
 	require.True(t, 0.85 < share && share < 0.95, "GOMEMLIMIT=%s is %.2f of %s", goLimit, share, limit)
 }
 
-// aPod has the fields of a pod that containers ask for.
-var aPod = map[string]string{"status.podIP": "10.0.0.7", "metadata.namespace": "shop", "metadata.name": "shop-1"}
+// aPod has the fields of a pod that containers ask for. Its address is IPv6, which needs
+// brackets in front of a port.
+var aPod = map[string]string{"status.podIP": "fd00::7", "metadata.namespace": "shop", "metadata.name": "shop-1"}
 
 // expand returns text with the variables of the container, as Kubernetes does in a pod.
 func (c container) expand(t *testing.T, pod map[string]string, text string) string {
@@ -135,7 +136,7 @@ func TestDeployedPod(t *testing.T) {
 	c := p.Containers[0]
 	o, secret := c.options(t)
 
-	require.Equal(t, "10.0.0.7:2551", o.listen[0])
+	require.Equal(t, "[fd00::7]:2551", o.listen[0])
 	ports := map[string]int{}
 	for _, p := range c.Ports {
 		ports[p.Name] = p.ContainerPort
@@ -150,6 +151,7 @@ func TestDeployedPod(t *testing.T) {
 	require.Equal(t, "RollingUpdate", d.Spec.Strategy.Type)
 	require.Equal(t, 1, d.Spec.Strategy.RollingUpdate.MaxSurge)
 	require.Equal(t, 0, d.Spec.Strategy.RollingUpdate.MaxUnavailable)
+	require.Equal(t, "AlwaysAllow", only[disruption](t, baseObjects(t)).Spec.Unhealthy)
 }
 
 func TestDeployedProbes(t *testing.T) {
@@ -354,7 +356,7 @@ func TestSystemdUnit(t *testing.T) {
 		require.NotContains(t, unit, key)
 		unit[key] = value
 	}
-	command := strings.NewReplacer("${ADDRESS}", "10.0.0.1", "${SEEDS}", "10.0.0.1:2551", "%d", "/credentials").Replace(unit["ExecStart"])
+	command := strings.NewReplacer("${ADDRESS}", "fd00::1", "${SEEDS}", "[fd00::1]:2551", "%d", "/credentials").Replace(unit["ExecStart"])
 	o, secret := parseDeployed(t, strings.Fields(command)[1:])
 	credential, _, _ := strings.Cut(unit["LoadCredential"], ":")
 	require.Equal(t, "/credentials/"+credential, secret)

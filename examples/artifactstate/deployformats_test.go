@@ -77,7 +77,8 @@ type (
 	disruption struct {
 		object `yaml:",inline"`
 		Spec   struct {
-			MaxUnavailable int `yaml:"maxUnavailable"`
+			MaxUnavailable int    `yaml:"maxUnavailable"`
+			Unhealthy      string `yaml:"unhealthyPodEvictionPolicy"`
 			Selector       selector
 		}
 	}
@@ -132,6 +133,10 @@ type (
 			Secret struct {
 				Name string `yaml:"secretName"`
 			}
+			ConfigMap struct {
+				Name     string
+				Optional bool
+			} `yaml:"configMap"`
 		}
 	}
 	container struct {

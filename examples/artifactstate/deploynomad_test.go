@@ -86,7 +86,7 @@ type (
 
 func TestNomadJob(t *testing.T) {
 	const name = "artifactstate.nomad.hcl"
-	address := cty.StringVal("10.0.0.7")
+	address := cty.StringVal("fd00::7")
 	var file nomadFile
 	require.NoError(t, hclsimple.Decode(name, []byte(readDeploy(t, name)), &hcl.EvalContext{
 		Variables: map[string]cty.Value{"NOMAD_IP_cluster": address, "NOMAD_IP_http": address, "NOMAD_SECRETS_DIR": cty.StringVal("/secrets")},

@@ -27,7 +27,7 @@ func deployedSettings(t *testing.T) string {
 }
 
 func TestDeployedSettings(t *testing.T) {
-	t.Setenv("ADDRESS", "10.0.0.2")
+	t.Setenv("ADDRESS", "fd00::2")
 	t.Setenv("TROUPE_CLUSTER_HEARTBEAT_ACCEPTABLE_PAUSE", "5s")
 	o, err := parseOptions([]string{"-node=entity", "-data=postgres://", "-config=" + deployedSettings(t)}, &bytes.Buffer{})
 	require.NoError(t, err)
@@ -35,9 +35,9 @@ func TestDeployedSettings(t *testing.T) {
 	c.Remote, err = o.trust.settings()
 	require.NoError(t, err)
 	require.NoError(t, c.Validate())
-	require.Equal(t, "10.0.0.2:2551", c.Listen)
+	require.Equal(t, "[fd00::2]:2551", c.Listen)
 	require.Len(t, c.Seeds, 3)
-	require.Equal(t, "10.0.0.2:8558", c.Dashboard)
+	require.Equal(t, "[fd00::2]:8558", c.Dashboard)
 	require.Len(t, c.Token, 32)
 	require.Len(t, c.Remote.Secrets, 1)
 	require.Equal(t, downing.KeepMajority{Role: roleEntity}, c.Settings.Cluster.Downing)

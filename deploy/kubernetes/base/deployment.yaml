@@ -49,7 +49,7 @@ spec:
           image: artifactstate
           args:
             - -node=entity
-            - -listen=$(POD_IP):2551
+            - -listen=[$(POD_IP)]:2551 # IPv6 needs the brackets, and IPv4 allows them
             - -http=:8082
             # The name servers are asked while the Kubernetes API can't be reached.
             - -discover=pods:$(NAMESPACE)/app.kubernetes.io/name=artifactstate
@@ -130,7 +130,16 @@ spec:
             - name: cluster
               mountPath: /etc/artifactstate
               readOnly: true
+            - name: database-ca
+              mountPath: /etc/database-ca
+              readOnly: true
       volumes:
         - name: cluster
           secret:
             secretName: artifactstate-cluster
+        # The certificate of the database's private authority, if it has one.
+        # docs/operate/kubernetes.md shows how to supply it.
+        - name: database-ca
+          configMap:
+            name: artifactstate-database-ca
+            optional: true

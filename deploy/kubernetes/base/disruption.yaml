@@ -5,6 +5,8 @@ metadata:
   name: artifactstate
 spec:
   maxUnavailable: 1
+  # Otherwise pods that aren't ready, as during an outage of the database, would block a drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: artifactstate

@@ -24,3 +24,6 @@ spec:
     - name: contact
       port: 8558
       targetPort: contact
+    - name: tcp-cluster # Istio's sidecars use mutual TLS only for the ports that a Service declares
+      port: 2551
+      targetPort: cluster

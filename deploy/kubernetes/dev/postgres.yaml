@@ -26,6 +26,12 @@ spec:
       labels:
         app.kubernetes.io/name: postgres
     spec:
+      securityContext: # meets the Pod Security Standard "restricted"
+        runAsNonRoot: true
+        runAsUser: 999 # the image's user postgres
+        runAsGroup: 999
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: postgres
           image: postgres:17
@@ -48,3 +54,7 @@ spec:
           ports:
             - name: postgres
               containerPort: 5432
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop: [ALL]
