@@ -346,7 +346,7 @@ section_kubelet() {
 	need_kubernetes
 	need_containers
 	need_containerd
-	go test -vet=off -count=1 -timeout 50m ./e2e/artifactstate -run '^Test(Kubelet|NewServiceOnKubelet|NewServiceNames)$' -v -platforms
+	go test -vet=off -count=1 -timeout 50m ./e2e/artifactstate -run '^Test(Kubelet|NewServiceOnKubelet|NewServiceNames|NewServiceWithAPrivateAuthority)$' -v -platforms
 }
 
 # The programs of the manual, built from the pages' own text, and the commands that run them.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -54,7 +55,7 @@ func TestANewServiceHasValidResourceNames(t *testing.T) {
 		}
 		require.NoError(t, yaml.Unmarshal([]byte(readText(t, dir, "compose.yaml")), &file))
 		require.Equal(t, want, file.Name)
-		require.Equal(t, want+":dev", file.Services["node-1"].Image)
+		require.Equal(t, want+":dev", file.Services["node"].Image)
 		require.NoError(t, yaml.Unmarshal([]byte(readText(t, dir, s.Manifests(), "base", "deployment.yaml")), &file))
 		require.Equal(t, want, file.Metadata.Name)
 	}
@@ -67,4 +68,29 @@ func TestANewServiceUsesTheDatabaseVersionOfTheSample(t *testing.T) {
 	for _, file := range []string{"skeleton/compose.yaml.tmpl", "skeleton/kubernetes/dev/postgres.yaml.tmpl", "../../deploy/kubernetes/dev/postgres.yaml"} {
 		require.Equal(t, want, image.FindString(readText(t, file)), file)
 	}
+}
+
+// The program leaves the discovery off, so that a single node starts at once after it was killed.
+func TestOnlyTheDeploymentsOfANewServiceUseDiscovery(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, service{Module: "shop", Name: "shop"}.write(dir))
+	require.Contains(t, readText(t, dir, "compose.yaml"), "TROUPE_CLUSTER_DISCOVERY: database")
+	require.Contains(t, readText(t, dir, "kubernetes/base/deployment.yaml"), "- -discovery=database")
+	for _, file := range []string{"main.go", "Dockerfile"} {
+		require.NotContains(t, strings.ToLower(readText(t, dir, file)), "discovery", file)
+	}
+}
+
+func TestANewServiceListensOnEitherKindOfPodAddress(t *testing.T) {
+	flag := regexp.MustCompile(`- -listen=(\S+)`).FindStringSubmatch(readText(t, "skeleton/kubernetes/base/deployment.yaml.tmpl"))
+	require.NotNil(t, flag)
+	for _, ip := range []string{"10.0.0.7", "fd00::7"} {
+		host, _, err := net.SplitHostPort(strings.Replace(flag[1], "$(POD_IP)", ip, 1))
+		require.NoError(t, err)
+		require.Equal(t, ip, host)
+	}
+}
+
+func TestANewServiceBringsItsOwnTimeZones(t *testing.T) {
+	require.Contains(t, readText(t, "skeleton/main.go.tmpl"), `_ "time/tzdata"`)
 }

@@ -23,7 +23,8 @@ import (
 const postgresEntry = `#!/bin/sh
 set -e
 data=${PGDATA:-/var/lib/postgresql/data/cluster}
-as="setpriv --reuid=postgres --regid=postgres --clear-groups"
+as=
+[ "$(id -u)" != 0 ] || as="setpriv --reuid=postgres --regid=postgres --clear-groups"
 if [ ! -d $data ]; then
 	mkdir -p $data
 	printf %s "$POSTGRES_PASSWORD" > /tmp/password

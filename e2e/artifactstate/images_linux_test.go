@@ -10,8 +10,12 @@ import (
 )
 
 // copyWithLibraries copies files and folders into the folder $0, with the libraries that they need.
+// It adds the user and the data folder of the public image of PostgreSQL.
 const copyWithLibraries = `set -e
-mkdir -m 1777 "$0/tmp"
+mkdir -p -m 1777 "$0/tmp" "$0/var/lib/postgresql/data"
+mkdir "$0/etc"
+echo postgres:x:999:999::/:/bin/sh > "$0/etc/passwd"
+echo postgres:x:999: > "$0/etc/group"
 cp --parents --recursive --dereference "$@" $(ldd "$@" 2>/dev/null | grep -o '/[^ ]* (0x' | cut -d' ' -f1 | sort -u) "$0"`
 
 // imageOf builds an image from a shell and files of this machine. Unlike an image of standIn, it
@@ -34,6 +38,6 @@ func (p *podman) postgresImage(t *testing.T) string {
 	lib := filepath.Join(bin, "..", "lib")
 	name := "docker.io/library/" + regexp.MustCompile(`image: (postgres:\S+)`).FindStringSubmatch(readDeploy(t, "compose.yaml"))[1]
 	p.imageOf(t, name, postgresEntry, bin, bin+"/initdb", bin+"/postgres", bin+"/pg_isready", lib+"/plpgsql.so", lib+"/dict_snowball.so",
-		"/usr/share/postgresql", "/usr/share/zoneinfo/UTC", "/etc/passwd", "/etc/group", "/usr/bin/setpriv", "/usr/bin/mkdir", "/usr/bin/chown", "/usr/bin/locale")
+		"/usr/share/postgresql", "/usr/share/zoneinfo/UTC", "/usr/bin/id", "/usr/bin/setpriv", "/usr/bin/mkdir", "/usr/bin/chown", "/usr/bin/locale")
 	return name
 }

@@ -27,6 +27,7 @@ func TestKubelet(t *testing.T) {
 	p.buildGo(t, "--file=../../deploy/Dockerfile", "--tag="+next, "--build-arg=VERSION="+nextVersion, "../..")
 	k := p.startKubeNode(t, namespace, "artifactstate", first, next)
 	k.kubectl(t, "create", "namespace", namespace)
+	k.enforceRestricted(t)
 	k.kubectl(t, "create", "secret", "generic", "artifactstate-cluster", "--from-literal=cluster-secret="+rand.Text())
 	k.kubectl(t, "create", "secret", "generic", "artifactstate-database", "--from-literal=PGHOST=postgres",
 		"--from-literal=PGUSER=artifactstate", "--from-literal=PGDATABASE=artifactstate", "--from-literal=PGPASSWORD="+rand.Text())

@@ -99,6 +99,12 @@ func (k *kubeNode) kubectl(t *testing.T, args ...string) string {
 	return output(t, k.plane.Kubectl(append(args, "--namespace", k.namespace)...))
 }
 
+// enforceRestricted makes the namespace refuse pods that break the Pod Security Standard "restricted".
+func (k *kubeNode) enforceRestricted(t *testing.T) {
+	t.Helper()
+	k.kubectl(t, "label", "namespace", k.namespace, "pod-security.kubernetes.io/enforce=restricted")
+}
+
 // serviceIP returns the cluster IP of a service, or nil if there is none.
 func (k *kubeNode) serviceIP(name string) net.IP {
 	var service struct{ Spec struct{ ClusterIP string } }

@@ -3,6 +3,7 @@ package artifactstate_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -79,11 +80,11 @@ func (s shop) inspect(t *testing.T, management string, args ...string) string {
 	return string(out)
 }
 
-func (s shop) awaitMembers(t *testing.T, management string) {
+func (s shop) awaitMembers(t *testing.T, management string, count int) {
 	t.Helper()
-	drill.Until(t, 2*time.Minute, "three members are Up", func() error {
+	drill.Until(t, 2*time.Minute, fmt.Sprint(count, " members are Up"), func() error {
 		list := s.inspect(t, management, "cluster", "members")
-		return drill.Unless(strings.Count(list, " Up ") == 3, list)
+		return drill.Unless(strings.Count(list, " Up ") == count, list)
 	})
 }
 
@@ -173,25 +174,29 @@ func TestNewServiceInCompose(t *testing.T) {
 	s.build(t, p, "--tag="+shopImage)
 	p.postgresImage(t)
 	c := p.newProject(t, program, s.dir+"/compose.yaml")
-	up := func() {
-		c.up(t, "shop")
-		for _, port := range []string{"8558", "8559", "8560"} {
-			s.awaitMembers(t, "127.0.0.1:"+port)
+	addr := func(node int, port string) string {
+		return strings.TrimSpace(c.do(t, "port", fmt.Sprint("--index=", node), "node", port))
+	}
+	up := func(nodes int, args ...string) {
+		c.up(t, "shop", args...)
+		for node := 1; node <= nodes; node++ {
+			s.awaitMembers(t, addr(node, "8558"), nodes)
 		}
 	}
-	up()
+	up(3)
 	var d deposits
-	d.during(t, "127.0.0.1:8080", func() {
-		c.do(t, "kill", "node-2")
-		up()
+	d.during(t, addr(1, "8080"), func() {
+		p.do(t, "kill", "shop-node-2")
+		up(3)
 	})
-	d.check(t, "127.0.0.1:8081")
-	t.Log(s.inspect(t, "127.0.0.1:8558", "doctor"))
+	d.check(t, addr(2, "8080"))
+	require.Empty(t, d.during(t, addr(1, "8080"), func() { up(5, "--scale=node=5") }))
+	t.Log(s.inspect(t, addr(1, "8558"), "doctor"))
 	c.do(t, "stop")
-	require.Equal(t, "0\n0\n0\n0", p.do(t, "ps", "--all", "--format={{.ExitCode}}"))
+	require.Equal(t, "0\n0\n0\n0\n0\n0", p.do(t, "ps", "--all", "--format={{.ExitCode}}"))
 	c.do(t, "down")
-	up()
-	d.check(t, "127.0.0.1:8082")
+	up(3)
+	d.check(t, addr(3, "8080"))
 	c.do(t, "down", "--volumes")
 }
 
@@ -207,12 +212,17 @@ func TestNewServiceOnKubelet(t *testing.T) {
 	s.build(t, p, "--tag="+next, "--build-arg=VERSION="+nextVersion)
 	k := p.startKubeNode(t, "shop-dev", "shop", shopImage, next)
 	k.kubectl(t, "apply", "-f", "testdata/kubelet/volume.yaml")
-	for _, args := range kubectlOfReadme(t, s.dir) {
+	// The kubelet doesn't apply fsGroup to a folder of the machine, so the database needs other rights.
+	require.NoError(t, errors.Join(os.Mkdir("/var/lib/volume", 0), os.Chmod("/var/lib/volume", 0o777)))
+	for i, args := range kubectlOfReadme(t, s.dir) {
 		output(t, inFolder(s.dir, k.plane.Kubectl(args...)))
+		if i == 0 {
+			k.enforceRestricted(t)
+		}
 	}
 	for _, pod := range k.awaitThree(t) {
 		pod.requireRestricted(t, 640<<20)
-		s.awaitMembers(t, pod.ip+":8558")
+		s.awaitMembers(t, pod.ip+":8558", 3)
 	}
 	var d deposits
 	addr := k.service().http[0]
@@ -227,7 +237,7 @@ func TestNewServiceOnKubelet(t *testing.T) {
 	t.Log(s.inspect(t, k.pods(t)[0].ip+":8558", "doctor"))
 	// Only the database's volume survives this.
 	k.kubectl(t, "delete", "pods", "--all")
-	s.awaitMembers(t, k.awaitThree(t)[0].ip+":8558")
+	s.awaitMembers(t, k.awaitThree(t)[0].ip+":8558", 3)
 	d.check(t, addr)
 }
 
@@ -268,4 +278,23 @@ func TestNewServiceNames(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The comment in the production overlay makes the pods mount the authority's certificate.
+func TestNewServiceWithAPrivateAuthority(t *testing.T) {
+	if !*platforms {
+		t.Skip("it starts Kubernetes: run it with -platforms")
+	}
+	plane := servertest.Kubernetes(t)
+	dir := t.TempDir()
+	output(t, inFolder(dir, troupe(t, "new", "shop")))
+	overlay := dir + "/shop/kubernetes/production"
+	text := regexp.MustCompile(`(?m)^  #(-|  )`).ReplaceAllString(readFile(t, overlay+"/kustomization.yaml"), "  $1")
+	writeFile(t, overlay+"/kustomization.yaml", text)
+	writeFile(t, overlay+"/ca.pem", "the certificate")
+	manifests := output(t, plane.Kubectl("kustomize", overlay))
+	require.Contains(t, manifests, "PGSSLROOTCERT: /etc/database-ca/ca.pem\n")
+	require.Contains(t, manifests, "mountPath: /etc/database-ca\n")
+	require.Contains(t, manifests, "ca.pem: the certificate\n")
+	require.Len(t, regexp.MustCompile(`name: shop-database-ca-\w+`).FindAllString(manifests, -1), 2, "the ConfigMap and its volume")
 }

@@ -1,4 +1,5 @@
-# Only nodes reach the ports between nodes. Everybody reaches HTTP.
+# Only nodes reach the ports between nodes. Everybody reaches HTTP. Istio's ambient mode needs more
+# rules; see docs/operate/kubernetes.md.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
