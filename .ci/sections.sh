@@ -10,7 +10,7 @@ quick_sections='gofmt rules records build vet staticcheck test modules tools qui
 # --full continues with these sections, which run alone ...
 first_sections='integration'
 # ... then with those that mostly wait for real processes, and beside them those that only compute ...
-waiting_sections='install openapi upgrade runbooks deploy kills drill scaling aging kafka cassandra'
+waiting_sections='install openapi upgrade runbooks deploy kills discovery drill scaling aging kafka cassandra'
 computing_sections='troupevet workflows api msgpack racebuild simulation matrix'
 # ... and ends with those that need an idle machine.
 last_sections='race limits multinode overload manual'
@@ -228,6 +228,13 @@ section_kills() {
 	go test -vet=off -timeout 2h ./e2e/bank -run '^TestKills' -v -drill.kills "$kills" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
 	TROUPE_TEST_LIMITS=1 go test -vet=off -timeout 20m ./e2e/artifactstate -run '^(TestKilledProcesses|TestRollingUpdate)$' -kill.all -updates 1
 	TROUPE_TEST_LIMITS=1 go test -vet=off -timeout 20m ./e2e/artifactstate -run '^Test(FrozenProcess|StopAndStartAll|ScarceResources|DashboardsAndAlerts)$' -long
+}
+
+# A service from troupe new finds its cluster through the database, in network namespaces. It needs root.
+section_discovery() {
+	need_postgres
+	{ command -v nft && command -v ip; } >/dev/null || packages nftables iproute2 || true
+	go test -vet=off -count=1 -timeout 30m ./e2e/discovery -v -discovery -baseline.commit "${RELEASE:-}" | grep -Ev '^ *=== | (DBG|INF) '
 }
 
 # The shop on real processes, under every kind of fault. The seed is fixed, as for the simulator.

@@ -26,7 +26,7 @@ jobs:
           - { name: race, sections: "racebuild,race" }
           - { name: simulation, sections: "simulation,matrix,kills" }
           - { name: drill, sections: "drill,multinode,overload" }
-          - { name: scaling, sections: "scaling,aging" }
+          - { name: scaling, sections: "scaling,aging,discovery" }
           - { name: manual, sections: "manual,openapi" }
           - { name: kafka, sections: "kafka" }
           - { name: cassandra, sections: "cassandra" }
