@@ -81,7 +81,7 @@ func TestAStrayNodeWaitsAndNamesTheCause(t *testing.T) {
 	}{
 		"loopback": {
 			func(i installation) loggedNode { return i.elsewhere().discover("127.0.0.1:2551") },
-			"its address 127.0.0.1:2551 is on loopback", "can't be invited: 127.0.0.1:2551",
+			"its address 127.0.0.1:2551 is on loopback", "can't be invited: 127.0.0.1:2551 is on the loopback interface",
 		},
 		"another network": {
 			func(i installation) loggedNode { return i.elsewhere().discover("x:2551") },

@@ -254,7 +254,7 @@ func (p *process) start(n *Node) error {
 		return err
 	}
 	switch c := p.settings.Cluster; {
-	case c.JoinLater || c.Bootstrap != nil:
+	case c.JoinLater || c.Bootstrap != nil && !p.settings.discoversThroughDatabase():
 		return nil
 	case len(c.Seeds) > 0:
 		return n.cluster.JoinSeeds(c.Seeds...)

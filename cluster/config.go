@@ -169,6 +169,10 @@ func (c Config) membership(name string, self membership.Node) membership.Config 
 			m.ListenFor = cmp.Or(m.ListenFor, -1)
 		}
 	}
+	if c.Bootstrap != nil && c.Discovery == DiscoveryDatabase {
+		// Let bootstrap search first, because it also finds members that aren't listed in the database.
+		m.ListenFor = cmp.Or(m.ListenFor, 5*time.Second)
+	}
 	m.Settings = append([]membership.Setting{{Key: setting.JoinDowning, Value: strategyText(c.downing())}}, m.Settings...)
 	return m
 }

@@ -123,10 +123,18 @@ func (r *rollReporter) observe(ctx *actor.Context, message any) {
 		wasInvited := slices.ContainsFunc(r.invited, func(n membership.Node) bool { return n.Addr == m.Addr })
 		if _, isMember := r.c.State().At(m.Addr); isMember {
 			r.invited = slices.DeleteFunc(r.invited, func(n membership.Node) bool { return n.Addr == m.Addr })
-		} else if wasInvited && ctx.Now().Sub(r.inviteWarnedAt) >= inviteWarnEvery {
-			r.inviteWarnedAt = ctx.Now()
-			ctx.Log().Warn().Msgf("a node has asked through the database to join, but can't be invited: %s %s", m.Addr, m.Text)
+		} else if wasInvited {
+			r.warnOfCaller(ctx, m.Addr, m.Text)
 		}
+	}
+}
+
+// warnOfCaller logs that the node at addr can't be invited. why continues a sentence whose subject
+// is addr.
+func (r *rollReporter) warnOfCaller(ctx *actor.Context, addr, why string) {
+	if ctx.Now().Sub(r.inviteWarnedAt) >= inviteWarnEvery {
+		r.inviteWarnedAt = ctx.Now()
+		ctx.Log().Warn().Msgf("a node has asked through the database to join, but can't be invited: %s %s", addr, why)
 	}
 }
 

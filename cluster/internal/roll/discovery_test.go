@@ -57,7 +57,7 @@ func TestHowLongANewcomerWaitsWithoutAnAnswer(t *testing.T) {
 	} {
 		w := discovering(c.listed...)
 		w.readErr, w.writeErr = c.readErr, c.writeErr
-		w.start("a:1", alone)
+		w.start("a:1", Bootstrap{Revoked: true}, alone) // bootstrap has no say in this mode
 		require.Equal(t, c.seconds, w.run(forEver*time.Second), name)
 	}
 }
