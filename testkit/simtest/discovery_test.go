@@ -86,7 +86,7 @@ func TestNoClusterFormsDuringAnOutageWithDiscovery(t *testing.T) {
 		require.Empty(w.T(), w.Members().Clusters())
 		require.ErrorContains(w.T(), nodes[0].Cluster().Ready(), "it can't find its cluster through the database")
 		w.Heal()
-		w.Until("all are up", 5*time.Second, w.AllUp(nodes...))
+		w.Until("all are up", 8*time.Second, w.AllUp(nodes...))
 	})
 }
 

@@ -18,6 +18,9 @@ const (
 	// rivalAnswersIn is how long a member that has called another cluster waits before its next read.
 	// If it read sooner, it would answer its own call.
 	rivalAnswersIn = readEvery + callEvery
+	// strayAfter is the number of answers after which a node that still hasn't joined is probably one
+	// that the members can't admit.
+	strayAfter = 5
 )
 
 // completeAsNewcomer is completeAsCaller for a node that discovers its cluster through the database.
@@ -34,12 +37,14 @@ func (c *Core) completeAsNewcomer(now time.Time, op operation, r Result) Effect 
 			k.call = lease.Record{}
 		}
 	case r.Err != nil && !errors.Is(r.Err, lease.ErrChanged):
+		k.sawFailure = true
 		k.seenAt = time.Time{} // the members probably can't answer either, so this time doesn't count
 	case op == reading:
 		c.observe(now, r.Record)
 		k.roll = r.Record
 		return c.read(now, readingCallers)
 	case op == readingCallers:
+		k.readCallers = true
 		return c.reviseCallers(now, r.Record)
 	case op == changingCallers || op == probing:
 		return c.decide(now, k.roll)
@@ -50,6 +55,21 @@ func (c *Core) completeAsNewcomer(now time.Time, op operation, r Result) Effect 
 		return Permit{}
 	}
 	return nil
+}
+
+// newcomerWait returns how long a call must stay unanswered on a roll that has listed entries.
+func (k *caller) newcomerWait(listed int) time.Duration {
+	switch {
+	case listed > 0:
+		return RecallFor
+	case k.answers >= strayAfter:
+		// The cluster may only be restarting. If this node came first, it would lock the others out.
+		return RecallFor
+	case k.sawFailure:
+		// The database may have returned without the roll, which running members restore in this time.
+		return Timeout + readEvery
+	}
+	return 0
 }
 
 // reviseCallers prepares the list of callers, r, for this node's decision about the roll.
@@ -87,11 +107,11 @@ func (c *Core) planVisit(roll content) {
 	takesPart, listed := c.discovers && c.state == Member, slices.Contains(roll.entries, c.self)
 	m.listed = m.listed || listed
 	m.calls = takesPart && m.listed && !listed
-	m.visits = takesPart && roll.called || m.calls
+	m.visits = takesPart && (roll.called || m.erases) || m.calls
 }
 
-// completeVisit continues a member's round after it has written the roll in order to answer a call,
-// or to call another cluster. The member reads the callers, replaces them, and invites them.
+// completeVisit continues a member's round after its work on the roll, if planVisit has decided so.
+// The member reads the callers, replaces them, and invites them.
 func (c *Core) completeVisit(now time.Time, op operation, r Result) Effect {
 	m := &c.member
 	c.due = now.Add(callEvery) // more nodes may be starting than the list can hold
@@ -102,7 +122,10 @@ func (c *Core) completeVisit(now time.Time, op operation, r Result) Effect {
 	case op == readingCallers && r.Err != nil:
 		return nil
 	case op == readingCallers:
-		m.callers = decodeCallers(r.Record)
+		m.callers = nil
+		if !m.erases {
+			m.callers = decodeCallers(r.Record)
+		}
 		var next callers
 		if m.calls {
 			next, _ = next.with(c.node)
@@ -111,6 +134,7 @@ func (c *Core) completeVisit(now time.Time, op operation, r Result) Effect {
 			return c.write(now, changingCallers, r.Record, next.after(r.Record))
 		}
 	}
+	m.erases = m.erases && r.Err != nil
 	if m.calls {
 		c.due = now.Add(rivalAnswersIn)
 	}

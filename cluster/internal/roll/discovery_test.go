@@ -144,3 +144,35 @@ func TestTwoClustersOnOneRollInviteEachOther(t *testing.T) {
 	w.run(35 * time.Second)
 	require.NotEmpty(t, w.invited)
 }
+
+func TestAMemberThatJoinedThroughSeedsInvitesNoCopiedCaller(t *testing.T) {
+	w := discovering("staging:1")
+	w.callers = callers{membership.Node{Addr: "production:2", UID: 7}}.after(lease.Record{})
+	w.start("staging:1", members("staging:1"))
+	w.start("staging:2", alone)
+	w.run(time.Second)
+	require.Equal(t, []string{"staging:2"}, w.invited)
+}
+
+func TestAStrayLetsARestartingClusterComeFirst(t *testing.T) {
+	for answeredFor, seconds := range map[time.Duration]float64{2 * time.Second: 0, time.Minute: 15} {
+		w := discovering()
+		member := w.start("b:1", members("b:1"))
+		w.start("stray:1", alone)
+		w.run(answeredFor)
+		w.step(member, Ended{})
+		require.InDelta(t, seconds+1, w.run(time.Minute), 1.1)
+	}
+}
+
+func TestMembersHaveTimeToRestoreARollThatAnOutageHasLost(t *testing.T) {
+	w := discovering()
+	w.start("b:1", members("b:1"))
+	w.readErr = errDown
+	w.run(500 * time.Millisecond)
+	w.start("a:1", alone)
+	w.run(9600 * time.Millisecond) // the newcomer is the next to read
+	w.record, w.readErr = lease.Record{}, nil
+	w.run(time.Minute)
+	require.False(t, w.formed)
+}

@@ -18,7 +18,7 @@
 //   - While the members stay the same and nobody calls, it only reads.
 //   - The roll stores hashes, so no node can dial a listed member. Otherwise a node on a copy of the
 //     database would join the original cluster. For the same reason, a node that uses the list of
-//     callers empties it before it forms a cluster.
+//     callers empties it before it forms a cluster, or after it has joined one through seeds.
 //   - With discovery through the database, only a successful claim of the roll permits forming.
 //
 // Start reading with core.go, then caller.go, member.go and discovery.go. record.go and callers.go

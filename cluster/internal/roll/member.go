@@ -26,6 +26,9 @@ type member struct {
 	calls   bool    // whether this round calls another cluster, which has deleted that entry
 	visits  bool    // whether this round continues with the list of callers
 	callers callers // the callers that this round has read
+	// erases is set until a member that has joined through seeds has emptied the list of callers. Its
+	// cluster may have formed on a copy of the database without discovery, and so without emptying it.
+	erases bool
 }
 
 func (c *Core) setMembers(now time.Time, in Members) {
@@ -33,6 +36,7 @@ func (c *Core) setMembers(now time.Time, in Members) {
 		return
 	}
 	if c.state < Member {
+		c.member.erases = !c.caller.readCallers
 		c.state, c.due, c.caller = Member, now, caller{}
 	}
 	m := &c.member
@@ -73,6 +77,9 @@ func (c *Core) completeAsMember(now time.Time, op operation, r Result) Effect {
 		c.planVisit(roll)
 		if next := c.revise(now, roll).after(r.Record); next.Owner != r.Record.Owner {
 			return c.write(now, updating, r.Record, next)
+		}
+		if m.visits {
+			return c.read(now, readingCallers)
 		}
 	case c.state == Member && m.visits && (op >= readingCallers || op == updating && r.Err == nil):
 		return c.completeVisit(now, op, r)

@@ -106,10 +106,25 @@ var roll = area{
 		new:    ``,
 		breaks: "a restarted seed forms a cluster beside a member that is still leaving",
 	}, {
-		name: "newcomer-ignores-a-replica", file: "cluster/internal/roll/caller.go",
-		old:    ` && !c.discovers`,
-		new:    ``,
+		name: "newcomer-ignores-a-replica", file: "cluster/internal/roll/discovery.go",
+		old:    `case listed > 0:`,
+		new:    `case listed > 1:`,
 		breaks: "a stray node forms a second cluster beside a single member",
+	}, {
+		name: "stray-comes-first", file: "cluster/internal/roll/discovery.go",
+		old:    `k.answers >= strayAfter`,
+		new:    `false`,
+		breaks: "a waiting laptop forms the cluster while the service restarts",
+	}, {
+		name: "trusts-a-lost-roll", file: "cluster/internal/roll/discovery.go",
+		old:    `case k.sawFailure:`,
+		new:    `case false:`,
+		breaks: "a second cluster forms when the database returns without the roll",
+	}, {
+		name: "seed-keeps-copied-callers", file: "cluster/internal/roll/member.go",
+		old:    `!c.caller.readCallers`,
+		new:    `false`,
+		breaks: "a cluster that has formed with seeds on a copy invites a node of the original",
 	}, {
 		name: "keeps-copied-callers", file: "cluster/internal/roll/discovery.go",
 		old:    `r.Owner == ""`,
