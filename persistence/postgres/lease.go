@@ -31,7 +31,7 @@ func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 	var r lease.Record
 	var version, token, ttl int64
 	err := l.readFrom(ctx, l.writing, func(ctx context.Context) error {
-		return l.onConnection(ctx, func(conn *pgxpool.Conn) error {
+		return l.onConnection(ctx, nil, func(conn *pgxpool.Conn) error {
 			return conn.QueryRow(ctx, l.sql("SELECT version, owner, token, ttl FROM @lease WHERE name = $1"), name).Scan(&version, &r.Owner, &token, &ttl)
 		})
 	})
@@ -66,7 +66,10 @@ func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) e
 	limited, cancel := context.WithTimeout(ctx, l.cfg.timeout())
 	defer cancel()
 	var changed int64
-	err := commitBatchOn(limited, l.writing, l.onConnection, l.cfg, func(b *pgx.Batch) {
+	onConnection := func(ctx context.Context, use func(*pgxpool.Conn) error) error {
+		return l.onConnection(ctx, l.reads.lent, use)
+	}
+	err := commitBatchOn(limited, l.writing, onConnection, l.cfg, func(b *pgx.Batch) {
 		b.Queue(replicateSQL)
 		b.Queue(l.sql(sql), args...).Exec(func(tag commandTag) error {
 			changed = tag.RowsAffected()
@@ -91,13 +94,18 @@ const (
 	interruptAfter = 500 * time.Millisecond
 )
 
-// onConnection calls use with the first connection that the writers or the readers can spare.
+// onConnection calls use with the first connection that the writers or the readers can spare. If
+// quota isn't nil, the call holds one of its slots while it asks for, or uses, a reader's connection.
 //
 // Nodes stop if their leases don't answer, so a lock on the event table must not delay them. A pool
 // for leases would be simpler, but the smallest budget has no connection left for it, and in the
 // others it would raise the number of connections of every idle node.
-func (l leases) onConnection(ctx context.Context, use func(*pgxpool.Conn) error) error {
-	conn, pool, err := l.acquire(ctx)
+func (l leases) onConnection(ctx context.Context, quota chan struct{}, use func(*pgxpool.Conn) error) error {
+	if quota == nil {
+		quota = make(chan struct{}, 1)
+	}
+	conn, pool, release, err := l.acquire(ctx, quota)
+	defer release()
 	if err != nil {
 		return err
 	}
@@ -109,9 +117,10 @@ func (l leases) onConnection(ctx context.Context, use func(*pgxpool.Conn) error)
 	return err
 }
 
-// acquire returns a connection and its pool. It reports only the errors of the writers' pool, which
-// its callers retry. It interrupts no write, because the outcome of that write would be in doubt.
-func (l leases) acquire(ctx context.Context) (*pgxpool.Conn, *connPool, error) {
+// acquire returns a connection, its pool, and a function that frees the slot of quota that it may
+// have taken. It reports only the errors of the writers' pool, which its callers retry. It
+// interrupts no write, because the outcome of that write would be in doubt.
+func (l leases) acquire(ctx context.Context, quota chan struct{}) (_ *pgxpool.Conn, _ *connPool, release func(), _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type offer struct {
@@ -139,18 +148,22 @@ func (l leases) acquire(ctx context.Context) (*pgxpool.Conn, *connPool, error) {
 	patience := max(min(interruptAfter, left/3), askReadersAfter)
 	timer := time.NewTimer(askReadersAfter)
 	defer timer.Stop()
+	var slot chan struct{} // quota while this call waits for a slot, and otherwise nil
 	var interrupt func()
-	for {
+	for release = func() {}; ; {
 		select {
 		case o := <-offers:
-			return o.conn, o.pool, o.err
+			return o.conn, o.pool, release, o.err
 		case <-ctx.Done():
-			return nil, nil, ctx.Err()
-		case <-timer.C:
-		}
-		if interrupt == nil {
+			return nil, nil, release, ctx.Err()
+		case slot <- struct{}{}:
+			slot, release = nil, func() { <-quota }
 			go ask(l.readers)
-		} else {
+		case <-timer.C:
+			if interrupt == nil {
+				slot = quota
+				continue
+			}
 			interrupt()
 		}
 		// Choose the read before the wait, so that it is spared if it ends in time, and so that

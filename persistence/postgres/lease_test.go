@@ -208,3 +208,50 @@ func TestIndexingTheSagasStaysWithinTheBudget(t *testing.T) {
 	require.NoError(t, <-indexed)
 	require.Equal(t, minBudget, count.add(0))
 }
+
+func TestIndexingTheSagasLetsWritesPassWhileAnotherProcessMigrates(t *testing.T) {
+	t.Parallel()
+	ctx, database := t.Context(), pgtest.Database(t)
+	s := openNodePools(t, Driver{ConnectionsMax: minBudget}, database).store
+	other, admin := connectAdmin(t, database), connectAdmin(t, database)
+	_, err := other.Exec(ctx, "SELECT pg_advisory_lock(hashtext('troupe:troupe'))")
+	require.NoError(t, err)
+	indexed := make(chan error, 1)
+	go func() { indexed <- s.IndexSagas(ctx) }()
+	require.Eventually(t, func() bool {
+		var tried bool
+		err := admin.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database()
+			AND (wait_event = 'advisory' OR query = 'ROLLBACK'))`).Scan(&tried)
+		return err == nil && tried
+	}, time.Minute, lockRetry)
+	require.NoError(t, s.Append(ctx, "a", epoch, firstEvent))
+	require.NoError(t, other.Close(ctx))
+	require.NoError(t, <-indexed, "the append must not have waited until the index gave up")
+}
+
+// A lock on the table of leases stands in for a synchronous standby that doesn't answer.
+func TestBlockedUpdatesOfLeasesLeaveAConnectionToReads(t *testing.T) {
+	t.Parallel()
+	ctx, database := t.Context(), pgtest.Database(t)
+	s := openNodePools(t, Driver{ConnectionsMax: 8}, database).store
+	operator, admin := connectAdmin(t, database), connectAdmin(t, database)
+	_, err := operator.Exec(ctx, "BEGIN; LOCK troupe.lease IN SHARE MODE")
+	require.NoError(t, err)
+	var swaps sync.WaitGroup
+	for i := range 8 {
+		swaps.Go(func() {
+			assert.NoError(t, s.Leases().Swap(ctx, fmt.Sprint("l", i), lease.Record{}, lease.Record{Version: 1}))
+		})
+	}
+	require.Eventually(t, func() bool {
+		var waiting int
+		err := admin.QueryRow(ctx, "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'").Scan(&waiting)
+		return err == nil && waiting > s.cfg.shares().writers
+	}, time.Minute, lockRetry)
+	for range 10 {
+		_, err = s.HighestSeq(ctx, "a")
+		require.NoError(t, err)
+	}
+	require.NoError(t, operator.Close(ctx))
+	swaps.Wait()
+}

@@ -107,6 +107,9 @@ const (
 type migrator struct {
 	cfg     Config
 	scripts []migration.Script
+	// yields limits the wait for another process's migration like a wait for a table. It is for work
+	// on a connection that writes need.
+	yields bool
 }
 
 func newMigrator(cfg Config, files fs.FS) (migrator, error) {
@@ -114,7 +117,7 @@ func newMigrator(cfg Config, files fs.FS) (migrator, error) {
 		return migrator{}, err
 	}
 	scripts, err := migration.Load(files)
-	return migrator{cfg, scripts}, err
+	return migrator{cfg: cfg, scripts: scripts}, err
 }
 
 // schemaState holds the migrations that a schema records as applied, and the names of the repairs

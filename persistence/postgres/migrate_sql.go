@@ -171,6 +171,9 @@ func (m migrator) transactionSQL(steps []step, lockWait, limit time.Duration) st
 	if limit > 0 {
 		fmt.Fprintf(&b, "SET LOCAL statement_timeout = '%dms';\n", limit.Milliseconds())
 	}
+	if m.yields {
+		fmt.Fprintf(&b, "SET LOCAL lock_timeout = '%dms';\n", lockWait.Milliseconds())
+	}
 	// Only one process migrates at a time, of whichever release. A transaction's lock also works
 	// through a proxy that pools transactions. Waiting for this lock blocks no table.
 	fmt.Fprintf(&b, "SELECT pg_advisory_xact_lock(hashtext('troupe:%s'));\n", m.cfg.schema())

@@ -15,6 +15,9 @@ var errInterrupted = errors.New("the read was interrupted, because a lease needs
 // The gate can also interrupt a read to free its connection. It is safe for concurrent use.
 type readGate struct {
 	admitted chan struct{} // holds a token for each read in progress
+	// lent holds a token for each update of a lease that may be on a reader's connection. Updates can
+	// wait for a synchronous standby, so they must leave a connection to the reads if there are two.
+	lent chan struct{}
 
 	mu      sync.Mutex
 	running []*runningRead // oldest first
@@ -23,7 +26,7 @@ type readGate struct {
 type runningRead struct{ cancel context.CancelCauseFunc }
 
 func newReadGate(connections int) *readGate {
-	return &readGate{admitted: make(chan struct{}, connections)}
+	return &readGate{admitted: make(chan struct{}, connections), lent: make(chan struct{}, max(connections-1, 1))}
 }
 
 // run calls read when it is its turn, and again each time that it was interrupted. read must use

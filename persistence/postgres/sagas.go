@@ -82,10 +82,12 @@ func (s *Store) createSagaIndex(ctx context.Context) error {
 	defer cancel()
 	const name = "the index of sagas"
 	create := step{name, lacksSagaIndexSQL, "CREATE INDEX " + sagaIndexSQL + ";\n"}
-	return explain(s.migrator.retry(ctx, name, func(time.Duration) error {
+	m := s.migrator
+	m.yields = true
+	return explain(m.retry(ctx, name, func(time.Duration) error {
 		return withConnection(ctx, s.writing, s.cfg, func(conn *pgxpool.Conn) error {
 			// Writes queue behind each attempt, which an optional index doesn't justify for long.
-			return s.migrator.attempt(ctx, conn.Conn(), minLockWait, create)
+			return m.attempt(ctx, conn.Conn(), minLockWait, create)
 		})
 	}))
 }
