@@ -100,7 +100,8 @@ func (r *rollReporter) discoveryWait(now time.Time) (why string, isProblem bool)
 	if cause == "" && isLoopback(self) {
 		cause = "its address " + self + " is on loopback, which members on other machines can't reach: leave -listen out, or name another address"
 	} else if cause == "" {
-		cause = "no member has reached its address " + self + ": check the firewalls and the TLS settings, and behind NAT set -advertise"
+		cause = "no member has reached its address " + self + ": unless that cluster is shutting down, " +
+			"check the firewalls and the TLS settings, and behind NAT set -advertise"
 	}
 	if len(r.c.remote.Config().Secrets) == 0 {
 		cause += "; this node has no shared secret, which the members may demand"

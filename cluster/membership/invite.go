@@ -144,6 +144,8 @@ func (c *Core) discovered(n Node) {
 	case c.state.Buried(n):
 		c.rejectRemoved(n)
 	default:
+		// Discovery sets the pace here. An earlier invitation may have arrived before n began to join.
+		c.invited = slices.DeleteFunc(c.invited, func(i invitedNode) bool { return i.node == n })
 		c.invite(n)
 	}
 }

@@ -276,3 +276,28 @@ func TestAnInvitedNodeThatMissedItsWelcome(t *testing.T) {
 		require.Equal(t, Evicted, x.ended.Reason)
 	})
 }
+
+func TestADiscoveredNodeIsInvitedAgainAtOnce(t *testing.T) {
+	w := newWorld(t, 1)
+	w.form("a")
+	a, x := w.nodes[addrOf("a")], w.start("x")
+	w.step(a, Discovered{x.node})
+	w.run(time.Second) // x is still starting, and ignores that invitation
+	w.step(x, HoldForming{Held: true, AnyNode: true})
+	w.step(x, JoinSeeds{[]string{addrOf("x")}})
+	w.step(a, Discovered{x.node})
+	w.until("cluster", 2*time.Second, w.allUp("a", "x"))
+}
+
+func TestWaitingForTheDatabaseDoesNotCountTowardsGivingUp(t *testing.T) {
+	w := newWorld(t, 1)
+	w.form("a")
+	w.config = func(c *Config) { c.GiveUpAfter = 10 * time.Second }
+	x := w.start("x")
+	w.step(x, HoldForming{Held: true, AnyNode: true})
+	w.step(x, JoinSeeds{[]string{addrOf("x")}})
+	w.run(15 * time.Second)
+	w.step(x, HoldForming{Held: true, Refused: true, AnyNode: true})
+	w.step(w.nodes[addrOf("a")], Discovered{x.node})
+	w.until("cluster", 2*time.Second, w.allUp("a", "x"))
+}

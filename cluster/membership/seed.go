@@ -189,6 +189,10 @@ func (c *Core) seed() {
 	}
 	// A node that gave up during a hold would be held again after each restart, and never start.
 	aboutToForm := c.WantsToForm() && !c.hold.Refused
+	if aboutToForm && c.hold.AnyNode {
+		// Nor does the hold count later, when another node has formed the cluster and invites this one.
+		c.seeding.begun = c.now
+	}
 	if !aboutToForm && c.seeding.phase != joinIdle && c.cfg.GiveUpAfter > 0 && !c.now.Before(c.seeding.begun.Add(c.cfg.GiveUpAfter)) {
 		c.end(NotJoined, fmt.Sprintf("after %v: %s", c.cfg.GiveUpAfter, c.seeding.pending()))
 		return

@@ -12,6 +12,9 @@ const (
 	// retryAfter is the pause after a write has lost against another node's. It is short because
 	// nodes that start together can only list themselves one after another.
 	retryAfter = 20 * time.Millisecond
+	// recallEvery is the interval between the rounds of a newcomer that has had an answer. It differs
+	// from readEvery, or the same member would always answer first, even if it can't invite.
+	recallEvery = 900 * time.Millisecond
 	// probeAfter is the silence after which a caller checks in every round that the database accepts
 	// writes. Running members answer sooner, so these writes don't compete with theirs.
 	probeAfter = 2 * time.Second
@@ -27,6 +30,9 @@ const (
 // Its round reads the roll, reads the callers, may write the callers, and may write the roll.
 func (c *Core) completeAsNewcomer(now time.Time, op operation, r Result) Effect {
 	k := &c.caller
+	if c.state == Refused {
+		c.due = now.Add(recallEvery)
+	}
 	switch {
 	case !c.Blocks():
 	case now.Sub(c.startedAt) > pausedAfter:

@@ -146,12 +146,28 @@ func TestTwoClustersOnOneRollInviteEachOther(t *testing.T) {
 }
 
 func TestAMemberThatJoinedThroughSeedsInvitesNoCopiedCaller(t *testing.T) {
-	w := discovering("staging:1")
-	w.callers = callers{membership.Node{Addr: "production:2", UID: 7}}.after(lease.Record{})
-	w.start("staging:1", members("staging:1"))
-	w.start("staging:2", alone)
-	w.run(time.Second)
-	require.Equal(t, []string{"staging:2"}, w.invited)
+	// The node may call first, if its seeds are slow to answer.
+	for _, before := range []Intent{{}, {Alone: true}, form} {
+		w := discovering("staging:1")
+		w.callers = callers{membership.Node{Addr: "production:2", UID: 7}}.after(lease.Record{})
+		w.start("staging:1", before, members("staging:1"))
+		w.run(2 * time.Second)
+		w.start("staging:2", alone)
+		w.run(time.Second)
+		require.Equal(t, []string{"staging:2"}, w.invited)
+	}
+}
+
+func TestAMemberWithoutDiscoveryDoesNotAlwaysAnswerFirst(t *testing.T) {
+	w := listing()
+	w.start("b:1", members("b:1", "c:1"))
+	w.run(200 * time.Millisecond)
+	w.discovers = true
+	w.start("c:1", members("b:1", "c:1"))
+	w.run(5500 * time.Millisecond)
+	w.start("a:1", alone)
+	w.run(12 * time.Second)
+	require.Contains(t, w.invited, "a:1")
 }
 
 func TestAStrayLetsARestartingClusterComeFirst(t *testing.T) {

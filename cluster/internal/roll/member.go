@@ -26,8 +26,8 @@ type member struct {
 	calls   bool    // whether this round calls another cluster, which has deleted that entry
 	visits  bool    // whether this round continues with the list of callers
 	callers callers // the callers that this round has read
-	// erases is set until a member that has joined through seeds has emptied the list of callers. Its
-	// cluster may have formed on a copy of the database without discovery, and so without emptying it.
+	// erases is set until a member that may have joined through seeds has emptied the list of callers.
+	// Its cluster may have formed on a copy of the database without discovery, and so without emptying it.
 	erases bool
 }
 
@@ -36,7 +36,7 @@ func (c *Core) setMembers(now time.Time, in Members) {
 		return
 	}
 	if c.state < Member {
-		c.member.erases = !c.caller.readCallers
+		c.member.erases = !c.caller.intent.Alone || !c.caller.readCallers
 		c.state, c.due, c.caller = Member, now, caller{}
 	}
 	m := &c.member

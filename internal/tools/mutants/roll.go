@@ -122,7 +122,7 @@ var roll = area{
 		breaks: "a second cluster forms when the database returns without the roll",
 	}, {
 		name: "seed-keeps-copied-callers", file: "cluster/internal/roll/member.go",
-		old:    `!c.caller.readCallers`,
+		old:    `!c.caller.intent.Alone || !c.caller.readCallers`,
 		new:    `false`,
 		breaks: "a cluster that has formed with seeds on a copy invites a node of the original",
 	}, {
