@@ -64,11 +64,13 @@ func (r *rollReporter) report(ctx *actor.Context) {
 		r.answeredAt = ctx.Now()
 	}
 	isProblem := state == roll.Refused
-	if r.core.Blocks() {
+	// An invited node doesn't want to form a cluster, but it may be unable to reach its inviter.
+	cutOff := state == roll.Refused && r.obstacle != "" && *concurrent.Load(&r.c.obstacle) == ""
+	switch {
+	case r.discovers && (r.core.Blocks() || cutOff):
+		why, isProblem = r.discoveryWait(ctx.Now())
+	case r.core.Blocks():
 		why = rollWaits[state]
-		if r.discovers {
-			why, isProblem = r.discoveryWait(ctx.Now())
-		}
 	}
 	concurrent.Store(&r.c.rollWait, &why)
 	switch {

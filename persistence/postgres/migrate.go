@@ -301,7 +301,7 @@ func (m migrator) retry(ctx context.Context, what string, attempt func(wait time
 		case c != lockNotAvailable && c != deadlockDetected:
 			return fmt.Errorf("%s: %w", what, err)
 		case m.timeLeft(ctx) < 2*wait || !sleep(ctx, wait): // the statements that queued up run meanwhile
-			return fmt.Errorf("%w: %s was rolled back: %w: a long transaction, such as a backup, uses the tables; find it in pg_stat_activity, and try again when it has ended",
+			return fmt.Errorf("%w: %s was rolled back: %w: a long transaction, such as a backup or another migration, uses the tables; find it in pg_stat_activity, and try again when it has ended",
 				persistence.ErrUnavailable, what, err)
 		}
 	}

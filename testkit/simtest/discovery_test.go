@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -147,4 +148,27 @@ func TestWithDiscoveryAnySeedFormsTheCluster(t *testing.T) {
 		w.Restart(s.nodes[2])
 		w.Until("the others are up without the first seed", 20*time.Second, w.AllUp(s.nodes[1:]...))
 	})
+}
+
+func TestANodeThatCannotReachItsInviterNamesTheCause(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		members := discoveringFleet(w, 3, nil)
+		w.Until("all are up", 5*time.Second, w.AllUp(members...))
+		newcomer := w.Node("newcomer", simtest.Clustered{Adjust: func(n *simtest.Node, cfg *cluster.Config) {
+			discovers(n, cfg)
+			cfg.Remote.Transport = inboundOnly{cfg.Remote.Transport}
+		}})
+		w.Run(10 * time.Second)
+		for range 50 {
+			w.Run(300 * time.Millisecond)
+			require.ErrorContains(w.T(), newcomer.Cluster().Ready(), "can't reach the member that has invited it")
+		}
+	})
+}
+
+// inboundOnly is a transport behind a firewall that forbids outbound connections.
+type inboundOnly struct{ transport.Transport }
+
+func (t inboundOnly) Dial(_ string, done func(transport.Conn, error)) (cancel func()) {
+	return t.Transport.Dial("nowhere:2551", done)
 }

@@ -24,13 +24,20 @@ const (
 	// strayAfter is the number of answers after which a node that still hasn't joined is probably one
 	// that the members can't admit.
 	strayAfter = 5
+	// After slowAfter answers, a node calls only every slowRecallEvery, because each call costs the
+	// members some writes and a dead letter.
+	slowAfter       = 30
+	slowRecallEvery = 2900 * time.Millisecond
 )
 
 // completeAsNewcomer is completeAsCaller for a node that discovers its cluster through the database.
 // Its round reads the roll, reads the callers, may write the callers, and may write the roll.
 func (c *Core) completeAsNewcomer(now time.Time, op operation, r Result) Effect {
 	k := &c.caller
-	if c.state == Refused {
+	switch {
+	case k.answers >= slowAfter && k.unanswered == 0:
+		c.due = now.Add(slowRecallEvery)
+	case c.state == Refused:
 		c.due = now.Add(recallEvery)
 	}
 	switch {

@@ -171,7 +171,7 @@ func TestAMemberWithoutDiscoveryDoesNotAlwaysAnswerFirst(t *testing.T) {
 }
 
 func TestAStrayLetsARestartingClusterComeFirst(t *testing.T) {
-	for answeredFor, seconds := range map[time.Duration]float64{2 * time.Second: 0, time.Minute: 15} {
+	for answeredFor, seconds := range map[time.Duration]float64{2 * time.Second: 0, 20 * time.Second: 15} {
 		w := discovering()
 		member := w.start("b:1", members("b:1"))
 		w.start("stray:1", alone)
@@ -191,4 +191,14 @@ func TestMembersHaveTimeToRestoreARollThatAnOutageHasLost(t *testing.T) {
 	w.record, w.readErr = lease.Record{}, nil
 	w.run(time.Minute)
 	require.False(t, w.formed)
+}
+
+func TestAStrayCallsLessOften(t *testing.T) {
+	w := discovering()
+	w.start("b:1", members("b:1"))
+	w.start("stray:1", alone)
+	w.run(time.Minute)
+	w.invited = nil
+	w.run(time.Minute)
+	require.InDelta(t, 20, len(w.invited), 2)
 }
