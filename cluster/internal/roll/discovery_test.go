@@ -202,3 +202,11 @@ func TestAStrayCallsLessOften(t *testing.T) {
 	w.run(time.Minute)
 	require.InDelta(t, 20, len(w.invited), 2)
 }
+
+func TestTheLastMemberLeavesTheEntryOfANodeThatItHasJustDowned(t *testing.T) {
+	w := discovering("a:1", "downed:1", "left:1")
+	a := w.start("a:1", members("a:1", "downed:1", "left:1"), Members{Addrs: []string{"a:1"}, Downed: []string{"downed:1"}})
+	w.run(5 * time.Second)
+	w.step(a, Ended{})
+	require.Equal(t, entryOf("downed:1"), w.record.Owner)
+}

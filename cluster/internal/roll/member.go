@@ -46,6 +46,13 @@ func (c *Core) setMembers(now time.Time, in Members) {
 	for _, e := range m.view {
 		m.deleteAt[e] = now
 	}
+	if c.discovers {
+		// A downed node may still be running, so treat its entry like an unknown one. Otherwise the
+		// last member could leave an empty roll, on which any node forms a cluster at once.
+		for _, addr := range in.Downed {
+			delete(m.deleteAt, entryOf(addr))
+		}
+	}
 	m.view = m.view[:0]
 	for _, addr := range in.Addrs {
 		e := entryOf(addr)
