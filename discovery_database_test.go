@@ -3,6 +3,7 @@ package troupe_test
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/persistence"
@@ -125,6 +127,29 @@ func TestAStrayNodeWaitsAndNamesTheCause(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Remoting takes an incarnation for dead if a message is addressed to it, and another one answers at
+// its address. A caller that this happened to could never be invited.
+func TestAnInvitationQuarantinesNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := installation{t, newRollDatabase(), memnet.New()}
+		a, b := i.discover("a:2551"), i.discover("b:2551")
+		requireCluster(t, 3*time.Second, a, b)
+		var gone atomic.Int64
+		pid, err := a.System().Spawn("observer", func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) {
+				if _, ok := ctx.Message().(remote.Gone); ok {
+					gone.Add(1)
+				}
+			})
+		})
+		require.NoError(t, err)
+		require.NoError(t, actor.Subscribe[remote.Gone](a.System(), pid))
+		i.elsewhere().discover("b:2551")
+		requireCluster(t, time.Minute, a, b)
+		require.Zero(t, gone.Load())
+	})
 }
 
 // The names resolve within each installation, as those of a Compose file do.

@@ -392,6 +392,11 @@ func (d *daemon) carryOut(ctx *actor.Context, e membership.Effect) {
 			d.admitter.apply(ctx, admission.Request{To: e.To, Join: join})
 			return
 		}
+		if _, ok := e.Message.(membership.Invite); ok && d.cfg.Discovery == DiscoveryDatabase {
+			// If a late handshake of the previous process at that address arrived, remoting would
+			// quarantine the addressed incarnation for good. The receiver checks Invite.To anyway.
+			e.To.UID = 0
+		}
 		d.c.refTo(e.To, daemonPath).Tell(e.Message)
 	case membership.Changed:
 		d.changed(ctx, e)
