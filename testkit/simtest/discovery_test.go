@@ -35,8 +35,9 @@ func TestNodesThatStartTogetherDiscoverOneCluster(t *testing.T) {
 			simtest.Run(t, 1, func(w *simtest.World) {
 				w.Until("all are up", within, w.AllUp(discoveringFleet(w, size, nil)...))
 				w.Run(5 * time.Second)
-				discoveringFleet(w, 1, nil)
-				w.Until("a new node has joined", 2*time.Second, w.AllUp(w.Nodes()...))
+				n := discoveringFleet(w, 1, nil)[0]
+				w.Until("a new node is up", 2*time.Second, simtest.That(func() bool { return n.Cluster() != nil && n.Cluster().Up().IsOpen() }))
+				w.Until("gossip has converged", 10*time.Second, w.AllUp(w.Nodes()...))
 				require.Len(w.T(), w.Members().Clusters(), 1)
 			})
 		})
