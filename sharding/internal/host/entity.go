@@ -169,12 +169,9 @@ func (r *record) rareFields() *rareFields {
 	return r.rare
 }
 
-// note applies an event that depends on no facts, and leaves all effects to the caller. Other events
-// go through entitySet.step.
-func (r *record) note(e life.Event) (effects life.Effects) {
-	r.life, effects = r.life.Step(e, life.Facts{})
-	return effects
-}
+// note applies an event that depends on no facts and never has effects, as the tests of package life
+// confirm. Other events go through entitySet.step.
+func (r *record) note(e life.Event) { r.life, _ = r.life.Step(e, life.Facts{}) }
 
 func (r *record) isActive() bool { return r.life.Phase() == life.Active }
 

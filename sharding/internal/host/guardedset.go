@@ -17,12 +17,6 @@ type guardedSet struct {
 // with calls f under the route's lock. f must not block or send to the ref of an entity.
 func (g guardedSet) with(f func(s *entitySet)) { g.route.withSet(g.set, f) }
 
-// step applies an event that needs no facts of its own to an entity.
-func (g guardedSet) step(r *record, event life.Event) (effects life.Effects) {
-	g.with(func(s *entitySet) { effects = s.step(r, event, life.Facts{}) })
-	return effects
-}
-
 // ids returns the sorted ids of the entities that match.
 func (g guardedSet) ids(match func(r *record) bool) (ids []string) {
 	g.with(func(s *entitySet) { ids = s.ids(match) })
@@ -49,7 +43,9 @@ func (g guardedSet) started(ctx *actor.Context, r *record) {
 
 func (g guardedSet) recovered(r *record) { g.with(func(s *entitySet) { s.starts.end(r, true) }) }
 
-func (g guardedSet) stopped(r *record) { g.step(r, life.PostStop) }
+func (g guardedSet) stopped(r *record) {
+	g.with(func(s *entitySet) { s.step(r, life.PostStop, occasion{}) })
+}
 
 func (g guardedSet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
 	g.with(func(s *entitySet) { s.keepUnhandled(r, end) })

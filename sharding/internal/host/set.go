@@ -9,7 +9,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/sharding/internal/life"
-	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // entitySet holds the entities of a shard under one grant. Senders, the entities and the shard's
@@ -59,53 +58,14 @@ type lingerGroup struct {
 type (
 	// backoffOver reports that the timer of an entity's backoff has expired.
 	backoffOver struct{ id string }
+	// leftEffects holds the effects of an entity's life cycle that the shard has yet to perform.
+	leftEffects struct {
+		r       *record
+		effects life.Effects
+	}
 	// allStopped reports that entitySet.moving has dropped to zero.
 	allStopped struct{}
 )
-
-// step applies an event to an entity, performs the effects that are the same for all events, and
-// returns all effects. The caller supplies only the facts that are specific to its event.
-func (s *entitySet) step(r *record, event life.Event, facts life.Facts) (effects life.Effects) {
-	facts.HasMessages, facts.Halting, facts.OnFormerHost = hasMessages(r), r.isHalted(), s.isHeld(r.id)
-	facts.Remembered, facts.ShardStopping = s.settings.Store != nil, s.stopping
-	r.life, effects = r.life.Step(event, facts)
-	if !hasActor(r) {
-		r.pid = actor.PID{}
-	}
-	if effects.Has(life.Drain) {
-		s.askToStop(r)
-	}
-	if effects.Has(life.Delete) {
-		s.starts.end(r, false)
-		s.records.remove(r.id)
-		s.states.release(r.id) // an entity that couldn't start hasn't released its warm state
-		if s.policy != nil {
-			s.policy.remove(r.id)
-		}
-	}
-	if effects.Has(life.ReleasePermit) {
-		s.capacity.release(&s.home)
-	}
-	return effects
-}
-
-func (s *entitySet) askToStop(r *record) {
-	if s.mover != nil && !r.isHalted() {
-		s.mover.step(r, s.now(), move.Started{})
-		return
-	}
-	if !s.stopping {
-		s.counters.passivated.Add(1)
-	}
-	r.pid.Tell(s.drain)
-}
-
-// stop passivates an entity, if the set has it.
-func (s *entitySet) stop(id string) {
-	if r := s.records.get(id); r != nil {
-		s.step(r, life.Passivate, life.Facts{})
-	}
-}
 
 // add creates the record of an entity that the set doesn't have yet.
 func (s *entitySet) add(id string) *record {
@@ -114,12 +74,12 @@ func (s *entitySet) add(id string) *record {
 	return r
 }
 
-// remove deletes entities that have no actor, and returns their buffered messages.
-func (s *entitySet) remove(entities ...*record) []Message {
-	for _, r := range entities {
-		s.step(r, life.Remove, life.Facts{})
+// noteUse records that an entity has started or has received a message.
+func (s *entitySet) noteUse(r *record) {
+	// A write for each message would slow the entity's turn, which reads the same cache line.
+	if era := s.counters.era.Load(); r.unusedFrom != s.idle.next || r.lastUsed != era {
+		r.unusedFrom, r.lastUsed = s.idle.next, era
 	}
-	return takeBuffered(entities)
 }
 
 // takeBuffered removes and returns the buffered messages of several entities.

@@ -1,8 +1,6 @@
 package host
 
 import (
-	"time"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/relay"
@@ -70,8 +68,8 @@ func (s *entitySet) enqueue(m *Message, cached **record) error {
 		r = s.add(m.ID)
 		*cached = r
 		s.pid.Tell(r)
-	} else if s.step(r, life.Buffered, life.Facts{}).Has(life.RequestStart) {
-		s.pid.Tell(r)
+	} else {
+		s.step(r, life.Buffered, occasion{})
 	}
 	if len(queue) == 0 {
 		r.filledSince = s.buffer.stall.Mark()
@@ -85,21 +83,6 @@ func (s *entitySet) enqueue(m *Message, cached **record) error {
 // Backlogs, the records of feeds and Troupe's own messages are never refused for lack of memory.
 func (s *entitySet) hasMemoryFor(m *Message) bool {
 	return m.inBacklog || !s.buffer.account.IsExhausted() || relay.StepOf(m.From) != nil || overload.IsOwn(m.Msg, true)
-}
-
-// halt begins to stop an entity permanently. The sender of m is answered when the entity is gone,
-// which it is already if r is nil.
-func (s *entitySet) halt(m Message, r *record) {
-	if r == nil {
-		m.From.Tell(Halted{ID: m.ID})
-		return
-	}
-	rare := r.rareFields()
-	rare.halts = append(rare.halts, m.From)
-	if s.step(r, life.Halt, life.Facts{}).Has(life.ExpireTimer) {
-		rare.until = time.Time{}
-		s.pid.Tell(backoffOver{id: m.ID})
-	}
 }
 
 // deliverBatch passes the first record of a batch to an entity. The entity's inlet sends each further

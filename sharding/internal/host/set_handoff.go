@@ -26,46 +26,30 @@ func (s *entitySet) beginHandOff(v *mover) (watched map[actor.PID]bool, counted 
 	return watched, counted
 }
 
-// cancelHandOff lets the entities continue that haven't stopped yet, and calls watch for those that
-// were being counted. It returns the entities that have to start again, and those that need a new
-// backoff timer.
-func (s *entitySet) cancelHandOff(watch func(actor.PID)) (starts, backoffs []*record) {
+// cancelHandOff lets the entities continue that haven't stopped yet. It returns the effects that are
+// left for the shard, in a fixed order that makes simulations repeatable.
+func (s *entitySet) cancelHandOff(on occasion) (left []leftEffects) {
 	for _, r := range s.sorted(wasToldToMove) {
-		effects := s.step(r, life.StopWithdrawn, life.Facts{Forced: s.forced, Deliverable: r.canServeLate()})
-		if effects.Has(life.Deliver) {
-			s.serveLate(r)
-		}
-		if effects.Has(life.RepeatDrain) {
-			r.pid.Tell(s.drain)
-		}
-		if effects.Has(life.Watch) {
-			watch(r.pid)
-		}
+		on.Forced, on.Deliverable = s.forced, r.canServeLate()
+		left = append(left, s.step(r, life.StopWithdrawn, on))
 	}
 	s.forced, s.moving, s.mover = false, 0, nil
 	for r := range s.records.all() {
 		if r.rare != nil {
 			r.rare.move = nil
 		}
-		switch effects := s.step(r, life.Resume, life.Facts{}); {
-		case effects.Has(life.RequestStart):
-			starts = append(starts, r)
-		case effects.Has(life.SetTimer):
-			backoffs = append(backoffs, r)
-		}
+		left = append(left, s.step(r, life.Resume, on))
 	}
-	return starts, backoffs
+	left = slices.DeleteFunc(left, func(l leftEffects) bool { return l.effects == 0 })
+	slices.SortFunc(left, func(a, b leftEffects) int {
+		return cmp.Or(cmp.Compare(a.effects, b.effects), cmp.Compare(a.r.id, b.r.id))
+	})
+	return left
 }
 
 // wasToldToMove reports whether an entity was asked to stop by the current hand-off.
 func wasToldToMove(r *record) bool {
 	return r.life.IsCounted() || hasActor(r) && r.rare != nil && r.rare.move != nil && r.rare.move.IsRunning()
-}
-
-// serveLate delivers all buffered messages to an entity that was asked to stop.
-func (s *entitySet) serveLate(r *record) {
-	r.serveLate(&s.buffer, r.buffered)
-	r.takeBuffered()
 }
 
 // serveDependents adds messages from the route to the buffers of their entities. It then empties each

@@ -43,44 +43,10 @@ func (s *entitySet) spawning(r *record, now time.Time) {
 // started delivers the buffered messages to an entity whose PreStart has succeeded. ctx belongs to
 // the entity.
 func (s *entitySet) started(ctx *actor.Context, r *record) {
-	turn := access.Turn(ctx).Hosted()
-	if !turn.Activity().Awaits { // otherwise the start lasts until the entity has recovered
+	if !access.Turn(ctx).Hosted().Activity().Awaits { // otherwise the start lasts until the entity has recovered
 		s.starts.end(r, true)
 	}
-	effects := r.note(life.Started)
-	if !effects.Has(life.Deliver) {
-		return
-	}
-	r.pid = ctx.Self() // the shard may not have returned from Spawn yet
-	s.noteUse(r)
-	if r.recoverable {
-		setOnce(&s.counters.recoverable)
-	}
-	if mailbox := turn.MailboxCapacity(); mailbox != nil {
-		r.rareFields().mailbox = mailbox
-		mailbox.Allow(true) // the senders of the buffered messages can no longer be blocked
-		defer mailbox.Allow(false)
-	}
-	s.buffer.release(r.buffered)
-	s.buffer.stall.Reset()
-	var halts []Message // a Halt is buffered only while the entity may run on a former host
-	for _, m := range r.buffered {
-		switch m.Msg.(type) {
-		case Wake:
-			m.From.Tell(Woken{ID: r.id})
-		case Halt:
-			halts = append(halts, m)
-		default:
-			ctx.TellFrom(r.pid, m.Msg, m.From)
-		}
-	}
-	r.takeBuffered()
-	for _, m := range halts {
-		s.halt(m, r)
-	}
-	if effects.Has(life.StopAgain) || s.capacity != nil && s.capacity.contended() {
-		s.stop(r.id)
-	}
+	s.step(r, life.Started, occasion{ctx: ctx, Facts: life.Facts{Contended: s.capacity != nil && s.capacity.contended()}})
 }
 
 // keepUnhandled buffers the messages that a stopped actor has left, in front of those that have
@@ -117,12 +83,7 @@ func (s *entitySet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
 		s.acknowledge(r)
 	}
 	facts := life.Facts{Finished: orderly && end.Done, LeftStash: orderly && len(kept) > 0 && end.Messages[0].Stashed}
-	if s.step(r, life.MailboxClosed, facts).Has(life.CountStop) {
-		s.moving--
-		if s.moving == 0 {
-			s.pid.Tell(allStopped{})
-		}
-	}
+	s.step(r, life.MailboxClosed, occasion{Facts: facts})
 }
 
 // keeps reports whether an unhandled message waits for the entity's next incarnation. In a hand-off,
@@ -168,57 +129,17 @@ func (r *record) failSteps(end lifecycle.End[actor.PID]) {
 	}
 }
 
-// terminated records the end of a watched actor. failure is the cause of its stop, or nil. It returns
-// the backoff, if any, and the asks that fail because the entity couldn't start. Told messages wait
-// for the next attempt instead.
-func (s *entitySet) terminated(r *record, failure error) (_ life.Effects, backoff time.Duration, asks []Message) {
+// terminated records the end of a watched actor. It returns the effects that are left for the shard,
+// and the asks that fail because the entity couldn't start. Told messages wait for the next attempt
+// instead.
+func (s *entitySet) terminated(r *record, on occasion) (left leftEffects, asks []Message) {
 	r.Actor = nil
 	s.starts.end(r, false)
 	s.acknowledge(r)
-	_, failedToStart := errors.AsType[*actor.StartError](failure)
-	if failedToStart {
+	on.Failed = on.failure != nil
+	_, on.FailedToStart = errors.AsType[*actor.StartError](on.failure)
+	if on.FailedToStart {
 		asks = takeMatching(&r.buffered, Message.isAsk)
 	}
-	effects := s.step(r, life.Terminated, life.Facts{Failed: failure != nil, FailedToStart: failedToStart})
-	if effects.Has(life.CountFailure) {
-		backoff = s.countFailure(r, failure)
-	} else if r.rare != nil {
-		r.rare.failure, r.rare.failures = nil, lifecycle.FailureStreak{}
-	}
-	return effects, backoff, asks
-}
-
-// countFailure returns how long an entity stays stopped. The time doubles with each failure, and
-// starts over once the entity has run for long enough. failure is nil if the entity stopped itself.
-func (s *entitySet) countFailure(r *record, failure error) time.Duration {
-	now, rare := s.now(), r.rareFields()
-	if time.Duration(now.UnixNano()-r.since) > s.settings.Backoff.Max {
-		rare.failures = lifecycle.FailureStreak{}
-	}
-	var cause lifecycle.Panic
-	if failure != nil {
-		cause = access.System(s.sys).Supervision.PanicOf(failure)
-		s.counters.failed.Add(1)
-	}
-	cause.InDurableMessage = rare.inlet.TakeBlame()
-	policy := lifecycle.RestartPolicy{Backoff: lifecycle.Backoff(s.settings.Backoff), IsDefault: !s.settings.BackoffChosen, MinForAsks: s.settings.MinBackoffForAsks}
-	backoff, attempt := rare.failures.Add(cause, policy)
-	delay := actor.Backoff(backoff).Delay(attempt, nil)
-	rare.failure, rare.until = failure, now.Add(delay)
-	if s.backoffEnd.Before(r.backoffEnd()) {
-		s.backoffEnd = rare.until
-	}
-	return delay
-}
-
-// endBackoff handles an expired timer of an entity, unless the timer belongs to an earlier backoff.
-func (s *entitySet) endBackoff(id string) (r *record, effects life.Effects) {
-	r = s.records.get(id)
-	if r != nil && !s.now().Before(r.backoffEnd()) {
-		effects = s.step(r, life.TimerExpired, life.Facts{})
-	}
-	if effects.Has(life.SetTimer) {
-		r.rare.until = s.now().Add(s.settings.Backoff.Max)
-	}
-	return r, effects
+	return s.step(r, life.Terminated, on), asks
 }

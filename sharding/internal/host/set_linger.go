@@ -43,7 +43,7 @@ func (s *entitySet) becomeLingerGroup(now time.Time) bool {
 		if stays(r) {
 			kept.add(r.id, r)
 		} else {
-			r.note(life.Remove) // its effects are left to the new index, and to clear
+			r.note(life.Discarded) // the new index omits the entity, and clear returns its permit
 		}
 	}
 	s.records, s.formerHosts, s.lingerGroup = kept, nil, &lingerGroup{activeAt: now, heardAt: now}

@@ -9,14 +9,6 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
-// noteUse records that an entity has started or has received a message.
-func (s *entitySet) noteUse(r *record) {
-	// A write for each message would slow the entity's turn, which reads the same cache line.
-	if era := s.counters.era.Load(); r.unusedFrom != s.idle.next || r.lastUsed != era {
-		r.unusedFrom, r.lastUsed = s.idle.next, era
-	}
-}
-
 // touch tells the eviction policy, if there is one, that an entity is needed. The policy stops
 // another entity if the shard has too many. r is nil for a new entity.
 func (s *entitySet) touch(id string, r *record) {

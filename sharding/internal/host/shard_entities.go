@@ -1,33 +1,15 @@
 package host
 
 import (
-	"time"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 
-// perform performs those effects of an entity's life cycle that need the shard's turn.
-func (sh *shard) perform(ctx *actor.Context, r *record, effects life.Effects) {
-	switch {
-	case effects.Has(life.RequestStart):
-		sh.start(ctx, r)
-	case effects.Has(life.Forget):
-		sh.forget(ctx, r.id)
-	case effects.Has(life.SetTimer):
-		sh.with(func(*entitySet) { ctx.After(max(0, r.backoffEnd().Sub(ctx.Now())), backoffOver{id: r.id}) })
-	case effects.Has(life.AnswerHalts):
-		// No lock is needed, because the record has left its set. Its messages go to whatever the
-		// factory creates in place of the halted entity.
-		sh.buffer.release(r.buffered)
-		for _, m := range r.buffered {
-			_ = sh.table.Send(m) // a drop is counted
-		}
-		r.takeBuffered() // only now, because it wakes senders whose messages must come later
-		for _, halter := range r.rare.halts {
-			halter.Tell(Halted{ID: r.id})
-		}
-	}
+// step applies an event that needs no facts of its own to an entity, and performs its effects.
+func (sh *shard) step(ctx *actor.Context, r *record, event life.Event) {
+	var left leftEffects
+	sh.with(func(s *entitySet) { left = s.step(r, event, occasion{ctx: ctx, shard: sh}) })
+	left.perform(ctx, sh)
 }
 
 // becomeReady starts the entities that have waited for the shard to be ready.
@@ -44,8 +26,8 @@ func (sh *shard) becomeReady(ctx *actor.Context) {
 func (sh *shard) start(ctx *actor.Context, r *record) {
 	if sh.readiness != ready {
 		sh.deferred = append(sh.deferred, r)
-	} else if sh.step(r, life.Start).Has(life.Spawn) && sh.mayRun() && sh.remembered.remember(ctx, r.id) {
-		sh.spawn(ctx, r)
+	} else {
+		sh.step(ctx, r, life.Start)
 	}
 }
 
@@ -65,8 +47,8 @@ func (sh *shard) startOnce(ctx *actor.Context, entities []*record) {
 		return
 	}
 	for _, r := range entities {
-		if (sh.remembered == nil || sh.remembered.stored[r.id]) && sh.step(r, life.StartOnce).Has(life.Spawn) {
-			sh.spawn(ctx, r)
+		if sh.remembered == nil || sh.remembered.stored[r.id] {
+			sh.step(ctx, r, life.StartOnce)
 		}
 	}
 }
@@ -84,42 +66,43 @@ func (sh *shard) obtainPermit(r *record) (granted bool) {
 	return granted
 }
 
+// spawn creates the actor of an entity, unless it lacks the lease or has to wait for the store or a
+// permit. If the runtime refuses the actor, spawn drops the entity and its messages.
 func (sh *shard) spawn(ctx *actor.Context, r *record) {
-	if sh.capacity != nil && !sh.obtainPermit(r) {
+	if !sh.mayRun() || !sh.remembered.remember(ctx, r.id) || sh.capacity != nil && !sh.obtainPermit(r) {
 		return
 	}
-	// A hand-off counts an actor as stopped shortly before its name is free. If the name is still
-	// taken, the entity starts after that actor's Terminated.
-	var pid actor.PID
-	if sh.cancelled != nil {
-		pid = ctx.Child(Escape(r.id))
+	name, now := Escape(r.id), ctx.Now()
+	var previous actor.PID
+	var left leftEffects
+	sh.with(func(s *entitySet) {
+		// A hand-off counts an actor as stopped shortly before its name is free. If the name is still
+		// taken, the entity starts after that actor's Terminated.
+		if sh.cancelled != nil {
+			previous = ctx.Child(name)
+		}
+		if previous.IsZero() {
+			s.spawning(r, now)
+		} else {
+			r.pid = previous
+			left = s.step(r, life.NameTaken, occasion{ctx: ctx, shard: sh})
+		}
+	})
+	if !previous.IsZero() {
+		left.perform(ctx, sh)
+		return
 	}
-	if pid.IsZero() {
-		pid = sh.spawnActor(ctx, r)
-	} else {
-		sh.step(r, life.NameTaken)
-	}
-	if !pid.IsZero() {
-		sh.watch(ctx, pid)
-		sh.with(func(*entitySet) { r.pid = pid })
-	}
-}
-
-// spawnActor creates the actor of an entity. If that fails, it drops the entity and its messages, and
-// returns the zero PID.
-func (sh *shard) spawnActor(ctx *actor.Context, r *record) actor.PID {
-	now := ctx.Now()
-	sh.with(func(s *entitySet) { s.spawning(r, now) })
 	sh.counters.activated.Add(1)
 	sh.relief.noteStart()
-	pid, err := ctx.Spawn(Escape(r.id), r.newActor, sh.options...)
+	pid, err := ctx.Spawn(name, r.newActor, sh.options...)
 	if err != nil {
 		ctx.Log().Error().Str("entity", r.id).Err(err).Msg("entity can't be started")
-		sh.step(r, life.SpawnFailed)
+		sh.step(ctx, r, life.SpawnFailed)
 		sh.buffer.discard(r.takeBuffered()) // no lock is needed, because the record has left its set
-		return actor.PID{}
+		return
 	}
-	return pid
+	sh.watch(ctx, pid)
+	sh.with(func(*entitySet) { r.pid = pid })
 }
 
 func (sh *shard) watch(ctx *actor.Context, entity actor.PID) {
@@ -130,26 +113,41 @@ func (sh *shard) watch(ctx *actor.Context, entity actor.PID) {
 // terminated handles the end of a watched actor.
 func (sh *shard) terminated(ctx *actor.Context, m actor.Terminated) {
 	sh.running--
-	var r *record
-	var effects life.Effects
-	var backoff time.Duration
+	var left leftEffects
 	var asks []Message
 	sh.with(func(s *entitySet) {
-		r = s.recordOf(m.Ref)
-		if r != nil {
-			effects, backoff, asks = s.terminated(r, m.Cause)
+		if r := s.recordOf(m.Ref); r != nil {
+			left, asks = s.terminated(r, occasion{ctx: ctx, shard: sh, failure: m.Cause})
 		}
 	})
-	sh.perform(ctx, r, effects)
 	sh.buffer.refuseAll(asks, m.Cause)
-	if effects.Has(life.CountFailure) {
-		ctx.After(backoff, backoffOver{id: r.id})
+	left.perform(ctx, sh)
+}
+
+// answerHalts confirms that an entity has stopped permanently. Its messages go to whatever the
+// factory creates in its place. No lock is needed, because the record has left its set.
+func (sh *shard) answerHalts(r *record) {
+	sh.buffer.release(r.buffered)
+	for _, m := range r.buffered {
+		_ = sh.table.Send(m) // a drop is counted
+	}
+	r.takeBuffered() // only now, because it wakes senders whose messages must come later
+	for _, halter := range r.rare.halts {
+		halter.Tell(Halted{ID: r.id})
 	}
 }
 
+func (sh *shard) setBackoffTimer(ctx *actor.Context, r *record) {
+	sh.with(func(*entitySet) { ctx.After(max(0, r.rare.until.Sub(ctx.Now())), backoffOver{id: r.id}) })
+}
+
+// endBackoff handles an expired timer of an entity, unless the timer belongs to an earlier backoff.
 func (sh *shard) endBackoff(ctx *actor.Context, id string) {
-	var r *record
-	var effects life.Effects
-	sh.with(func(s *entitySet) { r, effects = s.endBackoff(id) })
-	sh.perform(ctx, r, effects)
+	var left leftEffects
+	sh.with(func(s *entitySet) {
+		if r := s.records.get(id); r != nil && !s.now().Before(r.backoffEnd()) {
+			left = s.step(r, life.TimerExpired, occasion{ctx: ctx, shard: sh})
+		}
+	})
+	left.perform(ctx, sh)
 }

@@ -3,13 +3,11 @@ package host
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
-	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 
 // Messages about the hand-off of a shard.
@@ -160,19 +158,15 @@ func (sh *shard) resume(ctx *actor.Context) {
 	for _, timer := range []any{checkDependents{}, busyTimer{}, forceStop{}, checkStuck{}, checkMoves{}} {
 		ctx.CancelKey(timer)
 	}
-	var starts, backoffs []*record
+	var left []leftEffects
 	sh.with(func(s *entitySet) {
 		if sh.cancelled != nil {
 			sh.cancelled.Store(true)
 		}
-		starts, backoffs = s.cancelHandOff(func(entity actor.PID) { sh.watch(ctx, entity) })
+		left = s.cancelHandOff(occasion{ctx: ctx, shard: sh})
 	})
-	byID := func(a, b *record) int { return strings.Compare(a.id, b.id) }
-	for _, r := range slices.SortedFunc(slices.Values(starts), byID) {
-		sh.start(ctx, r)
-	}
-	for _, r := range slices.SortedFunc(slices.Values(backoffs), byID) {
-		sh.perform(ctx, r, life.SetTimer)
+	for _, l := range left {
+		l.perform(ctx, sh)
 	}
 }
 

@@ -33,6 +33,10 @@ func (sh *shard) PostStop(ctx *actor.Context) {
 
 func (sh *shard) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
+	case *record:
+		sh.start(ctx, m)
+	case leftEffects:
+		m.perform(ctx, sh)
 	case actor.Terminated:
 		sh.terminated(ctx, m)
 		sh.stopIfDrained(ctx)
@@ -40,7 +44,7 @@ func (sh *shard) Receive(ctx *actor.Context) {
 		entity := ctx.Sender()
 		sh.with(func(s *entitySet) { s.passivate(entity) })
 	case permitGranted:
-		sh.step(m.r, life.PermitGranted)
+		sh.step(ctx, m.r, life.PermitGranted)
 		sh.start(ctx, m.r)
 	case checkBusy:
 		sh.reportBusy(ctx, m.turns)
@@ -63,8 +67,6 @@ func (sh *shard) Receive(ctx *actor.Context) {
 // receiveHosted handles the remaining messages while this node hosts the shard.
 func (sh *shard) receiveHosted(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
-	case *record:
-		sh.start(ctx, m)
 	case leaseLost:
 		sh.leaseLost(ctx, m.why)
 	case fetchExpired:

@@ -47,7 +47,7 @@ func newTestTable(t *testing.T) (tab *Table, sh *entitySet, entity sink, wanted 
 	entity = sink{got: make(chan any, 100)}
 	r := sh.add("e")
 	r.note(life.Spawned)
-	r.note(life.Started)
+	r.life, _ = r.life.Step(life.Started, life.Facts{})
 	r.pid = sys.NewRef("/test/e", entity)
 	return tab, sh, entity, wanted
 }

@@ -26,6 +26,7 @@ const (
 	Terminated                 // the shard has received the actor's Terminated
 	TimerExpired               // the timer of the phase BackingOff or Dormant has expired
 	Remove                     // the entity belongs to another node, or is no longer needed
+	Discarded                  // the shard drops the entity with many others, and cleans up for all at once
 	numEvents
 )
 
@@ -37,7 +38,10 @@ type Facts struct {
 	ShardStopping bool // the shard is being handed off
 	OnFormerHost  bool // the entity still runs on a former host of the shard
 
-	// Only the event StopWithdrawn reads these facts.
+	// Only the event Started reads this fact.
+	Contended bool // other entities wait for a permit of EntitiesMax
+
+	// Only StopWithdrawn reads these facts.
 	Forced      bool // the hand-off is already stopping the actor by force
 	Deliverable bool // all buffered messages can go directly into the mailbox
 
@@ -50,26 +54,32 @@ type Facts struct {
 	FailedToStart bool // the failure occurred during the actor's start
 }
 
-// Effects is a set of actions that the host must perform after a step.
-type Effects uint16
+// Effects is a set of actions that the host must perform after a step, in the order of their
+// declaration.
+type Effects uint32
 
-// The effects.
+// The effects. The host performs the first group before it lets another event or message reach the
+// entity.
 const (
-	RequestStart  Effects = 1 << iota // make the shard's actor report the event Start
-	Spawn                             // obtain a permit, and spawn the actor
-	Deliver                           // move the buffered messages into the mailbox
-	StopAgain                         // report the event Passivate after the delivery
+	Deliver       Effects = 1 << iota // move the buffered messages into the mailbox of a new actor
+	DeliverLate                       // do the same for an actor that had been asked to stop
+	StopAgain                         // report the event Passivate
 	Drain                             // ask the actor to finish its work and stop
 	RepeatDrain                       // ask the actor again, in place of the withdrawn request
 	Watch                             // watch the actor
-	CountStop                         // count the end of an actor that the shard doesn't watch
-	ReleasePermit                     // return the entity's permit
-	CountFailure                      // count a failure, and set the timer for the resulting backoff
-	SetTimer                          // set the timer that ends the current phase
-	ExpireTimer                       // let that timer expire at once
 	Delete                            // delete the entity from the shard
-	Forget                            // delete it from the store of remembered entities
-	AnswerHalts                       // confirm the halt, and route the buffered messages again
+	ReleasePermit                     // return the entity's permit
+	CountStop                         // count the end of an actor that the shard doesn't watch
+	CountFailure                      // count a failure, and compute when the resulting backoff ends
+	ResetFailures                     // forget the failures of earlier incarnations
+	BeginDormancy                     // compute when the phase Dormant ends
+	ExpireTimer                       // let the timer that ends the current phase expire at once
+
+	RequestStart // report the event Start, once the shard is ready
+	Spawn        // obtain a permit, and spawn the actor
+	Forget       // delete the entity from the store of remembered entities
+	AnswerHalts  // confirm the halt, and route the buffered messages again
+	SetTimer     // set a timer for the end of the backoff, or of the phase Dormant
 )
 
 // Has reports whether e includes effect.

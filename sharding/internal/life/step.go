@@ -6,7 +6,7 @@ package life
 //   - [Spawn] is requested only for an entity that has no actor, here or on a former host.
 //   - An entity keeps its record and its permit until its actor is gone, or couldn't be spawned.
 //   - Each permit is returned once, and each counted actor leads to one [CountStop] or [Watch].
-//   - Only a halt, [SpawnFailed] or [Remove] deletes an entity that has buffered messages.
+//   - Only a halt, [SpawnFailed], [Remove] or [Discarded] deletes an entity that has buffered messages.
 func (s State) Step(e Event, f Facts) (State, Effects) {
 	var effects Effects
 	switch {
@@ -54,6 +54,8 @@ func (s *State) stepWithoutActor(e Event, f Facts) Effects {
 		return s.enter(Waiting, RequestStart)
 	case e == Resume, e == Remove:
 		return s.remove()
+	case e == Discarded:
+		s.remove()
 	}
 	return 0
 }
@@ -62,7 +64,7 @@ func (s *State) stepWithActor(e Event, f Facts) Effects {
 	switch {
 	case e == SpawnFailed && s.phase == Starting:
 		return s.remove()
-	case e == Started && s.phase == Starting && s.stopPending:
+	case e == Started && s.phase == Starting && (s.stopPending || f.Contended):
 		s.stopPending = false
 		return s.enter(Active, Deliver|StopAgain)
 	case e == Started && s.phase == Starting:
@@ -120,7 +122,7 @@ func (s *State) withdrawStop(f Facts) (effects Effects) {
 		return s.enter(Passivating, effects|RepeatDrain)
 	}
 	s.servedLate = true
-	return s.enter(Active, effects|Deliver)
+	return s.enter(Active, effects|DeliverLate)
 }
 
 // terminate decides what follows the end of a watched actor.
@@ -129,10 +131,11 @@ func (s *State) terminate(f Facts) (effects Effects) {
 		s.ending = failedToStart
 	}
 	mustRun := f.Remembered && !s.IsFinished()
+	effects = ResetFailures
 	// A remembered entity that stops itself would restart in a tight loop, so that counts as a
 	// failure.
 	if f.Failed || mustRun && !s.WasAskedToStop() {
-		effects = CountFailure
+		effects = CountFailure | SetTimer
 	}
 	switch {
 	case f.Halting:
@@ -144,14 +147,14 @@ func (s *State) terminate(f Facts) (effects Effects) {
 	case effects.Has(CountFailure):
 		s.phase = BackingOff
 	case !f.HasMessages && !mustRun:
-		return s.remove() | Forget
+		return effects | s.remove() | Forget
 	// The eviction policy frees no permit for an entity that it has evicted again meanwhile, so the
 	// entity keeps its own. It doesn't do so twice in a row, because other entities are waiting.
 	case s.stopPending && s.permit == permitHeld:
 		s.permit = permitInherited
-		return s.enter(Waiting, RequestStart)
+		return s.enter(Waiting, effects|RequestStart)
 	default:
-		effects = s.enter(Waiting, RequestStart)
+		effects |= s.enter(Waiting, RequestStart)
 	}
 	return effects | s.releasePermit()
 }
@@ -165,7 +168,7 @@ func (s *State) endBackoff(f Facts) Effects {
 	case s.phase == Dormant:
 		return s.remove()
 	}
-	return s.enter(Dormant, SetTimer)
+	return s.enter(Dormant, BeginDormancy|SetTimer)
 }
 
 func (s *State) enter(phase Phase, effects Effects) Effects {

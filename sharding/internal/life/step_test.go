@@ -66,10 +66,11 @@ func TestEveryEventInEveryPhase(t *testing.T) {
 		{PostStop, []Phase{Passivating}, State{phase: Passivated}, 0},
 		{PostStop, []Phase{Moving}, State{phase: Moved}, 0},
 		{MailboxClosed, []Phase{Moved}, State{phase: Stopped}, CountStop},
-		{Terminated, []Phase{Starting, Active, Passivating, Passivated, Exited}, State{phase: Removed}, Delete | Forget},
-		{TimerExpired, []Phase{BackingOff}, State{phase: Dormant}, SetTimer},
+		{Terminated, []Phase{Starting, Active, Passivating, Passivated, Exited}, State{phase: Removed}, ResetFailures | Delete | Forget},
+		{TimerExpired, []Phase{BackingOff}, State{phase: Dormant}, BeginDormancy | SetTimer},
 		{TimerExpired, []Phase{Dormant}, State{phase: Removed}, Delete},
 		{Remove, inactive, State{phase: Removed}, Delete},
+		{Discarded, inactive, State{phase: Removed}, 0},
 	}
 	for phase := range numPhases {
 		for event := range numEvents {
@@ -93,6 +94,8 @@ func TestTransitionsThatDependOnFactsOrHistory(t *testing.T) {
 		"a message cancels an eviction": {State{stopPending: true}, Used, Facts{}, State{}, 0},
 		"an evicted entity stops after its messages": {
 			State{phase: Starting, stopPending: true}, Started, Facts{}, State{phase: Active}, Deliver | StopAgain},
+		"an entity makes way for those that wait for a permit": {
+			State{phase: Starting}, Started, Facts{Contended: true}, State{phase: Active}, Deliver | StopAgain},
 		"no normal start during a hand-off":        {State{permit: permitHeld}, Start, Facts{ShardStopping: true}, State{}, ReleasePermit},
 		"no start beside a lingering entity":       {State{}, Start, Facts{OnFormerHost: true}, State{}, 0},
 		"a removed entity passes its permit on":    {State{phase: Removed, permit: permitHeld}, Start, Facts{}, State{phase: Removed}, ReleasePermit},
@@ -105,7 +108,7 @@ func TestTransitionsThatDependOnFactsOrHistory(t *testing.T) {
 			State{phase: Stopped, ending: finished}, StartOnce, Facts{}, State{ending: finished, stopPending: true}, Spawn},
 
 		"an entity continues after a cancelled hand-off": {
-			State{phase: Moving}, StopWithdrawn, Facts{Deliverable: true}, State{phase: Active, servedLate: true}, Deliver | Watch},
+			State{phase: Moving}, StopWithdrawn, Facts{Deliverable: true}, State{phase: Active, servedLate: true}, DeliverLate | Watch},
 		"a forced stop can't be withdrawn": {State{phase: Moving}, StopWithdrawn, Facts{Deliverable: true, Forced: true}, State{phase: Passivating}, Watch},
 		"a halt outlasts a cancelled hand-off": {
 			State{phase: Moving}, StopWithdrawn, Facts{Deliverable: true, Halting: true}, State{phase: Passivating}, RepeatDrain | Watch},
@@ -118,23 +121,23 @@ func TestTransitionsThatDependOnFactsOrHistory(t *testing.T) {
 			State{phase: Passivated}, MailboxClosed, Facts{Finished: true, LeftStash: true}, State{phase: Passivated, ending: finishedWithStash}, 0},
 		"a moved entity returns its permit": {State{phase: Moved, permit: permitHeld}, MailboxClosed, Facts{}, State{phase: Stopped}, CountStop | ReleasePermit},
 
-		"a failure": {State{phase: Exited, permit: permitHeld}, Terminated, Facts{Failed: true}, State{phase: BackingOff}, CountFailure | ReleasePermit},
+		"a failure": {State{phase: Exited, permit: permitHeld}, Terminated, Facts{Failed: true}, State{phase: BackingOff}, CountFailure | SetTimer | ReleasePermit},
 		"a failed start": {
-			State{phase: Starting}, Terminated, Facts{Failed: true, FailedToStart: true}, State{phase: BackingOff, ending: failedToStart}, CountFailure},
-		"a failure during a hand-off":            {State{phase: Exited}, Terminated, Facts{Failed: true, ShardStopping: true}, State{phase: Stopped}, CountFailure},
-		"an interrupted start during a hand-off": {State{phase: Starting}, Terminated, Facts{ShardStopping: true}, State{}, 0},
-		"a remembered entity stops itself":       {State{phase: Exited}, Terminated, Facts{Remembered: true}, State{phase: BackingOff}, CountFailure},
-		"a remembered entity has work left":      {State{phase: Passivated}, Terminated, Facts{Remembered: true}, State{}, RequestStart},
+			State{phase: Starting}, Terminated, Facts{Failed: true, FailedToStart: true}, State{phase: BackingOff, ending: failedToStart}, CountFailure | SetTimer},
+		"a failure during a hand-off":            {State{phase: Exited}, Terminated, Facts{Failed: true, ShardStopping: true}, State{phase: Stopped}, CountFailure | SetTimer},
+		"an interrupted start during a hand-off": {State{phase: Starting}, Terminated, Facts{ShardStopping: true}, State{}, ResetFailures},
+		"a remembered entity stops itself":       {State{phase: Exited}, Terminated, Facts{Remembered: true}, State{phase: BackingOff}, CountFailure | SetTimer},
+		"a remembered entity has work left":      {State{phase: Passivated}, Terminated, Facts{Remembered: true}, State{}, ResetFailures | RequestStart},
 		"a remembered entity is finished": {
-			State{phase: Passivated, ending: finished}, Terminated, Facts{Remembered: true}, State{phase: Removed, ending: finished}, Delete | Forget},
-		"a halt":                        {State{phase: Passivated}, Terminated, Facts{Halting: true, HasMessages: true}, State{phase: Removed}, Delete | AnswerHalts},
-		"a restart queues for a permit": {State{phase: Passivated, permit: permitHeld}, Terminated, Facts{HasMessages: true}, State{}, RequestStart | ReleasePermit},
+			State{phase: Passivated, ending: finished}, Terminated, Facts{Remembered: true}, State{phase: Removed, ending: finished}, ResetFailures | Delete | Forget},
+		"a halt":                        {State{phase: Passivated}, Terminated, Facts{Halting: true, HasMessages: true}, State{phase: Removed}, ResetFailures | Delete | AnswerHalts},
+		"a restart queues for a permit": {State{phase: Passivated, permit: permitHeld}, Terminated, Facts{HasMessages: true}, State{}, ResetFailures | RequestStart | ReleasePermit},
 		"an evicted entity keeps its permit": {
 			State{phase: Passivated, permit: permitHeld, stopPending: true}, Terminated, Facts{HasMessages: true},
-			State{permit: permitInherited, stopPending: true}, RequestStart},
+			State{permit: permitInherited, stopPending: true}, ResetFailures | RequestStart},
 		"an evicted entity doesn't keep its permit twice": {
 			State{phase: Passivated, permit: permitInherited, stopPending: true}, Terminated, Facts{HasMessages: true},
-			State{stopPending: true}, RequestStart | ReleasePermit},
+			State{stopPending: true}, ResetFailures | RequestStart | ReleasePermit},
 
 		"messages wait at the end of a backoff": {State{phase: BackingOff}, TimerExpired, Facts{HasMessages: true}, State{}, RequestStart},
 		"a remembered entity after its backoff": {State{phase: BackingOff}, TimerExpired, Facts{Remembered: true}, State{}, RequestStart},
@@ -161,6 +164,9 @@ func allFacts() []Facts {
 func (t transition) brokenInvariant() string {
 	has := t.effects.Has
 	switch {
+	case t.effects != 0 && slices.Contains([]Event{Used, PermitQueued, PermitGranted, Spawned, HandOff, ServedLate, Discarded}, t.event):
+		return "the host applies this event with record.note, which performs no effects"
+	case t.event == Discarded: // the host deletes the entity and returns its permit without being told
 	case has(Spawn) && (t.from.HasActor() || t.facts.OnFormerHost || t.to.phase != Waiting):
 		return "an entity would run twice"
 	case t.from.HasActor() && !t.to.HasActor() && t.event != Terminated && t.event != MailboxClosed && t.event != SpawnFailed:
@@ -175,7 +181,7 @@ func (t transition) brokenInvariant() string {
 		return "buffered messages are lost"
 	case has(Forget) && t.facts.Remembered && !t.to.IsFinished():
 		return "a remembered entity with work left is forgotten"
-	case has(Deliver) != (t.from.phase != Active && t.to.phase == Active):
+	case has(Deliver|DeliverLate) != (t.from.phase != Active && t.to.phase == Active):
 		return "new messages could overtake buffered ones"
 	case t.to.IsAlive() && t.to.ending != unfinished:
 		return "a live actor has the ending of its predecessor"
