@@ -122,10 +122,11 @@ package sharding
 // Design
 //
 // Sharding must keep each entity on one node and its messages in order while shards move. The work
-// is divided among four internal packages. Package internal/core decides which node hosts each
+// is divided among five internal packages. Package internal/core decides which node hosts each
 // shard. Package internal/host routes messages and runs the entities. Package internal/life defines
-// the life cycle of one entity, and internal/move decides when a busy entity follows its shard.
-// This package connects them to the cluster, and provides the API.
+// the life cycle of one entity, internal/handoff that of a shard's hand-off, and internal/move decides
+// when a busy entity follows its shard. This package connects them to the cluster, and provides the
+// API.
 //
 // For each entity type, every node has an engine, which holds the long-lived parts, and a region
 // actor. The region feeds events to a core.Region, and applies the resulting effects to the host.

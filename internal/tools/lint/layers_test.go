@@ -190,7 +190,7 @@ func pure(dir string) bool {
 	return within(dir, "cluster/membership") || within(dir, "cluster/downing") ||
 		within(dir, "remote/internal/proto") || within(dir, "remote/internal/assoc") ||
 		within(dir, "internal/clustered/phi") || within(dir, "internal/wire") || within(dir, "sharding/internal/move") || within(dir, "sharding/internal/life") ||
-		within(dir, "persistence/cassandra/internal/tickets") ||
+		within(dir, "sharding/internal/handoff") || within(dir, "persistence/cassandra/internal/tickets") ||
 		strings.HasSuffix(dir, "/internal/core") || strings.Contains(dir, "/internal/core/")
 }
 

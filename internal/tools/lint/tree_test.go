@@ -31,6 +31,7 @@ func TestTree(t *testing.T) {
 		{"no order from maps", checkOrder(all)},
 		{"files form layers", checkFileLayers(all, layeredPackages)},
 		{"each lock has one owner", checkLockOwners(all, packagesWithOwnedLocks)},
+		{"each effect is performed in one file", checkEffects(all, effectPerformers)},
 		{"large packages have design notes", checkDesignNotes(all)},
 		{"no variables of packages that change", checkState(all, stateful)},
 		{"tests don't wait for luck", checkTests(all)},

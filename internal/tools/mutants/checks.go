@@ -25,6 +25,7 @@ var (
 	shardingCore     = check{"./sharding/internal/core", 2 * time.Minute}
 	hostTests        = check{"./sharding/internal/host", time.Minute}
 	lifeTests        = check{"./sharding/internal/life", time.Minute}
+	handOffTests     = check{"./sharding/internal/handoff", time.Minute}
 	moveTests        = check{"./sharding/internal/move", time.Minute}
 	shardingTests    = check{"./sharding", time.Minute}
 	bridgingTests    = check{"./internal/clustered/failover", 2 * time.Minute}

@@ -56,7 +56,7 @@ var sharding = area{
 	}, {
 		name: "delivers-to-a-shard-that-stops", file: "sharding/internal/host/route_send.go",
 		checks: []check{hostTests, shardingTests, shardingSim},
-		old:    `return r.local != nil && !r.local.stopping && (r.state`,
+		old:    `return r.local != nil && !r.local.handOff.IsClosed() && (r.state`,
 		new:    `return r.local != nil && (r.state`,
 		breaks: "messages reach a shard during its hand-off and start entities in it",
 	}, {
@@ -101,7 +101,7 @@ var sharding = area{
 		new:    "if false {",
 		breaks: "a coordinator of release 0.4 treats a shard with lingering entities as fully stopped",
 	}, {
-		name: "held-entity-starts", file: "sharding/internal/host/set.go",
+		name: "held-entity-starts", file: "sharding/internal/host/set_life.go",
 		checks: []check{shardingTests, lingerSim},
 		old:    "r.isHalted(), s.isHeld(r.id)",
 		new:    "r.isHalted(), false",
@@ -155,10 +155,22 @@ var sharding = area{
 		new:    "s.phase == Waiting &&",
 		breaks: "an entity starts after the others were asked to stop, and delays the hand-off until its timeout",
 	}, {
-		name: "stopped-entity-keeps-its-permit", file: "sharding/internal/host/set.go",
+		name: "shard-stops-before-the-store", file: "sharding/internal/handoff/step.go",
+		checks: []check{handOffTests},
+		old:    "case f.Flushed:",
+		new:    "case true:",
+		breaks: "an entity that has passivated itself during a hand-off starts again on the next host",
+	}, {
+		name: "busy-shard-splits", file: "sharding/internal/handoff/deadline.go",
+		checks: []check{handOffTests},
+		old:    "s.busy = haveDeadline\n\t\treturn LimitEntities | SetMovesTimer",
+		new:    "return LimitEntities | SetMovesTimer",
+		breaks: "a shard becomes a linger group while its region cancels the hand-off",
+	}, {
+		name: "stopped-entity-keeps-its-permit", file: "sharding/internal/host/set_life.go",
 		checks: []check{entitySim},
-		old:    "if effects.Has(life.ReleasePermit) {",
-		new:    "if effects.Has(life.ReleasePermit) && !effects.Has(life.CountFailure) {",
+		old:    "s.capacity.release(&s.home)",
+		new:    "if !effects.Has(life.CountFailure) {\n\t\t\t\ts.capacity.release(&s.home)\n\t\t\t}",
 		breaks: "each failure of an entity lowers EntitiesMax, until no entity can start",
 	}},
 }

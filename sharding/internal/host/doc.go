@@ -27,21 +27,26 @@ package host
 //	route      forwards, holds or delivers the messages for one shard
 //	entitySet  holds a record for each entity of a shard, with its buffered messages (files set*.go)
 //
-// Package life decides what happens to an entity, and entitySet.step connects the two. Package move
-// decides when a busy entity stops for a hand-off, and is connected by the type mover.
+// Three pure state machines make the decisions. Package life decides what happens to an entity, and
+// set_life.go performs its effects. Package handoff decides how the shard leaves this node, and
+// shard_handoff.go performs its effects. Package move decides when a busy entity stops for a
+// hand-off, and is connected by the type mover.
 //
 // Locks
 //
 // Each lock belongs to one type, and only that type's methods take it. The important one is the
-// lock of a route, which also guards the shard's entity sets and their records. A sender holds it
-// from looking up an entity until the message is in a mailbox or a buffer, so no change of the route
-// or of the entity can let a later message overtake it. The shard's actor, the region and the
-// entities reach a set through guardedSet.with, which has the route take the lock.
+// lock of a route, which also guards the shard's entity sets, with their records and the state of
+// their hand-off. A sender holds it from looking up an entity until the message is in a mailbox or a
+// buffer, so no change of the route or of the entity can let a later message overtake it. The shard's
+// actor, the region and the entities reach a set through guardedSet.with, which has the route take
+// the lock.
 //
 // The lock of relief is taken before a route's lock. Those of capacity, starts, states, checkedStore
 // and blockedSenders may be taken while a route's lock is held. Nothing locks two routes at once.
 //
 // A hand-off
+//
+// Package handoff has a diagram of the phases of steps 2 and 3.
 //
 //  1. All nodes hold their routes to the shard, and the region calls Host.StopShard.
 //  2. The shard asks its entities to stop. Their unhandled messages become the shard's backlog.
@@ -53,4 +58,4 @@ package host
 //     the former host has reported its stop and returned its messages.
 //
 // Start reading with route_send.go and set_deliver.go for the path of a message, and then
-// shard_entities.go for the start and the end of an entity.
+// set_life.go for the start and the end of an entity.

@@ -109,6 +109,7 @@ type observer interface {
 	started(ctx *actor.Context, r *record)
 	recovered(r *record)
 	moves() bool
+	savesStates() bool
 	mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool
 	stopped(r *record)
 	keepUnhandled(r *record, end lifecycle.End[actor.PID])

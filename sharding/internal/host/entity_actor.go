@@ -4,6 +4,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/load/loadshed"
+	"github.com/troupe-go/troupe/internal/warm"
 )
 
 // The runtime calls the methods in this file on the turn of an entity's actor.
@@ -42,7 +43,7 @@ func (r *record) PostStop(ctx *actor.Context) {
 func (r *record) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	variable := r.home.states.release(r.id)
 	// r.Actor is still set if PostStop has panicked, and then the state may be incomplete.
-	if end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
+	if variable != (warm.State{}) && end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() && r.home.observer.savesStates() {
 		r.home.states.save(r.id, variable)
 	}
 	r.home.observer.keepUnhandled(r, end)

@@ -3,6 +3,7 @@ package host
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 
@@ -29,6 +30,12 @@ func (g guardedSet) any(match func(r *record) bool) (found bool) {
 	return found
 }
 
+// handOff returns a copy of the state of the shard's hand-off.
+func (g guardedSet) handOff() (state handoff.State) {
+	g.with(func(s *entitySet) { state = s.handOff })
+	return state
+}
+
 // formerHosts returns the nodes on which entities of the shard linger.
 func (g guardedSet) formerHosts() (all formerHosts) {
 	g.with(func(s *entitySet) { all = s.formerHosts })
@@ -51,10 +58,9 @@ func (g guardedSet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
 	g.with(func(s *entitySet) { s.keepUnhandled(r, end) })
 }
 
-func (g guardedSet) moves() (stopping bool) {
-	g.with(func(s *entitySet) { stopping = s.stopping })
-	return stopping
-}
+func (g guardedSet) moves() bool { return g.handOff().IsClosed() }
+
+func (g guardedSet) savesStates() bool { return g.handOff().SavesStates() }
 
 func (g guardedSet) mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) (stop bool) {
 	g.with(func(s *entitySet) {

@@ -3,6 +3,7 @@ package host
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
 // ShardLingers records that a shard has become a linger group. ok is false if pid isn't a shard.
@@ -64,7 +65,7 @@ func (h *Host) LingerGroupChanged(ctx *actor.Context, pid actor.PID) {
 	}
 	var news Lingering
 	var group lingerGroup
-	at.with(func(s *entitySet) { news, group = s.describe(), *s.lingerGroup })
+	at.with(func(s *entitySet) { news, group = s.describe(), s.lingerGroup })
 	switch {
 	case group.answering:
 	case news.isEmpty():
@@ -76,12 +77,12 @@ func (h *Host) LingerGroupChanged(ctx *actor.Context, pid actor.PID) {
 
 // HurryLingerGroup gives the entities of a linger group a deadline of HandOffTimeout.
 func (h *Host) HurryLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	h.tell(ctx, h.routes[shard].lingerGroupActor(epoch), hurry{})
+	h.tell(ctx, h.routes[shard].lingerGroupActor(epoch), handoff.Hurry)
 }
 
 // ForceLingerGroup stops the entities of a linger group now. Their messages still go to the new host.
 func (h *Host) ForceLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	h.tell(ctx, h.routes[shard].lingerGroupActor(epoch), forceStop{})
+	h.tell(ctx, h.routes[shard].lingerGroupActor(epoch), handoff.Expire)
 }
 
 // StopLingerGroup stops a linger group immediately, and drops its messages.

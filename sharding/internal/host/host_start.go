@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
 // StartShard spawns and watches the shard's actor before any message can reach it. The actor's name
@@ -59,7 +60,8 @@ func (h *Host) newShard(g Grant) *shard {
 		sh.options = []actor.SpawnOption{options}
 	}
 	if s.Store != nil {
-		sh.remembered = &remembered{settings: s, store: s.Store, number: g.Shard, epoch: g.Epoch, onStored: sh.startID, onFlushed: sh.stopIfDrained}
+		sh.remembered = &remembered{settings: s, store: s.Store, number: g.Shard, epoch: g.Epoch, onStored: sh.startID}
+		sh.remembered.onFlushed = func(ctx *actor.Context) { sh.stepHandOff(ctx, handoff.Progress) }
 	}
 	if h.store != nil {
 		sh.remembered.store = h.store
@@ -73,7 +75,7 @@ func (t *Table) newEntitySet(g Grant, factory Factory) *entitySet {
 	s := &entitySet{
 		shared: t.shared, idle: idleClock{next: 2}, tookOver: guard.OnAlert(), inheriting: !g.Former.Region.IsZero(),
 		home:  home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: factory, states: &states{sys: t.sys}, gate: t.gate, reads: &t.reads, guard: guard},
-		drain: lifecycle.Drain{Within: t.settings.HandOffTimeout, StashWithin: t.settings.stashTimeout()},
+		drain: lifecycle.Drain{Within: t.deadlines.HandOff, StashWithin: t.deadlines.Stash()},
 	}
 	s.observer = t.guarded(s)
 	s.newInlet = func(id string) *relay.Inlet { return t.newInlet(g.Shard, s.pid, id) }

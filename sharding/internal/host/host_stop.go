@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
 // StopShard stops a hosted shard: immediately if now is set, and otherwise after its entities have
@@ -30,7 +31,7 @@ func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity, evacua
 // stopNow stops the shard's actor without a hand-off. The states of its entities aren't passed on,
 // because they may be incomplete.
 func (at *hosted) stopNow(ctx *actor.Context) {
-	at.states.saving.Store(false)
+	at.with(func(s *entitySet) { s.report(handoff.Abort) })
 	ctx.Stop(at.pid)
 }
 
@@ -38,7 +39,7 @@ func (at *hosted) stopNow(ctx *actor.Context) {
 func (h *Host) ResumeShard(ctx *actor.Context, shard uint32) {
 	if at := h.shards[h.routes[shard].resume()]; at != nil {
 		at.stoppedAt = time.Time{}
-		ctx.Tell(at.pid, resumeShard{})
+		ctx.Tell(at.pid, handoff.Cancel)
 	}
 }
 

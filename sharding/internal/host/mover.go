@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
@@ -16,21 +17,17 @@ import (
 // messages, and leaves the others to shard.advanceMoves. The route's lock guards it.
 type mover struct {
 	*shared
-	limits move.Limits
-	began  time.Time
-	marker lifecycle.Drain // the message that tests whether an entity is idle
-
-	evacuates bool // set if the region will force the moves as soon as the entities linger
-	forced    bool // set once all entities have a deadline
-	hasNews   bool // set if the next host has yet to learn that an entity accepts forwarded messages
+	handOff *handoff.State
+	marker  lifecycle.Drain // the message that tests whether an entity is idle
+	hasNews bool            // set if the next host has yet to learn that an entity accepts forwarded messages
 }
 
 // beginning returns the move of an entity that has had no input yet.
 func (v *mover) beginning(r *record) move.Entity {
 	if r.life.IsCounted() {
-		return move.Begin(v.began, &v.limits, move.Checking)
+		return move.Begin(v.handOff.Began(), &v.deadlines.Limits, move.Checking)
 	}
-	return move.Begin(v.began, &v.limits, move.Unmarked)
+	return move.Begin(v.handOff.Began(), &v.deadlines.Limits, move.Unmarked)
 }
 
 // moveOf returns the move of an entity.
@@ -72,7 +69,7 @@ func (v *mover) observe(r *record, turn lifecycle.Hosted[actor.PID], atMarker, h
 	case effects.Has(move.Scan):
 		effects = v.step(r, now, move.Scanned{Portable: turn.IsBacklogPortable(v.buffer.isPortable)})
 	}
-	if v.evacuates || !v.moveOf(r).AwaitsTimerWork() {
+	if v.handOff.Evacuates() || !v.moveOf(r).AwaitsTimerWork() {
 		turn.IgnoreTimerWork(v.marker)
 	}
 	return effects.Has(move.Stop)

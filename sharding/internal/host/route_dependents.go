@@ -86,7 +86,7 @@ func (r *route) serveDependents(s *entitySet) []*record {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var taken []Message
-	if s.stopping {
+	if s.handOff.IsClosed() {
 		taken = r.takeUpToLocked(func(m Message) bool { return r.stoppingShards.waitsFor(m) && !s.mayBeHeld(m.ID) })
 	}
 	return s.serveDependents(taken)

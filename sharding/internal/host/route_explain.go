@@ -25,7 +25,7 @@ func (r *route) describe() RouteState {
 	defer r.mu.Unlock()
 	state := RouteState{Closed: r.state == routeClosed, Open: r.state == routeOpen, Target: r.target, Buffered: r.queue.Len()}
 	if s := r.local; s != nil {
-		state.Hosted, state.Stopping, state.WaitsForLease = true, s.stopping, !s.mayRun()
+		state.Hosted, state.Stopping, state.WaitsForLease = true, s.handOff.IsClosed(), !s.mayRun()
 		state.Entities, state.Epoch = s.records.len(), s.epoch
 	}
 	return state
@@ -42,7 +42,7 @@ func (r *route) explain(id string) (next actor.PID, cause error) {
 		return next, nil
 	case r.local == nil:
 		return next, cmp.Or(r.region.WhyNoHome(), fmt.Errorf("shard %d of %q has no home yet: it is moving, its host has died, or no node can host it", r.shard, r.name))
-	case r.local.stopping || r.state != routeOpen:
+	case r.local.handOff.IsClosed() || r.state != routeOpen:
 		return next, fmt.Errorf("shard %d of %q is being handed off", r.shard, r.name)
 	}
 	return r.local.explain(id)

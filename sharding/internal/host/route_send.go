@@ -40,7 +40,7 @@ func (r *route) send(m *Message, cached **record) error {
 // node. At the start of a hand-off, the messages of this node are already held. Messages from other
 // nodes are still accepted, because they were sent before those nodes began to hold theirs.
 func (r *route) isLocalLocked(hops uint8) bool {
-	return r.local != nil && !r.local.stopping && (r.state == routeOpen || hops > 0 && r.localOpened)
+	return r.local != nil && !r.local.handOff.IsClosed() && (r.state == routeOpen || hops > 0 && r.localOpened)
 }
 
 // deliverLocked passes a message to the hosted shard, or to the former host on which its entity

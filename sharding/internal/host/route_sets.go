@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
 // attach makes s the hosted shard. Messages reach it only after open has delivered those that were
@@ -21,7 +22,8 @@ func (r *route) quiesce() (shard actor.PID) {
 	defer r.mu.Unlock()
 	r.pauseLocked()
 	if r.local != nil {
-		r.local.stopping, shard = true, r.local.pid
+		r.local.report(handoff.Close)
+		shard = r.local.pid
 	}
 	return shard
 }
@@ -29,7 +31,10 @@ func (r *route) quiesce() (shard actor.PID) {
 // resume reverses quiesce, and returns the shard's actor in the same way. Messages reach the shard
 // again only after open has delivered those that were queued meanwhile.
 func (r *route) resume() (shard actor.PID) {
-	r.withHosted(func(s *entitySet) { s.stopping, r.localOpened, shard = false, false, s.pid })
+	r.withHosted(func(s *entitySet) {
+		s.report(handoff.Reopen)
+		r.localOpened, shard = false, s.pid
+	})
 	return shard
 }
 
@@ -40,7 +45,7 @@ func (r *route) resume() (shard actor.PID) {
 func (r *route) detach(s *entitySet) (lost []Message) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s.lingerGroup != nil {
+	if s.handOff.Lingers() {
 		r.lingerGroups = slices.DeleteFunc(r.lingerGroups, func(other *entitySet) bool { return other == s })
 		return s.clear()
 	}
@@ -89,7 +94,7 @@ func (r *route) offerToLingerGroupLocked(m Message) (found bool, _ error) {
 // lingerGroupActor returns the actor of the linger group that remains from a grant, or the zero PID.
 func (r *route) lingerGroupActor(epoch actor.Epoch) (pid actor.PID) {
 	r.eachSet(func(s *entitySet) {
-		if s.lingerGroup != nil && s.epoch == epoch {
+		if s.handOff.Lingers() && s.epoch == epoch {
 			pid = s.pid
 		}
 	})
@@ -118,15 +123,15 @@ func (r *route) newFormerHost(at Former, inbox actor.PID) *formerHost {
 	return h
 }
 
-// split turns the hosted shard s into a linger group, and reports whether that was possible.
-func (r *route) split(s *entitySet) bool {
+// withHandOff calls f under the lock to advance the hand-off of s. If s has then become a linger
+// group, the route stops hosting it before any sender can see it.
+func (r *route) withHandOff(s *entitySet, f func(s *entitySet)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !s.becomeLingerGroup(r.now()) {
-		return false
+	f(s)
+	if r.local == s && s.handOff.Lingers() {
+		r.local, r.lingerGroups = nil, append(r.lingerGroups, s)
 	}
-	r.local, r.lingerGroups = nil, append(r.lingerGroups, s)
-	return true
 }
 
 // orphans returns the finished entities of the linger group s if the shard has no host that could
@@ -134,7 +139,7 @@ func (r *route) split(s *entitySet) bool {
 func (r *route) orphans(s *entitySet) (finished []string, epoch actor.Epoch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.state == routeClosed || r.state == routeHeld && s.mover.forced && r.now().Sub(s.lingerGroup.heardAt) >= orphanedAfter {
+	if r.state == routeClosed || r.state == routeHeld && s.handOff.LimitsEntities() && r.now().Sub(s.lingerGroup.heardAt) >= orphanedAfter {
 		finished = s.ids(isFinished)
 	}
 	if s.lingerGroup.collectorEpoch.Older(s.epoch) {

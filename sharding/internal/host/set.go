@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 
@@ -35,12 +36,10 @@ type entitySet struct {
 	inherited  []Message // the backlog that former hosts have sent so far
 
 	// These fields are for handing off the shard; see set_handoff.go.
-	stopping    bool         // set while the shard is being handed off
-	forced      bool         // set once HandOffTimeout has expired
-	moving      int          // the number of entities that the shard counts instead of watching them
-	mover       *mover       // nil unless the hand-off lets busy entities linger
-	lingerGroup *lingerGroup // nil until the shard has moved without its busy entities
-	backlog     []Message    // the unhandled messages for the next host, once the shard has stopped
+	handOff     handoff.State
+	mover       mover       // used if the hand-off moves entities one by one
+	lingerGroup lingerGroup // used once the shard has moved without its busy entities
+	backlog     []Message   // the unhandled messages for the next host, once the shard has stopped
 }
 
 // lingerGroup holds the state of an entity set whose shard has moved on. The shard's new host, which
@@ -63,9 +62,17 @@ type (
 		r       *record
 		effects life.Effects
 	}
-	// allStopped reports that entitySet.moving has dropped to zero.
-	allStopped struct{}
 )
+
+// report applies an event to the hand-off outside the shard's turn. Such events have no effects, but
+// may ask the shard to continue. All other events go through shard.stepHandOff.
+func (s *entitySet) report(event handoff.Event) {
+	var outcome handoff.Outcome
+	s.handOff, outcome = s.handOff.Step(event, handoff.Facts{})
+	if outcome.Next != handoff.None {
+		s.pid.Tell(outcome.Next)
+	}
+}
 
 // add creates the record of an entity that the set doesn't have yet.
 func (s *entitySet) add(id string) *record {

@@ -12,7 +12,7 @@ import (
 // there.
 func (s *entitySet) deliver(m *Message, cached **record) error {
 	r := *cached
-	if s.lingerGroup != nil {
+	if s.handOff.Lingers() {
 		return s.mover.deliver(*m, r)
 	}
 	if r == nil && !s.buffer.allowsStart(m) {

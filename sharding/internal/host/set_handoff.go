@@ -3,17 +3,21 @@ package host
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
-// beginHandOff begins to count the active entities, which the caller must then ask to stop, and
-// returns their number. watched holds the actors of the other entities, which are stopping already
-// or will do so after their start. v is nil if the shard moves as a whole.
-func (s *entitySet) beginHandOff(v *mover) (watched map[actor.PID]bool, counted int) {
-	watched, s.mover = map[actor.PID]bool{}, cmp.Or(v, s.mover)
+// beginHandOff begins to count the active entities, which the caller must then send the returned
+// request to stop. watched holds the actors of the other entities, which are stopping already or will
+// do so after their start.
+func (s *entitySet) beginHandOff() (request lifecycle.Drain, watched map[actor.PID]bool, counted int) {
+	watched, cancelled := map[actor.PID]bool{}, &atomic.Bool{}
+	s.mover = mover{shared: s.shared, handOff: &s.handOff, marker: lifecycle.Drain{Marker: true, Cancelled: cancelled}}
 	for r := range s.records.all() {
 		if r.isActive() {
 			counted++
@@ -22,18 +26,23 @@ func (s *entitySet) beginHandOff(v *mover) (watched map[actor.PID]bool, counted 
 		}
 		r.note(life.HandOff)
 	}
-	s.moving += counted
-	return watched, counted
+	s.handOff, _ = s.handOff.Step(handoff.Counted, handoff.Facts{Entities: counted})
+	s.stoppingShards.set(s.pid, limitedStop)
+	if s.handOff.MovesByEntity() {
+		return s.mover.marker, watched, counted
+	}
+	return lifecycle.Drain{StashWithin: s.deadlines.Stash(), Cancelled: cancelled}, watched, counted
 }
 
 // cancelHandOff lets the entities continue that haven't stopped yet. It returns the effects that are
 // left for the shard, in a fixed order that makes simulations repeatable.
 func (s *entitySet) cancelHandOff(on occasion) (left []leftEffects) {
+	s.mover.marker.Cancelled.Store(true)
+	s.stoppingShards.remove(s.pid)
 	for _, r := range s.sorted(wasToldToMove) {
-		on.Forced, on.Deliverable = s.forced, r.canServeLate()
+		on.Deliverable = r.canServeLate()
 		left = append(left, s.step(r, life.StopWithdrawn, on))
 	}
-	s.forced, s.moving, s.mover = false, 0, nil
 	for r := range s.records.all() {
 		if r.rare != nil {
 			r.rare.move = nil
@@ -72,9 +81,8 @@ func (s *entitySet) serveDependents(fromRoute []Message) (stopped []*record) {
 	return stopped
 }
 
-// forceMoves gives all entities a deadline of HandOffTimeout from now, unless they have one.
-func (s *entitySet) forceMoves() {
-	s.mover.forced = true
+// limitEntities gives all entities a deadline, unless they have one.
+func (s *entitySet) limitEntities() {
 	s.stoppingShards.set(s.pid, limitedStop)
 	now := s.now()
 	for r := range s.records.all() {

@@ -58,12 +58,12 @@ func (s *entitySet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
 	for i, left := range end.Messages {
 		// Only a move continues what the entity has told itself. A daemon's worker starts its own
 		// loop.
-		if left.Own && !(s.stopping && !s.settings.Daemon && orderly && !end.Done && s.buffer.travels(left)) {
+		if left.Own && !(s.handOff.IsClosed() && !s.settings.Daemon && orderly && !end.Done && s.buffer.travels(left)) {
 			continue
 		}
 		m := Message{ID: r.id, Msg: left.Msg, From: left.From}
 		keeps := s.keeps(r, end, m, left.Stashed)
-		if !keeps && s.stopping && r.life.WasAskedToStop() && !r.isHalted() && orderly && m.canFollow() {
+		if !keeps && s.handOff.IsClosed() && r.life.WasAskedToStop() && !r.isHalted() && orderly && m.canFollow() {
 			keeps, m.inBacklog, m.exempt = true, true, true
 		}
 		if keeps {
@@ -79,7 +79,7 @@ func (s *entitySet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
 		s.touch(r.id, r)
 	}
 	r.failSteps(end)
-	if s.stopping { // the shard may not receive the entity's Terminated
+	if s.handOff.IsClosed() { // the shard may not receive the entity's Terminated
 		s.acknowledge(r)
 	}
 	facts := life.Facts{Finished: orderly && end.Done, LeftStash: orderly && len(kept) > 0 && end.Messages[0].Stashed}
@@ -97,11 +97,11 @@ func (s *entitySet) keeps(r *record, end lifecycle.End[actor.PID], m Message, st
 		// Its askers receive the cause.
 		return end.Handled || !m.isAsk()
 	case r.life.WasServedLate():
-		return stashed || !s.forced && s.lingerGroup == nil
+		return stashed || !s.handOff.HasExpired() && !s.handOff.Lingers()
 	case !r.life.WasAskedToStop():
 		return false // it has stopped itself, and might do so in every incarnation
 	}
-	return stashed || !s.stopping
+	return stashed || !s.handOff.IsClosed()
 }
 
 // failSteps fails the batches whose current record was lost in the failure of the entity's actor, so

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
@@ -37,7 +38,7 @@ type shardActor interface {
 // Elsewhere it sends them to the shard.
 func (s *entitySet) step(r *record, event life.Event, on occasion) leftEffects {
 	on.HasMessages, on.Halting, on.OnFormerHost = hasMessages(r), r.isHalted(), s.isHeld(r.id)
-	on.Remembered, on.ShardStopping = s.settings.Store != nil, s.stopping
+	on.Remembered, on.ShardStopping = s.settings.Store != nil, s.handOff.IsClosed()
 	var effects, left life.Effects
 	r.life, effects = r.life.Step(event, on.Facts)
 	if !hasActor(r) {
@@ -62,10 +63,7 @@ func (s *entitySet) step(r *record, event life.Event, on occasion) leftEffects {
 		case life.ReleasePermit:
 			s.capacity.release(&s.home)
 		case life.CountStop:
-			s.moving--
-			if s.moving == 0 {
-				s.pid.Tell(allStopped{})
-			}
+			s.report(handoff.CountedEnded)
 		case life.CountFailure:
 			s.countFailure(r, on.failure)
 		case life.ResetFailures:
@@ -180,11 +178,11 @@ func (s *entitySet) serveLate(r *record) {
 }
 
 func (s *entitySet) askToStop(r *record) {
-	if s.mover != nil && !r.isHalted() {
+	if s.handOff.MovesByEntity() && !r.isHalted() {
 		s.mover.step(r, s.now(), move.Started{})
 		return
 	}
-	if !s.stopping {
+	if !s.handOff.IsClosed() {
 		s.counters.passivated.Add(1)
 	}
 	r.pid.Tell(s.drain)

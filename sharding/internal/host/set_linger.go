@@ -20,43 +20,43 @@ const (
 	maxIDBytes = 1 << 20
 )
 
-// becomeLingerGroup keeps only the entities that run or have messages. It returns false, and changes
-// nothing, if there are too many of them, if one is being halted, or if the hand-off was cancelled.
-func (s *entitySet) becomeLingerGroup(now time.Time) bool {
-	stays := func(r *record) bool { return hasActor(r) || hasMessages(r) }
+// staysBehind reports whether an entity belongs to the linger group if its shard splits now.
+func staysBehind(r *record) bool { return hasActor(r) || hasMessages(r) }
+
+// fitsLingerGroup reports whether the set can become a linger group. It can't if too many entities
+// would stay behind, or if one is being halted.
+func (s *entitySet) fitsLingerGroup() bool {
 	idBytes := 0
-	for r := range s.records.all() {
-		if stays(r) {
+	return !s.any(func(r *record) bool {
+		if staysBehind(r) {
 			idBytes += len(r.id) + 2
 		}
-		if r.isHalted() || idBytes > maxIDBytes {
-			return false
-		}
-	}
-	if !s.stopping {
-		return false
-	}
+		return r.isHalted() || idBytes > maxIDBytes
+	})
+}
+
+// becomeLingerGroup keeps only the entities that run or have messages.
+func (s *entitySet) becomeLingerGroup(now time.Time) {
 	// An entity that lingers on an earlier host must not belong to this linger group too.
 	s.backlog = s.remove(s.sorted(func(r *record) bool { return s.isHeld(r.id) })...)
 	var kept records // a new index, because a map doesn't shrink
 	for r := range s.records.all() {
-		if stays(r) {
+		if staysBehind(r) {
 			kept.add(r.id, r)
 		} else {
 			r.note(life.Discarded) // the new index omits the entity, and clear returns its permit
 		}
 	}
-	s.records, s.formerHosts, s.lingerGroup = kept, nil, &lingerGroup{activeAt: now, heardAt: now}
+	s.records, s.formerHosts, s.lingerGroup = kept, nil, lingerGroup{activeAt: now, heardAt: now}
 	s.dropPolicy()
 	if s.capacity != nil {
 		s.capacity.linger(&s.home)
 	}
-	return true
 }
 
-// hasCollector reports whether the shard's new host has sent a request lately. r may be nil.
+// hasCollector reports whether the shard's new host has sent a request lately.
 func (r *lingerGroup) hasCollector(now time.Time) bool {
-	return r != nil && !r.collector.IsZero() && now.Sub(r.heardAt) < orphanedAfter
+	return !r.collector.IsZero() && now.Sub(r.heardAt) < orphanedAfter
 }
 
 // describe lists the entities of a linger group.
@@ -76,7 +76,7 @@ func (s *entitySet) collect(m Collect, collector actor.PID, now time.Time) (answ
 	if m.By.Older(s.lingerGroup.collectorEpoch) || s.lingerGroup.answering {
 		return answer, nil, false
 	}
-	*s.lingerGroup = lingerGroup{collector: collector, collectorEpoch: m.By, answering: true, activeAt: now, heardAt: now}
+	s.lingerGroup = lingerGroup{collector: collector, collectorEpoch: m.By, answering: true, activeAt: now, heardAt: now}
 	var taken, done []string
 	for _, id := range m.Take {
 		if r := s.records.get(id); r != nil && !hasActor(r) {
@@ -100,7 +100,7 @@ func (s *entitySet) review(now time.Time, closed bool) (hasNews, uncollected boo
 		s.lingerGroup.activeAt = now
 	}
 	timeout := 2 * fetchTimeout(s.sys)
-	if !s.mover.forced {
+	if !s.handOff.LimitsEntities() {
 		timeout = maxUncollected
 		// This can't be done when the group is formed, because a leaving region forces the moves only
 		// afterwards.

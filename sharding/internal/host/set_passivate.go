@@ -37,15 +37,15 @@ func (s *entitySet) evictOldest() bool {
 func (s *entitySet) passivate(entity actor.PID) {
 	switch r := s.recordOf(entity); {
 	case r == nil:
-	case s.mover != nil:
+	case s.handOff.MovesByEntity():
 		s.mover.step(r, s.now(), move.Force{})
-	case (r.isActive() || r.life.IsStarting()) && !s.stopping:
+	case (r.isActive() || r.life.IsStarting()) && !s.handOff.IsClosed():
 		s.stop(r.id)
 	}
 }
 
 // mayPassivate reports whether a sweep may choose an entity.
-func (s *entitySet) mayPassivate(r *record) bool { return r.isActive() && !s.stopping }
+func (s *entitySet) mayPassivate(r *record) bool { return r.isActive() && !s.handOff.IsClosed() }
 
 // awaitStop makes a step of the pacer wait until an entity has stopped, and returns 1. It returns 0
 // instead for a busy entity, which might take arbitrarily long.

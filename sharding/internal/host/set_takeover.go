@@ -81,7 +81,7 @@ func (s *entitySet) free(h *formerHost, remaining map[string]idState) (freed []s
 // beginForwarding sends the buffered and all later messages for some lingering entities to their
 // former host.
 func (s *entitySet) beginForwarding(h *formerHost, ids []string) {
-	if s.stopping {
+	if s.handOff.IsClosed() {
 		return // the hand-off waits only for the messages that were forwarded before it began
 	}
 	var waiting []Message

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/remote"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
@@ -49,22 +50,14 @@ type Settings struct {
 	Commands failover.Commands
 }
 
-// moveLimits returns the time limits for entities that may linger.
-func (s *Settings) moveLimits() move.Limits {
+// deadlines returns the time limits of hand-offs.
+func (s *Settings) deadlines() handoff.Deadlines {
 	limits := move.Limits{HandOff: s.HandOffTimeout, Linger: s.LingerTimeout, Loops: s.Daemon}
 	if s.PassivateAfter > 0 {
 		limits.Idle = max(s.WorkMax, s.PassivateAfter)
 	}
-	return limits
+	return handoff.Deadlines{Limits: limits}
 }
-
-// stashTimeout returns how long a stash alone may delay the stop of an entity that is passivated,
-// or whose shard moves as a whole. The stash then goes to the entity's next incarnation.
-func (s *Settings) stashTimeout() time.Duration { return s.HandOffTimeout / 4 }
-
-// busyTimeout returns how long a hand-off waits for busy entities before the region may cancel it.
-// It is longer than stashTimeout.
-func (s *Settings) busyTimeout() time.Duration { return s.HandOffTimeout * 3 / 10 }
 
 // Region is the interface through which a host calls the region of its node. No method blocks.
 type Region interface {

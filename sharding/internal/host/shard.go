@@ -45,12 +45,7 @@ type shard struct {
 	unrestored   []string    // entities whose start was due during the current hand-off
 	toRelocate   []string    // entities that belong to other shards under the current settings
 
-	// These fields are for the shard's hand-off; see shard_handoff.go.
-	handOff   handOffStage
-	drainedAt time.Time    // when the hand-off began
-	cancelled *atomic.Bool // withdraws the latest hand-off's requests to stop; nil before the first
-	maySplit  bool         // set while the shard may still become a linger group
-	unflushed int          // former hosts that may not have received all forwarded messages yet
+	turnsAtHandOff turns // the turns that were in progress when the latest hand-off began
 }
 
 // readiness specifies whether a shard may start entities.
@@ -62,20 +57,8 @@ const (
 	ready
 )
 
-// handOffStage specifies how far the hand-off of a shard has progressed.
-type handOffStage uint8
-
-const (
-	serving   handOffStage = iota // there is no hand-off
-	draining                      // the entities are finishing their work
-	finishing                     // entities have been started once more for their buffered messages
-	flushing                      // the last changes are being written to the store
-	forced                        // HandOffTimeout has expired
-	lingering                     // the shard has moved, and this actor runs its linger group
-)
-
-// isDraining reports whether the hand-off is waiting for entities to finish their work.
-func (sh *shard) isDraining() bool { return sh.handOff == draining || sh.handOff == finishing }
+// turns maps the ids of entities to the number of messages that they have handled.
+type turns map[string]uint64
 
 // log begins a log entry about the shard.
 func (sh *shard) log(ctx *actor.Context, level zerolog.Level) *zerolog.Event {

@@ -78,7 +78,7 @@ func (sh *shard) spawn(ctx *actor.Context, r *record) {
 	sh.with(func(s *entitySet) {
 		// A hand-off counts an actor as stopped shortly before its name is free. If the name is still
 		// taken, the entity starts after that actor's Terminated.
-		if sh.cancelled != nil {
+		if !s.handOff.Began().IsZero() {
 			previous = ctx.Child(name)
 		}
 		if previous.IsZero() {

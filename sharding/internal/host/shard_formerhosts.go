@@ -1,8 +1,6 @@
 package host
 
 import (
-	"slices"
-
 	"github.com/troupe-go/troupe/actor"
 )
 
@@ -12,8 +10,6 @@ type (
 	askFormerHosts struct{}
 	// forwarded reports that a former host has received all messages for the entities being taken.
 	forwarded struct{ from *formerHost }
-	// flushed reports that a former host has received all messages from before the shard's hand-off.
-	flushed struct{}
 	// formerHostOver reports that the linger group of an epoch no longer exists.
 	formerHostOver struct{ epoch actor.Epoch }
 )
@@ -54,10 +50,4 @@ func (sh *shard) forwarded(ctx *actor.Context, h *formerHost) {
 		h.arrived = true
 		sh.askFormerHost(ctx, h)
 	}
-}
-
-// isSettledWithFormerHosts reports whether no message is in transit between the shard and a former
-// host.
-func (sh *shard) isSettledWithFormerHosts() bool {
-	return sh.unflushed == 0 && !slices.ContainsFunc(sh.formerHosts(), func(h *formerHost) bool { return len(h.taken) > 0 })
 }

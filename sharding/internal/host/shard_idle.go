@@ -60,7 +60,7 @@ func (sh *shard) planEarlyCheck(ctx *actor.Context) {
 	if sh.counters.manyAnnounced.CompareAndSwap(false, true) {
 		// The other shards must plan their checks too, even if they receive no further message.
 		sh.table.eachHosted(func(s *entitySet) {
-			if !s.stopping {
+			if !s.handOff.IsClosed() {
 				s.pid.Tell(manyRun{})
 			}
 		})

@@ -17,40 +17,6 @@ import (
 // becomes a linger group, and the next host runs all other entities. That host collects each
 // lingering entity after it has stopped; shard_takeover.go is its side of the protocol.
 
-// hurry gives the entities of a linger group a deadline of HandOffTimeout.
-type hurry struct{}
-
-const (
-	// splitEvery is how often a shard checks whether it can become a linger group.
-	splitEvery = 50 * time.Millisecond
-	// fewEntities is the number of running entities up to which a shard splits at once. With more, it
-	// waits as long as their number falls quickly, because most of them are probably idle.
-	fewEntities = 64
-)
-
-// checkSplit turns the shard into a linger group once its idle entities have stopped.
-func (sh *shard) checkSplit(ctx *actor.Context, before int) {
-	if !sh.maySplit || !sh.isDraining() {
-		return
-	}
-	running := sh.running
-	sh.with(func(s *entitySet) { running += s.moving })
-	settled := running <= fewEntities || 10*running > 9*before
-	if settled {
-		sh.forgetFinished(ctx)
-	}
-	if running == 0 || !settled || sh.readiness != ready || !sh.remembered.flushed() || !sh.isSettledWithFormerHosts() || !sh.route.split(sh.set) {
-		ctx.AfterKey(checkSplit{}, splitEvery, checkSplit{running})
-		return
-	}
-	sh.handOff = lingering
-	sh.remembered.close()
-	ctx.CancelKey(checkDependents{}) // other shards still serve the asks of this shard's entities
-	ctx.CancelKey(forceStop{})
-	ctx.EveryKey(checkMoves{}, checkMovesEvery, checkMoves{})
-	sh.region.ShardLingers(ctx.Self())
-}
-
 // advanceMoves passes an input to the moves of all running entities, and performs the effects that
 // need the shard's turn.
 func (sh *shard) advanceMoves(ctx *actor.Context, in move.Input) {
@@ -78,7 +44,7 @@ func (sh *shard) advanceMoves(ctx *actor.Context, in move.Input) {
 		}
 	}
 	if len(late) > 0 {
-		sh.reportForced(ctx, len(late), late, now.Sub(sh.drainedAt).Round(time.Second))
+		sh.reportLate(ctx, len(late), late, now.Sub(sh.handOff().Began()).Round(time.Second))
 	}
 }
 

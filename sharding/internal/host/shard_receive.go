@@ -2,8 +2,8 @@ package host
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
-	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // PreStart begins the steps that shard_takeover.go lists, and the checks for idle entities.
@@ -39,19 +39,19 @@ func (sh *shard) Receive(ctx *actor.Context) {
 		m.perform(ctx, sh)
 	case actor.Terminated:
 		sh.terminated(ctx, m)
-		sh.stopIfDrained(ctx)
+		sh.stepHandOff(ctx, handoff.Progress)
 	case passivateMe:
 		entity := ctx.Sender()
 		sh.with(func(s *entitySet) { s.passivate(entity) })
 	case permitGranted:
 		sh.step(ctx, m.r, life.PermitGranted)
 		sh.start(ctx, m.r)
-	case checkBusy:
-		sh.reportBusy(ctx, m.turns)
-	case checkStuck:
-		sh.reportStuck(ctx)
+	case stopShard:
+		sh.stepHandOffWith(ctx, handoff.Begin, handoff.Facts{Now: ctx.Now(), ByEntity: m.byEntity, Evacuates: m.evacuates})
+	case handoff.Event:
+		sh.stepHandOff(ctx, m)
 	default:
-		if sh.handOff == lingering {
+		if sh.handOff().Lingers() {
 			sh.receiveLingering(ctx)
 		} else {
 			sh.receiveHosted(ctx)
@@ -74,7 +74,7 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 	case fetchEnded:
 		sh.fetched(ctx, m.states, m.err)
 	case dropStates:
-		if sh.handOff == serving {
+		if sh.handOff().IsServing() {
 			_, _, _ = sh.states.take()
 		}
 	case retryLoad:
@@ -105,29 +105,6 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 	case manyRun: // Receive plans the early check
 	case checkIdleEarly:
 		sh.checkIdleEarly(ctx)
-	default:
-		sh.receiveMove(ctx)
-	}
-}
-
-// receiveMove handles the messages about the shard's hand-off, and about its former hosts.
-func (sh *shard) receiveMove(ctx *actor.Context) {
-	switch m := ctx.Message().(type) {
-	case stopShard:
-		sh.drain(ctx, m)
-	case resumeShard:
-		sh.resume(ctx)
-		sh.resumeRestoring(ctx)
-	case allStopped:
-		sh.stopIfDrained(ctx)
-	case forceStop:
-		sh.force(ctx)
-	case checkDependents:
-		sh.serveDependents(ctx)
-	case checkMoves:
-		sh.advanceMoves(ctx, move.Tick{})
-	case checkSplit:
-		sh.checkSplit(ctx, m.running)
 	case askFormerHosts:
 		sh.askFormerHosts(ctx)
 	case Lingering:
@@ -136,9 +113,6 @@ func (sh *shard) receiveMove(ctx *actor.Context) {
 		sh.heard(ctx, Lingering{Epoch: m.epoch})
 	case forwarded:
 		sh.forwarded(ctx, m.from)
-	case flushed:
-		sh.unflushed--
-		sh.stopIfDrained(ctx)
 	default:
 		ctx.Unhandled()
 	}
@@ -148,15 +122,6 @@ func (sh *shard) receiveMove(ctx *actor.Context) {
 // a linger group starts no entities.
 func (sh *shard) receiveLingering(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
-	case checkMoves:
-		sh.advanceMoves(ctx, move.Tick{})
-		sh.checkLingerGroup(ctx)
-	case hurry:
-		sh.with((*entitySet).forceMoves)
-	case forceStop:
-		sh.with((*entitySet).forceMoves)
-		sh.advanceMoves(ctx, move.Abort{})
-		sh.checkLingerGroup(ctx)
 	case restoreAnnounced, checkTrials: // the next host restores the remaining entities
 		sh.endAllTrials()
 		ctx.CancelKey(checkTrials{})

@@ -1,28 +1,15 @@
 package host
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
-
-// Messages with which a shard looks for entities that delay its hand-off.
-type (
-	// checkBusy carries the turns that were in progress when the hand-off began.
-	checkBusy struct{ turns turns }
-	// busyTimer is the timer key of checkBusy.
-	busyTimer struct{}
-	// checkStuck makes the shard report the entities that even a forced stop hasn't ended.
-	checkStuck struct{}
-)
-
-// stuckAfter is how long an entity that was stopped by force may take before it counts as stuck.
-const stuckAfter = time.Second
-
-// turns maps the ids of entities to the number of messages that they have handled.
-type turns map[string]uint64
 
 // currentTurns returns the entities that are in the middle of a turn.
 func (sh *shard) currentTurns(ctx *actor.Context) turns {
@@ -41,30 +28,48 @@ func (sh *shard) currentTurns(ctx *actor.Context) turns {
 	return all
 }
 
-// reportForced logs that entities have been stopped by force, and later checks whether they are gone.
-func (sh *shard) reportForced(ctx *actor.Context, entities int, busy []string, after time.Duration) {
-	sh.log(ctx, zerolog.WarnLevel).Int("entities", entities).Strs("busy", firstOf(busy)).Stringer("after", after).
-		Msg("entities have not stopped in time for the hand-off; stopping them; their queued messages follow the shard")
-	ctx.AfterKey(checkStuck{}, stuckAfter, checkStuck{})
+// reportBusy tells the region that entities still have work, so that it can cancel a hand-off that
+// isn't urgent.
+func (sh *shard) reportBusy(ctx *actor.Context) {
+	now := sh.currentTurns(ctx)
+	blocked := slices.DeleteFunc(slices.Sorted(maps.Keys(now)), func(id string) bool {
+		handled, was := sh.turnsAtHandOff[id]
+		return !was || handled != now[id]
+	})
+	sh.region.ShardBusy(sh.number, sh.epoch, blocked)
 }
 
-func (sh *shard) reportStuck(ctx *actor.Context) {
+// cutAll stops the entities that haven't handled their messages in time.
+func (sh *shard) cutAll(ctx *actor.Context, late []actor.PID) {
 	busy := sh.ids(inTurn)
-	if len(busy) == 0 && sh.handOff == lingering {
-		return
+	for _, a := range late {
+		ctx.Stop(a)
 	}
-	if len(busy) == 0 {
-		sh.stopUnflushed(ctx)
-		return
-	}
-	sh.log(ctx, zerolog.ErrorLevel).Strs("busy", firstOf(busy)).Stringer("after", sh.settings.HandOffTimeout+stuckAfter).
+	sh.reportLate(ctx, len(late), busy, sh.deadlines.HandOff)
+}
+
+// reportLate logs that entities are stopped without waiting, and later checks whether they are gone.
+func (sh *shard) reportLate(ctx *actor.Context, entities int, busy []string, after time.Duration) {
+	sh.log(ctx, zerolog.WarnLevel).Int("entities", entities).Strs("busy", firstOf(busy)).Stringer("after", after).
+		Msg("entities have not stopped in time for the hand-off; stopping them; their queued messages follow the shard")
+	sh.setTimer(ctx, handoff.StuckDue, handoff.Expire)
+}
+
+// setTimer schedules an event of the hand-off, during the step for the event cause.
+func (sh *shard) setTimer(ctx *actor.Context, due, cause handoff.Event) {
+	ctx.AfterKey(due, sh.deadlines.Delay(due, cause), due)
+}
+
+func (sh *shard) reportStuck(ctx *actor.Context, busy []string) {
+	after := sh.deadlines.HandOff + sh.deadlines.Delay(handoff.StuckDue, handoff.Expire)
+	sh.log(ctx, zerolog.ErrorLevel).Strs("busy", firstOf(busy)).Stringer("after", after).
 		Msg("entities don't return from Receive and can't be stopped; the report of their slow turns has their stacks")
 	sh.counters.shardsStuck.Add(1)
 	sh.region.ShardStuck(sh.number, sh.epoch, busy)
 }
 
-// stopUnflushed stops the shard without waiting for the store any longer.
-func (sh *shard) stopUnflushed(ctx *actor.Context) {
+// stop stops the shard, without waiting for the store any longer.
+func (sh *shard) stop(ctx *actor.Context) {
 	if !sh.remembered.flushed() {
 		sh.log(ctx, zerolog.WarnLevel).AnErr("cause", sh.store.errOf(sh.number)).
 			Msg("the store hasn't saved the last changes in time for the hand-off; passivated entities may start again")

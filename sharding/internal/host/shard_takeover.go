@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
 // Before a new shard starts any entity, it takes these steps in order, as far as they apply:
@@ -141,7 +142,7 @@ func (sh *shard) heard(ctx *actor.Context, m Lingering) {
 	if len(h.ids) == 0 {
 		sh.region.LingerGroupCollected(sh.number, h.Former)
 	}
-	if sh.readiness == ready && sh.handOff == serving && len(h.taken) == 0 {
+	if sh.readiness == ready && sh.handOff().IsServing() && len(h.taken) == 0 {
 		sh.with(func(*entitySet) { h.take(m.Ended) })
 		if len(h.taken) > 0 {
 			sh.afterForwarding(h, forwarded{h})
@@ -150,7 +151,7 @@ func (sh *shard) heard(ctx *actor.Context, m Lingering) {
 	if first && sh.readiness == askingForIDs && !sh.formerHosts().awaitsIDs() {
 		sh.prepare(ctx)
 	}
-	sh.stopIfDrained(ctx)
+	sh.stepHandOff(ctx, handoff.Progress)
 }
 
 // startFreed starts the entities that a former host no longer lists, if they have messages or are

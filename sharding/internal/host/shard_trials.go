@@ -132,7 +132,7 @@ func (sh *shard) restoreNow(ctx *actor.Context, id string) {
 	sh.with(func(s *entitySet) {
 		switch {
 		case !sh.remembered.stored[id] || s.records.get(id) != nil || s.isHeld(id):
-		case s.stopping: // if the hand-off is cancelled, nobody else starts the entity
+		case s.handOff.IsClosed(): // if the hand-off is cancelled, nobody else starts the entity
 			sh.unrestored = append(sh.unrestored, id)
 		default:
 			r = s.add(id)

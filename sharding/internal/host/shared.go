@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
@@ -17,17 +18,18 @@ import (
 // entity type share on a node. It is safe for concurrent use.
 type shared struct {
 	buffer
-	settings Settings
-	region   Region
-	source   move.Source // identifies this node as the sender of a message
-	counters counters
-	starts   starts
-	reads    reads
-	visitor  lifecycle.Visitor[actor.PID]
-	pacer    *overload.Pacer // spreads the passivation of many entities over time
-	peers    *failover.Peers // the hosts to which the routes lead
-	capacity *capacity       // nil if EntitiesMax isn't set
-	store    *checkedStore   // nil unless the program has configured a store of remembered entities
+	settings  Settings
+	deadlines handoff.Deadlines
+	region    Region
+	source    move.Source // identifies this node as the sender of a message
+	counters  counters
+	starts    starts
+	reads     reads
+	visitor   lifecycle.Visitor[actor.PID]
+	pacer     *overload.Pacer // spreads the passivation of many entities over time
+	peers     *failover.Peers // the hosts to which the routes lead
+	capacity  *capacity       // nil if EntitiesMax isn't set
+	store     *checkedStore   // nil unless the program has configured a store of remembered entities
 
 	stoppingShards   *stoppingShards
 	explainedHeldAsk atomic.Bool           // set once mover.explainHeldAsk has logged its advice
@@ -39,7 +41,7 @@ func newShared(sys *actor.System, s Settings, region Region) *shared {
 	internals, clock := access.System(sys), sys.Clock()
 	n := &shared{
 		buffer:   buffer{sys: sys, name: s.Name, max: int64(s.BufferMax), account: internals.Account, gates: internals.Gates},
-		settings: s, region: region, source: move.SourceOf(sys.UID()), starts: starts{clock: clock}, stoppingShards: stoppingShardsOf(sys),
+		settings: s, deadlines: s.deadlines(), region: region, source: move.SourceOf(sys.UID()), starts: starts{clock: clock}, stoppingShards: stoppingShardsOf(sys),
 		visitor: internals.Visitor, pacer: overload.NewPacer(clock), peers: failover.NewPeers(sys, s.Connection),
 	}
 	n.stall = forward.NewStall(clock, forward.StallAfter, n.moved.Load)

@@ -39,9 +39,8 @@ type (
 // states holds the warm states of one shard's entities under one grant. An encoded state is removed
 // when its entity starts, so it is never outdated. All methods are safe for concurrent use.
 type states struct {
-	sys    *actor.System
-	used   atomic.Bool // set at the first state, so that other shards never take the lock
-	saving atomic.Bool // set during an orderly hand-off
+	sys  *actor.System
+	used atomic.Bool // set at the first state, so that other shards never take the lock
 
 	mu        sync.Mutex
 	token     lease.Token
@@ -84,12 +83,8 @@ func (s *states) release(id string) warm.State {
 	return variable
 }
 
-// save keeps the state of an entity that has stopped without a failure, if the shard is being
-// handed off.
+// save keeps the state of an entity that has stopped for a hand-off.
 func (s *states) save(id string, variable warm.State) {
-	if variable == (warm.State{}) || !s.saving.Load() {
-		return
-	}
 	encoded, err := warm.Encode(s.sys, variable)
 	s.mu.Lock()
 	defer s.mu.Unlock()

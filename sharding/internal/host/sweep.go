@@ -87,7 +87,7 @@ func (g guardedSet) evictPaced(ids []string) {
 	g.route.pacer.Add(overload.Job{Units: len(ids), Acknowledged: true, Start: func(from, to int, step overload.Step) (pending int) {
 		g.with(func(s *entitySet) {
 			for _, id := range ids[from:to] {
-				if r := s.records.get(id); r != nil && !s.stopping {
+				if r := s.records.get(id); r != nil && !s.handOff.IsClosed() {
 					pending += s.awaitStop(r, step)
 					s.stop(id)
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
 // The region directs the routes through the methods in this file.
@@ -121,8 +122,8 @@ func (t *Table) refuseLateAsks(before time.Time) {
 func (t *Table) reclaimPermits() {
 	needed := t.capacity.available() <= 0
 	t.eachSet(func(s *entitySet) {
-		if needed && s.lingerGroup != nil && s.any(func(r *record) bool { return r.life.HasPermit() }) {
-			s.forceMoves()
+		if needed && s.handOff.Lingers() && s.any(func(r *record) bool { return r.life.HasPermit() }) {
+			s.pid.Tell(handoff.Hurry)
 			needed = false
 		}
 	})

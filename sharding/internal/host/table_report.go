@@ -46,11 +46,11 @@ const maxNamed = 3
 // to move no later than beganBy.
 func (t *Table) NeverIdle(beganBy time.Time) (all []NeverIdle) {
 	t.eachSet(func(s *entitySet) {
-		if s.lingerGroup == nil {
+		if !s.handOff.Lingers() {
 			return
 		}
 		ids := s.ids(func(r *record) bool { return hasActor(r) && !s.mover.moveOf(r).IsForced() })
-		if len(ids) > 0 && !s.mover.began.After(beganBy) {
+		if len(ids) > 0 && !s.handOff.Began().After(beganBy) {
 			all = append(all, NeverIdle{Shard: s.number, Count: uint32(len(ids)), IDs: ids[:min(len(ids), maxNamed)]})
 		}
 	})
@@ -82,7 +82,7 @@ func (t *Table) Stats() Stats {
 		stats.Delivered += t.routes[i].status().delivered
 	}
 	t.eachSet(func(s *entitySet) {
-		if s.lingerGroup == nil {
+		if !s.handOff.Lingers() {
 			stats.Shards++
 		}
 		stats.Entities += s.records.len()

@@ -42,7 +42,7 @@ type Facts struct {
 	Contended bool // other entities wait for a permit of EntitiesMax
 
 	// Only StopWithdrawn reads these facts.
-	Forced      bool // the hand-off is already stopping the actor by force
+	Expired     bool // the hand-off has expired, and is stopping the actor without waiting
 	Deliverable bool // all buffered messages can go directly into the mailbox
 
 	// Only MailboxClosed reads these facts.

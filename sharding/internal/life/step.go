@@ -116,7 +116,7 @@ func (s *State) withdrawStop(f Facts) (effects Effects) {
 	switch {
 	case !s.IsAlive():
 		return s.enter(Passivated, effects)
-	case f.Forced:
+	case f.Expired:
 		return s.enter(Passivating, effects)
 	case f.Halting || !f.Deliverable:
 		return s.enter(Passivating, effects|RepeatDrain)

@@ -109,7 +109,8 @@ func TestTransitionsThatDependOnFactsOrHistory(t *testing.T) {
 
 		"an entity continues after a cancelled hand-off": {
 			State{phase: Moving}, StopWithdrawn, Facts{Deliverable: true}, State{phase: Active, servedLate: true}, DeliverLate | Watch},
-		"a forced stop can't be withdrawn": {State{phase: Moving}, StopWithdrawn, Facts{Deliverable: true, Forced: true}, State{phase: Passivating}, Watch},
+		"the stop of an expired hand-off can't be withdrawn": {
+			State{phase: Moving}, StopWithdrawn, Facts{Deliverable: true, Expired: true}, State{phase: Passivating}, Watch},
 		"a halt outlasts a cancelled hand-off": {
 			State{phase: Moving}, StopWithdrawn, Facts{Deliverable: true, Halting: true}, State{phase: Passivating}, RepeatDrain | Watch},
 		"a resumed shard starts an entity with messages": {State{phase: Stopped}, Resume, Facts{HasMessages: true}, State{}, RequestStart},

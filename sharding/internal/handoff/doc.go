@@ -1,0 +1,36 @@
+// Package handoff defines how a shard leaves its host, as a pure state machine.
+//
+// The host reports each [Event] to [State.Step], together with the [Facts] that the decision depends
+// on. It performs the [Effects] that Step returns, and then reports the event that Step has asked for,
+// if any. The fields of a [State] are private, so a shard can only be in a state to which Step leads.
+//
+// # Phases
+//
+//	           Begin            all entities            all entities           the store
+//	                            have stopped            have stopped           has all changes
+//	Serving ──────────▶ Draining ──────────▶ Finishing ──────────▶ Flushing ──────────▶ (stop)
+//	                      │  │                 │  │                   │                   ▲
+//	                      │  └─────────────────│──┴─────────┬─────────┘                   │
+//	                      │                    │            │ Expire                      │
+//	                      └─────────┬──────────┘            ▼                             │
+//	                                │ Split              Expired ─────────────────────────┘
+//	                                ▼                            all entities have stopped
+//	                            Lingering
+//
+// A cancelled hand-off returns to Serving from every phase except Lingering. A linger group stops when
+// the shard's next host has collected its entities, or when none comes; package host decides that.
+//
+// Apart from the phase, the state says how busy entities are treated. They either delay the whole
+// shard, or may linger without a deadline, or each have a deadline. Package move decides at which
+// moment one such entity stops, and package life what happens to it then.
+//
+// # Guarantees
+//
+//   - Until its deadline, a shard stops only after its entities have stopped, its former hosts have
+//     received its messages, and the store of remembered entities has all changes.
+//   - A shard doesn't become a linger group after it has reported that it is busy, because the region
+//     may then cancel the hand-off.
+//
+// All time limits, and what happens when they expire, are in deadline.go. The table in step_test.go
+// lists every transition.
+package handoff

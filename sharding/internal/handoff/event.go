@@ -1,0 +1,104 @@
+package handoff
+
+import "time"
+
+// Event is an input of [State.Step]. An event that doesn't apply to a state changes nothing.
+type Event uint8
+
+// The events.
+const (
+	// None is the absence of an event.
+	None Event = iota
+
+	// These events occur outside the turn of the shard's actor, and never have effects.
+
+	Close        // the region wants the shard to stop
+	Reopen       // the region wants to keep the shard after all
+	Abort        // the region stops the shard's actor immediately
+	CountedEnded // an entity that the shard counts has stopped
+
+	// These events are messages to the shard's actor.
+
+	Begin             // the region orders the hand-off, after Close
+	Cancel            // the region cancels the hand-off, after Reopen
+	Progress          // something may have ended that the hand-off waits for
+	FormerHostFlushed // a former host has received all messages from before the hand-off
+	Hurry             // the entities of a linger group must get a deadline
+
+	// These events come from timers; see [Deadlines.Delay].
+
+	DependentsDue // it is time to look for the asks of other entities that are being handed off
+	SplitDue      // it is time to check whether the idle entities have stopped
+	MovesDue      // it is time to check the time limits of the entities that move one by one
+	BusyDue       // the entities should have stopped, unless they are busy
+	Expire        // the deadline has passed; for a linger group, the region reports this
+	StuckDue      // the entities that were stopped without waiting should be gone
+
+	// These events continue another one after its effects, which may have changed the facts.
+
+	Counted   // StopEntities has determined which entities the shard counts
+	Restarted // entities may have been started once more
+	Split     // the shard can try to become a linger group
+	Resume    // the shard can serve its entities again
+	numEvents
+)
+
+// Facts describes the circumstances of an [Event].
+type Facts struct {
+	Watched int  // the running entities that the shard watches, instead of counting them
+	Ready   bool // the shard has completed its own start
+	Flushed bool // the store of remembered entities has all changes
+	Taking  bool // the shard is collecting entities from a former host
+
+	// Only the event Begin reads these facts.
+	Now         time.Time
+	ByEntity    bool // busy entities may linger
+	Evacuates   bool // the node is leaving or being drained
+	FormerHosts int  // the nodes on which entities of the shard still linger
+
+	// Entities is the number of entities that have an actor, for Begin, BusyDue and Expire. For
+	// Counted it is the number of counted entities, and for StuckDue of those that are in a turn.
+	Entities int
+	// FitsLingerGroup is set, for Split, if a linger group can hold the remaining entities.
+	FitsLingerGroup bool
+}
+
+// Effects is a set of actions that the host must perform after a step, in the order of their
+// declaration.
+type Effects uint32
+
+// The effects.
+const (
+	FlushFormerHosts   Effects = 1 << iota // report FormerHostFlushed for each former host
+	SetDeadline                            // set the timers of Expire and BusyDue
+	SetDependentsTimer                     // set the timer of DependentsDue
+	StopEntities                           // ask all entities to stop after the work that they have accepted
+	ServeDependents                        // deliver the asks of other entities that are being handed off
+	RestartServedLate                      // start the entities that stopped just before such an ask reached them
+	RestartBuffered                        // start the entities that have buffered messages
+	KeepUnstarted                          // add the messages of entities that are still starting to the backlog
+	ForgetFinished                         // remove the entities that have passivated themselves from the store
+	SetSplitTimer                          // set the timer of SplitDue
+	LeaveRoute                             // become a linger group, and cancel the timers of Expire and DependentsDue
+	LimitEntities                          // give each entity a deadline
+	SetMovesTimer                          // report MovesDue regularly
+	ReportLingering                        // tell the region that the shard has become a linger group
+	ReportBusy                             // tell the region that entities still have work
+	TickMoves                              // let each entity check its time limits
+	AbortMoves                             // make each entity's time limit expire now
+	ReviewLingerGroup                      // tell the next host what has changed, or give up waiting for it
+	CutEntities                            // stop all entities without waiting, and set the timer of StuckDue
+	ReportStuck                            // tell the region that entities don't return from Receive
+	CancelTimers                           // cancel the timers that the hand-off has set
+	WithdrawStops                          // let the entities continue, and start those that are needed
+	StopShard                              // stop the shard's actor
+)
+
+// Has reports whether e includes effect.
+func (e Effects) Has(effect Effects) bool { return e&effect != 0 }
+
+// Outcome is what the host must do after a step.
+type Outcome struct {
+	Effects Effects
+	Next    Event // the event to report after the effects, or None
+}
