@@ -6,19 +6,26 @@
 //
 // # Phases
 //
-//	           Begin            all entities            all entities           the store
-//	                            have stopped            have stopped           has all changes
-//	Serving ──────────▶ Draining ──────────▶ Finishing ──────────▶ Flushing ──────────▶ (stop)
-//	                      │  │                 │  │                   │                   ▲
-//	                      │  └─────────────────│──┴─────────┬─────────┘                   │
-//	                      │                    │            │ Expire                      │
-//	                      └─────────┬──────────┘            ▼                             │
-//	                                │ Split              Expired ─────────────────────────┘
-//	                                ▼                            all entities have stopped
-//	                            Lingering
+//	    serving ◀──────────────────────────────────────┐
+//	       │ Begin                                     │ Cancel
+//	┌──────┼───────────────────────────────────────────┴──────┐
+//	│      ▼                                                  │
+//	│   draining ──────────────────┐                          │
+//	│      │ no entity runs        │             Split        │
+//	│      ▼                       ├──────────────────────────┼──▶ lingering
+//	│   finishing ─────────────────┘                          │
+//	│      │ no entity runs             Expire                │
+//	│      ▼                               ▼                  │
+//	│   flushing                        expired               │
+//	│      │ the store has all changes     │ no entity runs   │
+//	└──────┼───────────────────────────────┼──────────────────┘
+//	       └──▶ the shard's actor stops ◀──┘
 //
-// A cancelled hand-off returns to Serving from every phase except Lingering. A linger group stops when
-// the shard's next host has collected its entities, or when none comes; package host decides that.
+// Cancel and Expire apply to every phase inside the box. While a shard is draining, its entities
+// finish the work that they have accepted. While it is finishing, those with buffered messages run
+// once more. A shard whose busy entities may stay behind becomes a linger group instead of waiting
+// for them. That group stops when the shard's next host has collected its entities, or when no host
+// comes; package host decides that.
 //
 // Apart from the phase, the state says how busy entities are treated. They either delay the whole
 // shard, or may linger without a deadline, or each have a deadline. Package move decides at which

@@ -34,7 +34,7 @@ const (
 	Expire        // the deadline has passed; for a linger group, the region reports this
 	StuckDue      // the entities that were stopped without waiting should be gone
 
-	// These events continue another one after its effects, which may have changed the facts.
+	// These events continue another one, whose effects may have changed the facts.
 
 	Counted   // StopEntities has determined which entities the shard counts
 	Restarted // entities may have been started once more

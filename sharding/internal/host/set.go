@@ -35,7 +35,7 @@ type entitySet struct {
 	inheriting bool      // set while the previous host may still send its backlog
 	inherited  []Message // the backlog that former hosts have sent so far
 
-	// These fields are for handing off the shard; see set_handoff.go.
+	// These fields are for handing off the shard; see shard_handoff.go.
 	handOff     handoff.State
 	mover       mover       // used if the hand-off moves entities one by one
 	lingerGroup lingerGroup // used once the shard has moved without its busy entities

@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
-// beginHandOff begins to count the active entities, which the caller must then send the returned
-// request to stop. watched holds the actors of the other entities, which are stopping already or will
-// do so after their start.
+// beginHandOff begins to count the active entities. It returns their number, and the request to stop
+// that the caller must send to each of them. watched holds the actors of the other entities, which
+// are stopping already or will do so after their start.
 func (s *entitySet) beginHandOff() (request lifecycle.Drain, watched map[actor.PID]bool, counted int) {
 	watched, cancelled := map[actor.PID]bool{}, &atomic.Bool{}
 	s.mover = mover{shared: s.shared, handOff: &s.handOff, marker: lifecycle.Drain{Marker: true, Cancelled: cancelled}}

@@ -19,9 +19,9 @@ type stopShard struct{ byEntity, evacuates bool }
 type handOffStep struct {
 	event handoff.Event
 	handoff.Outcome
-	actors  []actor.PID        // the actors of all entities, if the event depends on them
-	busy    []string           // the entities that are in a turn, likewise
-	request any                // asks an entity to stop
+	actors  []actor.PID        // the actors of all entities; only for Begin, BusyDue and Expire
+	busy    []string           // the entities that are in a turn; only for StuckDue
+	request any                // the lifecycle.Drain that asks an entity to stop, boxed only once
 	watched map[actor.PID]bool // the actors that don't need that request
 	resumed []leftEffects      // the effects on the entities after a cancelled hand-off
 }
@@ -31,6 +31,7 @@ func (sh *shard) stepHandOff(ctx *actor.Context, event handoff.Event) {
 	sh.stepHandOffWith(ctx, event, handoff.Facts{})
 }
 
+// stepHandOffWith is like stepHandOff, for an event that brings facts of its own.
 func (sh *shard) stepHandOffWith(ctx *actor.Context, event handoff.Event, facts handoff.Facts) {
 	for event != handoff.None {
 		step := handOffStep{event: event}
