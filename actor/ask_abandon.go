@@ -186,25 +186,25 @@ func (s *System) abandonAsks(node nodeKey, end wire.NodeEnd) {
 		if !isAsk {
 			continue
 		}
-		at := r.askRecord.at.Load()
-		tracked := at != nil && r.askRecord.requestLocation() != asks.Untracked
-		isThere := tracked && at.loc.Addr == node.addr && (at.loc.UID == node.uid || at.loc.UID == 0 && end.NothingWaits)
-		unmoved := at != nil && at.link != nil || !end.ReportsMoves
-		switch {
-		case r.isAddressedTo(node) && (isThere || unmoved):
+		switch r.routeTo(node).Fate(end) {
+		case asks.Unreachable:
 			r.decide(nil, &DeadLetterError{Reason: DropUnreachable, Cause: errNodeGone})
-		case isThere && end.ReportsMoves:
+		case asks.Abandoned:
 			r.decide(nil, &abandonedError{cause: fmt.Sprintf("node %s, which had the request, is gone", node.addr)})
 		}
 	}
 }
 
-// isAddressedTo reports whether the ask was sent directly to an actor on node, rather than through
-// a virtual ref or to another node.
-func (r *reply) isAddressedTo(node nodeKey) bool {
-	if r.asked == nil {
-		return false
+// routeTo describes the way of the ask's request in relation to node.
+func (r *reply) routeTo(node nodeKey) (route asks.Route) {
+	if at := r.askRecord.at.Load(); at != nil {
+		route.Location, route.Unmoved = r.askRecord.requestLocation(), at.link != nil
+		route.AtNode = at.loc.Addr == node.addr && at.loc.UID == node.uid
+		route.AtAddress = at.loc.Addr == node.addr && at.loc.UID == 0
 	}
-	there, remote := r.asked.t.(*remoteTarget)
-	return remote && there.loc.Addr == node.addr && there.loc.UID == node.uid
+	if r.asked != nil {
+		there, remote := r.asked.t.(*remoteTarget)
+		route.Addressed = remote && there.loc.Addr == node.addr && there.loc.UID == node.uid
+	}
+	return route
 }

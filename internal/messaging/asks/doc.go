@@ -6,7 +6,7 @@
 //
 // A [Record] shows where the request of an ask is, whether the request may have had an effect, and
 // whether the ask has been answered. All transitions are in [State.Step], which also documents the
-// invariants.
+// invariants. When a node is gone, [Route.Fate] decides which open asks fail with it.
 //
 // # Errors
 //
