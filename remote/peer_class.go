@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -103,16 +104,11 @@ func (c *peerClass) last() Class {
 //     member answer even if an impostor claims its address.
 //   - The class of the last entry in pendingInbounds.
 func (c *peerClass) probeSecret(table *secretTable, pendingInbounds []Class) (Secret, Class) {
-	class := c.last()
 	c.probes++
-	for _, k := range pendingInbounds {
-		if c.probes%2 == 0 {
-			class = k
-		} else {
-			class = min(class, k)
-		}
+	if c.probes%2 == 0 && len(pendingInbounds) > 0 {
+		return table.first(pendingInbounds[len(pendingInbounds)-1])
 	}
-	return table.first(class)
+	return table.first(slices.Min(append([]Class{c.last()}, pendingInbounds...)))
 }
 
 // forgetImpostor checks, after this node has dialed the peer's address, whether a client or
