@@ -133,47 +133,79 @@ func (e *entity) recoverRows(now time.Time) {
 
 // reconcile brings the saga's reminder and index entry up to date, and passivates the saga if it is
 // idle. It returns the time for which the entity must set its timer, or zero if no timer is needed.
-func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
-	want, r := e.wanted(now), &e.passivation
-	stored := r.stored && r.rows.equal(want)
-	switch {
-	case e.attempt == nil && e.overtime: // the deadline has passed, and no longer wakes the saga
-		next = e.repeatAt
-	case e.attempt == nil && e.repeatAt.After(now) && due(want.wake, now): // a backoff that is over would wake the saga at once
-		next = earliest(e.repeatAt, e.activeDeadline())
-	case e.attempt == nil:
-		next = earliest(want.wake, e.repeatAt)
-	case e.abortable() && e.attempt.cause == nil:
-		next = e.deadline
-	}
-	if len(e.waiters) > 0 {
-		next = earliest(next, e.waiters[0].until)
-	}
-	switch {
-	// The first matching case wins, and an empty case keeps the saga in memory. Passivation must
-	// stay last, because the wanted rows have to be stored before sharding forgets the saga.
-	case r.busy:
-	case r.retry.After(now):
-		return earliest(next, r.retry)
-	case !r.rows.equal(r.rows.shared(want)), len(r.orphans) > 0 && want.entry == entry{}:
+func (e *entity) reconcile(ctx *actor.Context, now time.Time) time.Time {
+	want := e.wanted(now)
+	action, again := e.nextAction(want, now)
+	switch action {
+	case removeOutdated:
 		e.removeRows(ctx, now, want)
-	case e.parking != "" && !stored: // the index counts the saga even while a waiter keeps it in memory
+	case storeWanted:
 		e.storeRows(ctx, want)
-	case e.attempt != nil || len(e.waiters) > 0 || due(want.wake, now.Add(stayFor)):
-	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && e.version > maxReplay:
-	case r.unasked && r.used.Add(stayFor).After(now):
-		return earliest(next, r.used.Add(stayFor))
-	case r.used.Add(idleFor).After(now):
-		return earliest(next, r.used.Add(idleFor))
-	case !want.equal(rows{}) && !stored:
-		e.storeRows(ctx, want)
-	default:
+	case passivate:
 		ctx.CancelKey(tick{})
 		e.timer = time.Time{}
 		sharding.Passivate(ctx)
 		return time.Time{}
 	}
+	return earliest(e.nextWake(want.wake, now), again)
+}
+
+// nextWake returns when the saga has work to do if it stays in memory, or zero if only a message
+// can give it any. wake is the time of the reminder that it would store. nextWake changes nothing.
+func (e *entity) nextWake(wake, now time.Time) (next time.Time) {
+	switch {
+	case e.attempt == nil && e.overtime: // the deadline has passed, and no longer wakes the saga
+		next = e.repeatAt
+	case e.attempt == nil && e.repeatAt.After(now) && due(wake, now): // a backoff that is over would wake the saga at once
+		next = earliest(e.repeatAt, e.activeDeadline())
+	case e.attempt == nil:
+		next = earliest(wake, e.repeatAt)
+	case e.attempt.cause == nil:
+		next = e.activeDeadline()
+	}
+	if len(e.waiters) > 0 {
+		next = earliest(next, e.waiters[0].until)
+	}
 	return next
+}
+
+// idleAction is a saga's next step on its way out of memory.
+type idleAction uint8
+
+const (
+	stay           idleAction = iota // do nothing for now
+	removeOutdated                   // remove the rows that the saga no longer needs
+	storeWanted                      // store the rows that it needs
+	passivate
+)
+
+// nextAction returns what the saga must do now so that it can passivate with the rows want. If the
+// saga only waits for time to pass, again is when to decide anew. nextAction changes nothing.
+func (e *entity) nextAction(want rows, now time.Time) (_ idleAction, again time.Time) {
+	p := &e.passivation
+	stored := p.stored && p.rows.equal(want)
+	// The first matching case wins, and an empty case keeps the saga in memory. Passivation must
+	// stay last, because the wanted rows have to be stored before sharding forgets the saga.
+	switch {
+	case p.busy:
+	case p.retry.After(now):
+		return stay, p.retry
+	case !p.rows.equal(p.rows.shared(want)), len(p.orphans) > 0 && want.entry == entry{}:
+		return removeOutdated, time.Time{}
+	case e.parking != "" && !stored: // the index counts the saga even while a waiter keeps it in memory
+		return storeWanted, time.Time{}
+	case e.attempt != nil || len(e.waiters) > 0 || due(want.wake, now.Add(stayFor)):
+	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && e.version > maxReplay:
+	case p.unasked && p.used.Add(stayFor).After(now):
+		return stay, p.used.Add(stayFor)
+	case p.used.Add(idleFor).After(now):
+		return stay, p.used.Add(idleFor)
+	case !want.equal(rows{}) && !stored:
+		return storeWanted, time.Time{}
+	default:
+		return passivate, time.Time{}
+	}
+	return stay, time.Time{}
 }
 
 func (e *entity) storeRows(ctx *actor.Context, want rows) {
