@@ -21,7 +21,7 @@ type claimed struct {
 	witnesses  []scan.Witness
 	atMostOnce bool
 	// again is set once a read has reported a different journal id than expected, which made the
-	// projection claim its stored progress again (see [errUnclaimed]).
+	// projection claim its stored progress again (see pageread.ErrOtherJournal).
 	again bool
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/pageread"
 )
 
 // failures records a projection's failures since its last success.
@@ -102,8 +103,9 @@ func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
 	p.mayHaveEvents, p.cursor.window = true, 0
 	p.leaveTail()
 	switch {
-	case errors.Is(err, errUnclaimed):
-		// Stop using scans if the journal's id has changed more than once.
+	case errors.Is(err, pageread.ErrOtherJournal):
+		// Claim again, so that the progress is checked against the new id. Stop using scans if the
+		// id has changed more than once.
 		p.known, p.cursor.plain = false, p.claimed.again
 		p.claimed.again = true
 	case b.stored > 0 && b.last.Name == "": // corrupt: only an operator may skip it

@@ -2,7 +2,6 @@ package projection
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -117,101 +116,82 @@ func (p *projection) sharingReader(ctx *actor.Context, most int) reader {
 
 func (p *projection) seeking() bool { return p.cfg.startsLate() && p.status.Offset.IsZero() }
 
-// maxSeek is the maximum number of events that one read discards while looking for a new
-// projection's starting offset. It matters for journals that can't skip those events themselves.
-const maxSeek = 16_384
-
-// errUnclaimed reports that a read returned a different journal id than the one known at the claim.
-// The projection claims again, so that its progress is checked against the new id.
-var errUnclaimed = errors.New("the journal has identified itself only after the progress was claimed")
-
 // read reads and decodes the events after the cursor. It stops before an event that can't be read
 // or decoded. If that is the first event, read returns the error, together with a batch of only
 // that event if the event can be identified.
 func (r reader) read(ctx context.Context) (batch, error) {
 	if r.tail != nil {
 		if e, ok := r.tail.serve(ctx, r); ok {
+			for i := range e.Events { // a handler may change the payload and the tags
+				event := &e.Events[i]
+				event.Payload, event.Tags = slices.Clone(event.Payload), slices.Clone(event.Tags)
+			}
 			return r.decodeExcerpt(ctx, e)
 		}
 	}
 	r.from = r.from.alone()
-	return r.readJournal(ctx)
+	if r.seeking {
+		return r.seek(ctx)
+	}
+	return r.decodeExcerpt(ctx, r.readJournal(ctx, r.query(), nil))
 }
 
-func (r reader) decodeExcerpt(ctx context.Context, e excerpt) (batch, error) {
-	b := batch{reached: r.from.offset}
-	for _, event := range e.events {
-		event.Payload, event.Tags = slices.Clone(event.Payload), slices.Clone(event.Tags) // a handler may change them
-		event.Payload = fields.Unmark(r.sys.Registry(), event.Name, event.Payload)
-		if err := b.add(r, event); err != nil {
-			return b.before(ctx, event, err)
-		}
-		b.reached = event.Offset
-	}
-	b.reached, b.more, b.held, b.window = e.reached, e.more, e.held, e.window
-	b.notifies, b.tail, b.stale = e.notifies, e.position, e.stale
-	return b, nil
-}
-
-func (r reader) readJournal(ctx context.Context) (batch, error) {
-	events, read := pageread.Read(ctx, r.cfg.Journal.Events, offsetOf, r.cfg.Filter, r.query())
-	b, bytes := batch{reached: r.from.offset}, 0
-	for e, err := range events {
-		if err == nil && read.Journal != "" && read.Journal != r.journal && !read.Diverted {
-			return batch{}, errUnclaimed
-		}
-		if err != nil {
-			u := read.Unreadable
-			return b.before(ctx, persistence.Envelope{Event: persistence.Event{PersistenceID: u.ID, Seq: u.Seq}, Offset: persistence.Offset(u.Offset)}, err)
-		}
-		if !r.seeking || b.stored > 0 || !r.cfg.StartAtEnd && !e.Time.Before(r.cfg.StartAt) {
-			bytes += len(e.Payload)
-			e.Payload = fields.Unmark(r.sys.Registry(), e.Name, e.Payload)
-			if err := b.add(r, e); err != nil {
-				return b.before(ctx, e, err)
-			}
-		}
-		b.reached = e.Offset
-		// Don't break off if the journal obeys the scan's limits. It stops by itself, and only then
-		// reports how far it has read.
-		obeys := read.InStep() && read.Received <= read.Events
-		if full := b.stored >= r.most || bytes >= read.Bytes || read.Received-b.stored >= maxSeek; full && !obeys {
-			b.more, b.plain = true, read.Diverted
-			return b, nil
-		}
-	}
-	switch {
-	case read.Distorted():
-		b.more, b.plain = true, true
-	case read.Complete && read.Journal != r.journal:
-		return batch{}, errUnclaimed
-	case read.Complete:
-		b.reached, b.more, b.held, b.window = persistence.Offset(read.Reached), read.More, read.Held, read.NextWindow
-		b.tail.follows = !read.More && read.Filter == any(r.cfg.Filter)
-		b.notifies = read.Notifies
-		if !r.seeking {
-			b.deleted = read.Deleted
-		}
-	}
-	b.seeked = r.seeking && !b.more && !r.sys.Clock().Now().Before(r.cfg.StartAt) && (r.cfg.StartAtEnd || b.held.IsZero())
+// seek is the read of a new projection that looks for its starting offset. It discards the events
+// before that offset. Once it has found an event to handle, all later ones are handled, whatever
+// their time.
+func (r reader) seek(ctx context.Context) (batch, error) {
+	q := r.query()
+	q.Events, q.Since, q.Skip = 1, r.cfg.StartAt, r.cfg.StartAtEnd
+	tooEarly := func(e persistence.Envelope) bool { return r.cfg.StartAtEnd || e.Time.Before(r.cfg.StartAt) }
+	b, err := r.decodeExcerpt(ctx, r.readJournal(ctx, q, tooEarly))
+	b.deleted = nil // the projection can't have missed events before its start
+	b.seeked = err == nil && !b.more && !r.sys.Clock().Now().Before(r.cfg.StartAt) && (r.cfg.StartAtEnd || b.held.IsZero())
 	if b.seeked && b.reached.IsZero() {
 		b.reached = beginning()
 	}
-	return b, nil
+	return b, err
 }
-
-func offsetOf(e persistence.Envelope) persistence.Offset { return e.Offset }
 
 func (r reader) query() pageread.Query {
 	q := scan.Request{After: scan.Offset(r.from.offset), Events: r.most, Bytes: r.cfg.batchBytes(), Window: r.from.window, Idle: r.from.idle}
-	if r.seeking { // the events after the first one are handled whatever their time
-		q.Events, q.Since, q.Skip = 1, r.cfg.StartAt, r.cfg.StartAtEnd
-	}
 	query := pageread.Query{Request: q, Plain: r.from.plain}
 	if !r.from.checked {
 		query.Witnesses = r.witnesses
 	}
 	return query
+}
+
+// readJournal reads the page q, without the leading events that discard selects. discard may be nil.
+func (r reader) readJournal(ctx context.Context, q pageread.Query, discard func(persistence.Envelope) bool) excerpt {
+	events, read := pageread.Read(ctx, r.cfg.Journal.Events, offsetOf, r.cfg.Filter, q)
+	page := pageread.Collector[persistence.Envelope]{Journal: r.journal, Most: r.most, SizeOf: sizeOf, Discard: discard}.Finish(events, read)
+	return excerpt{Finished: page, position: tailPosition{follows: page.Complete && !page.More && read.Filter == any(r.cfg.Filter)}}
+}
+
+func offsetOf(e persistence.Envelope) persistence.Offset { return e.Offset }
+
+func sizeOf(e persistence.Envelope) int { return len(e.Payload) }
+
+func (r reader) decodeExcerpt(ctx context.Context, page excerpt) (batch, error) {
+	b := batch{events: make([]Event, 0, len(page.Events))}
+	for _, e := range page.Events {
+		e.Payload = fields.Unmark(r.sys.Registry(), e.Name, e.Payload)
+		values, err := r.decode(e.Event)
+		if err != nil {
+			return b.before(ctx, e, err)
+		}
+		b.stored, b.first, b.last, b.reached = b.stored+1, page.Events[0].Time, e, e.Offset
+		for _, value := range values {
+			b.events = append(b.events, Event{e, value})
+		}
+	}
+	if page.Err != nil {
+		u := page.Unreadable
+		return b.before(ctx, persistence.Envelope{Event: persistence.Event{PersistenceID: u.ID, Seq: u.Seq}, Offset: persistence.Offset(u.Offset)}, page.Err)
+	}
+	b.reached, b.more, b.held, b.window = persistence.Offset(page.Reached), page.More, page.Held, page.NextWindow
+	b.deleted, b.plain, b.notifies, b.tail, b.stale = page.Deleted, page.Plain, page.Notifies, page.position, page.stale
+	return b, nil
 }
 
 // peek reads the first event after the cursor, and stores it in t.batch. An event that can't be
@@ -237,28 +217,6 @@ func (r reader) decode(e persistence.Event) ([]any, error) {
 		return nil, nil
 	}
 	return r.cfg.Adapters.Decode(r.sys.Scope(), e)
-}
-
-// A batch that has reached fewEvents events is likely to fill up, so [batch.add] then allocates
-// capacity for up to maxReserve events at once.
-const fewEvents, maxReserve = 32, 1024
-
-func (b *batch) add(r reader, e persistence.Envelope) error {
-	values, err := r.decode(e.Event)
-	if err != nil {
-		return err
-	}
-	if b.stored == 0 {
-		b.first = e.Time
-	}
-	if b.stored == fewEvents {
-		b.events = slices.Grow(b.events, max(min(r.most, maxReserve)-fewEvents, 0))
-	}
-	b.stored, b.last = b.stored+1, e
-	for _, value := range values {
-		b.events = append(b.events, Event{e, value})
-	}
-	return nil
 }
 
 // before returns the result of a read that failed with err at the event fault. If b already has
