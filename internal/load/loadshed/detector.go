@@ -38,6 +38,41 @@ type detector struct {
 	standing, missed balance
 }
 
+// The detector's thresholds are tuned together, and changing one of them changes which services
+// have their asks refused. detector_test.go pins each with a case on either side.
+const (
+	recentSteps = 4 // number of recent samples over which rates are measured
+	minAnswers  = 4 // number of answers that a sample needs to be meaningful
+	// learningSteps is the number of samples after a queue forms that are left out of the
+	// [majority] counts, because the class is still learning which requests are quick.
+	learningSteps = 2
+	majorityDecay = 0.95 // factor by which the majority counts decay with each sample
+
+	majorityDeviations = 2 // standard deviations by which a clear majority leads
+	surplusDeviations  = 4 // standard deviations by which a growing queue's arrivals exceed its answers
+
+	// These thresholds divide the timeout: 6 stands for a sixth of it.
+	idleAge       = 20 // a sample without answers ends a backlog if all open asks are younger
+	standingDelay = 6  // minimum delay of a standing queue; a lower mean latency is fast
+	maxSpread     = 4  // how far the mean latency of a standing queue may exceed its delay
+	fastAge       = 2  // a period isn't fast if an open ask is this old
+	minDrop       = 6  // a delay that falls further below its peak begins a new backlog; see also dropOfPeak
+	burstSpan     = 12 // asks that begin within this time are one burst
+	minRise       = 8  // increase of the delay that shows a growing queue; see also riseOfFirst
+	drainingFall  = 20 // decrease of the delay beyond which a queue is draining
+
+	// These thresholds divide another delay, or a number of asks.
+	dropOfPeak        = 4  // part of the highest delay that a drop must exceed too
+	riseOfFirst       = 2  // part of the first delay that a rise needs too, before deadlines are missed
+	missedOfAnswers   = 6  // late or expired asks from which a sample counts as missing deadlines
+	growthOfAnswers   = 10 // surplus of arrivals beyond which the recent samples show growth
+	surplusOfAnswers  = 20 // surplus of arrivals beyond which a whole period shows growth
+	delayedOfArrivals = 4  // asks that waited in a mailbox, beyond which the queue is in the mailboxes
+)
+
+// nearTimeout returns the delay from which the queue explains why asks miss the given timeout.
+func nearTimeout(timeout time.Duration) time.Duration { return timeout * 2 / 3 }
+
 // majority counts, with exponential decay, the answers that waited in the queue and the quick
 // answers that avoided it (bystanders).
 type majority struct{ queued, bystanders float64 }
@@ -49,7 +84,9 @@ func (m *majority) add(s sample) {
 
 // isClear reports whether the answers that waited in the queue outnumber the quick answers by a
 // statistically significant margin.
-func (m majority) isClear() bool { return m.queued-m.bystanders > 2*math.Sqrt(m.bystanders) }
+func (m majority) isClear() bool {
+	return m.queued-m.bystanders > majorityDeviations*math.Sqrt(m.bystanders)
+}
 
 // balance counts the asks that entered a queue, and the asks that were answered, during the same
 // period.
@@ -60,17 +97,8 @@ func (b *balance) add(s sample) { b.begun, b.answered = b.begun+s.begun, b.answe
 // grows reports whether significantly more asks entered the queue than were answered.
 func (b balance) grows() bool {
 	surplus := float64(b.begun - b.answered)
-	return surplus > float64(b.answered)/20 && surplus > 4*math.Sqrt(float64(b.begun))
+	return surplus > float64(b.answered)/surplusOfAnswers && surplus > surplusDeviations*math.Sqrt(float64(b.begun))
 }
-
-const (
-	recentSteps = 4 // number of recent samples over which rates are measured
-	minAnswers  = 4 // number of answers that a sample needs to be meaningful
-	// learningSteps is the number of samples after a queue forms that are left out of the
-	// [majority] counts, because the class is still learning which requests are quick.
-	learningSteps = 2
-	majorityDecay = 0.95 // factor by which the majority counts decay with each sample
-)
 
 // shrinks reports whether significantly more asks were answered than entered the queue.
 func (b balance) shrinks() bool { return balance{b.answered, b.begun}.grows() }
@@ -97,15 +125,15 @@ func (s sample) level() time.Duration {
 // bottleneck. If so, it also returns its measurements of the bottleneck.
 func (d *detector) step(timeout time.Duration, s sample) (_ bottleneck, overloaded bool) {
 	if s.answers.n == 0 {
-		if s.oldest < timeout/20 {
+		if s.oldest < timeout/idleAge {
 			*d = detector{wasFast: d.wasFast || s.quick > 0}
 		}
 		return bottleneck{}, false
 	}
 	level := s.level()
-	stands := level >= timeout/6 && s.answers.mean()-level <= timeout/4
-	if !stands || !s.inStore && level < d.highest-max(timeout/6, d.highest/4) {
-		*d = detector{wasFast: d.wasFast || s.answers.mean() < timeout/6 && s.oldest < timeout/2}
+	stands := level >= timeout/standingDelay && s.answers.mean()-level <= timeout/maxSpread
+	if !stands || !s.inStore && level < d.highest-max(timeout/minDrop, d.highest/dropOfPeak) {
+		*d = detector{wasFast: d.wasFast || s.answers.mean() < timeout/standingDelay && s.oldest < timeout/fastAge}
 	}
 	if !stands {
 		return bottleneck{}, false
@@ -139,7 +167,7 @@ func (d *detector) add(timeout time.Duration, s sample) {
 	}
 	d.skipped = d.skipped || s.skipped > 0
 	d.missing++
-	if s.late*6 < s.answers.n && (s.skipped*6 < s.answers.n || s.level() < timeout*2/3) {
+	if s.late*missedOfAnswers < s.answers.n && (s.skipped*missedOfAnswers < s.answers.n || s.level() < nearTimeout(timeout)) {
 		d.missing, d.missed = 0, balance{}
 	}
 }
@@ -149,17 +177,18 @@ func (d *detector) add(timeout time.Duration, s sample) {
 // throughput in answers per second.
 func (d *detector) isOverloaded(timeout time.Duration, sum sample, rate float64) bool {
 	rise := d.last.level() - d.first.level()
-	grows := sum.begun*10 > sum.answers.n*11
-	lasts := d.last.newest.Sub(d.first.newest) >= timeout/12 // the asks of a burst all begin at about the same time
+	grows := (sum.begun-sum.answers.n)*growthOfAnswers > sum.answers.n
+	lasts := d.last.newest.Sub(d.first.newest) >= timeout/burstSpan
 	tooLong := !d.skipped && float64(d.last.open) > rate*timeout.Seconds()
 	switch {
-	case tooLong && lasts && grows && d.standing.grows() && rise >= max(timeout/8, d.first.level()/2):
+	case tooLong && lasts && grows && d.standing.grows() && rise >= max(timeout/minRise, d.first.level()/riseOfFirst):
 		return true // the first deadlines are about to be missed
 	case d.missing < recentSteps:
 		return false
-	case rise < -timeout/20: // the queue is draining, but new asks that will expire in it can prolong that
+	case rise < -timeout/drainingFall: // the queue is draining, but new asks that will expire in it can prolong that
 		return tooLong && d.last.level() > timeout && d.standing.shrinks()
 	}
-	// If all actors are busy, the queue grows in their mailboxes.
-	return (grows && d.missed.grows() && d.last.level() >= timeout*2/3 || sum.delayed*4 > sum.begun) && (rise >= timeout/8 || d.wasFast)
+	overflows := grows && d.missed.grows() && d.last.level() >= nearTimeout(timeout)
+	inMailboxes := sum.delayed*delayedOfArrivals > sum.begun // if all actors are busy, the queue grows there
+	return (overflows || inMailboxes) && (rise >= timeout/minRise || d.wasFast)
 }
