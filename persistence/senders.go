@@ -97,25 +97,16 @@ func (u undeclaredOutbox) done(ctx context.Context, reader ReadJournal) (Offset,
 	if err != nil {
 		return Offset{}, err
 	}
-	var progress *outbox.Progress
-	for e, err := range u.journal.Replay(ctx, id, max(highest, 1), SeqMax) { // the courier may have replaced the event meanwhile
-		if err != nil {
-			return Offset{}, err
-		}
-		record, err := outbox.DecodeRecord(e.Payload)
-		if err != nil {
-			return Offset{}, err
-		}
-		if stored, ok := record.(outbox.Progress); ok {
-			progress = &stored
-			break
-		}
+	events := u.journal.Replay(ctx, id, max(highest, 1), SeqMax) // the courier may have replaced the event meanwhile
+	progress, err := outbox.ReadProgress(events, func(e Event) (uint64, []byte) { return e.Seq, e.Payload }, nil)
+	if err != nil {
+		return Offset{}, err
 	}
 	start, err := reader.OffsetOf(ctx, outbox.StartID(u.kind), 1)
-	if err != nil || progress == nil {
-		return start, err
+	if err != nil {
+		return Offset{}, err
 	}
-	if err := progress.CheckStart(u.kind, outbox.Offset(start)); err != nil {
+	if progress, err = progress.From(u.kind, outbox.Offset(start)); err != nil {
 		return Offset{}, fmt.Errorf("%w: %w", errUndelivered, err)
 	}
 	return Offset(progress.Done), nil

@@ -88,28 +88,18 @@ func messagesOf(senders string) persistence.Filter {
 // progressOf returns the last progress that the courier of the entity type senders saved in s, or
 // its starting offset if it saved none.
 func progressOf(ctx context.Context, s Store, senders string) (outbox.Progress, error) {
-	at, err := s.OffsetOf(ctx, outbox.StartID(senders), 1)
+	start, err := s.OffsetOf(ctx, outbox.StartID(senders), 1)
 	if err != nil {
 		return outbox.Progress{}, err
 	}
-	start, id := outbox.Offset(at), outbox.ProgressID(senders)
-	last := outbox.Progress{Start: start, Done: start}
-	for e, err := range s.Replay(ctx, id, 1, persistence.SeqMax) {
-		if err != nil {
-			return last, err
-		}
-		record, err := outbox.DecodeRecord(e.Payload)
-		if err != nil {
-			return last, fmt.Errorf("event %d of %q: %w", e.Seq, id, err)
-		}
-		if progress, ok := record.(outbox.Progress); ok {
-			last = progress
-		}
+	id := outbox.ProgressID(senders)
+	open := func(e persistence.Event) (uint64, []byte) { return e.Seq, e.Payload }
+	progress, err := outbox.ReadProgress(s.Replay(ctx, id, 1, persistence.SeqMax), open, nil)
+	if err != nil {
+		return progress, fmt.Errorf("read %q: %w", id, err)
 	}
-	if last.CheckStart(senders, start) != nil { // the offsets are those of another journal
-		last.Done = start
-	}
-	return last, nil
+	progress, _ = progress.From(senders, outbox.Offset(start)) // another journal's progress counts as none
+	return progress, nil
 }
 
 // checkNoNewMessage returns an error if the source journal has a durable message that the copy

@@ -62,11 +62,10 @@ func (s store) openLedger(ctx context.Context) (l *ledger, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %q: %w", outbox.StartID(s.cfg.Senders), err)
 	}
-	l.progress = outbox.Progress{Start: start, Done: start}
 	if err := l.read(ctx); err != nil {
 		return nil, fmt.Errorf("read %q: %w", l.id, err)
 	}
-	if err := l.progress.CheckStart(s.cfg.Senders, start); err != nil {
+	if l.progress, err = l.progress.From(s.cfg.Senders, start); err != nil {
 		return nil, fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
 	}
 	if l.retired, err = s.readRetirements(ctx); err != nil {
@@ -116,32 +115,23 @@ func (l *ledger) read(ctx context.Context) (err error) {
 }
 
 // replay loads the ledger's stored records, up to the sequence number last.
-func (l *ledger) replay(ctx context.Context, last uint64) error {
-	for e, err := range l.cfg.Journal.Replay(ctx, l.id, 1, last) {
-		if err != nil {
-			return err
-		}
-		record, err := outbox.DecodeRecord(e.Payload)
-		if err != nil {
-			return fmt.Errorf("event %d: %w", e.Seq, err)
-		}
-		l.apply(record)
+func (l *ledger) replay(ctx context.Context, last uint64) (err error) {
+	open := func(e persistence.Event) (uint64, []byte) { return e.Seq, e.Payload }
+	l.progress, err = outbox.ReadProgress(l.cfg.Journal.Replay(ctx, l.id, 1, last), open, func(record outbox.Record) {
 		l.records++
-	}
-	return nil
+		if listing, ok := record.(outbox.Listing); ok {
+			l.apply(listing)
+		}
+	})
+	return err
 }
 
-func (l *ledger) apply(record outbox.Record) {
-	switch r := record.(type) {
-	case outbox.Progress:
-		l.progress = r
-	case outbox.Listing:
-		if r.Listed {
-			l.listed[r.Receiver] = true
-		} else {
-			delete(l.listed, r.Receiver)
-			delete(l.inherited, r.Receiver)
-		}
+func (l *ledger) apply(listing outbox.Listing) {
+	if listing.Listed {
+		l.listed[listing.Receiver] = true
+	} else {
+		delete(l.listed, listing.Receiver)
+		delete(l.inherited, listing.Receiver)
 	}
 }
 

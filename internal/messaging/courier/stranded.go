@@ -202,11 +202,10 @@ func (s store) findPending(ctx context.Context) (string, error) {
 		return "", err
 	}
 	l := s.newLedger()
-	l.progress = outbox.Progress{Start: outbox.Offset(start), Done: outbox.Offset(start)}
 	if err := l.replay(ctx, persistence.SeqMax); err != nil {
 		return "", err
 	}
-	if l.progress.CheckStart(s.cfg.Senders, outbox.Offset(start)) != nil {
+	if l.progress, err = l.progress.From(s.cfg.Senders, outbox.Offset(start)); err != nil {
 		l.progress.Done = outbox.Offset{} // no message in this journal is known to be delivered
 	}
 	for _, to := range l.receivers() {

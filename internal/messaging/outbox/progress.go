@@ -3,6 +3,7 @@ package outbox
 import (
 	"crypto/sha256"
 	"fmt"
+	"iter"
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/wire"
@@ -67,14 +68,42 @@ type Progress struct {
 	Paused bool
 }
 
-// CheckStart returns an error if p, the progress of the entity type senders, was stored in another
-// journal, so that p.Done says nothing about the messages in this one. start is the offset of the
-// marker event in this journal. Every reader of a stored progress must make this check.
-func (p Progress) CheckStart(senders string, start Offset) error {
-	if p.Start != start {
-		return fmt.Errorf("%q has the progress in another journal: copy a journal with package repair, which omits the ids of couriers", ProgressID(senders))
+// ReadProgress returns the last progress among events, a replay of a [ProgressID], or zero if there
+// is none. Pass the result through [Progress.From] before using it. E is persistence.Event, and
+// open returns an event's sequence number and payload. Unless each is nil, it receives every record.
+func ReadProgress[E any](events iter.Seq2[E, error], open func(E) (uint64, []byte), each func(Record)) (last Progress, _ error) {
+	for e, err := range events {
+		if err != nil {
+			return Progress{}, err
+		}
+		seq, payload := open(e)
+		record, err := DecodeRecord(payload)
+		if err != nil {
+			return Progress{}, fmt.Errorf("event %d: %w", seq, err)
+		}
+		if p, ok := record.(Progress); ok {
+			last = p
+		}
+		if each != nil {
+			each(record)
+		}
 	}
-	return nil
+	return last, nil
+}
+
+// From returns the progress of the entity type senders in the journal whose marker event has the
+// offset start. A courier that has stored no progress is at start. If p was stored in another
+// journal, p.Done says nothing about the messages in this one; From then moves Done to start, and
+// returns an error as well.
+func (p Progress) From(senders string, start Offset) (_ Progress, err error) {
+	if p.Start == start {
+		return p, nil
+	}
+	if p != (Progress{}) {
+		err = fmt.Errorf("%q has the progress in another journal: copy a journal with package repair, which omits the ids of couriers", ProgressID(senders))
+	}
+	p.Start, p.Done = start, start
+	return p, err
 }
 
 // Listing adds a receiver to the courier's list of receivers that may have parked messages, or
