@@ -249,11 +249,11 @@ func (a *Adapters) Decode(s codec.Scope, stored Event) ([]any, error) {
 
 // DecodeSnapshot decodes the state in snap and applies its adapter, as a recovery would.
 func (a *Adapters) DecodeSnapshot(s codec.Scope, snap Snapshot) (any, error) {
-	snap, _, err := unwrapSnapshot(snap)
+	encoded, _, err := journals.UnwrapSnapshot(snap.Name, snap.Payload)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of event %d: %w", snap.Seq, err)
 	}
-	state, err := a.decodeOne(s, snap.Name, snap.Payload)
+	state, err := a.decodeOne(s, encoded.Name, encoded.Payload)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of event %d: %w", snap.Seq, err)
 	}

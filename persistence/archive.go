@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -27,7 +28,7 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	failed := func(err error) (snapshotContent, error) {
 		return snapshotContent{}, fmt.Errorf("snapshot of event %d: %w", stored.Seq, err)
 	}
-	snap, outcomes, err := unwrapSnapshot(stored)
+	snap, outcomes, err := journals.UnwrapSnapshot(stored.Name, stored.Payload)
 	if err != nil {
 		return failed(err)
 	}
@@ -44,7 +45,7 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	}
 	state, ok := a.behaviour.asState(value)
 	if !ok {
-		return snapshotContent{}, fmt.Errorf("snapshot of event %d is a %T, not a %v", snap.Seq, value, a.behaviour.signature().state)
+		return snapshotContent{}, fmt.Errorf("snapshot of event %d is a %T, not a %v", stored.Seq, value, a.behaviour.signature().state)
 	}
 	content := snapshotContent{state: state, outcomes: outcomes, omissions: omissions{ignored: ignored, obsolete: obsolete}, regained: regained}
 	if a.preserves(snap.Name, snap.Payload) {

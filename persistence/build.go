@@ -54,7 +54,7 @@ func (b *batch) add(e Event) *Event {
 }
 
 // addRecord adds a [HandledName] event that contains the bookkeeping record o.
-func (b *batch) addRecord(o outcome) { b.add(Event{Name: HandledName, Payload: o.append(nil)}) }
+func (b *batch) addRecord(o outcome) { b.add(Event{Name: HandledName, Payload: o.Append(nil)}) }
 
 // last returns the sequence number of the batch's last event. For an empty batch, it returns that
 // of the last event stored before the batch.
@@ -210,7 +210,7 @@ func (e *entity) layOutDeletion(w *write) {
 // addCommands adds a record with the hashed ids of the remembered commands to the batch, and
 // reserves an event for the current command's id and replies.
 func (e *entity) addCommands(w *write) {
-	if earlier := e.commands.erasedRecord(); len(earlier.answers) > 0 {
+	if earlier := e.commands.erasedRecord(); len(earlier.Values) > 0 {
 		w.batch.addRecord(earlier)
 	}
 	w.reserveOutcome()
@@ -303,7 +303,7 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	if err != nil {
 		ctx.Log().Warn().Str("id", at.ID).Err(err).Msg("can't store the reply to a command; a duplicate of the command will get an error")
 	}
-	w.outcome = outcome{w.id, answers}
-	w.batch.events[w.outcomeAt].Payload = w.outcome.append(nil)
+	w.outcome = outcome{Key: w.id.Key, Number: w.id.Number, Values: answers}
+	w.batch.events[w.outcomeAt].Payload = w.outcome.Append(nil)
 	return nil
 }

@@ -99,7 +99,7 @@ func (c *settings) loadConfirmed(l *idleTimeout) (last confirmed, err error) {
 		if err != nil {
 			return last, err
 		}
-		if o, err := decodeOutcome(e.Payload); err == nil {
+		if o, err := journals.DecodeRecord(e.Payload); err == nil {
 			last = confirmed{e.Seq, readPositions(o)}
 		}
 	}
@@ -116,7 +116,7 @@ func (c *settings) saveConfirmed(l *idleTimeout, known *confirmed, p positions) 
 		return last, err
 	}
 	id, next := journals.PositionsID(c.ID), confirmed{last.seq + 1, c.trimDeliveries(last.positions.latest(p))}
-	event := Event{Seq: next.seq, Name: HandledName, Time: l.progress(), Payload: next.positions.record().append(nil)}
+	event := Event{Seq: next.seq, Name: HandledName, Time: l.progress(), Payload: next.positions.record().Append(nil)}
 	if err := c.Journal.Append(l, id, actor.Epoch{}, []Event{event}); err != nil || next.seq%staleMax != 0 {
 		return next, err
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -51,7 +51,7 @@ func (id CommandID) check(events int) error {
 	case len(id.Key) > IDMax:
 		err := fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), IDMax)
 		return errclass.Mark(err, errclass.ErrCommandKey)
-	case id.Key == positionsKey || strings.HasPrefix(id.Key, erasedKey):
+	case id.Key == journals.PositionsKey || strings.HasPrefix(id.Key, erasedKey):
 		return fmt.Errorf("%w: the key %q of the command is reserved", ErrInvalid, id.Key)
 	case id.Key != "" && events == AppendMax+1:
 		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events-1, AppendMax-1)
@@ -65,9 +65,6 @@ const (
 	// stored in the same append as the command's own events, normally before them.
 	// [Adapters.Decode] returns no values for them.
 	HandledName = "troupe.persistence.Handled.v1"
-	// rememberingName is the stored name of a snapshot that contains bookkeeping records, such as
-	// the remembered commands, in addition to the state.
-	rememberingName = outbox.SnapshotWithRecords
 	// erasedKey is the reserved key of the bookkeeping record that lists the hashed ids of earlier
 	// commands, as stored by a deletion. It is also the prefix of hashed keys in a [dedupWindow].
 	erasedKey = "\x00troupe.erased"
@@ -78,6 +75,11 @@ const (
 	// in order to answer its duplicates.
 	maxAnswers = 4 << 10
 )
+
+// outcome is a bookkeeping record. For a command that produced events, it holds the command's id
+// and its encoded replies, unless they can't be stored. For the other kinds of record, see
+// [positions.record], [tokens.record], [ignoredFields.record] and [dedupWindow.erasedRecord].
+type outcome = journals.Record
 
 // dedupWindow holds the ids and replies of the most recent commands that produced events. Looking
 // up a duplicate doesn't refresh its entry, so the contents depend only on the journal. A nil
@@ -100,15 +102,15 @@ func newDedupWindow(size int) *dedupWindow {
 
 // add remembers a command, and forgets the oldest one if there are too many.
 func (w *dedupWindow) add(o outcome) {
-	if w == nil || o.id.Key == "" {
+	if w == nil || o.Key == "" {
 		return
 	}
-	if strings.HasPrefix(o.id.Key, erasedKey) {
+	if strings.HasPrefix(o.Key, erasedKey) {
 		w.erased = true
 	} else if w.erased {
-		w.commands.Remove(digested(o.id.Key))
+		w.commands.Remove(digested(o.Key))
 	}
-	w.commands.Add(o.id.Key, o)
+	w.commands.Add(o.Key, o)
 }
 
 // digested returns the hash that replaces a command's key after a deletion, because the key may
@@ -129,9 +131,9 @@ func digest(key string) string {
 // without the replies. A deletion stores it, so that a redelivered command can't bring deleted data
 // back.
 func (w *dedupWindow) erasedRecord() outcome {
-	record := outcome{id: CommandID{Key: erasedKey}}
+	record := outcome{Key: erasedKey}
 	for _, o := range w.all() {
-		record.answers = append(record.answers, answer{digested(o.id.Key)[len(erasedKey):], wire.AppendUvarint(nil, o.id.Number)})
+		record.Values = append(record.Values, journals.Value{Name: digested(o.Key)[len(erasedKey):], Payload: wire.AppendUvarint(nil, o.Number)})
 	}
 	return record
 }
@@ -143,8 +145,8 @@ func (w *dedupWindow) setErased(record outcome) {
 	if w != nil {
 		w.commands.Purge()
 	}
-	for _, a := range record.answers {
-		w.add(outcome{id: CommandID{erasedKey + a.name, wire.NewReader(a.payload).Uvarint()}})
+	for _, a := range record.Values {
+		w.add(outcome{Key: erasedKey + a.Name, Number: wire.NewReader(a.Payload).Uvarint()})
 	}
 }
 
@@ -158,11 +160,11 @@ func (w *dedupWindow) find(id CommandID) (o outcome, ok bool) {
 	if !ok && w.erased {
 		o, ok = w.commands.Peek(digested(id.Key))
 	}
-	if !ok || id.Number > o.id.Number {
+	if !ok || id.Number > o.Number {
 		return outcome{}, false
 	}
-	if id.Number < o.id.Number {
-		o = outcome{id: id}
+	if id.Number < o.Number {
+		o = outcome{Key: id.Key, Number: id.Number}
 	}
 	return o, true
 }
@@ -191,25 +193,25 @@ func (e *entity) identify(command any) CommandID {
 // confirmer is a command that its sender repeats until it is confirmed, such as a delivery.Delivery.
 type confirmer interface{ Confirm() }
 
-// answerAgain answers a duplicate of the command with the original replies.
-func (o outcome) answerAgain(ctx *actor.Context) {
+// answerAgain answers a duplicate of a command with the original replies, which o holds.
+func answerAgain(ctx *actor.Context, o outcome) {
 	if ref.PeekSender(ctx).IsZero() {
 		return
 	}
-	for _, stored := range o.answers {
-		msg, err := ctx.System().Registry().Decode(ctx.System().Scope(), stored.name, stored.payload)
+	for _, stored := range o.Values {
+		msg, err := ctx.System().Registry().Decode(ctx.System().Scope(), stored.Name, stored.Payload)
 		if err != nil {
 			msg = actor.Failure{Err: fmt.Errorf("%w: %w", ErrRepeated, err)}
 		}
 		ctx.Reply(msg)
 	}
-	if len(o.answers) == 0 && ref.IsAsker(ref.PeekSender(ctx)) { // only an ask is certain to expect a reply
+	if len(o.Values) == 0 && ref.IsAsker(ref.PeekSender(ctx)) { // only an ask is certain to expect a reply
 		ctx.Reply(actor.Failure{Err: ErrRepeated})
 	}
 }
 
 // encodeAnswers returns the stored form of replies: all of them, or none and an error.
-func encodeAnswers(s codec.Scope, replies []any) (answers []answer, err error) {
+func encodeAnswers(s codec.Scope, replies []any) (answers []journals.Value, err error) {
 	size := 0
 	for _, msg := range replies {
 		name, payload, err := s.Registry.Encode(s, nil, msg)
@@ -220,7 +222,7 @@ func encodeAnswers(s codec.Scope, replies []any) (answers []answer, err error) {
 		if size > maxAnswers {
 			return nil, fmt.Errorf("%T: more than %d bytes", msg, maxAnswers)
 		}
-		answers = append(answers, answer{name, payload})
+		answers = append(answers, journals.Value{Name: name, Payload: payload})
 	}
 	return answers, nil
 }

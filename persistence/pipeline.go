@@ -148,7 +148,7 @@ func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
 		c.delivery = true
 	}
 	if repeated {
-		original.answerAgain(ctx)
+		answerAgain(ctx, original)
 		return false
 	}
 	return e.filterReminder(ctx, c, message)

@@ -7,18 +7,13 @@ import (
 
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-const (
-	// positionsKey is the reserved key of the bookkeeping record that stores feed positions. If the
-	// record's CommandID.Number isn't 0, it is the sequence number up to which an erasure is
-	// pending; see [checkpoint].
-	positionsKey = outbox.PositionsKey
-	// maxPositions limits the number of feed logs, such as topic partitions, whose positions an
-	// entity tracks. Beyond it, the least recently updated log is forgotten.
-	maxPositions = 4096
-)
+// maxPositions limits the number of feed logs, such as topic partitions, whose positions an entity
+// tracks. Beyond it, the least recently updated log is forgotten.
+const maxPositions = 4096
 
 // positions holds the position of the last handled record of each feed log, such as a topic
 // partition. The most recently updated log comes last. Package relay delivers a log's records in
@@ -58,20 +53,12 @@ func (p positions) merge(newer positions) positions {
 	})
 }
 
-// Log names under which an entity stores the positions of the durable messages that it has
-// received. These positions are never evicted. Each sending entity type takes two, because a
-// journal offset doesn't fit into one position, and Troupe 0.5 would drop any other format from its
-// snapshots.
-const (
-	outboxPrefix = outbox.LogPrefix
-	commitPrefix = outbox.CommitPrefix
-	indexPrefix  = outbox.IndexPrefix
-	// senderLog is a marker that is stored like a feed position. It records that the entity has
-	// sent a durable message, so that deleting its events has to wait for the delivery.
-	senderLog = outboxPrefix + "s"
-)
+// senderLog is a marker that is stored like a feed position. It records that the entity has sent a
+// durable message, so that deleting its events has to wait for the delivery.
+const senderLog = outbox.LogPrefix + "s"
 
-func (p logPosition) isOfOutbox() bool { return strings.HasPrefix(p.log, outboxPrefix) }
+// isOfOutbox reports whether p belongs to durable messages. Such a position is never evicted.
+func (p logPosition) isOfOutbox() bool { return strings.HasPrefix(p.log, outbox.LogPrefix) }
 
 // hasSent reports whether the entity has ever stored a durable message.
 func (p positions) hasSent() bool { return p.includes(senderLog, relay.Position{}) }
@@ -80,7 +67,8 @@ func (p positions) hasSent() bool { return p.includes(senderLog, relay.Position{
 // Commit and one for Index. Index alone may decrease, so the result must not be passed to
 // [positions.latest], which compares each position separately.
 func offsetPositions(log string, at outbox.Offset) positions {
-	return positions{{commitPrefix + log, relay.Position{Offset: int64(at.Commit)}}, {indexPrefix + log, relay.Position{Offset: int64(at.Index)}}}
+	commit, index := relay.Position{Offset: int64(at.Commit)}, relay.Position{Offset: int64(at.Index)}
+	return positions{{outbox.CommitPrefix + log, commit}, {outbox.IndexPrefix + log, index}}
 }
 
 // includesOffset reports whether the entity has already handled the durable message with the
@@ -88,12 +76,7 @@ func offsetPositions(log string, at outbox.Offset) positions {
 func (p positions) includesOffset(log string, at outbox.Offset) bool {
 	var last outbox.Offset
 	for _, one := range p {
-		if rest, ok := strings.CutPrefix(one.log, commitPrefix); ok && rest == log {
-			last.Commit = uint64(one.at.Offset)
-		}
-		if rest, ok := strings.CutPrefix(one.log, indexPrefix); ok && rest == log {
-			last.Index = uint64(one.at.Offset)
-		}
+		last.Restore(log, one.log, one.at.Offset)
 	}
 	return !at.After(last)
 }
@@ -106,17 +89,17 @@ func (p positions) latest(q positions) positions {
 
 // record encodes the feed positions p as a bookkeeping record, for an event or a snapshot.
 func (p positions) record() outcome {
-	o := outcome{id: CommandID{Key: positionsKey}}
+	o := outcome{Key: journals.PositionsKey}
 	for _, one := range p {
-		o.answers = append(o.answers, answer{one.log, one.at.Append(nil)})
+		o.Values = append(o.Values, journals.Value{Name: one.log, Payload: one.at.Append(nil)})
 	}
 	return o
 }
 
 // readPositions decodes the feed positions in o, a result of [positions.record].
 func readPositions(o outcome) (p positions) {
-	for _, a := range o.answers {
-		p = append(p, logPosition{a.name, relay.ReadPosition(wire.NewReader(a.payload))})
+	for _, a := range o.Values {
+		p = append(p, logPosition{a.Name, relay.ReadPosition(wire.NewReader(a.Payload))})
 	}
 	return p
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
@@ -26,7 +27,7 @@ type tokens map[string]string
 // releases can parse such a record, and ignore it.
 func (t tokens) record() (o outcome) {
 	for _, name := range slices.Sorted(maps.Keys(t)) {
-		o.answers = append(o.answers, answer{name, []byte(t[name])})
+		o.Values = append(o.Values, journals.Value{Name: name, Payload: []byte(t[name])})
 	}
 	return o
 }
@@ -34,14 +35,14 @@ func (t tokens) record() (o outcome) {
 // apply updates t, a map from reminder names to row ids, with the reminders that record sets and
 // cancels. record is a result of [tokens.record]. apply returns t, or a new map if t was nil.
 func (t tokens) apply(record outcome) tokens {
-	for _, a := range record.answers {
+	for _, a := range record.Values {
 		if t == nil {
 			t = tokens{}
 		}
-		if len(a.payload) == 0 {
-			delete(t, a.name)
+		if len(a.Payload) == 0 {
+			delete(t, a.Name)
 		} else {
-			t[a.name] = string(a.payload)
+			t[a.Name] = string(a.Payload)
 		}
 	}
 	return t
@@ -198,8 +199,8 @@ func (r *reminderSet) apply(ctx *actor.Context, changes tokens) {
 	}
 	change := changes.record()
 	var outdated []string
-	for _, a := range change.answers {
-		if token := r.current[a.name]; token != "" {
+	for _, a := range change.Values {
+		if token := r.current[a.Name]; token != "" {
 			outdated = append(outdated, token)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/states"
 )
 
@@ -201,7 +202,7 @@ func (r *recovery) beginAt(seq uint64, content snapshotContent) (err error) {
 	r.state, r.seq, r.snapshot = content.state, seq, seq
 	r.omissions, r.lost = content.omissions, content.regained
 	n := len(content.outcomes)
-	hasTokens := n > 0 && content.outcomes[n-1].id.Key == ""
+	hasTokens := n > 0 && content.outcomes[n-1].Key == ""
 	if rows := r.store.reminderStore(); rows != nil && !hasTokens {
 		r.reminders, err = tokensUpTo(r.limit, rows, seq)
 	}
@@ -283,7 +284,7 @@ func (r *recovery) read(events []any, stored *Event) ([]any, error) {
 // readRecord decodes the bookkeeping record in a [HandledName] event, and applies it to the
 // recovery.
 func (r *recovery) readRecord(stored *Event) error {
-	o, err := decodeOutcome(stored.Payload)
+	o, err := journals.DecodeRecord(stored.Payload)
 	if err != nil {
 		return fmt.Errorf("event %d (%s): %w", stored.Seq, stored.Name, err)
 	}
@@ -294,9 +295,9 @@ func (r *recovery) readRecord(stored *Event) error {
 // note applies the bookkeeping record o to the recovery. Depending on its key, o holds remembered
 // commands, feed positions or changes to reminders.
 func (r *recovery) note(o outcome) {
-	switch o.id.Key {
-	case positionsKey:
-		r.positions, r.erase = r.positions.merge(readPositions(o)), max(r.erase, o.id.Number)
+	switch o.Key {
+	case journals.PositionsKey:
+		r.positions, r.erase = r.positions.merge(readPositions(o)), max(r.erase, o.Number)
 	case erasedKey:
 		r.window.setErased(o)
 	case "":

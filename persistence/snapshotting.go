@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // snapshotter is the part of an [entity] that saves snapshots in the background, one at a time. A
@@ -89,10 +90,10 @@ func (p snapshotParts) around(snap Snapshot, omitted omissions) Snapshot {
 	if records := omitted.records(); len(records) > 0 {
 		outcomes = append(records, outcomes...)
 	}
-	if !p.remembers && outcomes == nil {
-		return snap
+	if p.remembers || outcomes != nil {
+		snap.Name, snap.Payload = journals.WrapSnapshot(journals.Value{Name: snap.Name, Payload: snap.Payload}, outcomes)
 	}
-	return wrap(snap, outcomes)
+	return snap
 }
 
 // errErased reports that a snapshot was discarded, because the entity deleted its data while the

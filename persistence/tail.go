@@ -3,6 +3,8 @@ package persistence
 import (
 	"errors"
 	"iter"
+
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // Durable states and actors with SkipRecovery read only their last few events when they start. Each
@@ -19,7 +21,7 @@ import (
 // number up to which an erasure is pending, or 0.
 func checkpoint(all positions, erasing uint64) outcome {
 	o := all.record()
-	o.id.Number = erasing
+	o.Number = erasing
 	return o
 }
 
@@ -41,7 +43,7 @@ func (r *recovery) skip() error {
 		case DeletedName:
 			r.erase = e.Seq - 1
 		case HandledName:
-			if o, err := decodeOutcome(e.Payload); err == nil && o.id.Key == positionsKey {
+			if o, err := journals.DecodeRecord(e.Payload); err == nil && o.Key == journals.PositionsKey {
 				r.note(o)
 			}
 		}

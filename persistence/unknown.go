@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
@@ -69,9 +70,9 @@ func (o omissions) checked(ignored ignoredFields) omissions {
 }
 
 func (f ignoredFields) record(number uint64) outcome {
-	o := outcome{id: CommandID{Number: number}}
+	o := outcome{Number: number}
 	for _, path := range f {
-		o.answers = append(o.answers, answer{name: string(path)})
+		o.Values = append(o.Values, journals.Value{Name: string(path)})
 	}
 	return o
 }
@@ -79,11 +80,11 @@ func (f ignoredFields) record(number uint64) outcome {
 // cutIgnored returns the list of fields in the first of a snapshot's records, and the remaining
 // records. If the first record isn't of the kind given by number, it returns nil and all records.
 func cutIgnored(outcomes []outcome, number uint64) (f ignoredFields, others []outcome) {
-	if len(outcomes) == 0 || outcomes[0].id != (CommandID{Number: number}) {
+	if len(outcomes) == 0 || outcomes[0].Key != "" || outcomes[0].Number != number {
 		return nil, outcomes
 	}
-	for _, a := range outcomes[0].answers {
-		f = append(f, fields.Path(a.name))
+	for _, a := range outcomes[0].Values {
+		f = append(f, fields.Path(a.Name))
 	}
 	return f, outcomes[1:]
 }
@@ -262,7 +263,7 @@ func (a archive) dropIncomplete(l *idleTimeout, newest uint64) error {
 			return err
 		}
 		l.progress()
-		_, outcomes, _ := unwrapSnapshot(older) // a snapshot that can't be read stays
+		_, outcomes, _ := journals.UnwrapSnapshot(older.Name, older.Payload) // a snapshot that can't be read stays
 		if listed, _ := cutIgnored(outcomes, ignoredNumber); len(listed) == 0 {
 			break
 		}

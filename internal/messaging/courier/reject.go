@@ -8,6 +8,8 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -112,7 +114,8 @@ func (a attempt) lastDecided(ctx context.Context, since outbox.Offset) (decided 
 				return decided, err
 			}
 			if e.Name == persistence.HandledName {
-				decided = decided.Max(outbox.DecidedInRecord(a.log, e.Payload))
+				record, _ := journals.DecodeRecord(e.Payload) // a malformed record counts as far as it is readable
+				decided = decided.Max(a.decidedIn(record))
 			}
 		}
 		if decided != (outbox.Offset{}) {
@@ -131,5 +134,20 @@ func (a attempt) decidedInSnapshot(ctx context.Context) (outbox.Offset, error) {
 	if err == nil && snapshot.Skipped > 0 {
 		err = fmt.Errorf("%w: the latest snapshot is damaged", persistence.ErrCorrupt)
 	}
-	return outbox.DecidedInSnapshot(a.log, snapshot.Name, snapshot.Payload), err
+	_, records, _ := journals.UnwrapSnapshot(snapshot.Name, snapshot.Payload)
+	return a.decidedIn(records...), err
+}
+
+// decidedIn returns the offset that the receiver's positions among records hold for this courier,
+// or zero if there is none.
+func (a attempt) decidedIn(records ...journals.Record) (at outbox.Offset) {
+	for _, record := range records {
+		if record.Key != journals.PositionsKey {
+			continue
+		}
+		for _, v := range record.Values {
+			at.Restore(a.log, v.Name, relay.ReadPosition(wire.NewReader(v.Payload)).Offset)
+		}
+	}
+	return at
 }

@@ -20,7 +20,7 @@
 package outbox
 
 // The package performs no I/O and has no locks. Package persistence imports it, so it has its own
-// copy of Offset, and parses some records of that package itself. Older releases read the same
-// journal during a rolling update, so a format may only gain fields at its end.
+// copy of Offset. Older releases read the same journal during a rolling update, so a format may only
+// gain fields at its end.
 //
 // Start reading with message.go, then progress.go.

@@ -71,8 +71,7 @@ func FuzzRecords(f *testing.F) {
 		f.Add([]byte(stored))
 	}
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		outbox.Following([]string{outbox.Tag}, payload)                      // must not panic
-		outbox.DecidedInSnapshot("log", outbox.SnapshotWithRecords, payload) // likewise
+		outbox.Following([]string{outbox.Tag}, payload) // must not panic
 		if key, err := outbox.DecodeKey(1, payload); err == nil {
 			_, err = key.Decrypt(outbox.Encrypted{})
 			require.Error(t, err)

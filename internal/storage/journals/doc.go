@@ -6,4 +6,7 @@
 // them; see [IsSystemEvent]. A component that stores a new type of event adds the name here.
 // [FittingPrefix] splits a large append for journals that limit the size of a write, and
 // [UnwrapBreakers] finds the journal behind circuit breakers.
+//
+// [Record] is the stored format of an entity's bookkeeping. Package persistence writes it, and a
+// courier reads it if a receiver's type no longer exists, so that the entity can't be asked.
 package journals
