@@ -130,7 +130,7 @@ func (k *keeper) advance(ctx *actor.Context) {
 	for {
 		switch {
 		case k.phase == discovering && k.allHostsReported():
-			k.adopt(ctx)
+			k.follow(ctx, adopt(k.reports, k.configured))
 		case k.phase == announcing && k.allHostsReported():
 			k.enter(ctx, halting)
 		case k.phase == halting && len(k.running) == 0:
@@ -140,57 +140,63 @@ func (k *keeper) advance(ctx *actor.Context) {
 			k.requests[0].asker.Tell(k.scale)
 			k.requests = k.requests[1:]
 		case k.phase == steady && len(k.requests) > 0:
-			k.change(ctx, k.requests[0].count, []generation{k.scale.generation})
+			k.follow(ctx, plan{k.scale.generation, k.requests[0].count, []generation{k.scale.generation}})
 		default:
 			return
 		}
 	}
 }
 
-// adopt sets a new keeper's number of daemon workers to the most recent one that any node has
-// reported, and completes any interrupted change of that number. If no node knows a number, or a
-// new version of the program has changed DaemonConfig.Count, the configured count is used instead.
-func (k *keeper) adopt(ctx *actor.Context) {
-	var reports []scale
-	for _, n := range slices.SortedFunc(maps.Keys(k.reports), membership.Node.Compare) {
-		if s := k.reports[n]; s != nil && s.known() {
-			reports = append(reports, *s)
-		}
-	}
-	if len(reports) == 0 {
-		// Start at revision 1, because keepers of older releases interpret revision 0 as their own
-		// configured count.
-		k.scale = scale{generation: generation{1, k.configured}, Configured: k.configured}
-		k.enter(ctx, steady)
-		return
-	}
-	newest := slices.MaxFunc(reports, func(a, b scale) int {
-		return cmp.Or(cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Configured, b.Configured))
-	})
-	var former []generation // more than one if older releases have left workers of several counts
-	for _, s := range append(reports, scale{generation: newest.Former}) {
-		if s.Count > 0 && (s.Revision == newest.Revision || newest.Count == 0) && !slices.Contains(former, s.generation) {
-			former = append(former, s.generation)
-		}
-	}
-	count := cmp.Or(newest.Count, newest.Target, k.configured)
-	if newest.Revision == 0 || newest.Configured != 0 && newest.Configured != k.configured {
-		count = k.configured
-	}
-	k.scale = scale{generation: newest.generation, Configured: k.configured}
-	if count == newest.Count && len(former) == 1 {
-		k.enter(ctx, steady)
-		return
-	}
-	k.change(ctx, count, former)
+// plan is the keeper's decision on which workers should run.
+type plan struct {
+	latest generation   // the newest generation that has been announced
+	count  int          // the number of workers that should run
+	alive  []generation // the generations whose workers may be running
 }
 
-// change starts a rescale that replaces the workers in former with count new workers.
-func (k *keeper) change(ctx *actor.Context, count int, former []generation) {
-	ctx.Log().Info().Str("daemon", k.name).Int("count", count).Msg("the number of workers changes")
-	k.scale, k.former = scale{generation: generation{Revision: k.scale.Revision + 1}, Configured: k.configured, Target: count}, former
-	if len(former) > 0 {
-		k.scale.Former = slices.MaxFunc(former, func(a, b generation) int { return cmp.Compare(a.Revision, b.Revision) })
+// adopt returns a new keeper's plan, given the members' reports and the keeper's own
+// DaemonConfig.Count. The plan keeps the newest reported number of workers, or completes an
+// interrupted change of that number. If no member knows a number, or a new version of the program
+// has changed the configured count, that count is used instead.
+func adopt(reports map[membership.Node]*scale, configured int) plan {
+	var known []scale
+	for _, n := range slices.SortedFunc(maps.Keys(reports), membership.Node.Compare) {
+		if s := reports[n]; s != nil && s.known() {
+			known = append(known, *s)
+		}
+	}
+	if len(known) == 0 {
+		known = []scale{{generation: generation{1, configured}, Configured: configured}}
+	}
+	newest := slices.MaxFunc(known, func(a, b scale) int {
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Configured, b.Configured))
+	})
+	p := plan{latest: newest.generation, count: configured}
+	if newest.Configured == configured {
+		p.count = cmp.Or(newest.Count, newest.Target)
+	}
+	// One revision can have several counts, because a keeper may crash after it has reached only
+	// members whose answers its successor doesn't wait for, such as joining ones.
+	for _, s := range append(known, scale{generation: newest.Former}) {
+		if s.Count > 0 && (s.Revision == newest.Revision || newest.Count == 0) && !slices.Contains(p.alive, s.generation) {
+			p.alive = append(p.alive, s.generation)
+		}
+	}
+	return p
+}
+
+// follow keeps the running workers if they are exactly those that p wants. Otherwise it starts a
+// rescale that replaces them.
+func (k *keeper) follow(ctx *actor.Context, p plan) {
+	if p.count == p.latest.Count && len(p.alive) == 1 {
+		k.scale = scale{generation: p.latest, Configured: k.configured}
+		k.enter(ctx, steady)
+		return
+	}
+	ctx.Log().Info().Str("daemon", k.name).Int("count", p.count).Msg("the number of workers changes")
+	k.scale, k.former = scale{generation: generation{Revision: p.latest.Revision + 1}, Configured: k.configured, Target: p.count}, p.alive
+	if len(p.alive) > 0 {
+		k.scale.Former = slices.MaxFunc(p.alive, func(a, b generation) int { return cmp.Compare(a.Revision, b.Revision) })
 	}
 	k.enter(ctx, announcing)
 }

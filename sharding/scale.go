@@ -25,8 +25,7 @@ type generation struct {
 // announced when all old workers have stopped.
 type scale struct {
 	generation
-	// Configured is the DaemonConfig.Count on the node that decided the number of workers. It is 0
-	// if a node of an older release, which drops the field, has relayed the message.
+	// Configured is the DaemonConfig.Count on the node that decided the number of workers.
 	Configured int
 	// During a rescale, Target is the new number of workers, and Former identifies the workers that
 	// must stop.
@@ -74,8 +73,7 @@ func (getScale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, 
 
 func (*getScale) DecodeWire(codec.Scope, []byte) error { return nil }
 
-// AppendWire appends Revision and Count. If Configured is set, a 1 and the remaining fields follow,
-// which older releases skip.
+// AppendWire appends Revision and Count. If Configured is set, a 1 and the remaining fields follow.
 func (s scale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(wire.AppendUvarint(b, s.Revision), uint64(s.Count))
 	if s.Configured == 0 {

@@ -116,7 +116,7 @@ func (w *workers) receive(ctx *actor.Context) {
 	case scale:
 		if m.known() && (known == nil || known.Revision < m.Revision) {
 			w.learn(ctx, m)
-		} else if m.Configured > 0 && known != nil && known.generation == m.generation {
+		} else if known != nil && known.generation == m.generation {
 			w.scale.Store(&m)
 		}
 	}
@@ -133,8 +133,8 @@ func (w *workers) learn(ctx *actor.Context, s scale) {
 	if s.Count == 0 {
 		return
 	}
-	// Stop any outdated workers on this node. The keeper has already done so, unless it runs an
-	// older release.
+	// Stop any outdated workers on this node. The keeper has stopped those that it knows, but this
+	// node may have had a different number of workers from a keeper that crashed; see [adopt].
 	for shard := range uint32(maxWorkers) {
 		for _, id := range w.host.EntityIDs(shard) {
 			if w.isOutdated(id) {
