@@ -496,38 +496,31 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	if _, unstarted := errors.AsType[*actor.StartError](failure); unstarted {
 		m.proxy.refuseAsks(ctx, &actor.DeadLetterError{Reason: actor.DropStopped, Cause: failure}, func(actor.PID) bool { return true })
 	}
-	_, direct, ok := m.core.Successor()
-	if !ok {
+	end := core.Termination{Failed: failure != nil, Forced: m.forced, LeaseLost: !m.leaser.mayRun(), HasUnhandled: len(l.unhandled) > 0}
+	s := succession{Token: m.leaser.hold.Token()}
+	if m.core.PassesState(end) {
+		var err error
+		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
+			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the state of the instance can't be passed on; the next instance starts cold")
+		}
+		end.HasState = s.State != nil
+	}
+	switch m.core.Terminated(end) {
+	case core.OutcomeRestart:
 		m.proxy.requeue(ctx, l.unhandled...)
 		p := access.System(ctx.System()).Supervision.PanicOf(failure)
 		delay := m.core.StoppedBy(ctx.Now(), p)
 		if p.InAsk || delay > 0 && m.core.Backoff.Max < m.core.Retry { // the delay may be much shorter than a tick
 			ctx.After(delay, restartDue{})
 		}
-		return
-	}
-	s := succession{Token: m.leaser.hold.Token()}
-	// Pass the state on only if it is complete and current: the instance finished its work
-	// normally, still had its lease, and no other instance can run before the successor's.
-	if direct && failure == nil && !m.forced && m.leaser.mayRun() {
-		var err error
-		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
-			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the state of the instance can't be passed on; the next instance starts cold")
-		}
-	}
-	if endedEarly := failure != nil || m.core.Accepting(); endedEarly && !m.forced {
+	case core.OutcomePostpone:
 		m.postponed = s
 		m.proxy.requeue(ctx, l.unhandled...)
-		if !m.core.Accepting() { // otherwise the core asks for the stop when all proxies have paused
-			m.stop(ctx, false)
-		}
-		return
-	}
-	if s.State == nil && len(l.unhandled) == 0 {
+	case core.OutcomeFinish:
 		m.core.Stopped(ctx.Now())
-		return
+	case core.OutcomeTransfer:
+		m.transfer.begin(ctx, l.unhandled, s)
 	}
-	m.transfer.begin(ctx, l.unhandled, s)
 }
 
 // receiveSuccession handles the messages that transfer a stopped instance's state and unhandled
