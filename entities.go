@@ -46,9 +46,8 @@ type EntityConfig[S, C any] struct {
 	//
 	// To detect duplicates, Persistence.RememberCommands must exceed the number of commands that
 	// one entity receives from all nodes during a failover. A command that stores no events may
-	// reach Decide twice. Nothing is resent while any host lacks RememberCommands or runs release
-	// 0.5. The setting may differ between nodes. Default false: such an ask fails, and its outcome
-	// is unknown.
+	// reach Decide twice. Nothing is resent while any host lacks RememberCommands. The setting may
+	// differ between nodes. Default false: such an ask fails, and its outcome is unknown.
 	ResendCommands bool
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Nodes of release 0.2 compare these texts byte by byte.
+// Nodes of other releases compare these texts, so they must not change.
 func TestTextsOfComparedSettingsAreFrozen(t *testing.T) {
 	for _, shards := range []int{0, 128} {
 		d := settings{Name: "cart", Role: "shop", Shards: shards, HandOffTimeout: time.Minute}.declaration(1500 * time.Millisecond)

@@ -80,8 +80,7 @@
 //     idle moment, when it has no work of actor.Go, no stash and no message to itself. If only a
 //     backlog of messages from other senders keeps it busy, it moves with that backlog after
 //     [Config].HandOffTimeout. Idle entities wait 0.2 s for the busy entities of their shard before
-//     they move. [Config].WholeShards describes the exceptions, which also apply while any host
-//     runs a release before 0.5.
+//     they move. [Config].WholeShards describes the exceptions.
 //   - When its host leaves or drains, or it is passivated, an entity has [Config].HandOffTimeout to
 //     finish its mailbox, its stash and its work. If the entity fails or runs out of time, the
 //     remaining messages are delivered at its next start, even on another node, ahead of later

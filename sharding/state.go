@@ -36,7 +36,7 @@ type RegionState struct {
 	// didn't answer.
 	PerShard []int
 	// Why[i] explains why the shard Shards[i] was placed on this node, and what prevents it from
-	// moving. Why is nil if the coordinator runs a release before 0.5.
+	// moving.
 	Why []string
 }
 

@@ -22,16 +22,15 @@ type (
 		Coordinator membership.Node
 		Active      bool
 		Loads       []core.Load
-		Accounts    []core.Account // why each shard is on its host; unknown to release 0.4
+		Accounts    []core.Account // why each shard is on its host
 	}
 	getCounts struct{}
 	// counts answers getCounts: the number of entities in each shard.
 	counts struct {
 		Shards    []uint32
 		Entities  []uint32
-		NeverIdle []host.NeverIdle // entities lingering on the node; unknown to releases before 0.6
-		// Deduplicates is set if the node's entities detect repeated commands. Releases before 0.6
-		// don't send the field.
+		NeverIdle []host.NeverIdle // entities lingering on the node
+		// Deduplicates is set if the node's entities detect repeated commands.
 		Deduplicates bool
 	}
 )

@@ -77,7 +77,7 @@ var sharding = area{
 		breaks: "the next host starts an entity that still lingers on the former host",
 	}, {
 		name: "stop-omits-its-linger-group", file: "sharding/internal/core/hosting.go",
-		old:    "Lingers: lingers}",
+		old:    "Lingers: r.hasLingerGroup(g)}",
 		new:    "Lingers: false}",
 		breaks: "the coordinator treats a shard with lingering entities as fully stopped",
 	}, {
@@ -90,16 +90,6 @@ var sharding = area{
 		old:    "\t\t\tp.registered, p.deadAt = false, now\n",
 		new:    "\t\t\tp.registered, p.deadAt = false, now\n\t\t\tc.setLingerGroups(p, nil)\n",
 		breaks: "an entity starts while a node that was declared dead may still run it",
-	}, {
-		name: "older-host-gets-a-linger-group", file: "sharding/internal/core/shard.go",
-		old:    "len(s.lingerGroups) > 0 && !c.hostPeers[i].byEntity",
-		new:    "false",
-		breaks: "a host of release 0.4 starts an entity that still lingers on the former host",
-	}, {
-		name: "older-coordinator-hears-of-a-stop", file: "sharding/internal/core/hosting.go",
-		old:    "if lingers && !r.byEntity {",
-		new:    "if false {",
-		breaks: "a coordinator of release 0.4 treats a shard with lingering entities as fully stopped",
 	}, {
 		name: "held-entity-starts", file: "sharding/internal/host/set_life.go",
 		checks: []check{shardingTests, lingerSim},

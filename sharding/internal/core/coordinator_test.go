@@ -52,6 +52,16 @@ func (s *scene) gets(msg any) []Effect {
 	return s.Take()
 }
 
+// warmedUp repeats the registration of a region, as it does when the entities of its newest shard
+// have started. Until then, the coordinator doesn't rebalance.
+func (s *scene) warmedUp(n Node) {
+	m := Register{Header: s.from(n), Shards: s.Shards}
+	for _, id := range s.peers[n].shards {
+		m.Hosted = append(m.Hosted, Hosted{Grant: Grant{Shard: id, Epoch: s.shards[id].epoch}})
+	}
+	s.gets(m)
+}
+
 // hosts registers a region that hosts the shards.
 func (s *scene) hosts(n Node, shards ...uint32) []Effect {
 	m := Register{Header: s.from(n), Shards: s.Shards}
@@ -214,6 +224,7 @@ func TestAShardMovesOnceInARound(t *testing.T) {
 		}
 		granted := s.gets(Stopped{Header: s.from(order.Owner), Grant: old})
 		s.gets(Started{Header: s.from(sentTo[HostShard](granted)[0]), Grant: sends[HostShard](granted)[0].Grant})
+		s.warmedUp(sentTo[HostShard](granted)[0])
 		effects = s.after(250 * time.Millisecond)
 	}
 	require.Equal(t, []uint32{1, 2}, moved)
@@ -252,6 +263,7 @@ func TestAnOperatorMovesAShard(t *testing.T) {
 		require.NoError(t, s.Move(s.now, id, c))
 		s.gets(Started{Header: s.from(c), Grant: Grant{Shard: id, Epoch: s.shards[id].epoch}})
 	}
+	s.warmedUp(c)
 	require.Empty(t, sends[BeginHandOff](s.after(10*time.Second)), "what an operator has placed stays")
 	moved := sends[BeginHandOff](s.after(time.Hour))
 	require.NotEmpty(t, moved, "after an hour the strategy decides again")

@@ -108,7 +108,7 @@ func (c *Coordinator) push(now time.Time, h *handOff) {
 	shards := c.current(h)
 	if h.stopping {
 		// Entities may linger only if there is a next host to take them over.
-		byEntity := c.movesByEntity() && len(c.candidates()) > 0
+		byEntity := len(c.candidates()) > 0
 		for _, id := range shards {
 			g := Grant{Shard: id, Epoch: c.shards[id].epoch}
 			c.do(Send{To: h.owner.node, Msg: HandOff{Header: c.header(), Grant: g, Must: h.must, ByEntity: byEntity}})

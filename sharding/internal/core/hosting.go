@@ -65,14 +65,7 @@ func (r *Region) giveUp(g Grant, unused bool) {
 	if r.revoked[g.Shard].Older(g.Epoch) {
 		r.revoked[g.Shard] = g.Epoch
 	}
-	lingers := r.hasLingerGroup(g)
-	if lingers && !r.byEntity {
-		// A coordinator without support for linger groups would assume that all entities have
-		// stopped. It sees the group in the registrations instead, as a shard that is still
-		// stopping.
-		return
-	}
-	r.answer(Stopped{Header: r.header(), Grant: g, Unused: unused, Lingers: lingers})
+	r.answer(Stopped{Header: r.header(), Grant: g, Unused: unused, Lingers: r.hasLingerGroup(g)})
 }
 
 func (r *Region) granted(now time.Time, m HostShard) {
@@ -143,11 +136,6 @@ func (r *Region) handOff(m HandOff) {
 		// The coordinator sent this before it knew that the shard stays. Answer again, so
 		// that the other regions send messages to the shard again.
 		r.answer(Kept{Header: r.header(), Grant: g})
-		return
-	}
-	if len(h.awaits) > 0 && !r.byEntity {
-		// This coordinator wouldn't tell the next host about the shard's linger groups. Ignore the
-		// request, which is repeated, until they have finished.
 		return
 	}
 	h.must, h.kept = h.must || must, false

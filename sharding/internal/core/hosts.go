@@ -41,13 +41,13 @@ type Others interface {
 //   - It drops hosts that have never been ready. This filter is off during a cold start of the
 //     cluster.
 //
-// The result is cached. Recomputing it also updates c.hostPeers, c.hasOlderHosts and each peer's
-// fields host and passedOver. Some callers call candidates only to refresh those fields.
+// The result is cached. Recomputing it also updates c.hostPeers, and each peer's fields host and
+// passedOver. Some callers call candidates only to refresh those fields.
 func (c *Coordinator) candidates() []Host {
 	if !c.hostsStale {
 		return c.hosts
 	}
-	c.hostsStale, c.hasOlderHosts = false, false
+	c.hostsStale = false
 	c.compareJournals()
 	var willing []*peer // oldest first
 	for _, m := range c.roster.Hosts() {
@@ -56,7 +56,6 @@ func (c *Coordinator) candidates() []Host {
 			continue
 		}
 		p.version = m.AppVersion
-		c.hasOlderHosts = c.hasOlderHosts || !p.byEntity
 		if c.acceptsShards(p) && m.Status.IsUp() {
 			willing = append(willing, p)
 		}

@@ -125,7 +125,7 @@ func TestALapsedSessionGetsNoShards(t *testing.T) {
 
 func TestALapseEndsTheLingerGroupsOfTheRegion(t *testing.T) {
 	s := newFailoverScene(t)
-	s.registers(s.c, Register{Session: 1, Failover: true, ByEntity: true, LingerGroups: []Grant{{Shard: 0, Epoch: term(1)}}})
+	s.registers(s.c, Register{Session: 1, Failover: true, LingerGroups: []Grant{{Shard: 0, Epoch: term(1)}}})
 	require.NotEmpty(t, sends[HostShard](s.reads(s.a, s.b, s.c))[0].LingerGroups)
 	s.reads(s.a, s.b)
 	require.Empty(t, s.shards[0].lingerGroups)

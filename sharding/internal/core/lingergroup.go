@@ -24,13 +24,6 @@ import (
 // maxLingerGroups is the number of linger groups at which rebalancing stops moving a shard.
 const maxLingerGroups = 3
 
-// movesByEntity reports whether hand-offs may leave lingering entities behind. That requires
-// support for linger groups on every node that could host a shard or run the coordinator.
-func (c *Coordinator) movesByEntity() bool {
-	c.candidates()
-	return !c.hasOlderHosts
-}
-
 // setLingerGroups replaces the recorded linger groups of region p with grants. Groups that are no
 // longer listed are declared finished.
 func (c *Coordinator) setLingerGroups(p *peer, grants []Grant) {
@@ -68,7 +61,7 @@ func (c *Coordinator) declareOver(p *peer, awaited []Home) {
 	over := slices.DeleteFunc(slices.Clone(awaited), func(h Home) bool {
 		return h.Shard >= c.Shards || slices.Contains(c.shards[h.Shard].lingerGroups, h)
 	})
-	if len(over) > 0 && c.active && p.registered && p.byEntity {
+	if len(over) > 0 && c.active && p.registered {
 		c.do(Send{To: p.node, Msg: LingerGroupsOver{Header: c.header(), LingerGroups: over}})
 	}
 }
@@ -81,18 +74,6 @@ func (c *Coordinator) placeOrphans(now time.Time, p *peer) {
 			c.place(now, g.Shard)
 		}
 	}
-}
-
-// awareHost returns the index in c.hosts of the host with the fewest shards for its weight, among
-// those that support linger groups. It returns -1 if none does.
-func (c *Coordinator) awareHost() int {
-	best := -1
-	for i, p := range c.hostPeers {
-		if p.byEntity && (best < 0 || compareLoad(c.hosts[i], c.hosts[best]) < 0) {
-			best = i
-		}
-	}
-	return best
 }
 
 func homeOf(n Node, g Grant) Home { return Home{Shard: g.Shard, Node: n, Epoch: g.Epoch} }

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -94,62 +93,6 @@ func (s *sim) checkBusyEntity(n *simNode, shard uint32) {
 	}
 }
 
-// downgrade returns a message as release 0.4 sends or reads it.
-func downgrade(msg any) any {
-	switch m := msg.(type) {
-	case Register:
-		old := Register{Header: m.Header, Shards: m.Shards, Proxy: m.Proxy, Leaving: m.Leaving, Draining: m.Draining, Session: m.Session}
-		for _, g := range m.LingerGroups {
-			old.Hosted = append(old.Hosted, Hosted{Grant: g, Stopping: true})
-		}
-		old.Hosted = append(old.Hosted, m.Hosted...)
-		return old
-	case Registered:
-		return Registered{Header: m.Header}
-	case Stopped:
-		m.Lingers = false
-		return m
-	case HandOff:
-		m.ByEntity = false
-		return m
-	case HostShard:
-		m.LingerGroups = nil
-		return m
-	case LingerGroupsOver:
-		return nil
-	}
-	return msg
-}
-
-// Hosts of release 0.4 replace the others while entities linger, and one of them becomes the coordinator.
-func TestARollbackRunsNoEntityTwice(t *testing.T) {
-	lingered := 0
-	for seed := range *histories {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			s := newSim(t, seed)
-			s.Loss = []float64{0, 0.02, 0.2}[s.Random.IntN(3)]
-			s.begin()
-			s.join(false)
-			s.Run(s.Jitter(8 * time.Second))
-			newer := s.able(false)
-			s.Random.Shuffle(len(newer), func(i, j int) { newer[i], newer[j] = newer[j], newer[i] })
-			for _, n := range newer {
-				s.join(false).older = true
-				s.Run(2*time.Second + s.Jitter(4*time.Second))
-				if s.Random.IntN(4) == 0 {
-					s.crash(n)
-				} else {
-					s.leave(n)
-				}
-				s.Run(s.Jitter(4 * time.Second))
-			}
-			s.settle()
-			lingered += s.lingered
-		})
-	}
-	require.Positive(t, lingered)
-}
-
 // withLingerGroup returns a coordinator whose shard 1 has just left a linger group on a, and the grant to the next host.
 func withLingerGroup(t *testing.T, now time.Time) (*Coordinator, Send) {
 	c := of(t, now, member("a", "", membership.Up), member("b", "", membership.Up))
@@ -165,9 +108,9 @@ func TestALingerGroupIsOverOnlyWhenItsRegionSaysSo(t *testing.T) {
 	now := time.Unix(1000, 0)
 	c, granted := withLingerGroup(t, now)
 	awaits := granted.Msg.(HostShard).LingerGroups
-	c.Receive(now, Register{Header: Header{From: granted.To, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, Awaits: awaits})
+	c.Receive(now, Register{Header: Header{From: granted.To, Term: c.Term, Seq: 2}, Shards: 9, Awaits: awaits})
 	require.Empty(t, sends[LingerGroupsOver](c.Take()))
-	c.Receive(now, Register{Header: Header{From: c.Self, Term: c.Term, Seq: 3}, Shards: 9, ByEntity: true})
+	c.Receive(now, Register{Header: Header{From: c.Self, Term: c.Term, Seq: 3}, Shards: 9})
 	require.Equal(t, awaits, sends[LingerGroupsOver](c.Take())[0].LingerGroups)
 }
 
@@ -175,7 +118,7 @@ func TestTheLingerGroupOfADeadHostIsOverOnlyAfterTheMargin(t *testing.T) {
 	now, all := time.Unix(1000, 0), three()
 	c := of(t, now, all...)
 	c.Margin = 3 * time.Second
-	c.Receive(now, Register{Header: Header{From: all[1].Node, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, LingerGroups: []Grant{{Shard: 1}}})
+	c.Receive(now, Register{Header: Header{From: all[1].Node, Term: c.Term, Seq: 2}, Shards: 9, LingerGroups: []Grant{{Shard: 1}}})
 	c.Take()
 	members := c.roster.Clone()
 	members.Update(now, slices.Delete(all, 1, 2))
@@ -184,22 +127,4 @@ func TestTheLingerGroupOfADeadHostIsOverOnlyAfterTheMargin(t *testing.T) {
 	require.Empty(t, sends[LingerGroupsOver](c.Take()))
 	c.Tick(now.Add(3 * time.Second))
 	require.Len(t, sends[LingerGroupsOver](c.Take()), 1)
-}
-
-func TestACoordinatorOfAnOlderReleaseTakesNoLingerGroupForStopped(t *testing.T) {
-	now, all := time.Unix(1000, 0), three()
-	members := of(t, now, all...).roster
-	r := NewRegion(RegionSettings{Self: all[0].Node, Shards: 3, Retry: time.Second, Refresh: time.Hour})
-	r.Members(now, members)
-	from := func(n, seq uint64) Header { return Header{From: all[1].Node, Term: term(n), Seq: seq} }
-	r.Receive(now, Registered{Header: from(1, 1), ByEntity: true})
-	r.Receive(now, HostShard{Header: from(1, 2), Grant: grant(1)})
-	r.Receive(now, HandOff{Header: from(1, 3), Grant: grant(1), ByEntity: true})
-	r.Receive(now, Registered{Header: from(2, 1)})
-	r.Take()
-	r.ShardLingers(now, grant(1))
-	r.Receive(now, HandOff{Header: from(2, 2), Grant: grant(1)})
-	effects := r.Take()
-	require.Empty(t, sends[Stopped](effects))
-	require.Contains(t, effects, HurryLingerGroup{Grant: grant(1), Urgency: Soon})
 }

@@ -5,9 +5,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/roster"
 )
 
 // Urgency specifies how soon the entities of a linger group or a stopping shard must stop.
@@ -38,7 +35,7 @@ func (r *Region) ShardLingers(now time.Time, g Grant) {
 	}
 	r.lingerGroups[g] = Unhurried
 	r.hurry(g, h.urgency)
-	if h.must || r.leaving || r.draining || !r.byEntity {
+	if h.must || r.leaving || r.draining {
 		r.hurry(g, Soon)
 	}
 	r.ShardStopped(now, g.Shard)
@@ -123,20 +120,4 @@ func (r *Region) lingerGroupOver(over Home) {
 	}
 	r.LingerGroupCollected(over)
 	r.do(ReleaseLingerGroup{LingerGroup: over})
-}
-
-// expireLingerGroups does nothing unless the coordinator runs release 0.4, which doesn't support
-// linger groups. In that case, it gives this node's lingering entities a deadline to stop. It also
-// stops waiting for linger groups on removed nodes, once the removal margin has passed.
-func (r *Region) expireLingerGroups(now time.Time) {
-	if !r.registered || r.byEntity {
-		return
-	}
-	r.hurryAll(Soon)
-	for _, h := range r.awaited() {
-		recent := slices.ContainsFunc(r.roster.Gone(now, r.Margin), func(g roster.Gone) bool { return g.Node == h.Node })
-		if r.roster.Status(h.Node) == membership.Removed && r.roster.Knows(now, r.Margin) && !recent {
-			r.lingerGroupOver(h)
-		}
-	}
 }

@@ -66,17 +66,13 @@ type (
 		// Weight is the region's capacity relative to other regions; 0 means 1.
 		Weight uint32
 
-		// ByEntity is set if the region supports linger groups. Release 0.4 neither sends nor reads
-		// this field and those after it.
-		ByEntity bool
 		// NeverReady is set if the region's node has never passed its readiness checks.
 		NeverReady bool
 		// Warming is set while the entities of the region's newest shards are still waiting to
 		// recover. Recovers is set if moves are expensive for the region, because recoveries are
 		// slow or it has very many entities to stop.
 		Warming, Recovers bool
-		// LingerGroups are the linger groups that run on the region's node. Release 0.4 decodes
-		// them as shards that are stopping.
+		// LingerGroups are the linger groups that run on the region's node.
 		LingerGroups []Grant
 		// Awaits are the linger groups that the region's shards are waiting for.
 		Awaits []Home
@@ -87,14 +83,11 @@ type (
 		// to hand off its shards in small batches. It is 0 if the region has too few entities, or
 		// too little time, for that.
 		Entities uint32
-		// Journal is the id of the journal of the entities; empty if it is unknown. Release 0.5
-		// neither sends nor reads the field.
+		// Journal is the id of the journal of the entities; empty if it is unknown.
 		Journal string
-		// Busy lists the shards whose entities have long-running work. Releases before 0.6 neither
-		// send nor read the field.
+		// Busy lists the shards whose entities have long-running work.
 		Busy []uint32
 		// Failover is set if the region's shards may be reassigned as soon as its lease expires.
-		// Releases before 0.6 neither send nor read the field.
 		Failover bool
 	}
 	// GetHomes asks the coordinator for the homes of shards for which the region has buffered
@@ -116,11 +109,10 @@ type (
 		// Warm is set if the region has saved states of the shard's entities, which the next host
 		// can fetch.
 		Warm bool
-		// Unused is set if the region never hosted the shard under the grant. Release 0.3 neither
-		// sends nor reads the field.
+		// Unused is set if the region never hosted the shard under the grant.
 		Unused bool
 		// Lingers is set if some of the shard's entities keep running on the region as a linger
-		// group. It is sent only to coordinators that support linger groups.
+		// group.
 		Lingers bool
 	}
 	// Held reports progress of a hand-off to the coordinator, and is sent by the host that is
@@ -128,7 +120,7 @@ type (
 	// messages for those shards, and that all its earlier messages have arrived.
 	//
 	// If the field HandOff is [stillArriving], the message only reports that data from that node is
-	// still arriving. Release 0.3 ignores that form.
+	// still arriving.
 	Held struct {
 		Header
 		HandOff uint64
@@ -150,12 +142,7 @@ type (
 	// Query asks the region to register.
 	Query struct{ Header }
 	// Registered answers a Register.
-	Registered struct {
-		Header
-		// ByEntity is set if the coordinator supports linger groups. Release 0.4 neither sends nor
-		// reads the field.
-		ByEntity bool
-	}
+	Registered struct{ Header }
 	// Refused answers the Register of a region whose number of shards differs from that
 	// of the others.
 	Refused struct {
@@ -178,8 +165,7 @@ type (
 		// Former is the shard's previous home, if that region has entity states for the new host to
 		// fetch. Otherwise it is zero.
 		Former Home
-		// LingerGroups lists the former hosts that still run entities of the shard. It is empty for
-		// regions that don't support linger groups.
+		// LingerGroups lists the former hosts that still run entities of the shard.
 		LingerGroups []Home
 	}
 	// BeginHandOff asks a region to buffer its messages for Shards, and to send [LastSent] to their

@@ -21,7 +21,6 @@ type peer struct {
 	draining   bool
 	weight     uint32
 	deadAt     time.Time
-	byEntity   bool
 	neverReady bool
 	warming    bool
 	recovers   bool
@@ -97,7 +96,7 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	m = c.noteSession(now, p, m)
 	changed := p.update(m) || p.session != session
 	c.hostsStale = c.hostsStale || changed
-	c.do(Send{To: m.From, Msg: Registered{Header: c.header(), ByEntity: true}})
+	c.do(Send{To: m.From, Msg: Registered{Header: c.header()}})
 	// Record the linger groups first: the code below may grant their shards to new hosts, and those
 	// grants must list the groups.
 	c.setLingerGroups(p, m.LingerGroups)
@@ -140,7 +139,7 @@ func (p *peer) update(m Register) (changed bool) {
 		p.weight != m.Weight || p.neverReady != m.NeverReady
 	p.registered, p.seq, p.weight = true, m.Seq, m.Weight
 	p.proxy, p.leaving, p.draining = m.Proxy, m.Leaving, m.Draining
-	p.byEntity, p.neverReady, p.warming, p.recovers = m.ByEntity, m.NeverReady, m.Warming, m.Recovers
+	p.neverReady, p.warming, p.recovers = m.NeverReady, m.Warming, m.Recovers
 	p.entities, p.journal, p.busy = m.Entities, m.Journal, m.Busy
 	return changed
 }

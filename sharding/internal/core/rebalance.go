@@ -165,7 +165,7 @@ func (c *Coordinator) obstacle(now time.Time, id uint32) Obstacle {
 	switch {
 	case now.Before(c.stuck[id].until):
 		return Stuck
-	case len(s.lingerGroups) >= maxLingerGroups || len(s.lingerGroups) > 0 && !c.movesByEntity():
+	case len(s.lingerGroups) >= maxLingerGroups:
 		return Lingering
 	case s.owner.host >= 0 && c.choice(now, id, c.hosts) == s.owner.host:
 		return Pinned

@@ -70,7 +70,6 @@ type Region struct {
 	termSeq     uint64      // sequence number of the current coordinator's last message
 	coordinator Node        // node that runs the coordinator; zero if unknown
 	registered  bool
-	byEntity    bool // the current coordinator supports linger groups
 
 	places []place
 	wanted int             // number of shards whose messages are waiting for a home
@@ -307,7 +306,6 @@ func (r *Region) Tick(now time.Time) {
 		r.withdraw()
 		r.leaveIfEmpty()
 	}
-	r.expireLingerGroups(now)
 	if r.left && r.wanted > 0 {
 		r.seekSuccessor()
 	}
@@ -375,7 +373,7 @@ func (r *Region) registration() Register {
 	return Register{
 		Header: r.header(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining || r.lacksLease(), Hosted: hosted,
 		Session: r.session, Failover: r.Failover,
-		Weight: r.Weight, ByEntity: true, NeverReady: r.NeverReady, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
+		Weight: r.Weight, NeverReady: r.NeverReady, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
 		LingerGroups: r.LingerGroups(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal, Busy: r.busy,
 	}
 }
@@ -502,7 +500,7 @@ func (r *Region) acceptHeader(h Header) bool {
 	case r.ended || c < 0:
 		return false
 	case c > 0:
-		r.term, r.termSeq, r.registered, r.byEntity = h.Term, 0, false, false
+		r.term, r.termSeq, r.registered = h.Term, 0, false
 		r.registerAt, r.unanswered = time.Time{}, 0
 	}
 	if h.Seq <= r.termSeq {
@@ -525,7 +523,7 @@ func (r *Region) Receive(now time.Time, msg any) {
 		}
 	case Registered:
 		if r.acceptHeader(m.Header) {
-			r.acknowledged(now, m)
+			r.acknowledged(now)
 		}
 	case Homes:
 		if r.acceptHeader(m.Header) {
@@ -569,8 +567,7 @@ func (r *Region) Receive(now time.Time, msg any) {
 }
 
 // acknowledged handles the coordinator's answer to a registration.
-func (r *Region) acknowledged(now time.Time, m Registered) {
-	r.byEntity = m.ByEntity
+func (r *Region) acknowledged(now time.Time) {
 	if r.registered {
 		return
 	}

@@ -30,7 +30,7 @@ func of(t *testing.T, now time.Time, members ...membership.Member) *Coordinator 
 				hosted = append(hosted, Hosted{Grant: Grant{Shard: s + 1, Epoch: actor.Epoch{Cluster: 1, Node: 1, Count: uint64(s + 1)}}})
 			}
 		}
-		c.Receive(now, Register{Header: Header{From: m.Node, Term: c.Term, Seq: 1}, Shards: 9, Hosted: hosted, ByEntity: true})
+		c.Receive(now, Register{Header: Header{From: m.Node, Term: c.Term, Seq: 1}, Shards: 9, Hosted: hosted})
 	}
 	require.True(t, c.Active())
 	return c

@@ -97,9 +97,6 @@ func (c *Coordinator) allocate(now time.Time, id uint32) int {
 	if i < 0 {
 		i = c.askStrategy(id, hosts)
 	}
-	if i >= 0 && i < len(hosts) && len(s.lingerGroups) > 0 && !c.hostPeers[i].byEntity {
-		return c.awareHost()
-	}
 	return i
 }
 

@@ -64,7 +64,6 @@ type simNode struct {
 	count  uint64
 
 	lingerGroups map[Grant]*simLingerGroup
-	older        bool // it runs release 0.4
 
 	tenant // with leases
 }
@@ -460,9 +459,6 @@ func (s *sim) started(n *simNode, g Grant) {
 // send delivers a protocol message. Control messages may get lost, come late or twice. Markers
 // travel in order with the messages of users.
 func (s *sim) send(n *simNode, to Node, msg any) {
-	if n.older {
-		msg = downgrade(msg)
-	}
 	deliver := func() {
 		for _, o := range s.nodes {
 			if o.node == to {
@@ -485,9 +481,6 @@ func (s *sim) send(n *simNode, to Node, msg any) {
 }
 
 func (s *sim) receive(o *simNode, msg any) {
-	if o.older {
-		msg = downgrade(msg)
-	}
 	switch m := msg.(type) {
 	case Register, GetHomes, Started, Stopped, Kept, Held:
 		if o.coord != nil {

@@ -89,7 +89,7 @@ func (r *Region) Observe(now time.Time, s Starts) {
 		r.entities = uint32(s.Running)
 	}
 	warmedUp := r.warmUp.step(now, s)
-	if (warmedUp || hasMany != hadMany) && r.registered && r.byEntity {
+	if (warmedUp || hasMany != hadMany) && r.registered {
 		r.registerAt = now
 	}
 }

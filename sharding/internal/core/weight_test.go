@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/troupe-go/troupe/codec"
 )
 
 // weightedHosts returns hosts without shards.
@@ -58,17 +56,4 @@ func TestConsistentHashingFollowsTheWeights(t *testing.T) {
 		}
 	}
 	require.InDeltaSlice(t, []int{500, 500, 3000}, counts, 100)
-}
-
-func TestARegistrationWithoutAWeightIsUnchanged(t *testing.T) {
-	encode := func(weight uint32) []byte {
-		b, err := Register{Shards: 8, Weight: weight}.AppendWire(codec.Scope{}, nil)
-		require.NoError(t, err)
-		return b
-	}
-	require.Equal(t, encode(0), encode(1))
-	require.Equal(t, append(encode(0), 4), encode(4), "older nodes skip what follows their last field")
-	var m Register
-	require.NoError(t, m.DecodeWire(codec.Scope{}, encode(4)))
-	require.EqualValues(t, 4, m.Weight)
 }

@@ -83,9 +83,13 @@ func (h *Header) read(r *wire.Reader) {
 // A message is encoded as its Header, followed by its fields in order. New fields must be added at
 // the end, where older nodes ignore them.
 
+// supportsLingering is a byte in every Register and Registered. Without it, releases 0.6 and 0.7
+// would conclude that the sender doesn't support linger groups.
+const supportsLingering = 1
+
 // AppendWire appends Header, Shards, Proxy, Leaving, one list with LingerGroups (encoded as stopping
-// shards) and Hosted, and then Draining, Session and Weight. If ByEntity is set, a 1 and the
-// remaining fields follow.
+// shards) and Hosted, and then Draining, Session, Weight, supportsLingering and the remaining
+// fields.
 func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendBool(wire.AppendBool(appendShard(m.Header.append(b), m.Shards), m.Proxy), m.Leaving)
 	b = wire.AppendUvarint(b, uint64(len(m.LingerGroups)+len(m.Hosted)))
@@ -96,13 +100,8 @@ func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 		b = wire.AppendBool(appendGrant(b, h.Grant), h.Stopping)
 	}
 	b = wire.AppendUvarint(wire.AppendBool(b, m.Draining), m.Session)
-	if m.Weight > 1 || m.ByEntity {
-		b = wire.AppendUvarint(b, uint64(m.Weight))
-	}
-	if !m.ByEntity {
-		return b, nil
-	}
-	for _, flag := range []bool{true, m.NeverReady, m.Warming, m.Recovers} {
+	b = append(wire.AppendUvarint(b, uint64(m.Weight)), supportsLingering)
+	for _, flag := range []bool{m.NeverReady, m.Warming, m.Recovers} {
 		b = wire.AppendBool(b, flag)
 	}
 	b = wire.AppendUvarint(b, uint64(len(m.LingerGroups)))
@@ -128,25 +127,22 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 	for i := range claims {
 		claims[i] = Hosted{Grant: readGrant(r), Stopping: r.Bool()}
 	}
-	m.Draining = r.Bool()
-	m.Session = readOptional(r)
-	if weight := readOptional(r); weight > 1 {
+	m.Draining, m.Session = r.Bool(), r.Uvarint()
+	if weight := r.Uvarint(); weight > 1 {
 		m.Weight = uint32(min(weight, WeightMax))
 	}
-	var lingerGroups uint64
-	m.ByEntity = readOptional(r) == 1
-	if m.ByEntity {
-		m.NeverReady, m.Warming, m.Recovers = r.Bool(), r.Bool(), r.Bool()
-		lingerGroups, m.Awaits, m.Loads = r.Uvarint(), readHomes(r), readShards(r)
-		m.Entities = uint32(min(r.Uvarint(), math.MaxUint32))
-		if r.Len() > 0 {
-			m.Journal = r.String()
-		}
-		if readOptional(r) == 1 {
-			m.Busy = readShards(r)
-		}
-		m.Failover = readOptional(r) == 1
+	r.Byte() // supportsLingering
+	m.NeverReady, m.Warming, m.Recovers = r.Bool(), r.Bool(), r.Bool()
+	lingerGroups := r.Uvarint()
+	m.Awaits, m.Loads = readHomes(r), readShards(r)
+	m.Entities = uint32(min(r.Uvarint(), math.MaxUint32))
+	if r.Len() > 0 {
+		m.Journal = r.String()
 	}
+	if readOptional(r) == 1 {
+		m.Busy = readShards(r)
+	}
+	m.Failover = readOptional(r) == 1
 	if lingerGroups > uint64(len(claims)) {
 		r.Fail("%d linger groups among %d shards", lingerGroups, len(claims))
 		return r.Err()
@@ -169,8 +165,8 @@ func appendFlag(b []byte, set bool) []byte {
 	return append(b, 1)
 }
 
-// readOptional reads a number that older releases don't send. It returns 0 if the message has no
-// more bytes.
+// readOptional reads a number that may be omitted at the end of a message. It returns 0 if the
+// message has no more bytes.
 func readOptional(r *wire.Reader) uint64 {
 	if r.Len() == 0 {
 		return 0
@@ -322,7 +318,7 @@ func (m HostShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Header.read(r)
-	m.Grant, m.Session = readGrant(r), readOptional(r)
+	m.Grant, m.Session = readGrant(r), r.Uvarint()
 	if readOptional(r) == 1 {
 		m.Former = Home{Shard: m.Grant.Shard, Node: readNode(r), Epoch: readEpoch(r)}
 	}
@@ -412,18 +408,13 @@ func (m Query) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.He
 // DecodeWire reads what AppendWire wrote.
 func (m *Query) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Header) }
 
-// AppendWire appends Header, and a 1 if ByEntity is set.
+// AppendWire appends Header and supportsLingering.
 func (m Registered) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendFlag(m.Header.append(b), m.ByEntity), nil
+	return append(m.Header.append(b), supportsLingering), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
-func (m *Registered) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	m.Header.read(r)
-	m.ByEntity = readOptional(r) == 1
-	return r.Err()
-}
+func (m *Registered) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Header) }
 
 // AppendWire appends the message header.
 func (m Released) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Header.append(b), nil }

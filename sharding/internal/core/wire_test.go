@@ -32,7 +32,8 @@ var golden = []struct {
 	msg   any
 	bytes string
 }{
-	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Proxy: true, Hosted: []Hosted{{wireGrant(), true}}, Draining: true, Session: 3}, "03613a31000000000000000200000000000000030405068001010001ac0200000000000000070809010103"},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Proxy: true, Hosted: []Hosted{{wireGrant(), true}}, Draining: true, Session: 3, Weight: 4},
+		"03613a31000000000000000200000000000000030405068001010001ac0200000000000000070809010103" + "04" + "01000000" + "00000000"},
 	{"troupe.sharding.GetHomes.v1", GetHomes{wireHead(), []uint32{1, 300}}, "03613a310000000000000002000000000000000304050602" + "01ac02"},
 	{"troupe.sharding.Started.v1", Started{wireHead(), wireGrant()}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
 	{"troupe.sharding.Stopped.v1", Stopped{wireHead(), wireGrant(), false, false, false}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
@@ -42,7 +43,6 @@ var golden = []struct {
 	{"troupe.sharding.Kept.v1", Kept{wireHead(), wireGrant()}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
 	{"troupe.sharding.Refused.v1", Refused{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Query.v1", Query{wireHead()}, "03613a3100000000000000020000000000000003040506"},
-	{"troupe.sharding.Registered.v1", Registered{Header: wireHead()}, "03613a3100000000000000020000000000000003040506"},
 	{"troupe.sharding.Released.v1", Released{wireHead()}, "03613a3100000000000000020000000000000003040506"},
 	{"troupe.sharding.Homes.v1", Homes{wireHead(), []Home{{300, Node{Addr: "b:2", UID: 1}, actor.Epoch{Cluster: 7, Node: 8, Count: 9}}}}, "03613a310000000000000002000000000000000304050601ac0203623a32000000000000000100000000000000070809"},
 	{"troupe.sharding.Host.v1", HostShard{wireHead(), wireGrant(), 3, Home{}, nil}, "03613a3100000000000000020000000000000003040506ac020000000000000007080903"},
@@ -50,21 +50,21 @@ var golden = []struct {
 	{"troupe.sharding.BeginHandOff.v1", BeginHandOff{wireHead(), 300, Node{Addr: "b:2", UID: 1}, []uint32{1, 300}}, "03613a3100000000000000020000000000000003040506ac0203623a32000000000000000102" + "01ac02"},
 	{"troupe.sharding.HandOff.v1", HandOff{wireHead(), wireGrant(), true, false}, "03613a3100000000000000020000000000000003040506ac020000000000000007080901"},
 	{"troupe.sharding.HandOff.v1", HandOff{Header: wireHead(), Grant: wireGrant(), ByEntity: true}, headBytes + grantBytes + "00" + "01"},
-	{"troupe.sharding.Registered.v1", Registered{Header: wireHead(), ByEntity: true}, headBytes + "01"},
+	{"troupe.sharding.Registered.v1", Registered{Header: wireHead()}, headBytes + "01"},
 	{"troupe.sharding.Stopped.v1", Stopped{Header: wireHead(), Grant: wireGrant(), Lingers: true}, headBytes + grantBytes + "00" + "01"},
 	{"troupe.sharding.Host.v1", HostShard{Header: wireHead(), Grant: wireGrant(), LingerGroups: wireHomes()}, headBytes + grantBytes + "00" + "00" + "01" + homesBytes},
 	{"troupe.sharding.RemnantsOver.v1", LingerGroupsOver{wireHead(), wireHomes()}, headBytes + homesBytes},
 	{"troupe.sharding.Register.v1", Register{
-		Header: wireHead(), Shards: 128, Hosted: []Hosted{{Grant: wireGrant()}}, ByEntity: true, NeverReady: true, Recovers: true,
+		Header: wireHead(), Shards: 128, Hosted: []Hosted{{Grant: wireGrant()}}, NeverReady: true, Recovers: true,
 		LingerGroups: []Grant{wireGrant()}, Awaits: wireHomes(), Loads: []uint32{300}, Entities: 301,
 	}, headBytes + "8001" + "0000" + "02" + grantBytes + "01" + grantBytes + "00" + "000000" + "01010001" + "01" + homesBytes + "01ac02" + "ad02"},
-	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, ByEntity: true, Journal: "j"},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Journal: "j"},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "016a"},
-	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, ByEntity: true, Busy: []uint32{3}},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Busy: []uint32{3}},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "01" + "0103"},
-	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, ByEntity: true, Failover: true},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Failover: true},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "00" + "01"},
-	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, ByEntity: true, Busy: []uint32{3}, Failover: true},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Busy: []uint32{3}, Failover: true},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "01" + "0103" + "01"},
 	{"troupe.sharding.LastSent.v1", LastSent{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Retired.v1", Retired{Node{Addr: "a:1", UID: 2}}, "03613a310000000000000002"},
@@ -81,7 +81,7 @@ func TestWireFormIsPinned(t *testing.T) {
 		require.Equal(t, g.bytes, hex.EncodeToString(b), g.name)
 		newer := "fields of a newer version"
 		if _, ok := g.msg.(Register); ok {
-			newer = "\x00" + newer // they follow the weight, or the journal
+			newer = "\x00" + newer // they follow the optional journal
 		}
 		for _, tail := range []string{"", newer} {
 			back, err := reg.Decode(s, name, append(b[:len(b):len(b)], tail...))
