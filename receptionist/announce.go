@@ -21,8 +21,9 @@ const (
 	// pinRetry is the delay before a member that hasn't confirmed a stream's subscription is asked
 	// again.
 	pinRetry = 50 * time.Millisecond
-	// unpinnedGrace is how long a stream waits for its subscription to be replicated to a member
-	// whose release can't confirm subscriptions.
+	// unpinnedGrace is how long a stream waits for a member that can't decode a pin, because it
+	// hasn't started the receptionist. A probe finds such a member too, but in another zone only
+	// after otherZoneProbeDelay.
 	unpinnedGrace = 250 * time.Millisecond
 )
 
@@ -167,33 +168,33 @@ func (r *replicator) pin(ctx *actor.Context, m pin) {
 	p, element := r.peers[m.UID], subscribersElement(key)
 	if !m.Hold {
 		if p != nil {
-			r.unpin(ctx, p, element)
+			r.unpin(p, element)
 		}
 		return
 	}
 	accepted := valid && p != nil && r.members.all[m.UID].Reachable
 	if accepted {
 		if _, again := p.pins[element]; !again {
-			r.count(ctx, p, element, +1)
+			r.count(p, element, +1)
 		}
 		p.pins[element] = ctx.Now().Add(pinLasts)
 	}
 	ctx.Reply(accepted)
 }
 
-func (r *replicator) unpin(ctx *actor.Context, p *peer, element string) {
+func (r *replicator) unpin(p *peer, element string) {
 	if _, ok := p.pins[element]; ok {
 		delete(p.pins, element)
-		r.count(ctx, p, element, -1)
+		r.count(p, element, -1)
 	}
 }
 
 // expirePins removes the pins of the node p that expire at or before the given time. A [pin] is a
 // request to be treated as a topic's subscriber regardless of the replicated data.
-func (r *replicator) expirePins(ctx *actor.Context, p *peer, by time.Time) {
+func (r *replicator) expirePins(p *peer, by time.Time) {
 	for _, element := range slices.Sorted(maps.Keys(p.pins)) {
 		if !p.pins[element].After(by) {
-			r.unpin(ctx, p, element)
+			r.unpin(p, element)
 		}
 	}
 }

@@ -25,7 +25,7 @@ const (
 // The kinds of elements that a node stores in its replicated sets (chunks). Unknown kinds are
 // ignored.
 const (
-	kindPresence    = "presence"    // the node runs this version of the receptionist
+	kindPresence    = "presence"    // the node runs the receptionist
 	kindActor       = "actor"       // an actor of a service, with path and id
 	kindSubscribers = "subscribers" // the node has subscribers of a topic or a group
 	kindProxy       = "proxy"       // the node has a proxy for an entity type or a singleton

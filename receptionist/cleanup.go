@@ -24,23 +24,16 @@ func (r *replicator) cleanUp(ctx *actor.Context) {
 		return
 	}
 	now, absent := ctx.System().Clock().Now(), map[uint64]time.Time{}
-	note := func(uid uint64) {
-		if _, member := r.members.all[uid]; member {
-			return
+	for uid, p := range r.peers { //det:ok a set
+		_, member := r.members.all[uid]
+		if _, zoneExists := r.members.view.InZone(p.zone); member || p.zone != r.zone && zoneExists {
+			continue
 		}
 		since, known := r.absent[uid]
 		if !known {
 			since = now
 		}
 		absent[uid] = since
-	}
-	for uid, p := range r.peers { //det:ok a set
-		if _, known := r.members.view.InZone(p.zone); p.zone == r.zone || !known {
-			note(uid)
-		}
-	}
-	for uid := range r.legacy.ownZone { //det:ok a set
-		note(uid)
 	}
 	r.absent = absent
 	if len(absent) == 0 || !r.isCleaner() {
@@ -49,7 +42,6 @@ func (r *replicator) cleanUp(ctx *actor.Context) {
 	for _, uid := range slices.Sorted(maps.Keys(absent)) {
 		if now.Sub(absent[uid]) >= unknownNodeGrace {
 			r.deleteChunks(ctx, uid)
-			r.removeLegacy(ctx, uid)
 		}
 	}
 }
@@ -67,11 +59,7 @@ func (r *replicator) isCleaner() bool {
 }
 
 func (r *replicator) deleteChunks(ctx *actor.Context, uid uint64) {
-	p := r.peers[uid]
-	if p == nil {
-		return
-	}
-	for _, name := range slices.Sorted(maps.Keys(p.chunks)) {
+	for _, name := range slices.Sorted(maps.Keys(r.peers[uid].chunks)) {
 		key, err := ddata.Use[elements](r.data, name)
 		if err == nil {
 			err = key.Delete(context.Background(), ddata.Local)

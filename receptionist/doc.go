@@ -43,15 +43,15 @@ package receptionist
 // other nodes to the local subscribers.
 //
 // Each registration is encoded as a string, called an element, and stored in a replicated set.
-// There are three kinds of sets:
+// There are two kinds of sets:
 //
 //   - A chunk holds a bounded number of one node's elements, and only that node writes it. After
 //     the node's removal, another member deletes its chunks.
 //   - A bucket holds registrations of entities and singletons, which belong to no node. Any node
 //     may write it.
-//   - A legacy key holds refs in the format of release 0.2. A node copies its registrations to
-//     these keys only while the cluster has a member of that release, which it detects by probing
-//     (probe.go).
+//
+// A cluster that has never stopped since release 0.2 may also carry keys that begin with "at". They
+// are ignored.
 //
 // Replication is eventually consistent, but a pubsub.Stream must know when its subscription is in
 // effect. Its node therefore also asks each member directly to pin the subscription for a while

@@ -39,19 +39,19 @@ func (r *replicator) writeBuckets(ctx *actor.Context, changes []directory.Change
 	}
 	for _, name := range slices.Sorted(maps.Keys(byBucket)) {
 		r.logUnshared(ctx, name, update(r.data, name, func(s elements) elements { return apply(s, byBucket[name]) }))
-		r.readBucket(ctx, name, byBucket[name])
+		r.readBucket(name, byBucket[name])
 	}
 }
 
 // readBucket reads the named set of entity and singleton registrations, and applies its changes to
 // the directory. written holds the changes that this node has just made to that set.
-func (r *replicator) readBucket(ctx *actor.Context, name string, written map[string]bool) {
+func (r *replicator) readBucket(name string, written map[string]bool) {
 	value, err := read[elements](r.data, name)
 	if err != nil {
 		return
 	}
 	for element, present := range bucketChanges(r.buckets[name], value, written) {
-		r.applyDurable(ctx, element, present)
+		r.applyDurable(element, present)
 	}
 	r.buckets[name] = value
 }
@@ -75,18 +75,17 @@ func bucketChanges(before, now elements, written map[string]bool) iter.Seq2[stri
 	}
 }
 
-func (r *replicator) applyDurable(ctx *actor.Context, element string, present bool) {
+func (r *replicator) applyDurable(element string, present bool) {
 	var ref directory.Durable
 	encoded, _ := directory.Unquote(element, &ref.Zone, &ref.Path)
 	if key, ok := directory.Decode(encoded); ok && ref.Path != "" {
 		r.dir.SetDurable(key, ref, present)
-		r.mirrorSoon(ctx, key)
 	}
 }
 
 // announceProxies tells the other nodes for which registered entities and singletons this node has a
 // proxy, so that nodes without one can send through this node.
-func (r *replicator) announceProxies(ctx *actor.Context) {
+func (r *replicator) announceProxies() {
 	before, now := r.proxies, r.dir.LocalProxies()
 	if slices.Equal(before, now) {
 		return
@@ -104,5 +103,4 @@ func (r *replicator) announceProxies(ctx *actor.Context) {
 		}
 	}
 	r.proxies = now
-	r.mirrorAll(ctx)
 }

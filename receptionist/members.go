@@ -55,7 +55,6 @@ func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	if was, now := before.forDirectory, r.members.forDirectory; was.Zoned != now.Zoned ||
 		!slices.Equal(was.Zones, now.Zones) || !maps.Equal(was.Nodes, now.Nodes) {
 		r.dir.SetMembers(now)
-		r.mirrorAll(ctx) // other nodes may now forward to entities and singletons
 		r.advanceAll(ctx)
 	}
 	for _, uid := range slices.Sorted(maps.Keys(before.all)) {

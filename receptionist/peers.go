@@ -47,23 +47,22 @@ func (r *replicator) readChunk(ctx *actor.Context, name string) {
 	if p == nil {
 		p = &peer{node: node, zone: zone, chunks: map[string][]string{}, counts: map[string]int{}, pins: map[string]time.Time{}}
 		r.peers[node.UID] = p
-		r.rereadLegacy(ctx, node.UID)
 		r.endProbe(ctx, node.UID)
 	}
 	before, now := p.chunks[name], slices.Collect(value.All())
 	// Count up before counting down, so that an unchanged element never reaches zero and drops out
 	// of the directory for a moment.
 	for _, element := range now {
-		r.count(ctx, p, element, +1)
+		r.count(p, element, +1)
 	}
 	for _, element := range before {
-		r.count(ctx, p, element, -1)
+		r.count(p, element, -1)
 	}
 	p.chunks[name] = now
 	if deleted {
 		delete(p.chunks, name)
 		if len(p.chunks) == 0 {
-			r.expirePins(ctx, p, ctx.Now().Add(pinLasts))
+			r.expirePins(p, ctx.Now().Add(pinLasts))
 			delete(r.peers, node.UID)
 		}
 	}
@@ -72,18 +71,18 @@ func (r *replicator) readChunk(ctx *actor.Context, name string) {
 // count adds change, which is 1 or -1, to the reference count of p's registration element. The
 // registration is added to the directory when the count leaves zero, and removed when it returns to
 // zero.
-func (r *replicator) count(ctx *actor.Context, p *peer, element string, change int) {
+func (r *replicator) count(p *peer, element string, change int) {
 	before := p.counts[element]
 	p.counts[element] += change
 	if p.counts[element] == 0 {
 		delete(p.counts, element)
-		r.applyElement(ctx, p, element, false)
+		r.applyElement(p, element, false)
 	} else if before == 0 {
-		r.applyElement(ctx, p, element, true)
+		r.applyElement(p, element, true)
 	}
 }
 
-func (r *replicator) applyElement(ctx *actor.Context, p *peer, element string, present bool) {
+func (r *replicator) applyElement(p *peer, element string, present bool) {
 	var kind, path, id string
 	encoded, _ := directory.Unquote(element, &kind, &path, &id)
 	key, hasKey := directory.Decode(encoded)
@@ -91,7 +90,6 @@ func (r *replicator) applyElement(ctx *actor.Context, p *peer, element string, p
 	switch {
 	case kind == kindProxy:
 		r.dir.SetProxy(path, p.node, present)
-		r.mirrorAll(ctx) // another node may now forward to this entity type or singleton
 	case kind == kindSubscribers && hasKey:
 		at.Path = relayPath
 		r.dir.SetRemote(key, directory.Remote{Node: p.node, Ref: r.sys.RefOf(at), RelayKey: encoded}, present)

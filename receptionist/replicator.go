@@ -52,7 +52,6 @@ type replicator struct {
 	sys     *actor.System
 	data    *ddata.Data
 	dir     *directory.Directory
-	relay   actor.PID
 	self    directory.Node
 	zone    string
 
@@ -64,10 +63,8 @@ type replicator struct {
 	buckets map[string]elements
 	proxies []string // entity types and singletons advertised as having a proxy here
 	// probes has an entry, by UID, for each member from which no replicated registrations have
-	// arrived. The entry records whether that member runs no receptionist, or the receptionist of
-	// release 0.2.
+	// arrived. The entry records whether that member runs a receptionist.
 	probes map[uint64]*probe
-	legacy legacy
 	// announced tracks which members have confirmed each of this node's topic subscriptions. It
 	// covers only subscriptions for which a stream has awaited that confirmation.
 	announced map[string]*announcement
@@ -85,12 +82,12 @@ type replicator struct {
 	synchronized bool
 }
 
-func newReplicator(cl *cluster.Cluster, data *ddata.Data, dir *directory.Directory, relay actor.PID) *replicator {
+func newReplicator(cl *cluster.Cluster, data *ddata.Data, dir *directory.Directory) *replicator {
 	r := &replicator{
-		cluster: cl, sys: cl.System(), data: data, dir: dir, relay: relay,
+		cluster: cl, sys: cl.System(), data: data, dir: dir,
 		self: directory.Node{Addr: cl.Self().Addr, UID: cl.Self().UID}, zone: cl.State().Zone(),
 		peers: map[uint64]*peer{}, buckets: map[string]elements{}, probes: map[uint64]*probe{},
-		legacy: newLegacy(), absent: map[uint64]time.Time{}, changed: map[string]bool{},
+		absent: map[uint64]time.Time{}, changed: map[string]bool{},
 		announced: map[string]*announcement{},
 	}
 	r.members = membersOf(cl.State(), r.lacksReceptionist)
@@ -107,15 +104,10 @@ func (r *replicator) PreStart(ctx *actor.Context) error {
 		}
 		all.SubscribePrefix(ctx.Self())
 	}
-	all, err := ddata.Use[legacyRefs](r.data, legacyPrefix)
-	if err != nil {
-		return err
-	}
-	all.SubscribePrefix(ctx.Self())
 	r.cluster.Subscribe(ctx.Self())
 	suspicion.Of(r.sys).Subscribe(ctx.Self())
 	ctx.Every(maintainEvery, maintainDue{})
-	r.checking, r.legacy.timerSet = false, false // a restart cancels the timers
+	r.checking = false // a restart cancels the timers
 	for _, uid := range slices.Sorted(maps.Keys(r.probes)) {
 		ctx.After(0, probeDue{uid})
 	}
@@ -133,8 +125,6 @@ func (r *replicator) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case ddata.Changed[elements]:
 		r.readSoon(ctx, m.Key)
-	case ddata.Changed[legacyRefs]:
-		r.readSoon(ctx, m.Key)
 	case syncDue:
 		r.sync(ctx)
 		if m.done != nil {
@@ -149,11 +139,11 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		r.checking = false
 		r.checkReady(ctx, min(2*m.after, maxReadyCheck))
 	case maintainDue:
-		r.announceProxies(ctx)
+		r.announceProxies()
 		r.writeChunks(ctx)
 		r.cleanUp(ctx)
 		for _, uid := range slices.Sorted(maps.Keys(r.peers)) {
-			r.expirePins(ctx, r.peers[uid], ctx.Now())
+			r.expirePins(r.peers[uid], ctx.Now())
 		}
 	case announce:
 		r.announce(ctx, m)
@@ -166,11 +156,9 @@ func (r *replicator) Receive(ctx *actor.Context) {
 	case registration:
 		r.register(ctx, m)
 	case probeDue:
-		r.sendProbe(ctx, m.uid, replicatorPath)
+		r.sendProbe(ctx, m.uid)
 	case probeResult:
 		r.probed(ctx, m)
-	case mirrorDue:
-		r.mirror(ctx)
 	default:
 		ctx.Unhandled()
 	}
@@ -197,26 +185,23 @@ func (r *replicator) sync(ctx *actor.Context) {
 		} else {
 			r.share(ctx, c)
 		}
-		r.mirrorSoon(ctx, *c.Key)
 	}
 	r.writeBuckets(ctx, durable)
 	names := slices.Sorted(maps.Keys(r.changed))
 	r.changed = map[string]bool{}
-	slices.Reverse(names) // chunks first: they show which legacy entries are only copies
+	slices.Reverse(names) // chunks first: they name the nodes that can reach the entities in the buckets
 	durableChanged := len(durable) > 0
 	for _, name := range names {
 		switch {
 		case strings.HasPrefix(name, chunkPrefix):
 			r.readChunk(ctx, name)
 		case strings.HasPrefix(name, bucketPrefix):
-			r.readBucket(ctx, name, nil)
+			r.readBucket(name, nil)
 			durableChanged = true
-		case strings.HasPrefix(name, legacyPrefix):
-			r.readLegacy(ctx, name)
 		}
 	}
 	if durableChanged {
-		r.announceProxies(ctx)
+		r.announceProxies()
 	}
 	r.writeChunks(ctx)
 }
@@ -245,11 +230,7 @@ func (r *replicator) checkReady(ctx *actor.Context, again time.Duration) {
 }
 
 func (r *replicator) forward(ctx *actor.Context, m forward) {
-	at, key := m.ref.Location(), m.key.Text()
-	if r.peers[at.UID] != nil {
-		key = m.key.Encode()
-	}
-	ctx.Tell(r.sys.RefAt(at.Addr, replicatorPath), registration{key, m.ref, m.add})
+	ctx.Tell(r.sys.RefAt(m.ref.Location().Addr, replicatorPath), registration{m.key.Encode(), m.ref, m.add})
 }
 
 // register adds a local actor to this node's directory, or removes it if m.Register is false.
@@ -259,7 +240,7 @@ func (r *replicator) register(ctx *actor.Context, m registration) {
 		return
 	}
 	key, encoded := directory.Decode(m.Key)
-	if !encoded {
+	if !encoded { // releases 0.6 and 0.7 send the text until they have received a chunk of this node
 		key = directory.ParseText(m.Key)
 	}
 	change := r.dir.Deregister

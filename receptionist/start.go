@@ -48,13 +48,12 @@ func start(cl *cluster.Cluster) error {
 	if err != nil {
 		return err
 	}
-	// Spawn the relay before the replicator. Otherwise another node's probe could find only the
-	// replicator, and mistake this node for one of release 0.2.
-	relay, err := sys.Internal().Spawn(relayName, func() actor.Actor { return relayActor{dir} })
-	if err != nil {
+	// Spawn the relay before the replicator. Otherwise a member of release 0.6 or 0.7 could find
+	// only the replicator, and start to copy its registrations to a format that nobody reads.
+	if _, err := sys.Internal().Spawn(relayName, func() actor.Actor { return relayActor{dir} }); err != nil {
 		return err
 	}
-	r := newReplicator(cl, data, dir, relay)
+	r := newReplicator(cl, data, dir)
 	if err := dir.Replicate(link{cl, sys.RefAt("", replicatorPath)}, r.members.forDirectory); err != nil {
 		return err
 	}

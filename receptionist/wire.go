@@ -10,14 +10,14 @@ import (
 )
 
 // relay carries a publication to another node, which passes it to its local subscribers. Key is the
-// topic in the form of directory.Key.Encode, or of Key.Text if either node runs release 0.2.
+// topic in the form of directory.Key.Encode.
 type relay struct {
 	Key string
 	Msg any
 }
 
-// registration asks the node of the actor Ref to register or deregister it. Key has the same format
-// as in [relay].
+// registration asks the node of the actor Ref to register or deregister it. Key is in the form of
+// directory.Key.Encode; releases 0.6 and 0.7 may also send that of Key.Text.
 type registration struct {
 	Key      string
 	Ref      actor.PID

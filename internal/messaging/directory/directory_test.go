@@ -72,7 +72,7 @@ func TestWhichTypesMatch(t *testing.T) {
 		{"a renamed Go type", registered, Type{Registered: "Price.v2", Short: "shop.Quote"}, true},
 		{"an alias", registered, Type{Registered: "Price.v1", Short: "shop.Quote"}, true},
 		{"the same Go name, registered differently", registered, Type{Registered: "Other", Short: registered.Short}, false},
-		{"a legacy node", registered, Type{Short: registered.Short}, true},
+		{"a key that was given as text", registered, Type{Short: registered.Short}, true},
 		{"a node that registers the type later", registered, Type{Short: registered.Short, Package: plain.Package}, true},
 		{"an unregistered type", plain, plain.portable(), true},
 		{"its namesake in another package", plain, Type{Short: plain.Short, Package: "other/directory"}, false},

@@ -56,8 +56,7 @@ func cutQuoted(text string) (field, rest string, ok bool) {
 }
 
 // Text returns the readable form of the key, in which the message type appears only by its short Go
-// name. This form is shown to operators and used in the receptionist's messages. It is the only
-// form that nodes of release 0.2 understand.
+// name. This form is shown to operators and used in the messages of package actor/receptionist.
 func (k Key) Text() string {
 	switch k.Kind {
 	case Service, Topic:

@@ -245,14 +245,12 @@ func (d *Directory) countTypes(name string) int {
 }
 
 // Keys returns all keys that have actors, sorted and in the form of [Key.Text].
-func (d *Directory) Keys() []string { return d.texts((*entry).hasActors) }
-
-func (d *Directory) texts(wanted func(*entry) bool) (texts []string) {
+func (d *Directory) Keys() (texts []string) {
 	var keys []*Key
 	d.mu.Lock()
 	for _, entries := range d.entries { //det:ok sorted below
 		for _, e := range entries {
-			if wanted(e) {
+			if e.hasActors() {
 				keys = append(keys, &e.key)
 			}
 		}

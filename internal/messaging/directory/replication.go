@@ -76,8 +76,8 @@ type Remote struct {
 	Node Node
 	// Ref is the actor of a service, or the actor that relays publications to the node's subscribers.
 	Ref actor.PID
-	// RelayKey is the key to send with each publication to that node, in the form that its release
-	// understands. It is empty for a service.
+	// RelayKey is the key to send with each publication to that node, encoded as that node has
+	// advertised it. It is empty for a service.
 	RelayKey string
 }
 
@@ -201,44 +201,4 @@ func (d *Directory) SetRemote(key Key, r Remote, present bool) {
 		return
 	}
 	d.changed(e)
-}
-
-// Owned returns the registrations under key that this node advertises to older nodes, which don't
-// know registrations of entities and singletons. These are its local actors, plus the entities and
-// singletons for which it forwards messages. owned reports whether there are any. refs omits the
-// entities, which have no address.
-func (d *Directory) Owned(key Key) (refs []actor.PID, owned bool) {
-	var durable []Durable
-	d.mu.Lock()
-	for e := range d.matching(key) {
-		refs = append(refs, e.local.all()...)
-		durable = append(durable, d.forwardedHere(e)...)
-	}
-	d.mu.Unlock()
-	owned = len(refs)+len(durable) > 0
-	for _, r := range durable {
-		if ref, ok := d.localProxy(r.Path); ok && ref.IsWatchable() {
-			refs = append(refs, ref)
-		}
-	}
-	return refs, owned
-}
-
-// forwardedHere returns the entities and singletons in e for which this node is the forwarder: the
-// node through which nodes without a proxy send their messages.
-func (d *Directory) forwardedHere(e *entry) (durable []Durable) {
-	for _, in := range e.durable {
-		for _, path := range in.paths.all() {
-			if node, ok := d.forwarder(Durable{in.zone, path}); ok && node.UID == d.sys.UID() {
-				durable = append(durable, Durable{in.zone, path})
-			}
-		}
-	}
-	return durable
-}
-
-// OwnedKeys returns the keys that have local actors, entities or singletons, sorted and in the form
-// of [Key.Text].
-func (d *Directory) OwnedKeys() []string {
-	return d.texts(func(e *entry) bool { return e.local.size+len(e.durable) > 0 })
 }

@@ -1,0 +1,56 @@
+package receptionist
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	local "github.com/troupe-go/troupe/actor/receptionist"
+	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/pubsub"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+// A member of release 0.6 or 0.7 may still carry the keys of release 0.2, and names a key by its
+// text in a registration for a node whose chunks it hasn't received yet.
+func TestWhatReleases06And07StillSendIsAccepted(t *testing.T) {
+	const printers, text = local.ServiceKey[string]("printers"), "service printers string"
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		old := w.Open("old:1")
+		require.NoError(t, registerTypes(old.System().Registry()))
+		data := testkit.Must(ddata.Start(old, ddata.Config{Name: "receptionist"}))
+		leftover := testkit.NewProbe(t, old.System())
+		w.AwaitUp(time.Minute)
+		require.NoError(t, update(data, "at/"+text, func(s ddata.ORSet[actor.PID]) ddata.ORSet[actor.PID] { return s.Add(leftover.PID()) }))
+
+		a := w.Open("a:1")
+		require.NoError(t, Start(a))
+		w.AwaitUp(time.Minute)
+		printer := testkit.NewProbe(t, a.System())
+		old.System().RefAt("a:1", replicatorPath).Tell(registration{text, old.System().RefOf(printer.PID().Location()), true})
+		time.Sleep(10 * time.Second)
+
+		require.Equal(t, []string{"at/" + text}, ddata.Running(a.System())[0].Keys("at"))
+		found := testkit.Must(printers.Find(t.Context(), a.System()))
+		require.Len(t, found.Refs, 1)
+		require.Equal(t, printer.PID().Location(), found.Refs[0].PID().Location())
+	})
+}
+
+// The actor at the replicator's path keeps the probe from revealing that the node runs no receptionist.
+func TestAStreamOpensBesideANodeThatCannotDecodePins(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		a, old := w.Open("a:1"), w.Open("old:1")
+		require.NoError(t, Start(a))
+		testkit.Must(ddata.Start(old, ddata.Config{Name: "receptionist"}))
+		testkit.Must(old.System().Internal().Spawn(replicatorName, func() actor.Actor { return actor.Func(func(*actor.Context) {}) }))
+		w.AwaitUp(time.Minute)
+		time.Sleep(5 * time.Second)
+		begun := time.Now()
+		testkit.Must(pubsub.Topic[string]("news").Stream(t.Context(), a.System(), pubsub.StreamConfig{})).Close()
+		require.InDelta(t, unpinnedGrace, time.Since(begun), float64(100*time.Millisecond))
+	})
+}
