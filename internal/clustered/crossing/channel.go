@@ -1,7 +1,6 @@
 package crossing
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -75,9 +74,6 @@ type channel struct {
 
 	mu   sync.Mutex
 	open epochRoute // the route currently in use; zero if there is none
-	// legacy is set if the entrance runs release 0.3 and can't decode probes. Messages are then
-	// always sent directly.
-	legacy bool
 	// busy is set while [channel.advance], which finds a route and sends the queued messages, is
 	// scheduled or running. New messages are then queued instead of being sent directly.
 	busy bool
@@ -174,7 +170,7 @@ func (c *channel) Send(e ref.Envelope) (*actor.Latch, error) {
 // flow-control window.
 func (c *channel) tell(w epochRoute, e ref.Envelope) (retry *actor.Latch, err error) {
 	var size int64
-	if w.ref != c.direct && w.first != c.target.Node {
+	if w.first != c.target.Node {
 		size = c.sizes.SizeOfOwned(e.Plain())
 	}
 	retry, err = ref.Pass(w.ref, e)
@@ -199,7 +195,7 @@ func (c *channel) routes(routes []route) []route {
 // hold c.mu.
 func (c *channel) suits(r route) bool {
 	var scratch [1]route
-	return c.legacy || slices.Contains(c.routes(scratch[:0]), r)
+	return slices.Contains(c.routes(scratch[:0]), r)
 }
 
 // enqueue queues e until a route to the other zone is usable, and starts the background work that
@@ -261,7 +257,7 @@ func (c *channel) advance() {
 		c.after(time.Millisecond)
 	case open != epochRoute{}:
 		if !suits {
-			c.setOpen(epochRoute{}, false)
+			c.setOpen(epochRoute{})
 		}
 		c.window.Store(0)
 		c.try(&trial{epochRoute: open, closing: true}, probe{})
@@ -300,10 +296,10 @@ func (c *channel) noteProgress() {
 	}
 }
 
-func (c *channel) setOpen(w epochRoute, legacy bool) {
+func (c *channel) setOpen(w epochRoute) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.open, c.legacy = w, legacy
+	c.open = w
 }
 
 // newEpoch returns the route r with a ref that sends along it. The ref's path contains a new,
@@ -389,15 +385,11 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 	if t.closing || result == nil {
 		return false
 	}
-	switch letter, dropped := errors.AsType[*actor.DeadLetterError](*result); {
-	case *result == nil:
-		c.setOpen(t.epochRoute, false)
-	case dropped && letter.Reason == actor.DropDecode && t.first == c.target.Node:
-		c.setOpen(epochRoute{ref: c.direct}, true)
-	default:
+	if *result != nil {
 		c.failures++
 		return c.failures%len(c.routes(nil)) == 0
 	}
+	c.setOpen(t.epochRoute)
 	c.failures = 0
 	return false
 }

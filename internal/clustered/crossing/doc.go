@@ -24,8 +24,7 @@
 //   - Messages wait for a route until there has been no progress for [Config.DeliverBy].
 //
 // Messages keep their type, sender and trace, because the route is encoded in the receiver's path
-// instead of in a wrapper. A node of release 0.3 can't decode probes. It is therefore never used as
-// a relay, and receives its messages directly, without epochs.
+// instead of in a wrapper.
 package crossing
 
 // Design

@@ -52,14 +52,13 @@ func FuzzPathsAndMessages(f *testing.F) {
 	})
 }
 
-// pair is a sender with links, and an entrance that starts without, like a node of release 0.3.
+// pair is a sender, and an entrance in another zone.
 type pair struct {
-	net      *memnet.Network
-	sender   *actor.System
-	entrance *actor.System
-	target   Target
-	ref      actor.PID
-	got      atomic.Int64 // how many numbers have arrived in order
+	net    *memnet.Network
+	sender *actor.System
+	target Target
+	ref    actor.PID
+	got    atomic.Int64 // how many numbers have arrived in order
 }
 
 func startLinks(t *testing.T, sys *actor.System, self membership.Node) {
@@ -76,10 +75,12 @@ func newPair(t *testing.T) *pair {
 		t.Cleanup(func() { require.NoError(t, sys.Stop(context.Background())) })
 		_, err = remote.Start(sys, remote.Config{Listen: addr, Transport: p.net.Node(addr)})
 		require.NoError(t, err)
-		return sys, membership.Node{Addr: addr, UID: sys.UID()}
+		self := membership.Node{Addr: addr, UID: sys.UID()}
+		startLinks(t, sys, self)
+		return sys, self
 	}
-	old, entrance := start("old:1")
-	_, err := old.Spawn("counter", func() actor.Actor {
+	far, entrance := start("far:1")
+	_, err := far.Spawn("counter", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			if n, ok := ctx.Message().(int64); ok {
 				p.got.CompareAndSwap(n, n+1)
@@ -87,14 +88,13 @@ func newPair(t *testing.T) *pair {
 		})
 	})
 	require.NoError(t, err)
-	sender, self := start("new:1")
-	startLinks(t, sender, self)
-	p.sender, p.entrance, p.target = sender, old, Target{Zone: "us", Node: entrance, Path: "/user/counter"}
+	sender, _ := start("near:1")
+	p.sender, p.target = sender, Target{Zone: "us", Node: entrance, Path: "/user/counter"}
 	p.ref = Ref(sender, p.target)
 	return p
 }
 
-func TestAnEntranceWithoutGatesGetsAllMessagesInOrder(t *testing.T) {
+func TestAnEntranceGetsAllMessagesInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t)
 		for n := range int64(3 * blockThreshold) {
@@ -108,14 +108,14 @@ func TestAnEntranceWithoutGatesGetsAllMessagesInOrder(t *testing.T) {
 func TestMessagesWithoutARouteBecomeDeadLetters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t)
-		p.net.Cut("new:1", "old:1")
+		p.net.Cut("near:1", "far:1")
 		var failure atomic.Pointer[error]
 		answer := p.sender.Promise(time.Minute, func(_ any, err error) { failure.Store(&err) })
 		require.NoError(t, p.ref.TellFrom(int64(0), answer.PID()))
 		time.Sleep(22 * time.Second)
 		require.NotNil(t, failure.Load())
-		require.ErrorContains(t, *failure.Load(), `no route to old:1 in zone "us" works`)
-		p.net.Heal("new:1", "old:1")
+		require.ErrorContains(t, *failure.Load(), `no route to far:1 in zone "us" works`)
+		p.net.Heal("near:1", "far:1")
 		p.ref.Tell(int64(0))
 		time.Sleep(5 * time.Second)
 		require.EqualValues(t, 1, p.got.Load())
@@ -125,7 +125,6 @@ func TestMessagesWithoutARouteBecomeDeadLetters(t *testing.T) {
 func TestTargetsThatDifferOnlyInTheirRoleLoseNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t)
-		startLinks(t, p.entrance, p.target.Node)
 		p.target.Role = "work"
 		refs := []actor.PID{p.ref, Ref(p.sender, p.target)}
 		for n := range int64(6) {
