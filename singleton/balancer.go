@@ -148,8 +148,7 @@ func (b *balancer) isSilent(host membership.Node) bool {
 
 // claim asks the least loaded host to accept the instance. It considers the hosts in the order of
 // succession, and stops at the first that hasn't answered the survey. A move needs the cooperation
-// of every host before the destination, and a silent host may run an older release or may not have
-// started the singleton.
+// of every host before the destination, and a silent host may not have started the singleton.
 func (b *balancer) claim(ctx *actor.Context) {
 	now := ctx.Now()
 	own := b.load(now)

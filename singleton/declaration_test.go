@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Nodes of release 0.2 compare these texts byte by byte.
+// Nodes of other releases compare these texts, so they must not change.
 func TestTextsOfComparedSettingsAreFrozen(t *testing.T) {
 	require.Equal(t, cluster.Declaration{
 		Kind: "singleton", Name: "clerk", Role: "shop", Everywhere: true, Should: []membership.Setting{{Key: "RemovalMargin", Value: "1m30s"}},

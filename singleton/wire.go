@@ -21,8 +21,7 @@ type carried struct{ Msg any }
 type flush struct{}
 
 // Messages that a leaving host sends to the next host, before it promises never to run the instance
-// again. Older releases don't know these types. They are sent only if there is a state or an
-// unhandled message to transfer.
+// again. They are sent only if there is a state or an unhandled message to transfer.
 type (
 	// unhandled wraps a user message that the stopped instance didn't handle. The previous host has
 	// already accepted the message, so the receiving node's limit for all mailboxes must not refuse

@@ -1,7 +1,6 @@
 package singleton
 
 import (
-	"encoding/hex"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -48,24 +47,6 @@ func wireScope(t testing.TB) codec.Scope {
 }
 
 func TestWireFormIsPinned(t *testing.T) { wiretest.Pinned(t, wireScope(t), golden) }
-
-func TestYieldedIsReadWithoutItsDestination(t *testing.T) {
-	scope := wireScope(t)
-	ofRelease04, err := hex.DecodeString("03613a3100000000000000020304")
-	require.NoError(t, err)
-	msg, err := scope.Registry.Decode(scope, "troupe.singleton.Yielded.v1", ofRelease04)
-	require.NoError(t, err)
-	require.Equal(t, core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}}, msg)
-}
-
-func TestAFitnessOfRelease04IsNoSurvey(t *testing.T) {
-	scope := wireScope(t)
-	ofRelease04, err := hex.DecodeString("03613a31000000000000000201")
-	require.NoError(t, err)
-	msg, err := scope.Registry.Decode(scope, "troupe.singleton.Fitness.v1", ofRelease04)
-	require.NoError(t, err)
-	require.Equal(t, core.Fitness{From: wireNode, Fit: true}, msg)
-}
 
 func TestASuccessionOfRelease06NamesNoSender(t *testing.T) {
 	scope := wireScope(t)

@@ -51,7 +51,7 @@ func (c *Core) Standby() bool { return c.phase == phaseYounger }
 //
 // The hosts that precede it in that list would normally take over first, so they have to cooperate
 // in the move. The caller must have received an [Offer] from each of them and from the target,
-// because a host that hasn't sent one may not support moves.
+// because a host that hasn't sent one may not have started the singleton.
 func (c *Core) MoveTo(now time.Time, to membership.Node) (begun bool) {
 	if !slices.Contains(c.Destinations(), to) {
 		return false

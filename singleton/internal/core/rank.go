@@ -21,8 +21,7 @@ import (
 // or late announcements only delay a start. Epochs are derived from ranks, so they keep growing
 // even if a host that has yielded becomes first again.
 //
-// A host yields only to hosts that have answered [Unfit] or a load survey. Hosts of release 0.3
-// don't answer, so their position relative to all other hosts is always determined by age.
+// A host yields only to hosts that have answered [Unfit] or a load survey.
 type Rank struct {
 	// Behind is the primary key of the order in which hosts take over the singleton, lowest first.
 	// It is initially the host's own up-number. A host that gives up the singleton copies the value

@@ -30,7 +30,6 @@ type simNode struct {
 	left     bool // the core has said LeaveDone
 	stopping bool // it has begun to leave
 	unfit    bool // it can't write its lease
-	legacy   bool // it is of release 0.3, and drops the messages about ranks
 }
 
 // sim is a cluster of cores whose membership is a list of versions. Every node sees each
@@ -121,7 +120,7 @@ func (s *sim) join() *simNode {
 	tick = func() {
 		if n.alive {
 			n.core.Tick(s.Now)
-			if n.unfit && !n.legacy && n.core.Oldest() {
+			if n.unfit && n.core.Oldest() {
 				n.core.Unfit(s.Now)
 			} else {
 				n.core.Fit()
@@ -237,10 +236,8 @@ func (s *sim) stopped(n *simNode) {
 }
 
 func (s *sim) deliver(to membership.Node, msg any) {
-	_, asks := msg.(Unfit)
-	_, yields := msg.(Yielded)
 	for _, n := range s.nodes {
-		if n.node == to && n.alive && !(n.legacy && (asks || yields)) {
+		if n.node == to && n.alive {
 			n.core.Message(s.Now, msg)
 			s.carryOut(n)
 		}
@@ -298,15 +295,14 @@ func TestAtMostOneInstanceUnderRandomHistories(t *testing.T) {
 	}
 }
 
-// The same histories with hosts that become unfit, and on odd seeds with hosts of release 0.3. In the
-// end one instance runs, every proxy finds it, and it is on a fit host unless a host of 0.3 is in the way.
+// The same histories with hosts that become unfit. In the end one instance runs, every proxy finds
+// it, and it is on a fit host.
 func TestUnfitHostsYieldSafely(t *testing.T) {
 	yields := 0
 	for seed := range uint64(300) {
 		s := newSim(t, seed)
-		mixed := seed%2 == 1
 		for range 2 + s.Random.IntN(4) {
-			s.join().legacy = mixed && s.Random.IntN(3) == 0
+			s.join()
 		}
 		for range 3 + s.Random.IntN(8) {
 			runners, able := s.runners()
@@ -322,7 +318,7 @@ func TestUnfitHostsYieldSafely(t *testing.T) {
 		s.Run(2 * time.Minute)
 		runners, able := s.runners()
 		require.Len(t, runners, 1, "seed %d: %v", seed, s.log)
-		require.True(t, mixed || !runners[0].unfit, "seed %d: %v", seed, s.log)
+		require.False(t, runners[0].unfit, "seed %d: %v", seed, s.log)
 		for _, n := range able {
 			n.core.Want(s.Now, true)
 			yields += int(n.core.ranks[n.node].Round)
@@ -336,18 +332,15 @@ func TestUnfitHostsYieldSafely(t *testing.T) {
 	require.Greater(t, yields, 100)
 }
 
-// move moves the instance to a random host that a survey would reach.
+// move moves the instance to a random host.
 func (s *sim) move() (to *simNode) {
 	runners, _ := s.runners()
-	if len(runners) == 0 || runners[0].legacy {
+	if len(runners) == 0 {
 		return nil
 	}
 	var reached []*simNode
 	for _, host := range runners[0].core.Destinations() {
 		n := s.nodes[slices.IndexFunc(s.nodes, func(n *simNode) bool { return n.node == host })]
-		if n.legacy {
-			break
-		}
 		reached = append(reached, n)
 	}
 	if len(reached) == 0 {
@@ -359,13 +352,13 @@ func (s *sim) move() (to *simNode) {
 	return to
 }
 
-// The same histories with moves, and on odd seeds with hosts that don't know ranks.
+// The same histories with moves.
 func TestMovesKeepOneInstance(t *testing.T) {
 	moves := 0
 	for seed := range uint64(150) {
 		s := newSim(t, seed)
 		for range 2 + s.Random.IntN(5) {
-			s.join().legacy = seed%2 == 1 && s.Random.IntN(4) == 0
+			s.join()
 		}
 		for range 5 + s.Random.IntN(10) {
 			if s.move() != nil {

@@ -38,8 +38,7 @@ type (
 	}
 )
 
-// Messages with which a host gives up the instance without leaving the cluster; see [Rank]. Release
-// 0.3 drops them as unknown.
+// Messages with which a host gives up the instance without leaving the cluster; see [Rank].
 type (
 	// Unfit reports that the sender should run the instance but can't, and asks whether the
 	// receiver could.
@@ -49,9 +48,7 @@ type (
 	Fitness struct {
 		From membership.Node
 		Fit  bool
-		// Survey asks the receiver to report its load in an [Offer]. It is a flag instead of a
-		// message type because release 0.4 ignores an unexpected Fitness, whereas its doctor would
-		// report a message of an unknown type.
+		// Survey asks the receiver to report its load in an [Offer].
 		Survey bool
 	}
 	// Yielded announces that the sender has moved back to Rank in the order of succession, and
@@ -59,13 +56,12 @@ type (
 	Yielded struct {
 		From membership.Node
 		Rank Rank
-		// For is the host to which the instance moves, or zero. Release 0.4 ignores it.
+		// For is the host to which the instance moves, or zero.
 		For membership.Node
 	}
 )
 
-// Messages with which the host of a load-balanced singleton finds a less loaded host. They are
-// never sent to nodes of release 0.4.
+// Messages with which the host of a load-balanced singleton finds a less loaded host.
 type (
 	// Claim asks a host to take over the instance. Load is the sender's load.
 	Claim struct {
@@ -194,8 +190,7 @@ func (m Fitness) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads the wire form.
 func (m *Fitness) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.From, m.Fit = readNode(r), r.Bool()
-	m.Survey = r.Len() > 0 && r.Bool() // release 0.4 doesn't send this field
+	m.From, m.Fit, m.Survey = readNode(r), r.Bool(), r.Bool()
 	return r.Err()
 }
 
@@ -208,10 +203,7 @@ func (m Yielded) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads the wire form.
 func (m *Yielded) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.From, m.Rank = readNode(r), Rank{Behind: r.Uvarint(), Round: r.Uvarint()}
-	if r.Len() > 0 { // release 0.4 doesn't send this field
-		m.For = readNode(r)
-	}
+	m.From, m.Rank, m.For = readNode(r), Rank{Behind: r.Uvarint(), Round: r.Uvarint()}, readNode(r)
 	return r.Err()
 }
 
