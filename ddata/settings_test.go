@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// Nodes of release 0.2 compare these texts byte by byte.
+// Nodes of other releases compare these texts, so they must not change.
 func TestTextsOfComparedSettingsAreFrozen(t *testing.T) {
 	require.Subset(t, Config{}.compared(), []membership.Setting{{Key: "Durable", Value: "[]"}, {Key: "Expire", Value: "[]"}})
 	c := Config{Durable: []string{"b/", "a/"}, Expire: []Expiry{{Prefix: "c/", After: time.Minute}, {Prefix: "a/", KeysMax: 7}}}

@@ -56,7 +56,7 @@ type Core struct {
 	members []membership.Node
 	// These sorted lists hold the members that run no replicator, are unreachable, have sent a
 	// [Hello], and support [Reconcile], respectively.
-	absent, unreachable, greeted, reconciling []membership.Node
+	absent, unreachable, greeted []membership.Node
 
 	entries   treap.Mutable[*entry]
 	slots     []slot              // all entries in a slice, for fast scans

@@ -32,7 +32,7 @@ func deletionKey(i Item) string {
 }
 
 // mergeDeletion merges the tombstone i into e, which is nil if the key is unknown, and returns the
-// resulting entry or nil. Earlier releases send tombstones without a deletion time; these are dated
+// resulting entry or nil. Old stores hold tombstones without a deletion time; these are dated
 // now. If the key is already deleted, the earlier deletion time is kept.
 func (c *Core) mergeDeletion(now time.Time, e *entry, i Item, out *Output) *entry {
 	if i.Deleted == 0 || i.Deleted > now.UnixNano() {

@@ -62,7 +62,7 @@
 // fingerprints differ, a read exchanges recent changes, and gossip reconciles the values, which
 // means that it searches for the differing entries and sends only those. Large grow-only sets are
 // reconciled too. A value is sent whole if it is small, if most of it differs, if only one of the
-// two nodes has pruned it, or if the other node runs a release that can't reconcile.
+// two nodes has pruned it, or if the other node hasn't sent its [Hello] yet.
 package core
 
 // # Design

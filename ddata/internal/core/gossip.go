@@ -88,8 +88,8 @@ func (c *Core) digests(now time.Time, to membership.Node, part, parts uint32) Di
 }
 
 // advertises reports whether gossip should offer e to nodes that don't have its key. It is false
-// for a tombstone in the second half of its lifetime, because a node of an earlier release would
-// restart that lifetime on receiving the tombstone.
+// for a tombstone in the second half of its lifetime, because a node whose clock is ahead may
+// already have forgotten the tombstone, and would ask for it in every round.
 func (c *Core) advertises(now time.Time, e *entry) bool {
 	return e.Value != nil || !c.isFading(now, e.Deleted)
 }

@@ -26,8 +26,8 @@ type Item struct {
 }
 
 // deletedMark separates the type name from the deletion time in an encoded tombstone. The time is
-// appended to the type name for compatibility: earlier releases ignore the type of a deleted key,
-// but preserve it in messages and stores.
+// appended to the type name so that older releases can still read a store: they ignore the type of
+// a deleted key, but preserve it.
 const deletedMark = "\x00deleted "
 
 func (i Item) append(b []byte) []byte {

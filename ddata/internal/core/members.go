@@ -37,13 +37,11 @@ type Members struct {
 	Unreachable []membership.Node
 	// Greeted are the nodes of all zones that have sent a [Hello].
 	Greeted []membership.Node
-	// Reconciling are the nodes whose [Hello] announced support for [Reconcile].
-	Reconciling []membership.Node
 	// SettingsUnknown is true if some replica hasn't yet sent the digest of its retention settings
 	// (see [Hello]). SettingsDiffer is true if some replica's digest differs from this node's.
 	SettingsUnknown, SettingsDiffer bool
-	// SetsNeeded is true if some replica runs a release that expects stored sets of retired replicas
-	// never to be deleted; see [Hello.RenewsSets].
+	// SetsNeeded is true if some replica runs release 0.6, which expects stored sets of retired
+	// replicas never to be deleted; see [Hello.RenewsSets].
 	SetsNeeded bool
 }
 
@@ -88,7 +86,7 @@ func (c *Core) SetGreetings(now time.Time, m Members) bool {
 }
 
 func (c *Core) setGreeted(now time.Time, m Members) {
-	c.greeted, c.reconciling = sorted(m.Greeted), sorted(m.Reconciling)
+	c.greeted = sorted(m.Greeted)
 	c.store.setAgreement(now, m)
 }
 

@@ -22,7 +22,7 @@ const (
 )
 
 // The messages that replicators exchange. Optional fields are encoded last, and only if they are
-// set. Earlier releases ignore them.
+// set.
 type (
 	// Changes carries deltas or whole values for the receiver to merge. It isn't acknowledged.
 	Changes struct {
@@ -31,10 +31,9 @@ type (
 		// It may be nil.
 		Hello *Hello
 	}
-	// Hello is the greeting with which a replicator announces itself and its capabilities. Sending
-	// it implies support for fingerprints (incremental digests). It is encoded after the items of a
-	// [Changes] message, where earlier releases ignore it; they would log a new message type as an
-	// error.
+	// Hello is the greeting with which a replicator announces itself and its capabilities. A node
+	// uses fingerprints (incremental digests) and [Reconcile] only with the nodes that have greeted
+	// it. The greeting is encoded after the items of a [Changes] message.
 	Hello struct {
 		// Settings is a digest of the settings that decide what is removed from a store.
 		Settings uint64
@@ -43,10 +42,8 @@ type (
 		// Replicas are the UIDs of the nodes in the sender's zone that are known to run a
 		// replicator.
 		Replicas []crdt.Replica
-		// Reconciles is true if the sender supports [Reconcile]. Optional.
-		Reconciles bool
 		// RenewsSets is true if the sender renews a stored set of retired replicas before it refers
-		// to it, so that unused sets may be deleted. Optional, and only sent with Reconciles.
+		// to it, so that unused sets may be deleted. Release 0.6 doesn't send it.
 		RenewsSets bool
 	}
 	// Imports carries changes that the sender has received from another zone and forwards to the
@@ -254,11 +251,9 @@ func (m Changes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = appendItems(b, m.Items)
 	if m.Hello != nil {
 		b = appendReplicas(wire.AppendBool(wire.AppendUint64(append(b, optional), m.Hello.Settings), m.Hello.Ask), m.Hello.Replicas)
-		if m.Hello.Reconciles {
+		b = append(b, optional) // releases 0.6 and 0.7 send no Reconcile to a node that omits this byte
+		if m.Hello.RenewsSets {
 			b = append(b, optional)
-			if m.Hello.RenewsSets {
-				b = append(b, optional)
-			}
 		}
 	}
 	return b, nil
@@ -269,7 +264,7 @@ func (m *Changes) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Items = readItems(r)
 	if hasOptional(r) {
-		m.Hello = &Hello{r.Uint64(), r.Bool(), readReplicas(r), hasOptional(r), hasOptional(r)}
+		m.Hello = &Hello{r.Uint64(), r.Bool(), readReplicas(r), hasOptional(r) && hasOptional(r)}
 	}
 	return r.Err()
 }

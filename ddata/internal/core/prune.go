@@ -78,7 +78,7 @@ func (c *Core) beginPruning(now time.Time, out *Output) {
 	if len(gone) == 0 {
 		return
 	}
-	// Members of earlier releases give the round's set to every value that they prune, so it must
+	// Members of release 0.6 give the round's set to every value that they prune, so it must
 	// include all sets that the values already refer to.
 	for set := range c.scan.sets { //det:ok a set, which is sorted
 		replicas, err := c.retired.Get(set)

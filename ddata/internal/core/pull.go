@@ -41,7 +41,7 @@ func (c *Core) pullTimeout() time.Duration {
 }
 
 // answerPull sends a page, preceded by the sets of retired replicas that its values refer to. A new
-// node of an earlier release would request only one set each time that it receives the page.
+// node of release 0.6 would request only one set each time that it receives the page.
 func (c *Core) answerPull(from membership.Node, m Pull, out *Output) {
 	p := c.page(m.After)
 	var sets []uint64

@@ -67,7 +67,7 @@ func (c *Core) sendRecent(e *entry, window int, out *Output) {
 func (c *Core) readAgain(now time.Time, from membership.Node, o *operation, out *Output) {
 	o.mismatches++
 	switch e, ok := c.entries.Get(o.key); {
-	case !ok || e.large == nil || !contains(c.reconciling, from):
+	case !ok || e.large == nil || !contains(c.greeted, from):
 		if o.mismatches >= maxPlainComparisons {
 			o.mismatches = maxComparisons
 		}

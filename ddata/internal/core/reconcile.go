@@ -30,10 +30,10 @@ const (
 func (e *entry) maxChanges() int { return e.size / bytesPerChange }
 
 // beginReconciliation starts to search for the entries of e that differ on the given node. It
-// returns false if reconciliation is unsupported, isn't worthwhile or has repeatedly failed; the
-// nodes must then exchange whole values.
+// returns false if that node hasn't sent its [Hello] yet, or if reconciliation is impossible, isn't
+// worthwhile or has repeatedly failed; the nodes must then exchange whole values.
 func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bool {
-	if !contains(c.reconciling, to) || !crdt.Reconcilable(e.Value) {
+	if !contains(c.greeted, to) || !crdt.Reconcilable(e.Value) {
 		return false
 	}
 	if l := e.large; l != nil {

@@ -39,7 +39,8 @@ type packet struct {
 	msg      core.Message
 }
 
-// newLAN returns cores that have copied a value. The last ones, as many as plain, can't reconcile.
+// newLAN returns cores that have copied a value. The last ones, as many as plain, have
+// exchanged no Hello, so they can't reconcile.
 func newLAN(t *testing.T, seed uint64, nodes, plain int, value crdt.Value) *lan {
 	l := &lan{t: t, random: rand.New(rand.NewPCG(seed, 9)), scope: wireScope(t), now: time.Unix(1e6, 0), done: map[[2]uint64]core.Result{}, all: value}
 	for i := range nodes {
@@ -52,10 +53,10 @@ func newLAN(t *testing.T, seed uint64, nodes, plain int, value crdt.Value) *lan 
 		m := core.Members{Up: true}
 		for o := range nodes {
 			if o != i {
-				m.Peers, m.Greeted = append(m.Peers, node(o)), append(m.Greeted, node(o))
+				m.Peers = append(m.Peers, node(o))
 			}
-			if max(i, o) < nodes-plain {
-				m.Reconciling = append(m.Reconciling, node(o))
+			if o != i && max(i, o) < nodes-plain {
+				m.Greeted = append(m.Greeted, node(o))
 			}
 		}
 		c.SetMembers(l.now, m)
@@ -266,11 +267,11 @@ func TestALargeGrowOnlySetIsReconciled(t *testing.T) {
 	require.Less(t, l.bytes, len(set.Append(nil))/4)
 }
 
-func TestANodeThatCannotReconcileGetsWholeValues(t *testing.T) {
+func TestANodeThatHasNotGreetedGetsWholeValues(t *testing.T) {
 	l := newLAN(t, 1, 3, 1, setOf(1000))
 	l.lose = func(p packet) bool {
 		_, reconciles := p.msg.(core.Reconcile)
-		require.False(t, reconciles && p.to == 2, "it would log the message as an error")
+		require.False(t, reconciles && p.to == 2)
 		return false
 	}
 	l.loseChanges(0)

@@ -77,16 +77,13 @@ type candidate struct {
 	presence presence
 	upSince  time.Time
 	// probing is set while this node awaits the member's answer as to whether it runs a replicator.
-	probing  bool
-	probed   time.Time // when the member was last asked if it runs a replicator
-	held     []Message // messages buffered until the member's replicator is found
-	greeted  time.Time // when the member was last sent a Hello
-	hello    bool      // whether the member has sent a Hello
-	settings uint64    // digest of the member's retention settings, from its Hello
-	// reconciles is set if the member has announced support for [Reconcile], the exchange that
-	// finds the differing entries of a large value.
-	reconciles bool
-	renewsSets bool // whether the member has announced [Hello.RenewsSets]
+	probing    bool
+	probed     time.Time // when the member was last asked if it runs a replicator
+	held       []Message // messages buffered until the member's replicator is found
+	greeted    time.Time // when the member was last sent a Hello
+	hello      bool      // whether the member has sent a Hello
+	settings   uint64    // digest of the member's retention settings, from its Hello
+	renewsSets bool      // whether the member has announced [Hello.RenewsSets]
 }
 
 // NewReplicas returns the Replicas of a node. settings is a digest of its settings, see [Hello].
@@ -126,8 +123,8 @@ func (r *Replicas) IsAbsent(n membership.Node) bool {
 }
 
 // Describe records in m what is known about the other members' replicators: which members run none
-// (Absent), which have sent a [Hello] (Greeted), and which support [Reconcile] (Reconciling). It
-// also records whether any member's settings are still unknown, or differ from this node's.
+// (Absent), and which have sent a [Hello] (Greeted). It also records whether any member's settings
+// are still unknown, or differ from this node's.
 func (r *Replicas) Describe(m *Members) {
 	for _, c := range r.members {
 		switch {
@@ -135,9 +132,6 @@ func (r *Replicas) Describe(m *Members) {
 			m.Absent = append(m.Absent, c.Node)
 		case c.hello:
 			m.Greeted = append(m.Greeted, c.Node)
-			if c.reconciles {
-				m.Reconciling = append(m.Reconciling, c.Node)
-			}
 			m.SettingsDiffer = m.SettingsDiffer || c.settings != r.settings
 			m.SetsNeeded = m.SetsNeeded || !c.renewsSets
 		case c.Probe || c.presence == present:
@@ -263,7 +257,7 @@ func (r *Replicas) greetedBy(now time.Time, from membership.Node, m *Hello, out 
 		return
 	}
 	r.changed = r.changed || !c.hello
-	c.hello, c.settings, c.reconciles, c.renewsSets = true, m.Settings, m.Reconciles, m.RenewsSets
+	c.hello, c.settings, c.renewsSets = true, m.Settings, m.RenewsSets
 	if !r.confirm(now, c, out) && m.Ask {
 		r.greet(now, c, false, out)
 	}
@@ -292,7 +286,7 @@ func (r *Replicas) confirm(now time.Time, c *candidate, out *Output) bool {
 }
 
 func (r *Replicas) greet(now time.Time, to *candidate, ask bool, out *Output) {
-	hello := &Hello{Settings: r.settings, Ask: ask, Reconciles: true, RenewsSets: true}
+	hello := &Hello{Settings: r.settings, Ask: ask, RenewsSets: true}
 	for _, c := range r.members {
 		if to.Local && c.Local && c.presence == present {
 			hello.Replicas = append(hello.Replicas, crdt.Replica(c.Node.UID))

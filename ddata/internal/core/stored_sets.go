@@ -113,7 +113,7 @@ func (c *Core) savedSet(now time.Time, set uint64, w writing, there Record, skip
 }
 
 // mayDeleteSets reports whether all replicas are known to renew sets, and this node may delete
-// records. A node of an earlier release writes each set once, and relies on it to stay.
+// records. A node of release 0.6 writes each set once, and relies on it to stay.
 func (c *Core) mayDeleteSets(now time.Time) bool { return c.allAgree(now) && !c.store.setsNeeded }
 
 // SurveyDue reports whether the store probably holds a set that can be deleted. If so, the caller
