@@ -60,7 +60,9 @@ type contact uint8
 const (
 	unknown contact = iota
 	reporting
-	legacy // the pool doesn't support queries and reports
+	// unsupported marks a routee that isn't a pool of troupe.Workers: the program has added it to
+	// the group, or runs a plain actor or router at the pools' path.
+	unsupported
 )
 
 // Request is a query that the router must send to a pool. The zero value means that there is
@@ -190,7 +192,7 @@ func (h *host) measure(trip time.Duration) {
 // assumed to be healthy.
 func (hs *Hosts) Refused(q Query) {
 	if h := hs.find(q.Host); h != nil {
-		h.contact, h.asking, h.report = legacy, false, Report{Fitness: Fitness{State: Running, WasReady: true}}
+		h.contact, h.asking, h.report = unsupported, false, Report{Fitness: Fitness{State: Running, WasReady: true}}
 		hs.updateCandidates()
 	}
 }

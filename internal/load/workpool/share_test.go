@@ -64,9 +64,3 @@ func TestChanceMakesNoPoolAnOutlier(t *testing.T) {
 		require.False(t, job > 2*outcomesWindow && isOutlier(a, b), "job %d", job)
 	}
 }
-
-func TestAReportOfRelease05HasNoFailuresAndIsNotStopping(t *testing.T) {
-	var r Report
-	require.NoError(t, r.DecodeWire(wireScope(t), []byte{1, 2, 3, 2, 1, 1, 'x', 1, 1, 1, 4}))
-	require.Equal(t, Report{Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true, false}, Counted: true, Free: -1, Capacity: 2}, r)
-}

@@ -17,7 +17,7 @@ type Query struct {
 	// worker sits idle waiting for the network.
 	Horizon time.Duration
 	// ConfirmsStop reports that the router knows of the pool's stop and has sent all the jobs that
-	// it was holding. Releases up to 0.6 neither send nor read this field.
+	// it was holding. Release 0.6 neither sends nor reads this field.
 	ConfirmsStop bool
 }
 
@@ -40,12 +40,12 @@ type Report struct {
 	Free int64
 	// Capacity is the number of additional jobs that the pool could start within [Query.Horizon].
 	Capacity int64
-	// FailedPercent is the percentage of recent jobs that have failed. Release 0.5 doesn't send it.
+	// FailedPercent is the percentage of recent jobs that have failed.
 	FailedPercent uint8
-	// BacksOff reports whether the pool's workers keep restarting. Release 0.5 doesn't send it.
+	// BacksOff reports whether the pool's workers keep restarting.
 	BacksOff bool
 	// Outdated reports that FailedPercent may be out of date: the pool has been idle for
-	// [PauseMin], and no job has failed since. Release 0.5 doesn't send it.
+	// [PauseMin], and no job has failed since.
 	Outdated bool
 }
 
@@ -58,8 +58,8 @@ type Fitness struct {
 	Fault string
 	// Sheds reports whether the pool's workers use load shedding.
 	Sheds bool
-	// Stopping reports that the pool's node is about to stop its services. Releases up to 0.6
-	// neither send nor read this field.
+	// Stopping reports that the pool's node is about to stop its services. Release 0.6 neither sends
+	// nor reads this field.
 	Stopping bool
 }
 
@@ -122,10 +122,8 @@ func (m *Report) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Cursor = readCursor(r)
 	m.Fitness = Fitness{State: State(r.Byte()), WasReady: r.Bool(), Fault: r.String(), Sheds: r.Bool()}
 	m.Counted, m.Free, m.Capacity = r.Bool(), r.Varint(), r.Varint()
-	if r.Len() > 0 {
-		m.FailedPercent, _, _ = r.Byte(), r.Bool(), r.Varint()
-		m.BacksOff, m.Outdated = r.Bool(), r.Bool()
-	}
+	m.FailedPercent, _, _ = r.Byte(), r.Bool(), r.Varint()
+	m.BacksOff, m.Outdated = r.Bool(), r.Bool()
 	m.Stopping = r.Len() > 0 && r.Bool()
 	return r.Err()
 }

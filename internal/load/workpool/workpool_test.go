@@ -31,7 +31,7 @@ func subscribed(t *testing.T, n int) (*Hosts, []Request) {
 
 func withFree(workers int) *Load { return &Load{Workers: workers, Idle: workers, Free: workers} }
 
-func TestAPoolOfAnOlderReleaseGetsItsShareAndNoMore(t *testing.T) {
+func TestARouteeThatDoesNotReportGetsItsShareAndNoMore(t *testing.T) {
 	hs, first := subscribed(t, 3)
 	hs.Refused(first[0].Query)
 	hs.Reported(epoch, first[1].Query.Report(fit, withFree(0)))

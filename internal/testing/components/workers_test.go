@@ -91,7 +91,7 @@ func newWorkshop(w *simtest.World, config troupe.WorkersConfig) *workshop {
 			return err
 		}
 		newWorker := func() actor.Receiver[Chore] { return &choreWorker{workshop: s} }
-		if addr == "old:2551" { // like release 0.4, this node can't decode queries
+		if addr == "old:2551" { // this node's program doesn't use Workers yet, so it can't decode queries
 			_, err = router.PoolTyped(n.System(), "chores", 2, newWorker, router.RoundRobin{})
 			return err
 		}
