@@ -60,7 +60,8 @@ func (n *Node) reportJournal(t hostedType) error {
 		return nil // reportMainJournal adds the join setting after setup
 	}
 	n.cluster.AddSetting(t.joinSetting(id))
-	declaration := cluster.Declaration{Kind: "entities", Name: t.kind} // release 0.5 compares only this declaration
+	// The declaration is compared with every member, and also if the cluster only warns.
+	declaration := cluster.Declaration{Kind: "entities", Name: t.kind}
 	return declareShared(n.cluster, declaration, membership.Setting{Key: "Journal", Value: id})
 }
 

@@ -114,7 +114,7 @@ func rankSource(addr string, answer peerResponse) (source adminapi.EntitySource,
 	switch {
 	case answer.Status != http.StatusOK && answer.Status != http.StatusBadRequest:
 		return source, 0
-	case body.Source == nil: // the member runs release 0.5, or refuses the id
+	case body.Source == nil: // the member refuses the id
 		return source, 1
 	}
 	source.HostsType, rank = body.Source.HostsType, 2

@@ -15,7 +15,7 @@ import (
 
 // host returns the address of the node that hosts the shard of the entity in q, whether the entity
 // is running there and, if so, its statistics and in-memory state. It queries that node through the
-// route for inspecting actors, because release 0.5 also supports that route.
+// route for inspecting actors.
 func (h detailsHandler) host(ctx context.Context, region sharding.Region, q entityQuery) (body adminapi.EntityHost, err error) {
 	body.Node, err = hostOfEntity(ctx, h.cl.System(), region, q.id)
 	if err != nil || body.Node == "" {

@@ -48,7 +48,7 @@ func entityParts() []string {
 type entityQuery struct {
 	typ, id string
 	// parts lists the requested parts of the response. If it is nil, the response contains only the
-	// entity's location, as in release 0.5.
+	// entity's location.
 	parts []string
 	// at requests the state as it was after the event with this sequence number; 0 requests the
 	// latest state.

@@ -32,7 +32,7 @@ const (
 	// passed on by a handler.
 	FactRefused = 5
 	// FactHandled means that a handler has received the request. It is followed by a fact with the
-	// same meaning for release 0.4, which newer releases skip.
+	// same meaning for clients and plain remote peers of release 0.4, which newer releases skip.
 	FactHandled = 6
 	// FactAbandoned means that the failure is a notice that the request's handler has failed, not
 	// an answer from that handler.

@@ -212,8 +212,8 @@ func (r *replica[S, C, E]) pull(l Log, from string) {
 }
 
 // publish sends newly stored entries to all other replicas, which pull any that don't fit into the
-// message. Each event is included both as Entry.Event and as [Entry.Encoded], because Troupe 0.3
-// ignores the latter.
+// message. Each event is included both as Entry.Event and as [Entry.Encoded], because a replica
+// in another cluster may run Troupe 0.3, which ignores the latter.
 func (r *replica[S, C, E]) publish(s codec.Scope, l Log, entries []Entry) {
 	var page []Entry
 	bytes := 0

@@ -11,24 +11,16 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
-// formerMajority downs as release 0.3 does: the resolver treats an unknown strategy in that way.
-type formerMajority struct{ downing.KeepMajority }
+// plainMajority is KeepMajority without the resolver's refinements, which it applies only to the
+// strategies that it knows.
+type plainMajority struct{ downing.KeepMajority }
 
-// downsAsBefore gives the nodes for which former returns true the downing of release 0.3.
-func downsAsBefore(former func(*simtest.Node) bool) func(*simtest.Node, *cluster.Config) {
-	return func(n *simtest.Node, cfg *cluster.Config) {
-		cfg.Membership.Compatibility = membership.Ignore
-		if former(n) {
-			cfg.Downing = formerMajority{}
-		}
-	}
-}
+func downByPlainMajority(_ *simtest.Node, cfg *cluster.Config) { cfg.Downing = plainMajority{} }
 
 type visit struct{ actor.Returns[bool] }
 
@@ -105,14 +97,14 @@ func TestFaultsStopOnlyTheNodesThatTheyHit(t *testing.T) {
 	}
 }
 
-// The downing of release 0.3 breaks SB-6, and stops healthy nodes.
+// A plain majority breaks SB-6, and stops healthy nodes.
 func TestTheOracleOfAvailabilityNoticesANeedlessOutage(t *testing.T) {
 	play := func(check bool) (figures simtest.Availability, _ error) {
 		err := simtest.Measure(1, func(w *simtest.World) {
 			if check {
 				w.RequireMajority()
 			}
-			nodes := fleet(w, 5, simtest.Clustered{Adjust: downsAsBefore(func(*simtest.Node) bool { return true })})
+			nodes := fleet(w, 5, simtest.Clustered{Adjust: downByPlainMajority})
 			w.Until("all up", time.Minute, w.AllUp(nodes...))
 			w.Run(5 * time.Second)
 			w.PowerOff(nodes[4])
@@ -130,15 +122,4 @@ func TestTheOracleOfAvailabilityNoticesANeedlessOutage(t *testing.T) {
 	figures, err := play(false)
 	require.NoError(t, err)
 	require.Equal(t, 3, figures.HealthyStopped)
-}
-
-// The safety invariants also hold while some nodes down as release 0.3 does.
-func TestMixedReleasesSurviveChaos(t *testing.T) {
-	simtest.Run(t, 1, func(w *simtest.World) {
-		w.SetSwarm(sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm"))))
-		former := 1 + w.Rand("former").IntN(30) // a bit for each node
-		nodes := fleet(w, 5, simtest.Clustered{Adjust: downsAsBefore(func(n *simtest.Node) bool { return former>>(n.Name()[0]-'a')&1 == 1 })})
-		w.Chaos(2*time.Minute, nodes...)
-		w.Until("all in one cluster", 3*time.Minute, w.AllUp(nodes...))
-	})
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// DurableBatch is a [Batch] of durable messages. It has its own wire name, so that a node of
-// release 0.5 never handles these messages as feed records. The commands are sent in their stored
-// encoding, so that a forwarding node can't drop fields that it doesn't know.
+// DurableBatch is a [Batch] of durable messages. It has its own wire name, so that these messages
+// are never handled as feed records. The commands are sent in their stored encoding, so that a
+// forwarding node can't drop fields that it doesn't know.
 type DurableBatch struct {
 	overload.Paced // a courier sends an entity only one batch at a time
 

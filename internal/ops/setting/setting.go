@@ -28,8 +28,7 @@ const valueSuffix = " (value)"
 
 // ValueKey returns the additional key under which a node declares the normalized value of the
 // setting key. If two nodes both declare the normalized value, they compare that instead of the
-// original text. Nodes of release 0.2 ignore the additional key, because they don't declare it
-// themselves.
+// original text.
 func ValueKey(key string) string { return key + valueSuffix }
 
 // KeyOfValue is the inverse of [ValueKey]. It returns false for other keys.

@@ -19,7 +19,7 @@ export async function load({ query, signal }) {
 	const read = (parameters) => getExact("api/v1/entities/" + encodeURIComponent(`${type}/${id}`), { limit: eventsMax, ...parameters }, signal);
 	try {
 		const entity = await read({ include: "all", at, before }), seq = Number(at);
-		if (!at || !entity.source) return { entity };
+		if (!at) return { entity };
 		if (!entity.history.highest) return { entity: await read({ include: "all" }) }; // there is no event to select
 		// A link may select an event that isn't on the newest page. Load a page centred on that
 		// event. If large events fill the page before it is reached, load the page on which it is the
@@ -183,7 +183,6 @@ function isUnknown({ host, stored, history, reminders, stuck }) {
 }
 
 function details({ entity, previous, page }, context) {
-	if (!entity.source) return h("p", { class: "notice" }, "The nodes with this type run release 0.5 or older, which shows only the shard: ", `${entity.shard}`, ".");
 	if (isUnknown(entity)) {
 		return [
 			h("p", { class: "notice", role: "status" }, "There is no such entity: ", h("code", {}, `${entity.type}/${entity.id}`), " isn't running, and has stored nothing. Check the id, which is case-sensitive."),

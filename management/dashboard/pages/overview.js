@@ -82,8 +82,7 @@ function conditions({ nodes, now }, cluster) {
 	for (const m of cluster.members) if (m.status === "Down") add("", { rule: "down", critical: true, problem: `${m.address} was declared dead and is being removed` });
 	for (const n of nodes.nodes) {
 		if (n.error && !cluster.unreachable.has(n.node)) add("", { rule: "not-examined", problem: `${n.node} was not examined`, cure: n.error });
-		// Nodes that run older releases send only warning texts, not structured findings.
-		for (const f of n.figures?.findings ?? n.figures?.warnings.map((problem) => ({ rule: "", problem })) ?? []) {
+		for (const f of n.figures?.findings ?? []) {
 			if (f.rule !== "unreachable" || cluster.unreachable.size === 0) add(n.node, f);
 		}
 		const lost = now.get(n.node)?.lettersRate;
