@@ -264,7 +264,9 @@ func (m *Changes) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Items = readItems(r)
 	if hasOptional(r) {
-		m.Hello = &Hello{r.Uint64(), r.Bool(), readReplicas(r), hasOptional(r) && hasOptional(r)}
+		m.Hello = &Hello{Settings: r.Uint64(), Ask: r.Bool(), Replicas: readReplicas(r)}
+		r.Byte() // announces support for Reconcile, which every member has
+		m.Hello.RenewsSets = hasOptional(r)
 	}
 	return r.Err()
 }
