@@ -37,8 +37,7 @@ var golden = []wiretest.Message{
 	{"troupe.sharding.Counts.v1", counts{Shards: []uint32{1, 300}, Entities: []uint32{5, 6}}, "0201ac02" + "020506"},
 	{"troupe.sharding.Counts.v1", counts{Shards: []uint32{1}, Entities: []uint32{5}, NeverIdle: []host.NeverIdle{{Shard: 2, Count: 4, IDs: []string{"e"}}}},
 		"0101" + "0105" + "01" + "01" + "0204" + "010165"},
-	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}}, "ac02" + "00000000000000030405"},
-	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, TakesBacklog: true},
+	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}},
 		"ac02" + "00000000000000030405" + "01"},
 	{"troupe.sharding.States.v1", host.States{Token: 3, ByID: map[string][]byte{"f": {8}, "e": {7}}}, "03" + "02" + "01650107" + "01660108"},
 	{"troupe.sharding.Allocation.v1", allocation{

@@ -24,8 +24,7 @@ func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
 	}
 	found := h.offers.byShard[m.Shard]
 	delete(h.offers.byShard, m.Shard)
-	if len(found.backlog) == 0 || !m.TakesBacklog {
-		h.discard(found.backlog)
+	if len(found.backlog) == 0 {
 		ctx.Reply(found.states)
 		return
 	}

@@ -51,7 +51,7 @@ func (sh *shard) fetchStates(ctx *actor.Context) {
 }
 
 func (sh *shard) requestStates(ctx *actor.Context) {
-	ctx.TellFrom(sh.former.Region, GetStates{Shard: sh.number, Epoch: sh.former.Epoch, TakesBacklog: true}, *sh.fetch)
+	ctx.TellFrom(sh.former.Region, GetStates{Shard: sh.number, Epoch: sh.former.Epoch}, *sh.fetch)
 }
 
 // endFetch closes the request for the states, so that a late answer becomes a dead letter.

@@ -23,9 +23,6 @@ type (
 	GetStates struct {
 		Shard uint32
 		Epoch actor.Epoch
-		// TakesBacklog indicates that the asker understands hopsBacklog. Release 0.3 neither sends
-		// nor reads the field.
-		TakesBacklog bool
 	}
 	// States answers GetStates.
 	States struct {
@@ -159,13 +156,10 @@ func (s *states) takeOf(ids []string) States {
 	return some
 }
 
-// AppendWire appends the shard, the epoch, and a 1 if TakesBacklog is set.
+// AppendWire appends the shard, the epoch, and a 1. Without that byte, a former host of release 0.6 or
+// 0.7 would drop the shard's backlog instead of sending it.
 func (m GetStates) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard)))
-	if m.TakesBacklog {
-		b = append(b, 1)
-	}
-	return b, nil
+	return append(m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))), 1), nil
 }
 
 // DecodeWire reverses AppendWire.
@@ -173,7 +167,6 @@ func (m *GetStates) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Shard = readShard(r)
 	r.Part(m.Epoch.Decode)
-	m.TakesBacklog = r.Len() > 0 && r.Uvarint() == 1
 	return r.Err()
 }
 

@@ -11,9 +11,8 @@ type (
 	// Envelope is a user's message on its way to the node that hosts the entity. Its
 	// sender is the sender of the user's message.
 	Envelope struct {
-		ID   string
-		Hops uint8
-		// Sender is zero in the messages of releases before 0.6, which don't read it either.
+		ID     string
+		Hops   uint8
 		Sender Sender
 		Msg    any
 	}
@@ -42,13 +41,11 @@ const maxHops = 8
 // Values of Envelope.Hops that mark a message.
 const (
 	// hopsDependent marks an ask from an entity that is being handed off. Other messages make this
-	// many hops only if they loop. The value is below maxHops, because release 0.3 reads the mark
-	// as a count, and must still forward the ask.
+	// many hops only if they loop.
 	hopsDependent = maxHops - 3
 	// hopsLingering marks a message for a lingering entity. Only former hosts receive it.
 	hopsLingering = 254
-	// hopsBacklog marks a message of a shard's backlog. Only hosts that have set
-	// GetStates.TakesBacklog receive it.
+	// hopsBacklog marks a message of a shard's backlog.
 	hopsBacklog = 255
 )
 
