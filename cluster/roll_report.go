@@ -3,8 +3,6 @@ package cluster
 import (
 	"cmp"
 	"fmt"
-	"net"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/clustered/ownaddr"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -99,7 +98,7 @@ func (r *rollReporter) discoveryWait(now time.Time) (why string, isProblem bool)
 		return "the database lists members; it joins them if one answers, and forms a cluster if none does within " + roll.RecallFor.String(), false
 	}
 	self, cause := r.c.self.Addr, r.obstacle
-	if cause == "" && isLoopback(self) {
+	if cause == "" && ownaddr.IsLoopback(self) {
 		cause = "its address " + self + " is on loopback, which members on other machines can't reach: leave -listen out, or name another address"
 	} else if cause == "" {
 		cause = "no member has reached its address " + self + ": unless that cluster is shutting down, " +
@@ -156,10 +155,4 @@ func (r *rollReporter) warnOfDatabase(ctx *actor.Context, consequence string) {
 		r.warnedAt = ctx.Now()
 		ctx.Log().Warn().Err(r.core.Err()).Msg(consequence + "; " + checkDatabase)
 	}
-}
-
-func isLoopback(addr string) bool {
-	host, _, _ := net.SplitHostPort(addr)
-	ip, _ := netip.ParseAddr(host)
-	return ip.IsLoopback() || host == "localhost"
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/ownaddr"
 )
 
 // pauseLong is the threshold above which the doctor reports Heartbeat.AcceptablePause as too long.
@@ -128,7 +129,4 @@ func hostOf(addr string) string {
 	return host
 }
 
-func isLoopback(addr string) bool {
-	host := hostOf(addr)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
+func isLoopback(addr string) bool { return ownaddr.IsLoopback(addr) }

@@ -99,3 +99,11 @@ func Interfaces() ([]Interface, error) {
 	}
 	return running, nil
 }
+
+// IsLoopback reports whether addr, which has the form host:port, leads to this machine's loopback
+// interface. It resolves no names other than localhost.
+func IsLoopback(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	ip, _ := netip.ParseAddr(host)
+	return ip.IsLoopback() || host == "localhost"
+}
