@@ -292,12 +292,8 @@ func (a *comparison) checkSettings(d Declaration, settings []membership.Setting,
 				votes[s.Value] = append(votes[s.Value], p.node)
 			default:
 				votes[theirs] = append(votes[theirs], p.node)
-				if len(odd) == 0 {
-					here = mine
-				}
-				if mine == here { // don't mix raw and normalized values in one message
-					odd = append(odd, fmt.Sprintf("%s on %s", setting.Show(theirs), p.node.Addr))
-				}
+				here = mine
+				odd = append(odd, fmt.Sprintf("%s on %s", setting.Show(theirs), p.node.Addr))
 			}
 		}
 		if len(odd) > 0 {

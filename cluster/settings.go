@@ -11,9 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// The strings that this file builds are part of the wire format, because nodes of release 0.2
-// compare them byte by byte. Include a new field in a string only if its value differs from the
-// default.
+// The strings that this file builds are part of the wire format, because nodes of different releases
+// compare them. Include a new field in a string only if its value differs from the default.
 
 // strategyText returns the text by which nodes compare their downing strategies. For Troupe's
 // strategies it doesn't depend on their String methods.

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// The texts in these tests are those of release 0.2, whose nodes compare them byte by byte.
+// The texts in these tests are part of the wire format: nodes of earlier releases compare them.
 
 func TestTextsOfStrategiesAreFrozen(t *testing.T) {
 	const stable, unstable = 90 * time.Second, 1500 * time.Millisecond
@@ -77,9 +77,6 @@ func TestDeclaredSettingsAreComparedByValue(t *testing.T) {
 	node := func(s downing.Strategy, m membership.Config) part {
 		return part{declares: []Declaration{{Kind: kindCluster, Name: "c", Should: ownSettings(s, Heartbeat{}.withDefaults(), m)}}}
 	}
-	textOnly := func(key, text string) part {
-		return part{declares: []Declaration{{Kind: kindCluster, Name: "c", Should: []membership.Setting{{Key: key, Value: text}}}}}
-	}
 	first := node(downing.KeepMajority{UnstableFor: -1}, membership.Config{YieldFor: -1})
 	for title, c := range map[string]struct {
 		other part
@@ -87,10 +84,7 @@ func TestDeclaredSettingsAreComparedByValue(t *testing.T) {
 	}{
 		"the same values in other words": {other: node(downing.KeepMajority{UnstableFor: -time.Second},
 			membership.Config{YieldFor: -time.Second, Minimum: membership.Minimum{Members: 1, Roles: map[string]int{"db": 0}}})},
-		"another value":                {node(downing.KeepMajority{UnstableFor: -1}, membership.Config{}), "Membership.YieldFor is never on this node (n1:1), and 10s on n2:1"},
-		"an older release, same text":  {other: textOnly("Membership.YieldFor", "-1ns")},
-		"an older release, other text": {textOnly("Membership.YieldFor", "10s"), "Membership.YieldFor is -1ns on this node (n1:1), and 10s on n2:1"},
-		"an older text of a strategy":  {other: textOnly("Downing", `keep-majority(role="" stable-after=0s unstable-for=-1ns)`)},
+		"another value": {node(downing.KeepMajority{UnstableFor: -1}, membership.Config{}), "Membership.YieldFor is never on this node (n1:1), and 10s on n2:1"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			_, differs := compareAll(t, first, c.other)

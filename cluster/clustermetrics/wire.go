@@ -56,10 +56,7 @@ func (g *gossip) DecodeWire(_ codec.Scope, b []byte) error {
 		})
 		one.Seq = r.Uvarint()
 		load := wire.NewReader(r.Bytes())
-		one.Load = Load{CPU: load.Float64(), Memory: load.Float64(), Delay: load.Duration()}
-		if load.Len() > 0 { // older releases don't send Queue
-			one.Load.Queue = load.Float64()
-		}
+		one.Load = Load{CPU: load.Float64(), Memory: load.Float64(), Delay: load.Duration(), Queue: load.Float64()}
 		if r.Err() == nil && (load.Err() != nil || one.Load != one.Load.clamped()) {
 			r.Fail("the load of %v is out of range", one.Node)
 		}

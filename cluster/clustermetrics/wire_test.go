@@ -3,7 +3,6 @@ package clustermetrics
 import (
 	"encoding/hex"
 	"math"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,26 +52,16 @@ func TestWireFormIsPinned(t *testing.T) {
 	}
 }
 
-// TestLoadsOfOtherVersions: a version can add figures to the load, and others still read it.
-func TestLoadsOfOtherVersions(t *testing.T) {
+// A later release can add figures to the load, and this one still reads it.
+func TestALoadWithOneMoreFigure(t *testing.T) {
 	s := wireScope(t)
 	const queue = "4000000000000000"
-	for title, c := range map[string]struct {
-		length, figures string
-		queue           float64
-	}{
-		"older, without the queue":    {"13", "", 0},
-		"newer, with one more figure": {"23", queue + "3fe0000000000000", 2},
-	} {
-		text := strings.Replace(golden[1].bytes, "1b"+"3fe0", c.length+"3fe0", 1)
-		b, err := hex.DecodeString(strings.Replace(text, queue, c.figures, 1))
-		require.NoError(t, err, title)
-		back, err := s.Registry.Decode(s, gossipName, b)
-		require.NoError(t, err, title)
-		want := gossip{slices.Clone(golden[1].msg.Reports)}
-		want.Reports[0].Load.Queue = c.queue
-		require.Equal(t, want, back, title)
-	}
+	text := strings.Replace(golden[1].bytes, "1b"+"3fe0", "23"+"3fe0", 1)
+	b, err := hex.DecodeString(strings.Replace(text, queue, queue+"3fe0000000000000", 1))
+	require.NoError(t, err)
+	back, err := s.Registry.Decode(s, gossipName, b)
+	require.NoError(t, err)
+	require.Equal(t, golden[1].msg, back)
 }
 
 func TestReportsThatAreRefused(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 // imprecise because they omit the latency of the messages that carried them.
 const ageTolerance = 5 * time.Second
 
-// age returns the time since the cluster was formed, or 0 if that is unknown because the node has
-// joined through a member of release 0.3. Members pass on this duration, so their clocks needn't
-// agree.
+// age returns the time since the cluster was formed. Members pass on this duration, so their clocks
+// needn't agree. It is 0, for unknown, in a cluster that has been updated node by node ever since
+// release 0.3, which recorded no age.
 func (c *Core) age() time.Duration {
 	if c.formed.IsZero() {
 		return 0
@@ -40,8 +40,7 @@ func (c *Core) isYounger(created int64, age time.Duration) bool {
 	}
 }
 
-// appendAge appends an age as the last field of a message, unless it is unknown. Release 0.3
-// ignores the field.
+// appendAge appends an age as the last field of a message, unless it is unknown.
 func appendAge(b []byte, age time.Duration) []byte {
 	if age <= 0 {
 		return b

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
@@ -54,10 +53,6 @@ const (
 // settingConflict describes the first setting in which a cluster and a joining node are
 // incompatible, or returns "".
 func (c Config) settingConflict(cluster, joining []Setting) string {
-	if why := preRelease(cluster, joining); why != "" {
-		return why
-	}
-	joining = spelledLike(cluster, joining)
 	var keys []string
 	for _, s := range slices.Concat(cluster, joining) {
 		keys = append(keys, s.Key)
@@ -68,50 +63,15 @@ func (c Config) settingConflict(cluster, joining []Setting) string {
 		if check == nil {
 			check = ifBoth
 		}
-		if err := check(valueOf(cluster, key), valueOf(joining, key)); err != nil {
+		inCluster, onJoining := valueOf(cluster, key), valueOf(joining, key)
+		if setting.Same(key, inCluster, onJoining) {
+			onJoining = inCluster // checks compare texts, and one value may have several spellings
+		}
+		if err := check(inCluster, onJoining); err != nil {
 			return fmt.Sprintf("setting %s %v", key, err)
 		}
 	}
 	return ""
-}
-
-// preRelease returns a reason to refuse the join if exactly one side runs a build from before
-// release 0.2, and otherwise "". Some of those builds pass the handshake, but then appear
-// unreachable to the failure detector. They are recognized by the quoted role in the string that
-// describes their downing strategy.
-func preRelease(cluster, joining []Setting) string {
-	const quotedRole = `role="`
-	a, b := valueOf(cluster, setting.JoinDowning), valueOf(joining, setting.JoinDowning)
-	if strings.Contains(a, quotedRole) == strings.Contains(b, quotedRole) || !setting.Same(setting.JoinDowning, a, b) {
-		return ""
-	}
-	older, newer := "the joining node", "the cluster"
-	if strings.Contains(a, quotedRole) {
-		older, newer = newer, older
-	}
-	return fmt.Sprintf("%s runs a pre-release build of Troupe, and %s a release; they can't form one cluster: stop all old nodes, and upgrade Troupe on them", older, newer)
-}
-
-// spelledLike returns a copy of settings in which each value that is equivalent to its counterpart
-// in model is replaced by model's exact string. Older releases compare settings as strings, so they
-// must be sent their own spelling.
-func spelledLike(model, settings []Setting) []Setting {
-	spelled := slices.Clone(settings)
-	for i, s := range spelled {
-		if text := valueOf(model, s.Key); setting.Same(s.Key, text, s.Value) {
-			spelled[i].Value = text
-		}
-	}
-	return spelled
-}
-
-// onlySpelling reports whether the conflict reported in m is spurious: the setting has equivalent
-// values on both nodes, which are only formatted differently.
-func (c Config) onlySpelling(m InitJoinAck) bool {
-	return slices.ContainsFunc(c.Settings, func(s Setting) bool {
-		theirs := valueOf(m.Settings, s.Key)
-		return strings.HasPrefix(m.Clash, "setting "+s.Key+" is ") && theirs != s.Value && setting.Same(s.Key, theirs, s.Value)
-	})
 }
 
 // ifBoth is the default check: values must match if both sides have the setting.

@@ -11,11 +11,10 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// One downing strategy, in two spellings, and as builds before release 0.2 write it.
+// One downing strategy in two spellings.
 var (
-	todaysText = []Setting{{"cluster.downing", "keep-majority(stable-after=8s unstable-for=0s)"}}
-	olderText  = []Setting{{"cluster.downing", "keep-majority(stable-after=8s unstable-for=6s)"}}
-	quotedText = []Setting{{"cluster.downing", `keep-majority(role="" stable-after=8s unstable-for=0s)`}}
+	defaultText  = []Setting{{"cluster.downing", "keep-majority(stable-after=8s unstable-for=0s)"}}
+	explicitText = []Setting{{"cluster.downing", "keep-majority(stable-after=8s unstable-for=6s)"}}
 )
 
 // scripted is a core whose peers the test plays.
@@ -25,7 +24,7 @@ type scripted struct {
 }
 
 func startScripted(t *testing.T, self Node, seeds ...string) *scripted {
-	core, err := New(Config{Self: self, Cluster: "shop", Seeds: seeds, Settings: todaysText, ListenFor: -1, Rand: rand.New(rand.NewPCG(1, 2))})
+	core, err := New(Config{Self: self, Cluster: "shop", Seeds: seeds, Settings: defaultText, ListenFor: -1, Rand: rand.New(rand.NewPCG(1, 2))})
 	require.NoError(t, err)
 	s := &scripted{core, time.Unix(1000, 0)}
 	s.Step(s.now, Start{})
@@ -45,50 +44,18 @@ func sentAfter[M Message](s *scripted, in Input) (sent []M) {
 	return sent
 }
 
-func TestAMemberAnswersInTheJoiningNodesWords(t *testing.T) {
+func TestTheSpellingOfAStrategyIsNoConflict(t *testing.T) {
 	member := startScripted(t, node("a"), addrOf("a"))
-	acks := sentAfter[InitJoinAck](member, Received{InitJoin{From: node("b"), Cluster: "shop", Settings: olderText}})
-	require.Equal(t, []InitJoinAck{{From: node("a"), Cluster: "shop", Settings: olderText}}, acks)
-
-	other := []Setting{{"cluster.downing", `keep-majority(role="db" stable-after=0s unstable-for=0s)`}}
-	acks = sentAfter[InitJoinAck](member, Received{InitJoin{From: node("b"), Cluster: "shop", Settings: other}})
-	require.Len(t, acks, 1)
-	require.Equal(t, todaysText, acks[0].Settings)
-	require.Equal(t, "setting cluster.downing is "+todaysText[0].Value+" in the cluster, "+other[0].Value+" on the joining node", acks[0].Clash)
-}
-
-func TestAJoiningNodeAsksAgainInTheMembersWords(t *testing.T) {
-	refusal := func(settingConflict string) Input {
-		return Received{InitJoinAck{node("a"), "shop", settingConflict, olderText}}
-	}
-	begin := func(t *testing.T) *scripted {
-		joining := startScripted(t, node("b"), addrOf("a"))
-		require.Empty(t, sentAfter[Join](joining, refusal("setting cluster.downing is this in the cluster, that on the joining node")))
-		asked := sentAfter[InitJoin](joining, Tick{})
-		require.Len(t, asked, 1)
-		require.Equal(t, olderText, asked[0].Settings)
-		return joining
-	}
-	t.Run("and joins", func(t *testing.T) {
-		require.Len(t, sentAfter[Join](begin(t), refusal("")), 1)
-	})
-	t.Run("and ends at the next objection", func(t *testing.T) {
-		joining := begin(t)
-		require.Empty(t, sentAfter[Join](joining, refusal("setting shop.format is missing on the joining node")))
-		require.True(t, joining.Ended())
-	})
-}
-
-func TestPreReleaseBuildsAreRefusedAsSuch(t *testing.T) {
-	member := startScripted(t, node("a"), addrOf("a"))
-	acks := sentAfter[InitJoinAck](member, Received{InitJoin{From: node("b"), Cluster: "shop", Settings: quotedText}})
-	require.Len(t, acks, 1)
-	require.Contains(t, acks[0].Clash, "the joining node runs a pre-release build")
+	acks := sentAfter[InitJoinAck](member, Received{InitJoin{From: node("b"), Cluster: "shop", Settings: explicitText}})
+	require.Equal(t, []InitJoinAck{{From: node("a"), Cluster: "shop", Settings: defaultText}}, acks)
 
 	joining := startScripted(t, node("b"), addrOf("a"))
-	effects := joining.Step(joining.now, Received{InitJoinAck{node("a"), "shop", "setting cluster.downing is different", quotedText}})
-	require.Contains(t, effects, Shutdown{Reason: Incompatible, Detail: addrOf("a") + " says: " + preRelease(quotedText, todaysText)})
-	require.Contains(t, preRelease(quotedText, todaysText), "the cluster runs a pre-release build")
+	require.Len(t, sentAfter[Join](joining, Received{InitJoinAck{node("a"), "shop", "", explicitText}}), 1)
+
+	other := []Setting{{"cluster.downing", "keep-majority(role=db stable-after=0s unstable-for=0s)"}}
+	acks = sentAfter[InitJoinAck](member, Received{InitJoin{From: node("b"), Cluster: "shop", Settings: other}})
+	require.Len(t, acks, 1)
+	require.Equal(t, "setting cluster.downing is "+defaultText[0].Value+" in the cluster, "+other[0].Value+" on the joining node", acks[0].Clash)
 }
 
 func TestJoiningEndsOnceAllSeedsHaveAnotherProtocol(t *testing.T) {

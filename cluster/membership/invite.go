@@ -18,8 +18,9 @@ type Invite struct {
 	Created  int64
 	// Age is the time since the cluster was formed; 0 if the sender doesn't know it.
 	Age time.Duration
-	// Size is the number of active, reachable members in the sender's cluster. Release 0.4 sends
-	// neither Size nor Stamp.
+	// Size is the number of active, reachable members in the sender's cluster. Size and Stamp are
+	// 0 if that cluster runs release 0.4 or older. Its invitations still count, so that the receiver
+	// doesn't form a second cluster beside it.
 	Size int
 	// Stamp is the creation stamp of the newest cluster that the sender's journal has seen; 0
 	// without a journal.
@@ -207,7 +208,7 @@ func (c *Core) receiveInvite(m Invite) {
 		if m.Created != c.state.Created && !c.state.has(m.From) {
 			c.judge(m)
 		}
-	case c.seeding.phase == joinAsking:
+	case c.seeding.phase != joinIdle:
 		c.invitedBy(m.From)
 	}
 }

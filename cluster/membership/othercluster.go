@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -23,7 +22,7 @@ type MetOtherCluster struct {
 	// ByAge is true if the receiver's cluster must shut down even though the other cluster has the
 	// later creation stamp. Without ByAge, the receiver ignores Yield in that case.
 	ByAge bool
-	// Why is the human-readable reason why the cluster must shut down. Release 0.4 doesn't send it.
+	// Why is the human-readable reason why the cluster must shut down. It is set only with Yield.
 	Why string
 }
 
@@ -33,7 +32,7 @@ func (MetOtherCluster) message() {}
 func (m MetOtherCluster) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = m.Node.Append(appendHeader(b, m.From, m.To, m.Created))
 	b = wire.AppendBool(wire.AppendUint64(b, uint64(m.Theirs)), m.Yield)
-	if m.ByAge || m.Why != "" { // release 0.3 ignores the field
+	if m.ByAge || m.Why != "" {
 		b = wire.AppendBool(b, m.ByAge)
 	}
 	if m.Why != "" {
@@ -142,7 +141,7 @@ func (c *Core) receiveMetOtherCluster(m MetOtherCluster) {
 		}
 	}
 	if m.Yield && (m.Theirs < c.state.Created || m.ByAge) {
-		c.end(Superseded, cmp.Or(m.Why, c.explain(younger, Invite{From: m.Node, Created: m.Theirs})))
+		c.end(Superseded, m.Why)
 	}
 }
 

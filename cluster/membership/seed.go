@@ -31,9 +31,6 @@ type seeding struct {
 
 	answers  []answer  // latest answer of each other seed, in the configured order
 	inviters []inviter // members that have invited this node to join, newest last
-	// spelling holds the settings of a member that compares values as exact strings. This node's
-	// requests use that member's formatting for equivalent values.
-	spelling []Setting
 }
 
 // idleSeed is a seed that is known not to be in a cluster.
@@ -198,11 +195,14 @@ func (c *Core) seed() {
 		return
 	}
 	if c.seeding.phase == joinWaiting && !c.now.Before(c.seeding.since.Add(c.cfg.JoinTimeout)) {
-		// The chosen member doesn't admit this node, or is gone. Keep asking it as well:
-		// as long as it answers, a cluster exists and this node must not form another.
-		chosen := c.seeding.target
+		// The chosen member doesn't admit this node, or is gone. Keep asking it, and the members that
+		// have sent invitations: as long as one answers, a cluster exists and this node must not form
+		// another. Their next invitation may be many seconds away.
+		members := append(c.seeding.inviters, inviter{by: c.seeding.target})
 		c.startSeeding()
-		c.invitedBy(chosen)
+		for _, m := range members {
+			c.invitedBy(m.by)
+		}
 	}
 	if s := c.seeding; c.hold.AnyNode && s.phase == joinAsking && !s.target.IsZero() && !c.now.Before(s.since.Add(reinvitedWithin)) {
 		c.end(Evicted, fmt.Sprintf("it asked %s to admit it, and no member has answered since, so it may have been declared dead", s.target.Addr))
@@ -236,7 +236,7 @@ func (c *Core) WantsToForm() bool { return !c.ended && c.seeding.phase == joinAs
 // ask sends an [InitJoin] with this node's settings to the given node. The reply shows whether that
 // node is in a cluster and, if so, includes its settings.
 func (c *Core) ask(to Node) {
-	c.send(to, InitJoin{c.me.Node, c.cfg.Cluster, c.seeding.first, spelledLike(c.seeding.spelling, c.cfg.Settings)})
+	c.send(to, InitJoin{c.me.Node, c.cfg.Cluster, c.seeding.first, c.cfg.Settings})
 }
 
 // mayForm reports whether this node may form a new cluster. It must be the first seed, and one of
@@ -356,7 +356,7 @@ func (c *Core) receiveInitJoin(m InitJoin) {
 	if why != "" {
 		c.warn("%v doesn't suit this cluster: %s", m.From, why)
 	}
-	c.send(m.From, InitJoinAck{c.me.Node, c.cfg.Cluster, why, spelledLike(m.Settings, c.cfg.Settings)})
+	c.send(m.From, InitJoinAck{c.me.Node, c.cfg.Cluster, why, c.cfg.Settings})
 	// A node that was downed before its Welcome arrived ignores gossip. It sends no further Join
 	// either, because members don't answer its heartbeats. The InitJoinAck makes it trust this
 	// node's Farewell.
@@ -375,16 +375,6 @@ func (c *Core) receiveAck(m InitJoinAck) {
 	}
 	if m.Cluster != c.cfg.Cluster {
 		c.end(Incompatible, fmt.Sprintf("%s belongs to cluster %q, this node to %q: give both the same name, or other addresses", m.From.Addr, m.Cluster, c.cfg.Cluster))
-		return
-	}
-	if why := preRelease(m.Settings, c.cfg.Settings); why != "" {
-		m.Clash = why // a pre-release member blames a setting that doesn't really differ
-	}
-	if c.cfg.Compatibility != Ignore && c.cfg.onlySpelling(m) {
-		// The member reports only the first conflict that it finds, so there may be real ones too.
-		// Ask it again in the next round, with its own spelling.
-		c.seeding.spelling = m.Settings
-		c.recordSeedAnswer(m.From.Addr, inCluster)
 		return
 	}
 	// Check on this side too: each side may know settings that the other doesn't check.

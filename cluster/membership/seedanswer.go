@@ -162,12 +162,12 @@ type inviter struct {
 
 const maxInviters = 8
 
-// invitedBy records an invitation from a member, and sends that member an [InitJoin] as if it were
-// a seed.
+// invitedBy records an invitation from a member. If this node is looking for a cluster, it also
+// sends that member an [InitJoin] as if it were a seed.
 func (c *Core) invitedBy(by Node) {
-	c.seeding.inviters = slices.DeleteFunc(c.seeding.inviters, func(i inviter) bool { return i.by.Addr == by.Addr })
-	if len(c.seeding.inviters) < maxInviters {
-		c.seeding.inviters = append(c.seeding.inviters, inviter{by, c.now})
+	others := slices.DeleteFunc(c.seeding.inviters, func(i inviter) bool { return i.by.Addr == by.Addr })
+	c.seeding.inviters = append(others[max(len(others)+1-maxInviters, 0):], inviter{by, c.now})
+	if c.seeding.phase == joinAsking {
 		c.ask(by)
 	}
 }

@@ -88,8 +88,8 @@ func (c *Core) size() (n int) {
 func isMuchSmaller(size, other int) bool { return 2*size <= other && size+2 <= other }
 
 // compare decides whether this cluster should shut down in favour of the cluster that sent m, and
-// why. The other cluster reaches the opposite conclusion from the same data. Release 0.4 sends no
-// size and decides by age, so sizes are ignored if m comes from that release.
+// why. The other cluster reaches the opposite conclusion from the same data. A cluster of release 0.4
+// sends no size and decides by age. Sizes are then ignored, or both clusters might keep running.
 func (c *Core) compare(m Invite) verdict {
 	switch {
 	case c.cfg.YieldFor < 0:
@@ -261,7 +261,7 @@ func (c *Core) explain(v verdict, m Invite) string {
 // refusal returns why the other cluster would refuse a member of this cluster, or "".
 func (c *Core) refusal(p *poll) string {
 	for _, ack := range p.theirs {
-		if ack.Clash != "" && !c.cfg.onlySpelling(ack) {
+		if ack.Clash != "" {
 			return ack.Clash
 		}
 		if why := c.conflict(ack.Settings, p.own); why != "" {

@@ -7,9 +7,8 @@
 // Files, environment variables and flags share the parsers, such as [ParseDuration] and
 // [Addresses], so a value means the same in all of them.
 //
-// Nodes exchange settings as text. They compare most texts literally, so the way in which a value
-// is formatted must never change. Different texts may still mean the same value. Nodes
-// recognise that in two ways:
+// Nodes exchange settings as text, also between releases, so the way in which a value is formatted
+// must not change. Different texts may still mean the same value. Nodes recognise that in two ways:
 //
 //   - They parse the text of a downing strategy; see [Same].
 //   - A component's declaration carries the normalized value under a second key; see [ValueKey].

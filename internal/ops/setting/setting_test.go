@@ -9,12 +9,12 @@ import (
 // strategies has one row for each value, with texts of that value.
 var strategies = [][]string{
 	{
-		"keep-majority(stable-after=0s unstable-for=0s)", `keep-majority(role="" stable-after=0s unstable-for=0s)`, "keep-majority", "keep-majority()",
+		"keep-majority(stable-after=0s unstable-for=0s)", "keep-majority", "keep-majority()",
 		"keep-majority(unstable-for=0s stable-after=0s added=0s added-too=false and-this=0)",
 	},
 	{"keep-majority(stable-after=0s unstable-for=0s added=1s)"},
 	{"keep-majority(stable-after=5s unstable-for=0s)"}, // the default depends on the size of the cluster
-	{"keep-majority(role=db stable-after=0s unstable-for=0s)", `keep-majority(role="db" stable-after=0s unstable-for=0s)`},
+	{"keep-majority(role=db stable-after=0s unstable-for=0s)"},
 	{"keep-majority(role=0)"}, {"keep-majority(role=false)"}, {"keep-majority(role=60s)"}, {"keep-majority(role=1m)"},
 	{"keep-majority(role=a b)"}, {"keep-majority(role=a  b)"}, {"keep-majority(role=a role=b)"}, {"keep-majority("},
 	{"keep-majority(stable-after=8s unstable-for=0s)", "keep-majority(stable-after=8000ms unstable-for=6s)"},

@@ -3,7 +3,6 @@ package setting
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -45,9 +44,6 @@ func parseStrategy(text string) (strategy, bool) {
 // normalize returns the canonical spelling of value for the strategy parameter key, or "" for a
 // zero value.
 func normalize(key, value string) string {
-	if unquoted, err := strconv.Unquote(value); err == nil && value[0] == '"' {
-		value = unquoted
-	}
 	d, err := time.ParseDuration(value)
 	switch {
 	case key == "role":
