@@ -7,6 +7,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
+	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 )
 
 // admitter runs the admission protocol, both for this node while it joins and for other nodes that
@@ -18,27 +20,49 @@ type admitter struct {
 	// up.
 	applicant *admission.Applicant
 	gate      admission.Gate
-	sponsor   admission.Sponsor
 	// decide passes a join request, with the outcome of its admission check, to the membership
 	// core.
-	decide func(*actor.Context, admission.Decision)
+	decide func(ctx *actor.Context, join membership.Join, passed bool)
+	// tooOldLoggedAt is when this node last logged that another node's release is too old.
+	tooOldLoggedAt time.Time
+}
+
+// tooOldLogEvery limits the warnings about old nodes, which repeat their requests twice a second.
+const tooOldLogEvery = 10 * time.Second
+
+// tooOld tells the daemon that a node whose release is too old has sent a heartbeat or a probe.
+type tooOld struct{ node membership.Node }
+
+// isTooOld reports whether a handshake has shown that n runs a release before 0.6, which can't share
+// a cluster with this one. Since 0.6, every node offers the feature of lifelines, whatever its
+// settings and its transport. The handshake itself accepts older peers, because they may be clients
+// or use only package remote.
+func (c *Cluster) isTooOld(n membership.Node) bool {
+	keeper, err := ended.Lifelines(c.sys)
+	return err == nil && keeper.IsUnsupportedBy(lifeline.Peer{Addr: n.Addr, UID: n.UID})
 }
 
 // receive handles m if it belongs to the admission protocol, and reports whether it does.
 func (a *admitter) receive(ctx *actor.Context, m any) bool {
 	switch m := m.(type) {
-	case admission.PlainAck:
-		// Both the applicant and the sponsor send probes, so the answer may be for either.
-		a.apply(ctx, m)
-		a.stepSponsor(ctx, m)
 	case admission.Input:
 		a.apply(ctx, m)
-	case admission.SponsorInput:
-		a.stepSponsor(ctx, m)
+	case admission.Inquiry:
+		a.logTooOld(ctx, m.Subject)
+	case tooOld:
+		a.logTooOld(ctx, m.node)
 	default:
 		return false
 	}
 	return true
+}
+
+// logTooOld logs that the release of n is too old. Such a node can't explain that in its own log.
+func (a *admitter) logTooOld(ctx *actor.Context, n membership.Node) {
+	if ctx.Now().Sub(a.tooOldLoggedAt) >= tooOldLogEvery {
+		a.tooOldLoggedAt = ctx.Now()
+		ctx.Log().Warn().Msg(admission.TooOld(n))
+	}
 }
 
 func (a *admitter) isMember() bool {
@@ -55,13 +79,7 @@ func (a *admitter) screen(ctx *actor.Context, m admission.Application) {
 	if !passed {
 		a.c.refTo(m.Join.From, daemonPath).Tell(roster)
 	}
-	a.decide(ctx, admission.Decision{Join: m.Join, Passed: passed})
-}
-
-func (a *admitter) stepSponsor(ctx *actor.Context, in admission.SponsorInput) {
-	if a.isMember() {
-		a.carryOut(ctx, a.sponsor.Step(ctx.Now(), a.core.View(), in))
-	}
+	a.decide(ctx, m.Join, passed)
 }
 
 // apply passes an input to the state machine of this node's own attempt to join. It does nothing
@@ -82,15 +100,13 @@ func (a *admitter) carryOut(ctx *actor.Context, effects []admission.Effect) {
 			a.c.refTo(e.To, daemonPath).Tell(e.Message)
 		case admission.Refer:
 			ctx.Self().Tell(membership.Referred{To: e.To})
-		case admission.Decision:
-			a.decide(ctx, e)
 		case admission.Warning:
 			ctx.Log().Warn().Msg(e.Text)
 		}
 	}
 }
 
-// publish stores a description of the members that this joining node can't reach, for the error of
+// publish stores a description of the members that keep this joining node out, for the error of
 // [Cluster.Ready].
 func (a *admitter) publish(now time.Time) {
 	if a.applicant != nil {

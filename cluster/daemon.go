@@ -82,7 +82,7 @@ const joinDeferLogEvery = 10 * time.Second
 
 func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
 	d := &daemon{c: c, core: core, cfg: cfg, comparer: comparer{c, newComparison(c.self)}}
-	d.admitter = admitter{c: c, core: core, applicant: &admission.Applicant{}, decide: d.decided}
+	d.admitter = admitter{c: c, core: core, applicant: &admission.Applicant{IsTooOld: c.isTooOld}, decide: d.decided}
 	zones := cfg.zoneTable(c.self)
 	zones.Rand = c.sys.Rand("cluster/zones")
 	d.zones = membership.NewZoneTable(zones)
@@ -221,13 +221,14 @@ func (d *daemon) tick(ctx *actor.Context) {
 	d.step(ctx, membership.Tick{})
 }
 
-// received passes a message from another node to the membership core. A bare Join, as sent by
-// release 0.4, goes through the admission check first.
+// received passes a message from another node to the membership core. It refuses a Join
+// outside an [admission.Application], which only releases before 0.5 send, because the core would
+// admit the sender.
 func (d *daemon) received(ctx *actor.Context, m membership.Message) {
 	d.noteReceived(ctx, m)
 	d.roll.receive(ctx, m)
 	if join, ok := m.(membership.Join); ok {
-		d.admitter.stepSponsor(ctx, admission.PlainJoin{Join: join})
+		d.admitter.logTooOld(ctx, join.From)
 		return
 	}
 	d.step(ctx, membership.Received{Message: m})
@@ -236,13 +237,13 @@ func (d *daemon) received(ctx *actor.Context, m membership.Message) {
 // decided passes a join request to the membership core: as a normal request if it has passed the
 // admission check, and otherwise as [membership.Deferred]. It drops the request if the joining node
 // may not yet replace the member that has the same address.
-func (d *daemon) decided(ctx *actor.Context, e admission.Decision) {
+func (d *daemon) decided(ctx *actor.Context, join membership.Join, passed bool) {
 	switch {
-	case !d.mayReplace(ctx, e.Join):
-	case e.Passed:
-		d.step(ctx, membership.Received{Message: e.Join})
+	case !d.mayReplace(ctx, join):
+	case passed:
+		d.step(ctx, membership.Received{Message: join})
 	default:
-		d.step(ctx, membership.Deferred{Join: e.Join})
+		d.step(ctx, membership.Deferred{Join: join})
 	}
 }
 

@@ -20,8 +20,9 @@
 //   - An actor system joins at most one cluster, and only once. It joins through its seed nodes,
 //     and only the first seed ever forms a new cluster.
 //   - A node becomes a member only after it has exchanged heartbeats with every reachable member,
-//     so a partially connected node can't disturb the cluster. A member that runs release 0.4
-//     admits nodes without this check.
+//     so a partially connected node can't disturb the cluster.
+//   - A node neither joins a cluster with a reachable member of a release before 0.6, nor lets a node
+//     of such a release join. The refused node waits; see docs/reference/compatibility.md.
 //   - Every member eventually knows all members with their roles, status and age. A node's view
 //     never reverts to an older state. See package membership.
 //   - A node that crashes or is cut off is marked unreachable after about four seconds. With the
@@ -29,9 +30,9 @@
 //     more seconds, and those nodes stop themselves.
 //   - When the downing strategy downs a node, the node's work starts elsewhere only after the node
 //     must have stopped itself, even if its links broke one after another. This assumes that no
-//     process is paused, that the members answer the leader within a second, and that no member
-//     runs release 0.5. The cluster waits only for the removal margin when a node loses all links at
-//     once and is downed early. See docs/concepts/split-brain.md.
+//     process is paused, and that the members answer the leader within a second. The cluster waits
+//     only for the removal margin when a node loses all links at once and is downed early. See
+//     docs/concepts/split-brain.md.
 //   - With [Config.ProofOfDeath], a member whose process has exited is removed at once, provided
 //     that the strategy would down no other member. Silence, a connection reset and a refused
 //     connection never count as proof.

@@ -11,3 +11,6 @@ func DownTogether(by *Cluster, who ...*Cluster) {
 	}
 	by.daemon.Tell(membership.DownNodes{Nodes: nodes})
 }
+
+// TellDaemon delivers a message to the daemon of c, as if another node had sent it.
+func TellDaemon(c *Cluster, message any) { c.daemon.Tell(message) }

@@ -64,9 +64,7 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 		h.answer(m)
 	case heartbeatAck:
 		h.logReceived(ctx, "heartbeat answered", m.From, m.Seq)
-		if m.Seq == probeSeq {
-			h.daemon.Tell(admission.PlainAck{From: m.From})
-		} else if !h.links.heard(m.From) && m.Seq <= h.seq {
+		if !h.links.heard(m.From) && m.Seq <= h.seq {
 			// An answer with a higher number would belong to an earlier instance of this actor.
 			h.heard(ctx, m.From, m.Seq)
 			h.c.contacts.answered(m.From, m.Seq)
@@ -93,10 +91,21 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 }
 
 func (h *heartbeatActor) answer(m heartbeat) {
+	// Remoting records a handshake just after it has accepted the connection, so the first message
+	// can arrive earlier. The sender's release is then unknown, and it has to repeat its probe.
+	isKnown := h.c.remote.PeerUID(m.From.Addr) == m.From.UID
+	isTooOld := h.c.isTooOld(m.From)
+	if isTooOld {
+		h.daemon.Tell(tooOld{m.From})
+	}
 	switch {
 	case !h.state.answers(m.From):
 	case m.Seq == probeSeq:
-		h.c.refTo(m.From, daemonPath).Tell(admission.ProbeAck{From: h.c.self})
+		// Without this answer, no member admits the sender. Other heartbeats are always answered: if
+		// an old node has joined while this one was unreachable, silence would get healthy nodes downed.
+		if isKnown && !isTooOld {
+			h.c.refTo(m.From, daemonPath).Tell(admission.ProbeAck{From: h.c.self})
+		}
 	default:
 		if _, member := h.state.view.Member(m.From); member {
 			h.c.contacts.answering(m.From)

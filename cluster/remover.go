@@ -7,7 +7,6 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/ended"
-	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
@@ -21,8 +20,8 @@ type remover struct {
 }
 
 // reportsWithin is how long the leader waits for the members to report their last contact with a
-// downed member, before it asks again. It is shorter than the default removal margin, so a node of
-// release 0.5, which never answers, can't delay a failover.
+// downed member, before it asks again. It is shorter than the default removal margin, so a member
+// that stops being active before it answers can't delay a failover.
 const reportsWithin = time.Second
 
 func newRemover(c *Cluster, step func(*actor.Context, membership.Input), converged func() bool) remover {
@@ -35,11 +34,6 @@ func newRemover(c *Cluster, step func(*actor.Context, membership.Input), converg
 		Self: c.self, Pause: c.cfg.Heartbeat.AcceptablePause, Timing: c.cfg.downing().Timing(), Strategy: c.cfg.downing(),
 		Skew: lag.sum(), Margin: lag.defaultMargin(), AnswerWithin: reportsWithin, LastHeartbeat: c.contacts.lastHeartbeat,
 		HasEnded: ended.Of(c.sys).Has, Converged: converged,
-		// Queries and lifelines were added in the same release, and only the latter show in a handshake.
-		NeverAnswers: func(n membership.Node) bool {
-			keeper, err := ended.Lifelines(c.sys)
-			return err == nil && keeper.IsUnsupportedBy(lifeline.Peer{Addr: n.Addr, UID: n.UID})
-		},
 	})
 	return r
 }

@@ -81,25 +81,35 @@ func TestARosterNamesTheRecentApplicants(t *testing.T) {
 
 // applying returns an applicant that has the roster of a.
 func applying(t *testing.T) *Applicant {
-	var p Applicant
+	p := Applicant{IsTooOld: func(membership.Node) bool { return false }}
 	require.Equal(t, []Effect{Probe{a}}, p.Step(noon, Request{a, joinOf(x)}))
 	require.Equal(t, []Effect{Send{a, Application{joinOf(x), []uint64{a.UID}}}}, p.Step(noon, ProbeAck{a}))
 	require.Equal(t, []Effect{Probe{b}, Probe{c}, Probe{y}}, p.Step(noon, Roster{a, []membership.Node{b, c, a}, []membership.Node{y}}))
 	return &p
 }
 
-func TestAnApplicantGoesToTheOldestGate(t *testing.T) {
+func TestAnApplicantGoesToTheOldestMember(t *testing.T) {
 	p := applying(t)
-	require.Empty(t, p.Step(noon, PlainAck{b}))
-	require.Equal(t, []Effect{Refer{c}}, p.Step(noon, ProbeAck{c}), "b has no gate, and y is no member")
-	require.Equal(t, []Effect{Send{c, Application{joinOf(x), []uint64{a.UID, b.UID, c.UID}}}}, p.Step(noon, Request{c, joinOf(x)}))
+	require.Empty(t, p.Step(noon, ProbeAck{c}))
+	require.Equal(t, []Effect{Refer{b}}, p.Step(noon, ProbeAck{b}), "y is no member")
+	require.Equal(t, []Effect{Send{b, Application{joinOf(x), []uint64{a.UID, b.UID, c.UID}}}}, p.Step(noon, Request{b, joinOf(x)}))
 	require.Empty(t, p.Obstacle(noon))
 }
 
-func TestAMemberWithoutAGateGetsThePlainRequest(t *testing.T) {
-	var p Applicant
-	p.Step(noon, Request{a, joinOf(x)})
-	require.Equal(t, []Effect{Send{a, joinOf(x)}}, p.Step(noon, PlainAck{a}))
+func TestAMemberThatIsTooOldGetsNoApplication(t *testing.T) {
+	p := Applicant{IsTooOld: func(n membership.Node) bool { return n == a }}
+	require.Equal(t, []Effect{Probe{a}, Warning{"this node can't join yet: " + TooOld(a)}}, p.Step(noon, Request{a, joinOf(x)}))
+	require.Empty(t, p.Step(noon, ProbeAck{a}))
+	require.Empty(t, p.Obstacle(noon.Add(validFor)), "the member no longer answers the membership protocol")
+}
+
+func TestAMemberThatIsTooOldIsNeverReached(t *testing.T) {
+	p := applying(t)
+	p.IsTooOld = func(n membership.Node) bool { return n == c }
+	require.Empty(t, p.Step(noon, ProbeAck{b}))
+	require.Empty(t, p.Step(noon, ProbeAck{c}))
+	require.Equal(t, []Effect{Send{a, Application{joinOf(x), []uint64{a.UID, b.UID}}}}, p.Step(noon, Request{a, joinOf(x)}))
+	require.Equal(t, TooOld(c), p.Obstacle(noon))
 }
 
 func TestAnOldAnswerDoesNotCount(t *testing.T) {
@@ -121,26 +131,6 @@ func TestAnApplicantNamesTheSilentMembers(t *testing.T) {
 	require.Empty(t, p.Obstacle(noon.Add(validFor)), "the roster is out of date")
 }
 
-func TestASponsorWaitsForEveryMemberThatItCanAsk(t *testing.T) {
-	var s Sponsor
-	v := viewWith(membership.Up)
-	effects := s.Step(noon, v, PlainJoin{joinOf(x)})
-	require.Contains(t, effects, Send{c, Inquiry{a, x}})
-	require.NotContains(t, effects, Decision{joinOf(x), true})
-	require.Equal(t, []Effect{Probe{x}}, s.Step(noon, v, Inquiry{a, x}))
-	require.Equal(t, []Effect{Send{a, Witness{a, x}}}, s.Step(noon, v, PlainAck{x}))
-	require.Empty(t, s.Step(noon, v, Witness{a, x}))
-	require.Empty(t, s.Step(noon, v, PlainAck{b}))
-	require.Empty(t, s.Step(noon, v, Witness{c, y}))
-
-	later := noon.Add(warnAfter)
-	require.Equal(t, []Effect{
-		Decision{joinOf(x), false}, Probe{c}, Send{c, Inquiry{a, x}},
-		Warning{fmt.Sprintf("%v can't join yet: it hasn't exchanged heartbeats with c:1; %s", x, fix)},
-	}, s.Step(later, v, PlainJoin{joinOf(x)}))
-	require.Equal(t, []Effect{Decision{joinOf(x), true}}, s.Step(later, v, Witness{c, x}))
-}
-
 // golden has the bytes of each message, which other releases read.
 var golden = []struct {
 	bytes string
@@ -150,7 +140,6 @@ var golden = []struct {
 	{"0c03613a310000000000000061010c03623a310000000000000062010c03793a310000000000000079", Roster{a, []membership.Node{b}, []membership.Node{y}}},
 	{"0c03613a310000000000000061", ProbeAck{a}},
 	{"0c03613a3100000000000000610c03783a310000000000000078", Inquiry{a, x}},
-	{"0c03613a3100000000000000610c03783a310000000000000078", Witness{a, x}},
 }
 
 func registry(t testing.TB) *codec.Registry {

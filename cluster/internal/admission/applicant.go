@@ -37,31 +37,25 @@ type (
 		To   membership.Node
 		Join membership.Join
 	}
-	// PlainAck reports that From has answered a probe with an ordinary heartbeat reply. This shows
-	// that it runs release 0.4, which lacks the admission protocol.
-	PlainAck struct{ From membership.Node }
 	// NotConnected reports that a connection to Addr has failed, for the reason Why.
 	NotConnected struct{ Addr, Why string }
 )
 
 func (Request) input()      {}
-func (PlainAck) input()     {}
 func (NotConnected) input() {}
 func (Roster) input()       {}
 func (ProbeAck) input()     {}
 
-// Effect is an action that the owner of an [Applicant] or a [Sponsor] must carry out, in the order
-// returned.
+// Effect is an action that the owner of an [Applicant] must carry out, in the order returned.
 type Effect interface{ effect() }
 
 type (
 	// Probe tells the owner to send a heartbeat to the node To, in order to test the connection.
 	Probe struct{ To membership.Node }
-	// Send tells the owner to send Message to the member To. It is a message of this package or a
-	// bare [membership.Join].
+	// Send tells the owner to send Message to the member To.
 	Send struct {
 		To      membership.Node
-		Message any
+		Message Application
 	}
 	// Refer reports that all members have answered the probes. The owner should make the membership
 	// protocol resend its join request at once, to the member To.
@@ -76,16 +70,21 @@ func (Refer) effect()   {}
 func (Warning) effect() {}
 
 // Applicant is the joining node's side of the admission protocol: it probes the members and sends
-// the [Application]. The zero Applicant is ready for use.
+// the [Application].
 type Applicant struct {
+	// IsTooOld reports whether a handshake has shown that a node's release can't share a cluster
+	// with this one. It must be set.
+	IsTooOld func(membership.Node) bool
+
 	now time.Time // time passed to the current call of Step
 	out []Effect  // effects collected during the current call of Step
 
-	request  Request
-	awaits   awaited
-	members  []membership.Node // members that this node must reach before it may join, as last received
-	rosterAt time.Time
-	peers    map[membership.Node]peer
+	request   Request
+	requestAt time.Time
+	awaits    awaited
+	members   []membership.Node // members that this node must reach before it may join, as last received
+	rosterAt  time.Time
+	peers     map[membership.Node]peer
 
 	// since is when this joining node first received the list of members that it must reach.
 	since    time.Time
@@ -98,8 +97,8 @@ type awaited uint8
 
 const (
 	awaitsNobody awaited = iota
-	// awaitsTarget waits for the member that is to receive the join request. Its answer shows
-	// whether it supports the admission protocol.
+	// awaitsTarget waits for the member that is to receive the join request. A member that
+	// is too old must never receive it, because it might admit this node.
 	awaitsTarget
 	awaitsMembers // waiting for answers from all members in the latest Roster
 )
@@ -107,7 +106,6 @@ const (
 // peer is the state of a node that the applicant probes.
 type peer struct {
 	probed, answered time.Time
-	hasGate          bool
 	failure          string // why the last attempt to connect to the node failed
 }
 
@@ -116,16 +114,14 @@ func (a *Applicant) Step(now time.Time, in Input) []Effect {
 	a.now, a.out = now, nil
 	switch in := in.(type) {
 	case Request:
-		a.request, a.awaits = in, awaitsTarget
+		a.request, a.requestAt, a.awaits = in, now, awaitsTarget
 		a.forgetFormerPeers()
 		a.probe(in.To)
 		a.warn()
 	case Roster:
 		a.receiveRoster(in)
 	case ProbeAck:
-		a.answered(in.From, true)
-	case PlainAck:
-		a.answered(in.From, false)
+		a.answered(in.From)
 	case NotConnected:
 		a.notConnected(in)
 	}
@@ -159,9 +155,11 @@ func (a *Applicant) probe(n membership.Node) {
 	a.out = append(a.out, Probe{n})
 }
 
-func (a *Applicant) answered(n membership.Node, hasGate bool) {
-	if p, ok := a.peers[n]; ok {
-		a.peers[n] = peer{probed: p.probed, answered: a.now, hasGate: hasGate}
+// answered records that n has answered a probe. The answer of a node that is too old doesn't count,
+// so no gate admits this node while that one is a member.
+func (a *Applicant) answered(n membership.Node) {
+	if p, ok := a.peers[n]; ok && !a.IsTooOld(n) {
+		a.peers[n] = peer{probed: p.probed, answered: a.now}
 	}
 }
 
@@ -195,16 +193,12 @@ func (a *Applicant) advance() {
 		a.out = append(a.out, Send{a.request.To, a.application()})
 	case a.awaits == awaitsMembers && !slices.ContainsFunc(a.members, a.isSilent):
 		a.awaits = awaitsNobody
-		a.out = append(a.out, Refer{a.oldestGate()})
+		a.out = append(a.out, Refer{a.members[0]})
 	}
 }
 
-// application returns the join request to send: an [Application], or a bare Join if the receiver
-// doesn't support the admission protocol.
-func (a *Applicant) application() any {
-	if !a.peers[a.request.To].hasGate {
-		return a.request.Join
-	}
+// application returns the join request, with the nodes that have recently answered a probe.
+func (a *Applicant) application() Application {
 	m := Application{Join: a.request.Join}
 	for _, n := range slices.SortedFunc(maps.Keys(a.peers), membership.Node.Compare) {
 		if !a.isSilent(n) {
@@ -214,23 +208,21 @@ func (a *Applicant) application() any {
 	return m
 }
 
-func (a *Applicant) oldestGate() membership.Node {
-	for _, n := range a.members {
-		if a.peers[n].hasGate {
-			return n
-		}
-	}
-	return a.request.To
-}
-
-// Obstacle returns a message for operators that lists the members that this joining node can't
-// reach, and suggests a remedy. It returns "" if there are none.
+// Obstacle returns a message for operators that names a member that is too old, or else lists the
+// members that this joining node can't reach. It suggests a remedy, and returns "" if there are no
+// such members.
 func (a *Applicant) Obstacle(now time.Time) string {
+	if now.Before(a.requestAt.Add(validFor)) && a.IsTooOld(a.request.To) {
+		return TooOld(a.request.To)
+	}
 	if !now.Before(a.rosterAt.Add(validFor)) {
 		return ""
 	}
 	var silent []string
 	for _, n := range a.members {
+		if a.IsTooOld(n) {
+			return TooOld(n)
+		}
 		if a.isSilent(n) {
 			silent = append(silent, n.Addr+" "+cmp.Or(a.peers[n].failure, "doesn't answer"))
 		}
@@ -239,6 +231,13 @@ func (a *Applicant) Obstacle(now time.Time) string {
 		return ""
 	}
 	return "a node is admitted once it has exchanged heartbeats with every reachable member, but " + strings.Join(abridged(silent), ", ") + "; " + fix
+}
+
+// TooOld explains to operators why n and this node can't share a cluster, and what to do.
+func TooOld(n membership.Node) string {
+	return n.Addr + " runs a release of Troupe before 0.6, which can't share a cluster with this node; " +
+		"either update in steps, through releases that can share a cluster with both (from 0.5, first update all nodes to 0.7), " +
+		"or stop all nodes once, and start them with the new release"
 }
 
 const fix = "check that firewalls and routes allow connections in both directions between the joining node and the advertised address of each member"
@@ -251,8 +250,8 @@ func abridged(members []string) []string {
 	return members
 }
 
-// warn logs which members this node can't reach, once the problem has lasted for warnAfter. It logs
-// again when the details change, at most once per warnEvery.
+// warn logs why this node can't join, unless the members have had less than warnAfter to answer. It
+// logs again when the details change, at most once per warnEvery.
 func (a *Applicant) warn() {
 	obstacle := a.Obstacle(a.now)
 	if obstacle == "" || obstacle == a.warning || a.now.Before(a.since.Add(warnAfter)) || a.now.Before(a.warnedAt.Add(warnEvery)) {

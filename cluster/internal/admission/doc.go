@@ -16,19 +16,21 @@
 //     answered the applicant. Members that are Exiting or Down are exempt.
 //   - An applicant that has to wait reports which members don't answer, and is admitted once they
 //     do.
-//   - A probe is a heartbeat, which nodes of release 0.4 answer too. A member of that release has
-//     no gate, so it is sent a bare Join, and admits the applicant without a check.
-//   - A joining node of release 0.4 sends a bare Join. The receiver's [Sponsor] admits that node
-//     once every reachable member of a later release has exchanged heartbeats with it.
+//   - Probes between this release and one before 0.6 never succeed: a node neither answers the
+//     probe of such a node, nor counts its answer. So neither of them is admitted while the other is
+//     a reachable member, even by a gate of release 0.6 or 0.7, which would accept both.
 //   - The protocol is deterministic. It needs no timer, because the membership protocol repeats its
 //     join request.
 package admission
 
 // Design
 //
-// Applicant, Gate and Sponsor are protocol cores without locks, which the cluster daemon drives.
-// Each application carries all the evidence that a gate needs, so an applicant can switch to
-// another member at any time. Answers to probes expire after validFor, so a link that worked only
-// in the past doesn't count. Sponsor exists only for compatibility with release 0.4.
+// Applicant and Gate are protocol cores without locks, which the cluster daemon drives. A probe is a
+// heartbeat, which the heartbeat actor answers. Each application carries all the evidence that a
+// gate needs, so an applicant can switch to another member at any time. Answers to probes expire
+// after validFor, so a link that worked only in the past doesn't count.
+//
+// A node that is kept out because of its release waits like one behind a firewall. The members still
+// answer its InitJoin, so it knows that a cluster exists, and doesn't form another.
 //
 // Start reading with gate.go, then applicant.go.

@@ -21,21 +21,19 @@ type (
 	Roster struct {
 		From membership.Node
 		// Members lists the nodes that the applicant must reach. The applicant then applies to the
-		// first of them that supports the admission protocol.
+		// first of them.
 		Members []membership.Node
 		// Applicants lists other joining nodes, which may be members by the time of the next
 		// application. When many nodes start together, probing them in advance saves one round trip
 		// for each.
 		Applicants []membership.Node
 	}
-	// ProbeAck is the answer to a probe from a node that supports the admission protocol.
+	// ProbeAck is the answer to a probe.
 	ProbeAck struct{ From membership.Node }
-	// Inquiry asks a member to check, with a heartbeat, that it can reach the joining node Subject.
-	// The member confirms that with a [Witness].
+	// Inquiry is sent by a member of release 0.6 or 0.7 to which Subject, a node of release 0.4 or
+	// older, has applied. That member admits Subject only if all members confirm that they reach it,
+	// which this release never does.
 	Inquiry struct{ From, Subject membership.Node }
-	// Witness is the reply to an [Inquiry]. It confirms that Subject has answered the sender's
-	// probe.
-	Witness struct{ From, Subject membership.Node }
 )
 
 // Register registers all messages with reg, under their names on the wire.
@@ -46,7 +44,6 @@ func Register(reg *codec.Registry) error {
 		codec.Register[Roster](reg, "troupe.cluster.Roster.v1", codec.PermissionMember, codec.Control, size),
 		codec.Register[ProbeAck](reg, "troupe.cluster.ProbeAck.v1", codec.PermissionMember, codec.Control),
 		codec.Register[Inquiry](reg, "troupe.cluster.Inquiry.v1", codec.PermissionMember, codec.Control),
-		codec.Register[Witness](reg, "troupe.cluster.Witness.v1", codec.PermissionMember, codec.Control),
 	)
 }
 
@@ -108,14 +105,4 @@ func (m *Inquiry) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Inquiry{From: nodewire.Read(r), Subject: nodewire.Read(r)}
 	return r.Err()
-}
-
-// AppendWire appends the wire form, which is that of an [Inquiry].
-func (m Witness) AppendWire(scope codec.Scope, b []byte) ([]byte, error) {
-	return Inquiry(m).AppendWire(scope, b)
-}
-
-// DecodeWire reads the wire form.
-func (m *Witness) DecodeWire(scope codec.Scope, b []byte) error {
-	return (*Inquiry)(m).DecodeWire(scope, b)
 }

@@ -2,9 +2,8 @@
 // process has exited.
 //
 // A monitor whose lifeline to a member has closed sends a [Notice] to all members, and each member
-// counts the notices in its own [Tally]. Notices are sent separately from gossip. Nodes of release
-// 0.5 and nodes without Config.ProofOfDeath therefore take no part, and a proof remains valid after
-// the member's removal.
+// counts the notices in its own [Tally]. Notices are sent separately from gossip. Nodes without
+// Config.ProofOfDeath therefore take no part, and a proof remains valid after the member's removal.
 //
 // # Guarantees
 //

@@ -24,8 +24,8 @@
 //     the strategy had downed it. It stops itself by then if it has lost all active members.
 //   - The leader keeps asking an active member that doesn't answer. In the end, it assumes that this
 //     member had contact with the downed one until the cluster converged.
-//   - A node of release 0.5, or a member that stops being active before it answers, gets only
-//     the first [Settings].AnswerWithin. Its contacts with the downed member remain unknown.
+//   - A member that stops being active before it answers gets only the first
+//     [Settings].AnswerWithin. Its contacts with the downed member remain unknown.
 //   - The protocol is deterministic.
 package removal
 

@@ -212,7 +212,7 @@ func (g *Guard) awaitReports(now time.Time, d *downed) bool {
 	if d.overdue {
 		d.awaited = slices.DeleteFunc(d.awaited, func(n membership.Node) bool {
 			m, _ := g.view.Member(n)
-			return !counts(m) || g.NeverAnswers(n)
+			return !counts(m)
 		})
 	}
 	if len(d.awaited) == 0 {

@@ -26,8 +26,6 @@ type Settings struct {
 	// AnswerWithin is how long the leader waits for the members to report their last contact with a
 	// downed member, before it asks again.
 	AnswerWithin time.Duration
-	// NeverAnswers reports whether a member is known to run a release that ignores queries.
-	NeverAnswers func(membership.Node) bool
 	// Converged reports whether the cluster has converged. That can change without a [ViewChanged].
 	Converged func() bool
 	// LastHeartbeat returns when this node last answered a heartbeat from the given member, or the

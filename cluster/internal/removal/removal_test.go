@@ -51,7 +51,6 @@ func newcomer(self membership.Node) *bench {
 		LastHeartbeat: func(of membership.Node) time.Time { return n.heard[of] },
 		HasEnded:      func(membership.Node) bool { return false },
 		Converged:     func() bool { return !n.diverged },
-		NeverAnswers:  func(membership.Node) bool { return true }, // one tick ends the wait for reports
 	})
 	return n
 }
@@ -121,7 +120,6 @@ func TestTheRemovalWaitsForTheLastContact(t *testing.T) {
 func TestTheLeaderWaitsForAMemberThatIsCutOffFromIt(t *testing.T) {
 	cutOff := func(t *testing.T) *bench {
 		n := newBench(a)
-		n.NeverAnswers = func(membership.Node) bool { return false }
 		n.diverged, n.others = true, []membership.Member{{Node: y, Status: membership.Up, UpNumber: 4}}
 		n.see(4*sec, membership.Up, [2]membership.Node{a, x})
 		n.see(9*sec, membership.Down, [2]membership.Node{a, x})
@@ -229,7 +227,8 @@ func TestReportingAFailedMemberIsNoBrokenLinkOfTheReporter(t *testing.T) {
 		n.see(4*sec, membership.Up, [2]membership.Node{x, y})
 		n.see(c.at, membership.Up, [2]membership.Node{x, y}, c.second)
 		n.see(9*sec, membership.Down, [2]membership.Node{x, y}, c.second)
-		n.step(10*sec, Tick{})
+		n.step(10*sec, Report{From: b, Subject: x})
+		n.step(10*sec, Report{From: y, Subject: x})
 		require.Equal(t, c.retained, n.retains(x), c.title)
 	}
 }
@@ -274,11 +273,12 @@ func TestAMemberWithoutBrokenLinksIsNotRetained(t *testing.T) {
 	require.Empty(t, n.sent)
 }
 
-func TestAMissingReportDelaysTheRemovalBriefly(t *testing.T) {
+func TestTheReportOfAStrangerDoesNotCount(t *testing.T) {
 	n := downedAt(t, 9*sec)
 	n.step(9*sec, Report{From: membership.Node{Addr: "stranger:1", UID: 9}, Subject: x, Stopping: true})
+	require.True(t, n.retains(x))
 	require.Equal(t, start.Add(10*sec), n.Next())
-	n.step(10*sec, Tick{})
+	n.step(9500*ms, Report{From: b, Subject: x})
 	require.False(t, n.retains(x))
 }
 
@@ -312,7 +312,7 @@ func TestAnOldConfirmationOfARunningMemberEndsNoWait(t *testing.T) {
 	n.heard[x] = start.Add(18 * sec)
 	n.see(14*sec, membership.Up, [2]membership.Node{b, x})
 	n.see(19*sec, membership.Down, [2]membership.Node{b, x})
-	n.step(20*sec, Tick{})
+	n.step(20*sec, Report{From: b, Subject: x})
 	require.True(t, n.retains(x))
 }
 

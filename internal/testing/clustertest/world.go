@@ -46,6 +46,8 @@ type World struct {
 type Config struct {
 	cluster.Config
 	System actor.Config
+	// Prepare, if not nil, is called with the node's actor system before remoting starts.
+	Prepare func(*actor.System)
 }
 
 // Run calls test with an empty [World], in the virtual time of a synctest bubble. Afterwards it
@@ -92,6 +94,9 @@ func (w *World) Open(addr string, change ...func(*Config)) *cluster.Cluster {
 	sys, err := actor.NewSystem("test", cfg.System)
 	if err != nil {
 		w.t.Fatal(err)
+	}
+	if cfg.Prepare != nil {
+		cfg.Prepare(sys)
 	}
 	n, err := cluster.Open(sys, cfg.Config)
 	if err != nil {

@@ -46,8 +46,8 @@ var removal = area{
 		breaks: "only the leader's own contact with a downed member counts",
 	}, {
 		name: "gives-up-on-a-member-that-is-cut-off", file: "cluster/internal/removal/downed.go",
-		old:    `!counts(m) || g.NeverAnswers(n)`,
-		new:    `!counts(m) || true`,
+		old:    `return !counts(m)`,
+		new:    `return !counts(m) || true`,
 		breaks: "a downed member is replaced while it runs, if the leader briefly loses its last contact",
 	}, {
 		name: "forgets-the-stable-time", file: "cluster/internal/removal/downed.go",
