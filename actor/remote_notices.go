@@ -44,8 +44,8 @@ func takesNotices(l Link) bool {
 	return takes
 }
 
-// lacksNotices reports whether the node behind l is known to run an older release that doesn't
-// understand ask notices. l may be nil.
+// lacksNotices reports whether the node behind l is known to run a release before 0.5, which
+// doesn't understand ask notices. Only a client or a plain remote peer can. l may be nil.
 func lacksNotices(l Link) bool {
 	link, ok := l.(noticeLink)
 	if !ok {
@@ -135,7 +135,7 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 			return false
 		}
 		r := s.askNumbered(number)
-		staysOpen := r != nil && (!r.askRecord.isTracked() || r.askRecord.Load().IsHandled()) // release 0.5 abandons forwarded asks too
+		staysOpen := r != nil && (!r.askRecord.isTracked() || r.askRecord.Load().IsHandled()) // a remote peer of 0.5 abandons forwarded asks too
 		if staysOpen {
 			r.noteFailure(strings.TrimPrefix(remote.Text, abandonedPrefix))
 		}

@@ -145,7 +145,7 @@ func (f *Failure) DecodeWire(s codec.Scope, b []byte) error {
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("failure: %w", err)
 	}
-	// Releases before 0.5 don't say whether a handler has passed the error on.
+	// Clients and plain remote peers before 0.5 don't say whether a handler has passed the error on.
 	if outcome.Handled || !outcome.Refused && looksRefused(e) && !isBareDeadLetter(e, e.Text) {
 		e.causes = append(e.causes, asks.ErrHandled)
 	}

@@ -272,7 +272,7 @@ func (l *link) SendCause(notice any) {
 }
 
 // offerCause sends the notice that an ask's handler has failed, but only if the peer is known to
-// support it. An older release would fail the ask on receiving the notice.
+// support it. A client or a plain remote peer before 0.6 would fail the ask on receiving the notice.
 func (l *link) offerCause(notice any) {
 	takes, _ := l.TakesNotices()
 	if takes && l.peer.known.Load().present.Capabilities.Features&proto.FeatureCauses != 0 {

@@ -39,8 +39,8 @@ const (
 	FactAbandoned = 7
 )
 
-// inDoubtName is the name of a registered error that makes release 0.4 treat a failure as in doubt,
-// even if the failure looks like a refusal.
+// inDoubtName is the name of a registered error that makes a client or a plain remote peer of release
+// 0.4 treat a failure as in doubt, even if the failure looks like a refusal.
 const inDoubtName = "troupe.persistence.InDoubt"
 
 // AppendFact appends a fact, a tagged attribute such as [FactPanic], to the encoded error in b.

@@ -77,7 +77,8 @@ const (
 	// FeatureCauses means that the node understands the notice that a handler of one of its pending
 	// asks has failed.
 	FeatureCauses Features = 1 << 4
-	// FeatureLifelines means that the node understands a hello that requests a lifeline.
+	// FeatureLifelines means that the node understands a hello that requests a lifeline. Every node
+	// since release 0.6 sets it, and package cluster refuses members that don't.
 	FeatureLifelines Features = 1 << 5
 )
 
