@@ -173,15 +173,25 @@ section_install() {
 	batch .ci/install
 }
 
-# A cluster rolls from the newest release to this tree and back, under load: the main job, a service with every component,
-# and Workers with a backlog.
-# RELEASE names the commit of an earlier release to start from.
+# releases ROWS prints the commits in some rows of the manual's table of releases, which begins with the newest.
+releases() {
+	sed -nE 's/^\| [0-9]+\.[0-9]+ \| ([0-9a-f]{7,}) \|.*/\1/p' docs/reference/compatibility.md | sed -n "$1p"
+}
+
+# A cluster rolls from each of the two newest releases to this tree and back, under load: the main job, a service with every
+# component, and Workers with a backlog. RELEASE names the commit of the only release to start from.
+# The release before those two must be refused.
 section_upgrade() {
-	local from=(-baseline -baseline.commit "${RELEASE:-}")
+	local commit from
 	need_postgres
-	go test -vet=off -timeout 20m ./e2e/artifactstate -run '^TestUpdateFromTheBaselineAndBack$' -v "${from[@]}" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
-	go test -vet=off -timeout 20m ./e2e/upgrade -v "${from[@]}" | grep -Ev ' (DBG|INF) '
-	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -v "${from[@]}" | grep -Ev ' (DBG|INF) '
+	for commit in ${RELEASE:-$(releases 1,2)}; do
+		echo "from the release $commit"
+		from=(-baseline -baseline.commit "$commit")
+		go test -vet=off -timeout 20m ./e2e/artifactstate -run '^TestUpdateFromTheBaselineAndBack$' -v "${from[@]}" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+		go test -vet=off -timeout 20m ./e2e/upgrade -v "${from[@]}" | grep -Ev ' (DBG|INF) '
+		go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -v "${from[@]}" | grep -Ev ' (DBG|INF) '
+	done
+	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -run TooOld -v -too-old "$(releases 3)" | grep -Ev ' (DBG|INF) '
 }
 
 # The procedures of docs/operate/databases.md and faults of the server, against real servers; and the slower

@@ -28,12 +28,17 @@ func Working(t *testing.T) Tree {
 // folder.
 func Released(t *testing.T) Tree {
 	t.Helper()
-	root := string(Working(t))
-	line, err := os.ReadFile(filepath.Join(root, "api", "baseline"))
+	line, err := os.ReadFile(Working(t).Folder("api/baseline"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	commit := cmp.Or(*earlier, strings.TrimSpace(string(line)))
+	return At(t, cmp.Or(*earlier, strings.TrimSpace(string(line))))
+}
+
+// At copies the source code of a commit to a temporary folder.
+func At(t *testing.T, commit string) Tree {
+	t.Helper()
+	root := string(Working(t))
 	if exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		t.Fatalf("this checkout lacks the release %s: run git fetch --unshallow", commit)
 	}
@@ -67,11 +72,7 @@ func (tree Tree) Build(t *testing.T, folder, version string) string {
 	env := []string{"GOWORK=" + tree.Folder("go.work"), "PWD=" + dir}
 	// A build of an installed Troupe reports its release version in the handshake. Link a version
 	// in, to test that the other release accepts it.
-	link := "-ldflags=-X=main.version=" + version
-	// Release 0.3 has this package at the first path, and later releases at the second.
-	for _, pkg := range []string{"/internal/release", "/internal/base/release"} {
-		link += " -X=" + modulePath + pkg + ".linked=v0.0.0-20260101000000-0123456789ab"
-	}
+	link := "-ldflags=-X=main.version=" + version + " -X=" + modulePath + "/internal/base/release.linked=v0.0.0-20260101000000-0123456789ab"
 	outputOf(t, dir, env, "go", "build", "-buildvcs=false", link, "-o", executable, ".")
 
 	for line := range strings.Lines(outputOf(t, dir, env, "go", "list", "-buildvcs=false", "-deps", "-f", "{{.ImportPath}} {{.Dir}}", ".")) {

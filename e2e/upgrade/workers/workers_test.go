@@ -54,7 +54,8 @@ func (c tally) String() string {
 		c.sent, c.missing, c.failed[releasedVersion], c.failed[workingVersion])
 }
 
-func deploy(t *testing.T, nodes int, program string) *deployment {
+// newDeployment reserves the addresses of the nodes, and starts none.
+func newDeployment(t *testing.T, nodes int) *deployment {
 	d := &deployment{
 		t: t, kit: multinode.New(t, multinode.Config{Timeout: patience}),
 		results: filepath.Join(t.TempDir(), "results"), processes: make([]*multinode.Process, nodes),
@@ -63,6 +64,11 @@ func deploy(t *testing.T, nodes int, program string) *deployment {
 	for range nodes {
 		d.listen, d.endpoints = append(d.listen, d.kit.FreeAddr()), append(d.endpoints, d.kit.FreeAddr())
 	}
+	return d
+}
+
+func deploy(t *testing.T, nodes int, program string) *deployment {
+	d := newDeployment(t, nodes)
 	for node := range nodes {
 		d.start(node, program)
 	}
@@ -75,10 +81,14 @@ func (d *deployment) start(node int, program string) {
 	if d.processes[0] == nil {
 		seedTimeout = "100ms"
 	}
+	d.startWith(node, program, d.listen, seedTimeout)
+}
+
+func (d *deployment) startWith(node int, program string, seeds []string, seedTimeout string) {
 	d.processes[node] = d.kit.Start(fmt.Sprint("node-", node), multinode.Program{
 		Path: program,
 		Args: []string{
-			"-listen", d.listen[node], "-seeds", strings.Join(d.listen, ","), "-http", d.endpoints[node],
+			"-listen", d.listen[node], "-seeds", strings.Join(seeds, ","), "-http", d.endpoints[node],
 			"-management", "none", "-results", d.results,
 		},
 		// No node crashes in this test, so a pause of a busy machine must not count as a crash.
@@ -156,6 +166,13 @@ func (d *deployment) finish() tally {
 	return last
 }
 
+// buildWith compiles the service with the source code of a release.
+func buildWith(t *testing.T, release baseline.Tree) string {
+	const folder = "examples/internal/workers" // in a module of the release
+	require.NoError(t, os.CopyFS(release.Folder(folder), os.DirFS(".")))
+	return release.Build(t, folder, releasedVersion)
+}
+
 // The test restarts every node twice. One cluster runs the release throughout, and the other is
 // updated to the working tree and rolled back. With three nodes, jobs also wait at their senders.
 // With two, the whole backlog ends up in one node's queue, and has to be handed over at each stop.
@@ -163,10 +180,7 @@ func TestAnUpdateAndItsRollbackLoseNoMoreJobsThanTheReleaseAlone(t *testing.T) {
 	if !*fromBaseline {
 		t.Skip("it compiles the newest release; run it with -baseline")
 	}
-	const folder = "examples/internal/workers" // in a module of the release
-	old := baseline.Released(t)
-	require.NoError(t, os.CopyFS(old.Folder(folder), os.DirFS(".")))
-	released := old.Build(t, folder, releasedVersion)
+	released := buildWith(t, baseline.Released(t))
 	working := baseline.Working(t).Build(t, "e2e/upgrade/workers", workingVersion)
 	for _, nodes := range []int{2, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -187,9 +201,7 @@ func TestAnUpdateAndItsRollbackLoseNoMoreJobsThanTheReleaseAlone(t *testing.T) {
 			})
 			t.Log("the release alone:", alone)
 			t.Log("update and rollback:", mixed)
-			if alone.missing == 0 { // release 0.5 drops a varying number of jobs in both clusters
-				require.Zero(t, mixed.missing, "dropped jobs")
-			}
+			require.Zero(t, mixed.missing, "dropped jobs")
 			require.LessOrEqual(t, mixed.lost(), alone.lost(), "dropped and failed jobs")
 		})
 	}
