@@ -128,3 +128,15 @@ func TestTheLingerGroupOfADeadHostIsOverOnlyAfterTheMargin(t *testing.T) {
 	c.Tick(now.Add(3 * time.Second))
 	require.Len(t, sends[LingerGroupsOver](c.Take()), 1)
 }
+
+// The region has heard of the new coordinator, but that hasn't acknowledged its registration yet.
+func TestAChangeOfCoordinatorGivesLingeringEntitiesNoDeadline(t *testing.T) {
+	s := newStaleRegion(t)
+	s.hosts(1)
+	s.gets(HandOff{Header: s.at(2), Grant: grant(1), ByEntity: true})
+	s.gets(Query{Header: s.at(3)})
+	s.ShardLingers(s.now, grant(1))
+	effects := s.Take()
+	require.False(t, has[HurryLingerGroup](effects))
+	require.True(t, sends[Stopped](effects)[0].Lingers)
+}
