@@ -5,16 +5,21 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/internal/pageread"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// excerpt is the result of one read before its events are decoded. If it was served from the shared
-// cache of recent events (see [tail]), their payloads and tags are shared with other projections,
-// and must not be modified.
+// excerpt is the result of one read that was served from the shared cache of recent events (see
+// [tail]). Its fields have the same meaning as in [batch].
 type excerpt struct {
-	pageread.Finished[persistence.Envelope]
-	stale    bool // see [batch]
+	// events holds the selected events. Their payloads and tags are shared with other projections
+	// and must not be modified.
+	events   []persistence.Envelope
+	reached  persistence.Offset
+	more     bool
+	held     time.Time
+	window   int
+	notifies bool
+	stale    bool
 	position tailPosition
 	// confirmed is set if the reader's offset is known to be valid in the journal from which the
 	// pages were cached. Otherwise the journal must be asked, because a restore may have lost that
@@ -42,10 +47,10 @@ func (t *tail) excerpt(r reader) (excerpt, bool) {
 		return excerpt{}, false
 	}
 	e := excerpt{
+		reached: last.end(), more: last.More, held: last.Held, window: last.NextWindow, notifies: last.Notifies,
 		stale: last.version != t.version, position: tailPosition{follows: !last.More, generation: t.generation},
 		confirmed: r.from.tail.generation != 0 || from == last.end(),
 	}
-	e.Result = scan.Result{Reached: last.Reached, More: last.More, Held: last.Held, NextWindow: last.NextWindow, Notifies: last.Notifies}
 	bytes := 0
 	for i := range t.pages {
 		p := &t.pages[i]
@@ -60,11 +65,11 @@ func (t *tail) excerpt(r reader) (excerpt, bool) {
 			if !from.Before(event.Offset) || !filter.Matches(event.Event) {
 				continue
 			}
-			if n := len(e.Events); n >= r.most || bytes >= r.cfg.batchBytes() {
-				e.Reached, e.More, e.position.follows = scan.Offset(e.Events[n-1].Offset), true, true
+			if n := len(e.events); n >= r.most || bytes >= r.cfg.batchBytes() {
+				e.reached, e.more, e.position.follows = e.events[n-1].Offset, true, true
 				return e, true
 			}
-			e.Events, bytes = append(e.Events, event), bytes+len(event.Payload)
+			e.events, bytes = append(e.events, event), bytes+len(event.Payload)
 		}
 	}
 	return e, true

@@ -45,7 +45,7 @@ func TestATailServesNoOffsetThatTheJournalHasLost(t *testing.T) {
 			if !ok {
 				return -1
 			}
-			return len(e.Events)
+			return len(e.events)
 		}
 		require.Equal(t, []int{3, 2, -1, 0}, []int{served(0), served(1), served(2), served(3)})
 	})

@@ -2,6 +2,7 @@ package projection
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -122,10 +123,6 @@ func (p *projection) seeking() bool { return p.cfg.startsLate() && p.status.Offs
 func (r reader) read(ctx context.Context) (batch, error) {
 	if r.tail != nil {
 		if e, ok := r.tail.serve(ctx, r); ok {
-			for i := range e.Events { // a handler may change the payload and the tags
-				event := &e.Events[i]
-				event.Payload, event.Tags = slices.Clone(event.Payload), slices.Clone(event.Tags)
-			}
 			return r.decodeExcerpt(ctx, e)
 		}
 	}
@@ -133,7 +130,7 @@ func (r reader) read(ctx context.Context) (batch, error) {
 	if r.seeking {
 		return r.seek(ctx)
 	}
-	return r.decodeExcerpt(ctx, r.readJournal(ctx, r.query(), nil))
+	return r.readJournal(ctx, r.query(), nil)
 }
 
 // seek is the read of a new projection that looks for its starting offset. It discards the events
@@ -143,7 +140,7 @@ func (r reader) seek(ctx context.Context) (batch, error) {
 	q := r.query()
 	q.Events, q.Since, q.Skip = 1, r.cfg.StartAt, r.cfg.StartAtEnd
 	tooEarly := func(e persistence.Envelope) bool { return r.cfg.StartAtEnd || e.Time.Before(r.cfg.StartAt) }
-	b, err := r.decodeExcerpt(ctx, r.readJournal(ctx, q, tooEarly))
+	b, err := r.readJournal(ctx, q, tooEarly)
 	b.deleted = nil // the projection can't have missed events before its start
 	b.seeked = err == nil && !b.more && !r.sys.Clock().Now().Before(r.cfg.StartAt) && (r.cfg.StartAtEnd || b.held.IsZero())
 	if b.seeked && b.reached.IsZero() {
@@ -162,35 +159,44 @@ func (r reader) query() pageread.Query {
 }
 
 // readJournal reads the page q, without the leading events that discard selects. discard may be nil.
-func (r reader) readJournal(ctx context.Context, q pageread.Query, discard func(persistence.Envelope) bool) excerpt {
+func (r reader) readJournal(ctx context.Context, q pageread.Query, discard func(persistence.Envelope) bool) (b batch, _ error) {
 	events, read := pageread.Read(ctx, r.cfg.Journal.Events, offsetOf, r.cfg.Filter, q)
-	page := pageread.Collector[persistence.Envelope]{Journal: r.journal, Most: r.most, SizeOf: sizeOf, Discard: discard}.Finish(events, read)
-	return excerpt{Finished: page, position: tailPosition{follows: page.Complete && !page.More && read.Filter == any(r.cfg.Filter)}}
+	var fault persistence.Envelope // the event that can't be decoded, if any
+	add := func(e persistence.Envelope) error {
+		err := b.add(r, &e)
+		if err != nil {
+			fault = e
+		}
+		return err
+	}
+	page, err := pageread.Collector[persistence.Envelope]{Journal: r.journal, Most: r.most, SizeOf: sizeOf, Discard: discard, Add: add}.Finish(events, read)
+	switch u := read.Unreadable; {
+	case errors.Is(err, pageread.ErrOtherJournal):
+		return batch{}, err
+	case err != nil && !fault.Offset.IsZero():
+		return b.before(ctx, fault, err)
+	case err != nil:
+		return b.before(ctx, persistence.Envelope{Event: persistence.Event{PersistenceID: u.ID, Seq: u.Seq}, Offset: persistence.Offset(u.Offset)}, err)
+	}
+	b.reached, b.more, b.held, b.window = persistence.Offset(page.Reached), page.More, page.Held, page.NextWindow
+	b.deleted, b.plain, b.notifies = page.Deleted, page.Plain, page.Notifies
+	b.tail.follows = page.Complete && !page.More && read.Filter == any(r.cfg.Filter)
+	return b, nil
 }
 
 func offsetOf(e persistence.Envelope) persistence.Offset { return e.Offset }
 
 func sizeOf(e persistence.Envelope) int { return len(e.Payload) }
 
-func (r reader) decodeExcerpt(ctx context.Context, page excerpt) (batch, error) {
-	b := batch{events: make([]Event, 0, len(page.Events))}
-	for _, e := range page.Events {
-		e.Payload = fields.Unmark(r.sys.Registry(), e.Name, e.Payload)
-		values, err := r.decode(e.Event)
-		if err != nil {
-			return b.before(ctx, e, err)
-		}
-		b.stored, b.first, b.last, b.reached = b.stored+1, page.Events[0].Time, e, e.Offset
-		for _, value := range values {
-			b.events = append(b.events, Event{e, value})
+func (r reader) decodeExcerpt(ctx context.Context, e excerpt) (b batch, _ error) {
+	for _, event := range e.events {
+		event.Payload, event.Tags = slices.Clone(event.Payload), slices.Clone(event.Tags) // a handler may change them
+		if err := b.add(r, &event); err != nil {
+			return b.before(ctx, event, err)
 		}
 	}
-	if page.Err != nil {
-		u := page.Unreadable
-		return b.before(ctx, persistence.Envelope{Event: persistence.Event{PersistenceID: u.ID, Seq: u.Seq}, Offset: persistence.Offset(u.Offset)}, page.Err)
-	}
-	b.reached, b.more, b.held, b.window = persistence.Offset(page.Reached), page.More, page.Held, page.NextWindow
-	b.deleted, b.plain, b.notifies, b.tail, b.stale = page.Deleted, page.Plain, page.Notifies, page.position, page.stale
+	b.reached, b.more, b.held, b.window = e.reached, e.more, e.held, e.window
+	b.notifies, b.tail, b.stale = e.notifies, e.position, e.stale
 	return b, nil
 }
 
@@ -217,6 +223,30 @@ func (r reader) decode(e persistence.Event) ([]any, error) {
 		return nil, nil
 	}
 	return r.cfg.Adapters.Decode(r.sys.Scope(), e)
+}
+
+// A batch that has reached fewEvents events is likely to fill up, so [batch.add] then allocates
+// capacity for up to maxReserve events at once.
+const fewEvents, maxReserve = 32, 1024
+
+// add removes Troupe's marker from the payload of e, and appends the decoded event to the batch.
+func (b *batch) add(r reader, e *persistence.Envelope) error {
+	e.Payload = fields.Unmark(r.sys.Registry(), e.Name, e.Payload)
+	values, err := r.decode(e.Event)
+	if err != nil {
+		return err
+	}
+	if b.stored == 0 {
+		b.first = e.Time
+	}
+	if b.stored == fewEvents {
+		b.events = slices.Grow(b.events, max(min(r.most, maxReserve)-fewEvents, 0))
+	}
+	b.stored, b.last, b.reached = b.stored+1, *e, e.Offset
+	for _, value := range values {
+		b.events = append(b.events, Event{*e, value})
+	}
+	return nil
 }
 
 // before returns the result of a read that failed with err at the event fault. If b already has

@@ -34,6 +34,22 @@ func (c censored) Events(ctx context.Context, f persistence.Filter, after persis
 	}
 }
 
+// reusing is a user's journal that yields all payloads from one buffer.
+type reusing struct{ plain }
+
+func (r reusing) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
+	return func(yield func(persistence.Envelope, error) bool) {
+		var buffer []byte
+		for e, err := range r.plain.Events(ctx, f, after) {
+			buffer = append(buffer[:0], e.Payload...)
+			e.Payload = buffer
+			if !yield(e, err) {
+				return
+			}
+		}
+	}
+}
+
 // onJournals runs a test with Troupe's journal and with a user's.
 func onJournals(t *testing.T, f func(t *testing.T, s *shop, j persistence.ReadJournal)) {
 	t.Run("memory", func(t *testing.T) { inShop(t, func(t *testing.T, s *shop) { f(t, s, s.journal) }) })
@@ -45,6 +61,14 @@ func TestAJournalThatOverridesEventsIsNotBypassed(t *testing.T) {
 		s.sell(t, "secret/1", 1, 5)
 		s.sell(t, "pen/1", 1, 3)
 		waitFor(t, s.start(t, func(cfg *projection.Config) { cfg.Journal, cfg.BatchMax = censored{s.journal}, 2 }), "pen/1", 3)
+		require.Equal(t, []string{"pen/1:1", "pen/1:2", "pen/1:3"}, s.got())
+	})
+}
+
+func TestAnEventIsDecodedBeforeTheJournalReusesItsBuffer(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		s.sell(t, "pen/1", 1, 3)
+		waitFor(t, s.start(t, func(cfg *projection.Config) { cfg.Journal = reusing{plain{s.journal}} }), "pen/1", 3)
 		require.Equal(t, []string{"pen/1:1", "pen/1:2", "pen/1:3"}, s.got())
 	})
 }

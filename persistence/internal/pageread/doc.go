@@ -7,5 +7,5 @@
 // same call.
 //
 // A reader that handles events in batches passes the read to a [Collector]. That enforces the limits
-// which the journal ignores, and returns the events with the reliable part of the report.
+// which the journal ignores, and returns the reliable part of the report.
 package pageread

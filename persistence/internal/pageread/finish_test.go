@@ -13,7 +13,12 @@ import (
 )
 
 func TestAFinishedPageHoldsOnlyWhatCanBeTrusted(t *testing.T) {
-	type finished = pageread.Finished[uint64]
+	type finished struct {
+		Result scan.Result
+		Plain  bool
+		Events []uint64
+		Err    error
+	}
 	ignoring := func(_ context.Context, f string, after scan.Offset) events { return store(t.Context(), f, after) }
 	diverting := func(ctx context.Context, f string, _ scan.Offset) events { return store(ctx, f, offsetOf(2)) }
 	endless := func(context.Context, string, scan.Offset) events {
@@ -29,6 +34,7 @@ func TestAFinishedPageHoldsOnlyWhatCanBeTrusted(t *testing.T) {
 		id      string
 		size    int
 		discard func(uint64) bool
+		refuse  error // the result of Add
 		want    finished
 	}{
 		{name: "a store", journal: store, want: finished{
@@ -45,6 +51,7 @@ func TestAFinishedPageHoldsOnlyWhatCanBeTrusted(t *testing.T) {
 		{name: "a dropped event", journal: replacingThird(nil), want: finished{Result: cutAt(2), Events: []uint64{2}, Plain: true}},
 		{name: "a changed starting offset", journal: diverting, want: finished{Result: cutAt(4), Events: []uint64{3, 4}, Plain: true}},
 		{name: "an error", journal: replacingThird(io.EOF, 0), want: finished{Events: []uint64{2}, Err: io.EOF}},
+		{name: "the reader refuses an event", journal: endless, refuse: io.EOF, want: finished{Events: []uint64{2}, Err: io.EOF}},
 		{name: "only leading events are discarded", journal: ignoring, discard: func(e uint64) bool { return e != 3 },
 			want: finished{Result: cutAt(4), Events: []uint64{3, 4}}},
 		{name: "all events are discarded", journal: ignoring, discard: func(uint64) bool { return true },
@@ -55,7 +62,14 @@ func TestAFinishedPageHoldsOnlyWhatCanBeTrusted(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			collector := pageread.Collector[uint64]{Journal: cmp.Or(c.id, "store"), Most: 2, SizeOf: func(uint64) int { return c.size }, Discard: c.discard}
 			q := pageread.Query{Request: scan.Request{After: offsetOf(1), Events: 2, Bytes: 100}}
-			require.Equal(t, c.want, collector.Finish(pageread.Read(t.Context(), c.journal, offsetOf, "", q)))
+			var got finished
+			collector.Add = func(e uint64) error {
+				got.Events = append(got.Events, e)
+				return c.refuse
+			}
+			page, err := collector.Finish(pageread.Read(t.Context(), c.journal, offsetOf, "", q))
+			got.Result, got.Plain, got.Err = page.Result, page.Plain, err
+			require.Equal(t, c.want, got)
 		})
 	}
 }
