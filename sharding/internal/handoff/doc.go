@@ -17,7 +17,9 @@
 //	│      │ no entity runs             Expire                │
 //	│      ▼                               ▼                  │
 //	│   flushing                        expired               │
-//	│      │ the store has all changes     │ no entity runs   │
+//	│      │ the store has all changes     │ no entity runs,  │
+//	│      │                               │ and the store is │
+//	│      │                               │ done or too late │
 //	└──────┼───────────────────────────────┼──────────────────┘
 //	       └──▶ the shard's actor stops ◀──┘
 //
@@ -27,17 +29,20 @@
 // for them. That group stops when the shard's next host has collected its entities, or when no host
 // comes; package host decides that.
 //
+// The region closes the shard to new messages before Begin, and reopens it before Cancel. It may also
+// stop the shard's actor in any phase, as after the loss of a lease; the hand-off then just ends.
+//
 // Apart from the phase, the state says how busy entities are treated. They either delay the whole
 // shard, or may linger without a deadline, or each have a deadline. Package move decides at which
 // moment one such entity stops, and package life what happens to it then.
 //
 // # Guarantees
 //
-//   - Until its deadline, a shard stops only after its entities have stopped, its former hosts have
-//     received its messages, and the store of remembered entities has all changes.
+//   - Until its deadline, a hand-off stops the shard only after its entities have stopped, its former
+//     hosts have received its messages, and the store of remembered entities has all changes.
 //   - A shard doesn't become a linger group after it has reported that it is busy, because the region
 //     may then cancel the hand-off.
 //
-// All time limits, and what happens when they expire, are in deadline.go. The table in step_test.go
-// lists every transition.
+// The file deadline.go has the timers of a hand-off, and decides what happens when they expire. The
+// table in step_test.go lists every transition.
 package handoff

@@ -10,11 +10,12 @@ const (
 	// None is the absence of an event.
 	None Event = iota
 
-	// These events occur outside the turn of the shard's actor, and never have effects.
+	// These events never have effects, so they may occur outside the turn of the shard's actor.
 
 	Close        // the region wants the shard to stop
 	Reopen       // the region wants to keep the shard after all
 	Abort        // the region stops the shard's actor immediately
+	Counted      // the shard counts its active entities instead of watching each; see life.Moving
 	CountedEnded // an entity that the shard counts has stopped
 
 	// These events are messages to the shard's actor.
@@ -36,7 +37,6 @@ const (
 
 	// These events continue another one, whose effects may have changed the facts.
 
-	Counted   // StopEntities has determined which entities the shard counts
 	Restarted // entities may have been started once more
 	Split     // the shard can try to become a linger group
 	Resume    // the shard can serve its entities again
@@ -64,13 +64,14 @@ type Facts struct {
 }
 
 // Effects is a set of actions that the host must perform after a step, in the order of their
-// declaration.
+// declaration. StopEntities, LeaveRoute and WithdrawStops also change the records of the entities,
+// which the host does first, before any sender or entity can see the new state.
 type Effects uint32
 
 // The effects.
 const (
 	FlushFormerHosts   Effects = 1 << iota // report FormerHostFlushed for each former host
-	SetDeadline                            // set the timers of Expire and BusyDue
+	SetDeadline                            // set the timers of Expire and BusyDue, and note which turns are in progress
 	SetDependentsTimer                     // set the timer of DependentsDue
 	StopEntities                           // ask all entities to stop after the work that they have accepted
 	ServeDependents                        // deliver the asks of other entities that are being handed off

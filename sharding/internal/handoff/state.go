@@ -21,7 +21,7 @@ type busyEntities uint8
 const (
 	delayShard   busyEntities = iota // the shard moves as a whole; also while there is no hand-off
 	mayLinger                        // they may stay behind, for as long as they are busy
-	haveDeadline                     // each of them must stop in time, and the shard no longer splits
+	haveDeadline                     // each has received move.Force, and the shard no longer splits
 )
 
 // State is the state of the hand-off of one shard under one grant. The zero value is a shard that

@@ -101,13 +101,20 @@ func (s *State) checkSplit(f *Facts) Outcome {
 	if s.running > fewEntities && 10*s.running <= 9*before {
 		return Outcome{Effects: SetSplitTimer}
 	}
+	if !s.canSplit(f) { // the fact FitsLingerGroup needs a scan of all entities, which would be in vain
+		return Outcome{Effects: ForgetFinished | SetSplitTimer}
+	}
 	return Outcome{Effects: ForgetFinished, Next: Split}
 }
 
-// split turns the shard into a linger group, unless it is about to stop as a whole, or still has a
-// duty that a linger group doesn't perform.
+// canSplit reports whether the shard can become a linger group. It can't if it is about to stop as a
+// whole, or still has a duty that a linger group doesn't perform.
+func (s *State) canSplit(f *Facts) bool {
+	return s.running > 0 && s.closed && f.Ready && f.Flushed && s.isSettled(f)
+}
+
 func (s *State) split(f *Facts) Outcome {
-	if s.running == 0 || !s.closed || !f.Ready || !f.Flushed || !s.isSettled(f) || !f.FitsLingerGroup {
+	if !s.canSplit(f) || !f.FitsLingerGroup {
 		return Outcome{Effects: SetSplitTimer}
 	}
 	s.phase = lingering

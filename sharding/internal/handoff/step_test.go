@@ -82,11 +82,12 @@ func TestTransitionsThatDependOnFactsOrHistory(t *testing.T) {
 	now := time.Unix(1000, 0)
 	whole := State{phase: draining, closed: true}
 	patient := State{phase: draining, closed: true, busy: mayLinger, running: 1}
+	reopened := State{phase: draining, busy: mayLinger, running: 1}
 	limited := State{phase: draining, closed: true, busy: haveDeadline, running: 1}
 	group := State{phase: lingering, closed: true, busy: mayLinger, running: 1}
 	hurried := State{phase: lingering, closed: true, busy: haveDeadline, running: 1}
 	splitting := func(running, counted int) State {
-		return State{phase: draining, busy: mayLinger, running: running, counted: counted}
+		return State{phase: draining, closed: true, busy: mayLinger, running: running, counted: counted}
 	}
 	checkAgain, trySplit := Outcome{SetSplitTimer, None}, Outcome{ForgetFinished, Split}
 	for name, row := range map[string]transition{
@@ -114,15 +115,16 @@ func TestTransitionsThatDependOnFactsOrHistory(t *testing.T) {
 			State{phase: finishing, closed: true}, Restarted, Facts{}, State{phase: flushing, closed: true}, Outcome{ForgetFinished, Progress}},
 
 		"a split waits while many entities stop":     {splitting(1000, 800), SplitDue, Facts{Watched: 100}, splitting(900, 800), checkAgain},
-		"a split begins when few entities stop":      {splitting(1000, 901), SplitDue, Facts{}, splitting(901, 901), trySplit},
-		"a split waits for 65 entities":              {splitting(1000, 65), SplitDue, Facts{}, splitting(65, 65), checkAgain},
-		"a split doesn't wait for 64 entities":       {splitting(1000, 64), SplitDue, Facts{}, splitting(64, 64), trySplit},
+		"a split begins when few entities stop":      {splitting(1000, 901), SplitDue, idle, splitting(901, 901), trySplit},
+		"a split waits for 65 entities":              {splitting(1000, 65), SplitDue, idle, splitting(65, 65), checkAgain},
+		"a split doesn't wait for 64 entities":       {splitting(1000, 64), SplitDue, idle, splitting(64, 64), trySplit},
 		"a shard becomes a linger group":             {patient, Split, idle, group, Outcome{LeaveRoute | SetMovesTimer | ReportLingering, None}},
 		"a shard that isn't ready doesn't split":     {patient, Split, Facts{Flushed: true, FitsLingerGroup: true}, patient, checkAgain},
 		"a shard with unsaved changes doesn't split": {patient, Split, Facts{Ready: true, FitsLingerGroup: true}, patient, checkAgain},
 		"a shard that is too large doesn't split":    {patient, Split, Facts{Ready: true, Flushed: true}, patient, checkAgain},
 		"a shard that collects doesn't split":        {patient, Split, Facts{Ready: true, Flushed: true, FitsLingerGroup: true, Taking: true}, patient, checkAgain},
-		"a reopened shard doesn't split":             {splitting(1, 1), Split, idle, splitting(1, 1), checkAgain},
+		"a reopened shard doesn't split":             {reopened, Split, idle, reopened, checkAgain},
+		"a split that can't succeed isn't tried":     {patient, SplitDue, Facts{Watched: 1}, patient, Outcome{ForgetFinished | SetSplitTimer, None}},
 		"a shard without entities doesn't split": {
 			State{phase: draining, closed: true, busy: mayLinger}, Split, idle, State{phase: draining, closed: true, busy: mayLinger}, checkAgain},
 		"a shard that has reported busy entities doesn't split": {limited, SplitDue, idle, limited, Outcome{}},

@@ -31,7 +31,7 @@ func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity, evacua
 // stopNow stops the shard's actor without a hand-off. The states of its entities aren't passed on,
 // because they may be incomplete.
 func (at *hosted) stopNow(ctx *actor.Context) {
-	at.with(func(s *entitySet) { s.report(handoff.Abort) })
+	at.with(func(s *entitySet) { s.report(handoff.Abort, handoff.Facts{}) })
 	ctx.Stop(at.pid)
 }
 

@@ -22,7 +22,7 @@ func (r *route) quiesce() (shard actor.PID) {
 	defer r.mu.Unlock()
 	r.pauseLocked()
 	if r.local != nil {
-		r.local.report(handoff.Close)
+		r.local.report(handoff.Close, handoff.Facts{})
 		shard = r.local.pid
 	}
 	return shard
@@ -32,7 +32,7 @@ func (r *route) quiesce() (shard actor.PID) {
 // again only after open has delivered those that were queued meanwhile.
 func (r *route) resume() (shard actor.PID) {
 	r.withHosted(func(s *entitySet) {
-		s.report(handoff.Reopen)
+		s.report(handoff.Reopen, handoff.Facts{})
 		r.localOpened, shard = false, s.pid
 	})
 	return shard

@@ -57,18 +57,18 @@ type lingerGroup struct {
 type (
 	// backoffOver reports that the timer of an entity's backoff has expired.
 	backoffOver struct{ id string }
-	// leftEffects holds the effects of an entity's life cycle that the shard has yet to perform.
-	leftEffects struct {
+	// pendingEffects holds the effects of an entity's life cycle that the shard has yet to perform.
+	pendingEffects struct {
 		r       *record
 		effects life.Effects
 	}
 )
 
-// report applies an event to the hand-off outside the shard's turn. Such events have no effects, but
-// may ask the shard to continue. All other events go through shard.stepHandOff.
-func (s *entitySet) report(event handoff.Event) {
+// report applies one of the hand-off's events that never have effects, as the tests of package
+// handoff confirm. It may ask the shard to continue. All other events go through shard.stepHandOff.
+func (s *entitySet) report(event handoff.Event, facts handoff.Facts) {
 	var outcome handoff.Outcome
-	s.handOff, outcome = s.handOff.Step(event, handoff.Facts{})
+	s.handOff, outcome = s.handOff.Step(event, facts)
 	if outcome.Next != handoff.None {
 		s.pid.Tell(outcome.Next)
 	}

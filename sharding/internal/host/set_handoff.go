@@ -26,7 +26,7 @@ func (s *entitySet) beginHandOff() (request lifecycle.Drain, watched map[actor.P
 		}
 		r.note(life.HandOff)
 	}
-	s.handOff, _ = s.handOff.Step(handoff.Counted, handoff.Facts{Entities: counted})
+	s.report(handoff.Counted, handoff.Facts{Entities: counted})
 	s.stoppingShards.set(s.pid, limitedStop)
 	if s.handOff.MovesByEntity() {
 		return s.mover.marker, watched, counted
@@ -36,24 +36,24 @@ func (s *entitySet) beginHandOff() (request lifecycle.Drain, watched map[actor.P
 
 // cancelHandOff lets the entities continue that haven't stopped yet. It returns the effects that are
 // left for the shard, in a fixed order that makes simulations repeatable.
-func (s *entitySet) cancelHandOff(on occasion) (left []leftEffects) {
+func (s *entitySet) cancelHandOff(on occasion) (pending []pendingEffects) {
 	s.mover.marker.Cancelled.Store(true)
 	s.stoppingShards.remove(s.pid)
 	for _, r := range s.sorted(wasToldToMove) {
 		on.Deliverable = r.canServeLate()
-		left = append(left, s.step(r, life.StopWithdrawn, on))
+		pending = append(pending, s.step(r, life.StopWithdrawn, on))
 	}
 	for r := range s.records.all() {
 		if r.rare != nil {
 			r.rare.move = nil
 		}
-		left = append(left, s.step(r, life.Resume, on))
+		pending = append(pending, s.step(r, life.Resume, on))
 	}
-	left = slices.DeleteFunc(left, func(l leftEffects) bool { return l.effects == 0 })
-	slices.SortFunc(left, func(a, b leftEffects) int {
+	pending = slices.DeleteFunc(pending, func(p pendingEffects) bool { return p.effects == 0 })
+	slices.SortFunc(pending, func(a, b pendingEffects) int {
 		return cmp.Or(cmp.Compare(a.effects, b.effects), cmp.Compare(a.r.id, b.r.id))
 	})
-	return left
+	return pending
 }
 
 // wasToldToMove reports whether an entity was asked to stop by the current hand-off.

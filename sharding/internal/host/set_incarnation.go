@@ -132,7 +132,7 @@ func (r *record) failSteps(end lifecycle.End[actor.PID]) {
 // terminated records the end of a watched actor. It returns the effects that are left for the shard,
 // and the asks that fail because the entity couldn't start. Told messages wait for the next attempt
 // instead.
-func (s *entitySet) terminated(r *record, on occasion) (left leftEffects, asks []Message) {
+func (s *entitySet) terminated(r *record, on occasion) (pending pendingEffects, asks []Message) {
 	r.Actor = nil
 	s.starts.end(r, false)
 	s.acknowledge(r)

@@ -12,13 +12,13 @@ import (
 )
 
 // This file performs all effects of an entity's life cycle: most in entitySet.step, under the route's
-// lock, and those that take time or need the lock themselves in leftEffects.perform.
+// lock, and those that take time or need the lock themselves in pendingEffects.perform.
 
 // occasion describes where and why an event in the life of an entity occurs.
 type occasion struct {
 	life.Facts                // only the facts that are specific to the event
 	ctx        *actor.Context // the shard's turn, or the entity's turn for life.Started; otherwise nil
-	shard      shardActor     // nil unless the event occurs on the shard's turn
+	shard      shardActor     // set by a caller on the shard's turn that performs the pending effects
 	failure    error          // why the actor has stopped, for life.Terminated
 }
 
@@ -33,13 +33,13 @@ type shardActor interface {
 	setBackoffTimer(ctx *actor.Context, r *record)
 }
 
-// step applies an event to an entity, and performs the effects that need the route's lock. On the
-// shard's turn it returns the other effects, which the caller performs after releasing the lock.
-// Elsewhere it sends them to the shard.
-func (s *entitySet) step(r *record, event life.Event, on occasion) leftEffects {
+// step applies an event to an entity, and performs the effects that need the route's lock. If
+// on.shard is set, it returns the other effects, which the caller must perform after releasing the
+// lock. Otherwise it sends them to the shard.
+func (s *entitySet) step(r *record, event life.Event, on occasion) pendingEffects {
 	on.HasMessages, on.Halting, on.OnFormerHost = hasMessages(r), r.isHalted(), s.isHeld(r.id)
 	on.Remembered, on.ShardStopping = s.settings.Store != nil, s.handOff.IsClosed()
-	var effects, left life.Effects
+	var effects, pending life.Effects
 	r.life, effects = r.life.Step(event, on.Facts)
 	if !hasActor(r) {
 		r.pid = actor.PID{}
@@ -63,7 +63,7 @@ func (s *entitySet) step(r *record, event life.Event, on occasion) leftEffects {
 		case life.ReleasePermit:
 			s.capacity.release(&s.home)
 		case life.CountStop:
-			s.report(handoff.CountedEnded)
+			s.report(handoff.CountedEnded, handoff.Facts{})
 		case life.CountFailure:
 			s.countFailure(r, on.failure)
 		case life.ResetFailures:
@@ -76,31 +76,31 @@ func (s *entitySet) step(r *record, event life.Event, on occasion) leftEffects {
 			r.rare.until = time.Time{}
 			s.pid.Tell(backoffOver{id: r.id})
 		default:
-			left |= effect
+			pending |= effect
 		}
 	}
-	if left != 0 && on.shard == nil {
-		s.pid.Tell(leftEffects{r, left})
-		left = 0
+	if pending != 0 && on.shard == nil {
+		s.pid.Tell(pendingEffects{r, pending})
+		pending = 0
 	}
-	return leftEffects{r, left}
+	return pendingEffects{r, pending}
 }
 
-// perform performs the effects that entitySet.step has left. It runs on the shard's turn, without
+// perform performs the effects that entitySet.step couldn't. It runs on the shard's turn, without
 // the route's lock.
-func (left leftEffects) perform(ctx *actor.Context, sh shardActor) {
-	for left.effects != 0 {
-		switch takeFirst(&left.effects) {
+func (pending pendingEffects) perform(ctx *actor.Context, sh shardActor) {
+	for pending.effects != 0 {
+		switch takeFirst(&pending.effects) {
 		case life.RequestStart:
-			sh.start(ctx, left.r)
+			sh.start(ctx, pending.r)
 		case life.Spawn:
-			sh.spawn(ctx, left.r)
+			sh.spawn(ctx, pending.r)
 		case life.Forget:
-			sh.forget(ctx, left.r.id)
+			sh.forget(ctx, pending.r.id)
 		case life.AnswerHalts:
-			sh.answerHalts(left.r)
+			sh.answerHalts(pending.r)
 		case life.SetTimer:
-			sh.setBackoffTimer(ctx, left.r)
+			sh.setBackoffTimer(ctx, pending.r)
 		}
 	}
 }

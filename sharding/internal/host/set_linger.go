@@ -102,8 +102,8 @@ func (s *entitySet) review(now time.Time, closed bool) (hasNews, uncollected boo
 	timeout := 2 * fetchTimeout(s.sys)
 	if !s.handOff.LimitsEntities() {
 		timeout = maxUncollected
-		// This can't be done when the group is formed, because a leaving region forces the moves only
-		// afterwards.
+		// This can't be done when the group is formed, because a leaving region hurries the group
+		// only afterwards.
 		s.stoppingShards.set(s.pid, voluntaryStop)
 	}
 	hasNews = s.mover.hasNews || s.any(func(r *record) bool { return !hasActor(r) })

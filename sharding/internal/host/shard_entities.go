@@ -7,9 +7,9 @@ import (
 
 // step applies an event that needs no facts of its own to an entity, and performs its effects.
 func (sh *shard) step(ctx *actor.Context, r *record, event life.Event) {
-	var left leftEffects
-	sh.with(func(s *entitySet) { left = s.step(r, event, occasion{ctx: ctx, shard: sh}) })
-	left.perform(ctx, sh)
+	var pending pendingEffects
+	sh.with(func(s *entitySet) { pending = s.step(r, event, occasion{ctx: ctx, shard: sh}) })
+	pending.perform(ctx, sh)
 }
 
 // becomeReady starts the entities that have waited for the shard to be ready.
@@ -66,15 +66,15 @@ func (sh *shard) obtainPermit(r *record) (granted bool) {
 	return granted
 }
 
-// spawn creates the actor of an entity, unless it lacks the lease or has to wait for the store or a
-// permit. If the runtime refuses the actor, spawn drops the entity and its messages.
+// spawn creates the actor of an entity, unless the shard lacks its lease, or the entity has to wait
+// for the store or a permit. If the runtime refuses the actor, spawn drops the entity and its messages.
 func (sh *shard) spawn(ctx *actor.Context, r *record) {
 	if !sh.mayRun() || !sh.remembered.remember(ctx, r.id) || sh.capacity != nil && !sh.obtainPermit(r) {
 		return
 	}
 	name, now := Escape(r.id), ctx.Now()
 	var previous actor.PID
-	var left leftEffects
+	var pending pendingEffects
 	sh.with(func(s *entitySet) {
 		// A hand-off counts an actor as stopped shortly before its name is free. If the name is still
 		// taken, the entity starts after that actor's Terminated.
@@ -85,11 +85,11 @@ func (sh *shard) spawn(ctx *actor.Context, r *record) {
 			s.spawning(r, now)
 		} else {
 			r.pid = previous
-			left = s.step(r, life.NameTaken, occasion{ctx: ctx, shard: sh})
+			pending = s.step(r, life.NameTaken, occasion{ctx: ctx, shard: sh})
 		}
 	})
 	if !previous.IsZero() {
-		left.perform(ctx, sh)
+		pending.perform(ctx, sh)
 		return
 	}
 	sh.counters.activated.Add(1)
@@ -113,15 +113,15 @@ func (sh *shard) watch(ctx *actor.Context, entity actor.PID) {
 // terminated handles the end of a watched actor.
 func (sh *shard) terminated(ctx *actor.Context, m actor.Terminated) {
 	sh.running--
-	var left leftEffects
+	var pending pendingEffects
 	var asks []Message
 	sh.with(func(s *entitySet) {
 		if r := s.recordOf(m.Ref); r != nil {
-			left, asks = s.terminated(r, occasion{ctx: ctx, shard: sh, failure: m.Cause})
+			pending, asks = s.terminated(r, occasion{ctx: ctx, shard: sh, failure: m.Cause})
 		}
 	})
 	sh.buffer.refuseAll(asks, m.Cause)
-	left.perform(ctx, sh)
+	pending.perform(ctx, sh)
 }
 
 // answerHalts confirms that an entity has stopped permanently. Its messages go to whatever the
@@ -143,11 +143,11 @@ func (sh *shard) setBackoffTimer(ctx *actor.Context, r *record) {
 
 // endBackoff handles an expired timer of an entity, unless the timer belongs to an earlier backoff.
 func (sh *shard) endBackoff(ctx *actor.Context, id string) {
-	var left leftEffects
+	var pending pendingEffects
 	sh.with(func(s *entitySet) {
 		if r := s.records.get(id); r != nil && !s.now().Before(r.backoffEnd()) {
-			left = s.step(r, life.TimerExpired, occasion{ctx: ctx, shard: sh})
+			pending = s.step(r, life.TimerExpired, occasion{ctx: ctx, shard: sh})
 		}
 	})
-	left.perform(ctx, sh)
+	pending.perform(ctx, sh)
 }

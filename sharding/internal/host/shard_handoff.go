@@ -23,7 +23,7 @@ type handOffStep struct {
 	busy    []string           // the entities that are in a turn; only for StuckDue
 	request any                // the lifecycle.Drain that asks an entity to stop, boxed only once
 	watched map[actor.PID]bool // the actors that don't need that request
-	resumed []leftEffects      // the effects on the entities after a cancelled hand-off
+	resumed []pendingEffects   // the effects on the entities after a cancelled hand-off
 }
 
 // stepHandOff applies an event to the hand-off, and then the events that continue it.
@@ -128,8 +128,8 @@ func (sh *shard) performHandOff(ctx *actor.Context, step *handOffStep, effect ha
 	case handoff.CancelTimers:
 		cancelTimers(ctx, handoff.DependentsDue, handoff.BusyDue, handoff.Expire, handoff.StuckDue, handoff.MovesDue)
 	case handoff.WithdrawStops:
-		for _, left := range step.resumed {
-			left.perform(ctx, sh)
+		for _, pending := range step.resumed {
+			pending.perform(ctx, sh)
 		}
 		sh.resumeRestoring(ctx)
 	case handoff.StopShard:

@@ -35,7 +35,7 @@ func (sh *shard) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *record:
 		sh.start(ctx, m)
-	case leftEffects:
+	case pendingEffects:
 		m.perform(ctx, sh)
 	case actor.Terminated:
 		sh.terminated(ctx, m)
