@@ -51,7 +51,7 @@ const (
 	majorityDeviations = 2 // standard deviations by which a clear majority leads
 	surplusDeviations  = 4 // standard deviations by which a growing queue's arrivals exceed its answers
 
-	// These thresholds divide the timeout: 6 stands for a sixth of it.
+	// These thresholds divide the timeout: 6 stands for a sixth of it, so a larger number means less time.
 	idleAge       = 20 // a sample without answers ends a backlog if all open asks are younger
 	standingDelay = 6  // minimum delay of a standing queue; a lower mean latency is fast
 	maxSpread     = 4  // how far the mean latency of a standing queue may exceed its delay
@@ -62,8 +62,8 @@ const (
 	drainingFall  = 20 // decrease of the delay beyond which a queue is draining
 
 	// These thresholds divide another delay, or a number of asks.
-	dropOfPeak        = 4  // part of the highest delay that a drop must exceed too
-	riseOfFirst       = 2  // part of the first delay that a rise needs too, before deadlines are missed
+	dropOfPeak        = 4  // besides minDrop, a drop must exceed this part of the highest delay
+	riseOfFirst       = 2  // until deadlines are missed, a rise must also reach this part of the first delay
 	missedOfAnswers   = 6  // late or expired asks from which a sample counts as missing deadlines
 	growthOfAnswers   = 10 // surplus of arrivals beyond which the recent samples show growth
 	surplusOfAnswers  = 20 // surplus of arrivals beyond which a whole period shows growth

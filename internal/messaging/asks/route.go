@@ -8,7 +8,7 @@ type Route struct {
 	Addressed bool // the ask was sent directly to an actor on that node
 	Unmoved   bool // the request has left the asker's node, and no node has reported forwarding it
 	AtNode    bool // the request was last sent or forwarded to that incarnation of the node
-	AtAddress bool // the request was last sent or forwarded to any incarnation at the node's address
+	AtAddress bool // the request was last sent or forwarded to the node's address, without naming an incarnation
 }
 
 // Fate is what happens to an open ask when another node is gone.
