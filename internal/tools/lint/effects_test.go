@@ -37,7 +37,7 @@ func checkEffects(all []*source, performers map[string]string) (out []finding) {
 				if clause, ok := node.(*ast.CaseClause); ok && len(clause.List) == 1 && s.path == performer {
 					cases[effectOf(clause.List[0])] = true
 				} else if s.path != performer && effectOf(node) != "" {
-					out = append(out, s.found(node, "uses an effect of a state machine: perform it in "+performer))
+					out = append(out, s.found(node, "uses an effect of a state machine: perform it in %s", performer))
 				}
 			}
 		}
