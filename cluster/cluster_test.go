@@ -118,6 +118,27 @@ func TestJoinLater(t *testing.T) {
 	})
 }
 
+// A service begins to join only after its setup, but the members find it as soon as it listens.
+func TestAFirstSeedRemembersAnInvitationFromBeforeItBeganToJoin(t *testing.T) {
+	for title, join := range map[string]func(*cluster.Cluster) error{
+		"with its configured seeds": func(c *cluster.Cluster) error { return c.JoinSeeds("a:1") },
+		"with other seeds":          func(c *cluster.Cluster) error { return c.JoinSeeds("a:1", "absent:1") },
+	} {
+		t.Run(title, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, w *clustertest.World) {
+				w.Seeds = []string{"a:1"}
+				nodes := w.Start("a:1", "b:1")
+				w.Stop(nodes[0])
+				w.AwaitUp(5*time.Second, nodes[1])
+				a := w.Open("a:1", func(c *clustertest.Config) { c.JoinLater = true })
+				<-time.After(time.Second)
+				require.NoError(t, join(a))
+				w.AwaitUp(2*time.Second, a, nodes[1])
+			})
+		})
+	}
+}
+
 // listen returns a subscriber on n, and a channel with the changes that it receives.
 func listen(t *testing.T, n *cluster.Cluster, name string) (actor.PID, chan cluster.Change) {
 	t.Helper()

@@ -208,7 +208,7 @@ func (c *Core) receiveInvite(m Invite) {
 		if m.Created != c.state.Created && !c.state.has(m.From) {
 			c.judge(m)
 		}
-	case c.seeding.phase != joinIdle:
+	default: // even before this node begins to join, because a member doesn't repeat its invitation soon
 		c.invitedBy(m.From)
 	}
 }

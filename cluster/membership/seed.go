@@ -88,7 +88,13 @@ func (c *Core) startSeeding() {
 	c.begin()
 	c.seeding.phase = joinAsking
 	c.seeding.since, c.seeding.ask = c.now, c.now
+	// Ask the members that have sent invitations, however long ago. As long as one answers, a cluster
+	// exists and this node must not form another, and their next invitation may be many seconds away.
+	inviters := c.seeding.inviters
 	c.seeding.idle, c.seeding.enough, c.seeding.inviters = nil, time.Time{}, nil
+	for _, i := range inviters {
+		c.invitedBy(i.by)
+	}
 }
 
 // begin records the time of the first join attempt, from which GiveUpAfter is measured.
@@ -109,7 +115,7 @@ func (c *Core) joinSeeds(seeds []string) {
 		c.warn("join: %v", err)
 		return
 	}
-	next.begun = c.seeding.begun
+	next.begun, next.inviters = c.seeding.begun, c.seeding.inviters
 	c.seeding = next
 	c.cfg.Seeds = slices.Clone(seeds)
 	c.startSeeding()
@@ -126,7 +132,7 @@ func (c *Core) joinNode(addr string) {
 	case !c.seeding.toldToForm:
 		// Wait as the only seed would, so that a member's invitation can still be accepted.
 		next := newSeeding(c.me.Node, []string{addr})
-		next.begun, next.toldToForm = c.seeding.begun, true
+		next.begun, next.inviters, next.toldToForm = c.seeding.begun, c.seeding.inviters, true
 		c.seeding = next
 		c.startSeeding()
 	}
@@ -195,14 +201,8 @@ func (c *Core) seed() {
 		return
 	}
 	if c.seeding.phase == joinWaiting && !c.now.Before(c.seeding.since.Add(c.cfg.JoinTimeout)) {
-		// The chosen member doesn't admit this node, or is gone. Keep asking it, and the members that
-		// have sent invitations: as long as one answers, a cluster exists and this node must not form
-		// another. Their next invitation may be many seconds away.
-		members := append(c.seeding.inviters, inviter{by: c.seeding.target})
+		c.invitedBy(c.seeding.target) // it hasn't admitted this node, but may still be a member
 		c.startSeeding()
-		for _, m := range members {
-			c.invitedBy(m.by)
-		}
 	}
 	if s := c.seeding; c.hold.AnyNode && s.phase == joinAsking && !s.target.IsZero() && !c.now.Before(s.since.Add(reinvitedWithin)) {
 		c.end(Evicted, fmt.Sprintf("it asked %s to admit it, and no member has answered since, so it may have been declared dead", s.target.Addr))
