@@ -42,6 +42,16 @@ func (c *Cluster) isTooOld(n membership.Node) bool {
 	return err == nil && keeper.IsUnsupportedBy(lifeline.Peer{Addr: n.Addr, UID: n.UID})
 }
 
+// tooOldFirstSeed returns the last known process of the first seed, if its release is too old. The
+// daemon invites that node every second. It forgets invitations after two seconds, and would otherwise
+// form a second cluster as soon as the member that it has asked leaves.
+func (a *admitter) tooOldFirstSeed() (seed membership.Node, ok bool) {
+	if seeds := a.core.Config().Seeds; len(seeds) > 0 {
+		seed = membership.Node{Addr: seeds[0], UID: a.c.remote.PeerUID(seeds[0])}
+	}
+	return seed, seed.UID != 0 && a.c.isTooOld(seed)
+}
+
 // receive handles m if it belongs to the admission protocol, and reports whether it does.
 func (a *admitter) receive(ctx *actor.Context, m any) bool {
 	switch m := m.(type) {

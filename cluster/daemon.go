@@ -59,7 +59,8 @@ type (
 	// tick is the daemon's timer message. It arrives when one of the protocol cores has work due.
 	tick struct{}
 	// compareDue is the timer message that makes this node compare its components' settings with
-	// those on other nodes; see [Cluster.Declare].
+	// those on other nodes; see [Cluster.Declare]. It also repeats the invitation of a first seed that
+	// is too old to be admitted.
 	compareDue struct{}
 	// heartbeatStopped notifies the daemon that the heartbeat actor has terminated.
 	heartbeatStopped struct{}
@@ -189,6 +190,9 @@ func (d *daemon) Receive(ctx *actor.Context) {
 	case compareDue:
 		if !d.over {
 			d.comparer.compare(ctx, d.core.View())
+			if seed, ok := d.admitter.tooOldFirstSeed(); ok {
+				d.step(ctx, membership.Discovered{Node: seed})
+			}
 		}
 	case heartbeatStopped:
 		d.c.silent.Open()

@@ -114,6 +114,19 @@ func TestAnOldNodeWaitsUntilTheNewMembersHaveLeft(t *testing.T) {
 	}
 }
 
+// A first seed before release 0.6 forms a cluster if nobody has answered or invited it for two seconds.
+func TestAnOldFirstSeedIsInvitedEverySecond(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		a := w.Open("a:1")
+		x := w.Open("x:1", withSeeds("old:1", "a:1"), besideOld(testkit.NewLogs(t), "old:1"))
+		w.AwaitUp(5 * time.Second)
+		logs := testkit.NewLogs(t)
+		old := w.Open("old:1", withSeeds("old:1"), func(c *clustertest.Config) { c.System.Logger, c.LogGossip = logs.Logger(), true })
+		requireKeptOut(t, w, old, a, x)
+		require.GreaterOrEqual(t, logs.Count(testkit.LogPattern{Level: zerolog.InfoLevel, Fields: map[string]string{"type": "membership.Invite"}}), 59)
+	})
+}
+
 // A node before release 0.5 probes nobody. It sends a bare Join, and a member of 0.6 or 0.7 that
 // receives one sends an Inquiry to the other members.
 func TestANodeWithoutAdmissionCheckIsNotAdmitted(t *testing.T) {

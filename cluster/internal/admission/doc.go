@@ -31,6 +31,6 @@ package admission
 // after validFor, so a link that worked only in the past doesn't count.
 //
 // A node that is kept out because of its release waits like one behind a firewall. The members still
-// answer its InitJoin, so it knows that a cluster exists, and doesn't form another.
+// answer its InitJoin, so it knows that a cluster exists, and forms no other while they are running.
 //
 // Start reading with gate.go, then applicant.go.
