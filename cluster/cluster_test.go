@@ -139,6 +139,18 @@ func TestAFirstSeedRemembersAnInvitationFromBeforeItBeganToJoin(t *testing.T) {
 	}
 }
 
+// A node may get the address of another cluster's seed, and be invited by that cluster.
+func TestAnEarlyInvitationDoesNotOverrideTheSeeds(t *testing.T) {
+	inCluster(t, func(t *testing.T, w *clustertest.World) {
+		inviting, wanted := w.Open("a:1", withSeeds("a:1", "x:1")), w.Open("b:1", withSeeds("b:1"))
+		x := w.Open("x:1", func(c *clustertest.Config) { c.JoinLater, c.Seeds = true, nil })
+		<-time.After(3 * time.Second)
+		require.NoError(t, x.Join("b:1"))
+		w.AwaitUp(time.Second, wanted, x)
+		w.AwaitUp(0, inviting)
+	})
+}
+
 // listen returns a subscriber on n, and a channel with the changes that it receives.
 func listen(t *testing.T, n *cluster.Cluster, name string) (actor.PID, chan cluster.Change) {
 	t.Helper()

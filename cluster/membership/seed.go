@@ -88,12 +88,15 @@ func (c *Core) startSeeding() {
 	c.begin()
 	c.seeding.phase = joinAsking
 	c.seeding.since, c.seeding.ask = c.now, c.now
-	// Ask the members that have sent invitations, however long ago. As long as one answers, a cluster
-	// exists and this node must not form another, and their next invitation may be many seconds away.
 	inviters := c.seeding.inviters
 	c.seeding.idle, c.seeding.enough, c.seeding.inviters = nil, time.Time{}, nil
-	for _, i := range inviters {
-		c.invitedBy(i.by)
+	// The first seed asks the members that have invited it, however long ago. As long as one answers,
+	// a cluster exists and it must not form another, and their next invitation may be many seconds
+	// away. Any other node joins through its seeds, which may belong to a different cluster.
+	if c.seeding.first {
+		for _, i := range inviters {
+			c.invitedBy(i.by)
+		}
 	}
 }
 
@@ -201,8 +204,10 @@ func (c *Core) seed() {
 		return
 	}
 	if c.seeding.phase == joinWaiting && !c.now.Before(c.seeding.since.Add(c.cfg.JoinTimeout)) {
-		c.invitedBy(c.seeding.target) // it hasn't admitted this node, but may still be a member
+		// The chosen member doesn't admit this node, or is gone. Keep asking it: as long as it
+		// answers, a cluster exists and this node must not form another.
 		c.startSeeding()
+		c.invitedBy(c.seeding.target)
 	}
 	if s := c.seeding; c.hold.AnyNode && s.phase == joinAsking && !s.target.IsZero() && !c.now.Before(s.since.Add(reinvitedWithin)) {
 		c.end(Evicted, fmt.Sprintf("it asked %s to admit it, and no member has answered since, so it may have been declared dead", s.target.Addr))
