@@ -188,12 +188,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 			d.comparer.sendProfile(m.From)
 		}
 	case compareDue:
-		if !d.over {
-			d.comparer.compare(ctx, d.core.View())
-			if seed, ok := d.admitter.tooOldFirstSeed(); ok {
-				d.step(ctx, membership.Discovered{Node: seed})
-			}
-		}
+		d.compareAndInvite(ctx)
 	case heartbeatStopped:
 		d.c.silent.Open()
 	case quarantineDue:
@@ -223,6 +218,17 @@ func (d *daemon) tick(ctx *actor.Context) {
 		d.downer.expeller.apply(ctx, expulsion.Tick{})
 	}
 	d.step(ctx, membership.Tick{})
+}
+
+// compareAndInvite does the work that is due once a second; see [compareDue].
+func (d *daemon) compareAndInvite(ctx *actor.Context) {
+	if d.over {
+		return
+	}
+	d.comparer.compare(ctx, d.core.View())
+	if seed, ok := d.admitter.tooOldFirstSeed(); ok {
+		d.step(ctx, membership.Discovered{Node: seed})
+	}
 }
 
 // received passes a message from another node to the membership core. It refuses a Join

@@ -170,12 +170,13 @@ func (r reader) readJournal(ctx context.Context, q pageread.Query, discard func(
 		return err
 	}
 	page, err := pageread.Collector[persistence.Envelope]{Journal: r.journal, Most: r.most, SizeOf: sizeOf, Discard: discard, Add: add}.Finish(events, read)
-	switch u := read.Unreadable; {
+	switch {
 	case errors.Is(err, pageread.ErrOtherJournal):
 		return batch{}, err
 	case err != nil && !fault.Offset.IsZero():
 		return b.before(ctx, fault, err)
 	case err != nil:
+		u := read.Unreadable
 		return b.before(ctx, persistence.Envelope{Event: persistence.Event{PersistenceID: u.ID, Seq: u.Seq}, Offset: persistence.Offset(u.Offset)}, err)
 	}
 	b.reached, b.more, b.held, b.window = persistence.Offset(page.Reached), page.More, page.Held, page.NextWindow
