@@ -2,7 +2,7 @@ package asks
 
 import "github.com/troupe-go/troupe/internal/wire"
 
-// Route is what an asker knows about the way of its request, in relation to a node that is gone.
+// Route describes where the request of an open ask was sent, relative to a node that is gone.
 type Route struct {
 	Location  Location
 	Addressed bool // the ask was sent directly to an actor on that node
@@ -11,7 +11,7 @@ type Route struct {
 	AtAddress bool // the request was last sent or forwarded to the node's address, without naming an incarnation
 }
 
-// Fate is what happens to an open ask when another node is gone.
+// Fate says whether an open ask stays open or fails after another node is gone.
 type Fate uint8
 
 // The possible results of [Route.Fate].

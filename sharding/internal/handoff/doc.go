@@ -32,9 +32,9 @@
 // The region closes the shard to new messages before Begin, and reopens it before Cancel. It may also
 // stop the shard's actor in any phase, as after the loss of a lease; the hand-off then just ends.
 //
-// Apart from the phase, the state says how busy entities are treated. They either delay the whole
-// shard, or may linger without a deadline, or each have a deadline. Package move decides at which
-// moment one such entity stops, and package life what happens to it then.
+// The state also records how busy entities are treated. They either delay the whole shard, or may
+// linger without a deadline, or each have a deadline. Package move decides when such an entity
+// stops, and package life decides what happens to it then.
 //
 // # Guarantees
 //

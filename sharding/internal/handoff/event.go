@@ -98,7 +98,7 @@ const (
 // Has reports whether e includes effect.
 func (e Effects) Has(effect Effects) bool { return e&effect != 0 }
 
-// Outcome is what the host must do after a step.
+// Outcome is the result of a step. The host performs its effects, and then reports the next event.
 type Outcome struct {
 	Effects Effects
 	Next    Event // the event to report after the effects, or None

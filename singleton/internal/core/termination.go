@@ -10,7 +10,7 @@ type Termination struct {
 	HasState bool
 }
 
-// Outcome is what the manager must do after the instance has stopped.
+// Outcome tells the manager how to continue after the instance has stopped.
 type Outcome uint8
 
 const (
