@@ -132,11 +132,8 @@ func (s *storage) encodeMessage(m Message) (record outbox.Message, err error) {
 		return record, fmt.Errorf("%w: %q has no outbox, because only entities can send durable messages: "+
 			"use an entity with a fixed id, and call troupe.Outbox in setup", ErrInvalid, s.cfg.ID)
 	}
-	var receiver outbox.Receiver
 	declared := outbox.Of(s.sys, kind)
-	if declared != nil {
-		receiver = declared.Receivers[m.Type]
-	}
+	receiver := declared.ReceiverOf(m.Type)
 	if receiver.Commands == nil {
 		return record, fmt.Errorf("%w: this node has no outbox from %q to %q: call troupe.Outbox in setup, and give its result to the behaviour "+
 			"(for sagas, call troupe.SagaOutbox)", ErrInvalid, kind, m.Type)

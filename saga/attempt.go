@@ -20,6 +20,7 @@ import (
 // compensation.
 type attempt struct {
 	retry  Retry
+	fanOut *fanOut     // nil unless the attempt runs parallel branches
 	abort  actor.Latch // opened to cancel the context of the running step
 	queued atomic.Bool // the attempt is waiting because of MaxConcurrentSteps
 	// cause is a cancellation or deadline that arrived during the attempt and isn't stored yet. The
@@ -52,7 +53,7 @@ func (e *entity) call() Call {
 	case e.closing():
 		call.Outcome, call.Cause = e.endStatus(), e.cause.text()
 	case e.reversed:
-		call.Key += ":compensate"
+		call.Key, call.Succeeded = call.Key+":compensate", e.succeededBranches()
 	}
 	return call
 }
@@ -91,8 +92,11 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 			return
 		}
 	}
-	a, step, number := &attempt{retry: t.retry}, e.step().Name, e.failures+1
-	e.attempt, e.attempted, e.repeatAt = a, true, time.Time{}
+	a, step, number := &attempt{retry: t.retry, fanOut: t.fanOut}, e.step().Name, e.failures+1
+	e.attempt, e.attempted, e.repeatAt, e.hasUnusedPermit = a, true, time.Time{}, false
+	if t.fanOut != nil || t.limit != nil {
+		t = e.reporting(ctx.Self(), t)
+	}
 	if e.overtime {
 		a.cause = ErrDeadline
 	}
@@ -125,12 +129,35 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 		return r, nil
 	}, func(r result, err error) {
 		if err != nil {
-			e.logPanic(ctx, step, number, err)
-			r = result{err: err}
+			r = result{err: err, panicked: err}
+		}
+		if r.panicked != nil {
+			e.logPanic(ctx, step, number, r.panicked)
 		}
 		// Unlike this callback, a message waits for any write in progress.
 		ctx.Tell(ctx.Self(), attemptEnded{r})
 	})
+}
+
+// reporting makes t tell the entity self what must be stored while the attempt runs: the results of
+// its branches, and its start if the step's limit counts starts.
+func (e *entity) reporting(self actor.PID, t task) task {
+	tell := func(msg any) {
+		if !e.stopped.Load() {
+			_ = self.TellFrom(msg, self) // the end of the attempt stores the same facts
+		}
+	}
+	if t.fanOut != nil {
+		t.fanOut.sys, t.fanOut.notify = e.sys, func() { tell(branchEnded{}) }
+	}
+	if t.limit != nil && t.limit.boundsStarts() {
+		run, began := t.run, attemptBegan{e.ticket.number}
+		t.run = func(c context.Context, now time.Time) result {
+			tell(began)
+			return run(c, now)
+		}
+	}
+	return t
 }
 
 // limit calls cancel when an attempt exceeds timeout, and logs the attempt if it is still running
@@ -168,7 +195,7 @@ func (e *entity) interrupt(cause error) bool {
 // extendDeadline lets the current attempt run past the saga's deadline, and reports whether it did
 // so. Both of these conditions must hold:
 //
-//   - The attempt is waiting in the queue of the MaxConcurrentSteps limit.
+//   - The attempt is waiting for a permit, or in the queue of the MaxConcurrentSteps limit.
 //   - It repeats the saga's last step, which can't be undone and may already have succeeded, for
 //     example just before a crash.
 //
@@ -176,10 +203,13 @@ func (e *entity) interrupt(cause error) bool {
 // last step is done.
 func (e *entity) extendDeadline() bool {
 	a := e.attempt
-	if a == nil || !a.queued.Load() || !e.doubt || !e.mayHaveCompleted() {
+	if queued := e.awaitsPermit() || a != nil && a.queued.Load(); !queued || !e.doubt || !e.mayHaveCompleted() {
 		return false
 	}
-	e.overtime, a.cause = true, cmp.Or(a.cause, error(ErrDeadline))
+	e.overtime = true
+	if a != nil {
+		a.cause = cmp.Or(a.cause, error(ErrDeadline))
+	}
 	return true
 }
 
@@ -188,10 +218,16 @@ func (e *entity) extendDeadline() bool {
 func (e *entity) ended(ctx *actor.Context, r result) {
 	a := e.attempt
 	e.attempt, e.doubt = nil, e.doubt || !r.harmless
+	results := e.unstoredResults(a)
 	// An attempt that starts after the deadline has a cause, but isn't interrupted.
 	interrupted := a.cause != nil && a.abort.IsOpen()
 	if !interrupted && (e.cause == nil || e.reversed) && e.failedByStop(r) {
-		e.repeatAt = ctx.Now().Add(repeatAfter)
+		postpone := func() { e.repeatAt = ctx.Now().Add(repeatAfter) }
+		if results != nil {
+			e.persist(ctx, results, postpone)
+			return
+		}
+		postpone()
 		e.advance(ctx)
 		return
 	}
@@ -199,6 +235,9 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 	done := events[0].Kind == eventDone
 	if done {
 		events = e.unlessInterrupted(events[0], a.cause)
+	}
+	if results != nil {
+		events = append(results, events...)
 	}
 	if done && r.succeeded && e.atLastIrreversible() {
 		if r.err != nil {

@@ -29,9 +29,9 @@ type Config[S any] struct {
 	Steps []Step[S]
 	// Finally is an action that runs at the end of every saga, after the last step or the last
 	// compensation. [Call].Outcome indicates which of the two happened. Set its Name and Do, and
-	// optionally Timeout, Retry and Inactive. The saga ends when the action has succeeded. Neither
-	// the Deadline nor a cancellation interrupts the action, and if it fails permanently, the saga
-	// is parked. Default: none. A change applies only to new sagas.
+	// optionally Timeout, Retry, Limit, LimitKey and Inactive. The saga ends when the action has
+	// succeeded. Neither the Deadline nor a cancellation interrupts the action, and if it fails
+	// permanently, the saga is parked. Default: none. A change applies only to new sagas.
 	Finally Step[S]
 	// MaxVisits is how many times a saga may run the same step in a loop, 1 to 10,000. A saga that
 	// would exceed it is compensated with [ErrMaxVisits]. Default 100. A higher value allows longer
@@ -40,7 +40,8 @@ type Config[S any] struct {
 	// MaxConcurrentSteps limits how many actions and compensations of this saga type run at once on
 	// a node. Further ones are queued in the order of their arrival. Time in the queue counts
 	// towards the saga's Deadline, but not towards the step's Timeout or attempts. Default 0: no
-	// limit. A lower value protects the services that the steps call, but delays sagas.
+	// limit. A lower value protects the services that the steps call, but delays sagas. For a bound
+	// on the whole cluster, see [Step].Limit.
 	//
 	// A step that waits for another saga of the same type keeps its slot. If such steps occupy all
 	// slots, no saga continues until they time out. A last step without a compensation stays in the
@@ -173,7 +174,7 @@ func (c *settings) checkFinally() error {
 	f := c.Finally
 	switch {
 	case f.kind != kindAction || f.Compensate != nil || f.planned().branches():
-		return errors.New("it can't wait, and has no Compensate, If, Next, Choose or OnTimeout")
+		return errors.New("it can't wait or have branches, and has no Compensate, If, Next, Choose or OnTimeout")
 	case f.Name == "" && f.Do == nil:
 		return nil
 	case slices.ContainsFunc(c.Steps, func(s step) bool { return s.Name == f.Name }):
@@ -189,7 +190,13 @@ func (s step) check() error {
 		return fmt.Errorf("want a Name of 1 to %d letters, digits, - and _", maxStepName)
 	case s.kind == kindAction && s.Do == nil:
 		return errors.New("the action Do is missing")
-	case s.kind != kindAction && (s.Do != nil || s.Compensate != nil || s.Timeout != 0 || s.Retry != Retry{}):
+	case s.kind == kindParallel && s.Do != nil:
+		return errors.New("a step with branches has no Do; make that action a branch, or a step of its own")
+	case s.kind.waits() && s.Limit != nil:
+		return errors.New("a step that waits has no Limit; put it into the step that calls the service")
+	case s.LimitKey != nil && s.Limit == nil:
+		return errors.New("it has a LimitKey, but its Limit is nil; call troupe.Limit before you create the steps")
+	case s.kind.waits() && (s.Do != nil || s.Compensate != nil || s.Timeout != 0 || s.Retry != Retry{}):
 		return errors.New("a step that waits has no Do, Compensate, Timeout or Retry; put them into a step of their own")
 	case s.OnTimeout != "" && !s.expires:
 		return errors.New("only an Await with a timeout can have OnTimeout")

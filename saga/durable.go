@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/load/permit"
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/persistence"
@@ -57,7 +58,7 @@ func (s storedSignal) request(m *outbox.Posted) request {
 func (t *Type) declareReceiver(role string) error {
 	return outbox.DeclareSagas(t.sys, t.index.kind, &outbox.Sagas{
 		Receiver: outbox.Receiver{Commands: reflect.TypeFor[storedCommand](), CheckID: t.checkReceiverID, Convert: t.convert},
-		State:    t.release.state, Role: role, Journal: t.journal,
+		State:    t.release.state, Role: role, Journal: t.journal, UsesLimits: t.release.limits != nil,
 		Entity: func(id string) actor.PID { return t.entities.Ref(id).PID() },
 	})
 }
@@ -127,15 +128,21 @@ func (e *entity) receiveDurable(ctx *actor.Context, step *relay.Step, msg any) {
 	// The event-sourced actor runs no callback if it drops, postpones or rejects the message, so
 	// only the timer ensures that the saga passivates afterwards.
 	e.advanceBy(ctx, now, now.Add(idleFor))
-	command, ok := msg.(storedCommand)
-	if !ok {
+	var events []event
+	var err error
+	switch command := msg.(type) {
+	case storedCommand:
+		events, err = e.decide(now, command.request(step.Durable()))
+	case permit.Grant:
+		events, err = e.decideGrant(command)
+	default:
 		// An operator has rejected the message, or this release can't use its command. The
 		// event-sourced actor handles both cases, as it does for other entities.
 		e.store.(actor.Signaler).Signal(ctx, msg)
 		return
 	}
 	var effects persistence.Effects[progress, event]
-	switch events, err := e.decide(now, command.request(step.Durable())); {
+	switch {
 	case errors.Is(err, errInboxFull): // temporary, so it leads to a redelivery instead of a refusal
 		e.store.Receive(ctx, effects.Refuse(errclass.Mark(err, relay.ErrQueueFull)))
 	case err != nil:

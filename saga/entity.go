@@ -28,6 +28,9 @@ type entity struct {
 	doubt       bool        // the action of the current step may have had an effect
 	attempted   bool        // an attempt has started since this actor last recovered
 	repeatAt    time.Time   // when an interrupted or delayed attempt is repeated; zero if there is none
+	// hasUnusedPermit is set from the moment at which this actor stores the grant of a permit until
+	// it begins the attempt.
+	hasUnusedPermit bool
 	// overtime is set if the saga's deadline has passed, but its irreversible last step is repeated
 	// anyway, because that step may already have succeeded.
 	overtime bool
@@ -78,7 +81,7 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 	e := b.entity
 	e.progress, e.deleted = p, (e.deleted || p.version > 0) && !p.exists()
 	// Starting an attempt stores no event, so one may have been running.
-	e.doubt = p.exists() && (p.parking == "" || p.inDoubt)
+	e.doubt = p.exists() && (p.parking == "" && !p.awaitsPermit() || p.inDoubt)
 	e.local.set(e, p.status())
 	e.recoverRows(ctx.Now())
 	// If the irreversible last step succeeded on this node but its result wasn't stored, store that
@@ -123,6 +126,10 @@ func (e *entity) Receive(ctx *actor.Context, msg any) {
 	case attemptEnded:
 		e.ended(ctx, m.result)
 		return
+	case attemptBegan:
+		e.reportStart(ctx, m)
+		return
+	case branchEnded:
 	case tick:
 		e.timer = time.Time{}
 	case rowsUpdated:
@@ -184,10 +191,17 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	if e.keepFor > 0 && e.endsWith(events) {
 		events[len(events)-1].Until = optional(now.Add(e.keepFor))
 	}
-	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Persist(events...).Then(func(ctx *actor.Context, p progress) {
+	effect := persistence.Effects[progress, event]{}.Persist(events...)
+	if messages := e.messagesToLimits(events); messages != nil {
+		effect = effect.Send(messages...)
+		// A write with messages can be refused without a restart, and then runs no callback.
+		e.advanceBy(ctx, now, now.Add(repeatAfter))
+	}
+	e.store.Receive(ctx, effect.Then(func(ctx *actor.Context, p progress) {
 		before := e.progress
 		e.progress, e.passivation.used, e.repeatAt = p, now, time.Time{}
-		e.overtime = e.overtime && (events[0].Kind == eventResumed || events[0].Kind == pathSignalled)
+		e.overtime = e.overtime && keepsOvertime(events)
+		e.hasUnusedPermit = e.hasUnusedPermit || before.awaitsPermit() && !p.awaitsPermit()
 		if before.path != nil && p.at != before.at {
 			e.local.setCompletion(e.id, completion{})
 		}
@@ -202,6 +216,13 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 		}
 		e.advance(ctx)
 	}))
+}
+
+// keepsOvertime reports whether a step that is repeated after the saga's deadline is still to be
+// completed once events are stored.
+func keepsOvertime(events []event) bool {
+	first := events[0]
+	return first.Kind == eventResumed || first.Kind == pathSignalled || first.Ticket != nil || events[len(events)-1].Kind == eventBranchDone
 }
 
 // decision returns the events with which a branching saga that is between two steps moves on, or is
@@ -266,6 +287,9 @@ func (e *entity) advanceBy(ctx *actor.Context, now, at time.Time) {
 // next returns the events that the saga must store now, for example because a wait is over. If
 // there are none, it returns nil, and starts an attempt of the current step if one is due.
 func (e *entity) next(ctx *actor.Context, now time.Time) []event {
+	if results := e.unstoredResults(e.attempt); results != nil {
+		return results
+	}
 	step := e.step()
 	switch {
 	case e.abortable() && due(e.deadline, now) && !e.overtime:
@@ -303,12 +327,23 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	case !e.waiting && e.until.After(now), e.repeatAt.After(now):
 		return nil
 	}
+	return e.tryStep(ctx)
+}
+
+// tryStep starts an attempt of the current step, unless the saga must wait for a permit or for a
+// compatible release. It returns the events that have to be stored first, if any.
+func (e *entity) tryStep(ctx *actor.Context) []event {
+	step := e.step()
 	t, err := e.release.prepare(e.progress, e.call())
 	switch {
 	case err == nil && e.parking != "":
 		return []event{{Kind: eventResumed, Step: step.Name}}
 	case err == nil:
-		e.begin(ctx, t)
+		events, admitted := e.admit(t)
+		if admitted {
+			e.begin(ctx, t)
+		}
+		return events
 	case e.parking == "":
 		return []event{{Kind: eventIncompatible, Step: step.Name, Failure: e.failureOf(incompatibility(err)), InDoubt: e.doubt}}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/load/permit"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
@@ -32,6 +33,10 @@ type event struct {
 	Omittable []string `msgpack:"omittable,omitempty"`
 	// InDoubt indicates that the step's action may have had an effect.
 	InDoubt bool `msgpack:"in_doubt,omitempty"`
+	// Ticket is set in the two events of a wait for a permit; see ticket.go.
+	Ticket *ticketRecord `msgpack:"ticket,omitempty"`
+	// Branch is set in an eventBranchDone.
+	Branch *branchRecord `msgpack:"branch,omitempty"`
 
 	// Only branching sagas have the following fields.
 
@@ -58,7 +63,7 @@ func (e event) String() string {
 	if e.Mirror {
 		return "mirror for release 0.5"
 	}
-	text := strings.TrimSpace(e.Kind.shown() + " " + e.Step)
+	text := strings.TrimSpace(e.shownKind() + " " + e.shownStep())
 	if e.InDoubt && !e.Certain {
 		text += " (in doubt)"
 	}
@@ -68,10 +73,32 @@ func (e event) String() string {
 	return strings.TrimSpace(text + " " + string(e.JSON) + string(e.Signal))
 }
 
-// Inspect returns the event without the state and the value of a signal. The management API shows
-// this form if the saga's state may have something to hide.
+// shownKind returns the event's kind as it is displayed to users.
+func (e event) shownKind() string {
+	switch {
+	case e.takesTicket():
+		return "queued"
+	case e.Ticket != nil:
+		return "granted"
+	}
+	return strings.TrimPrefix(string(e.Kind), string(pathPrefix))
+}
+
+// shownStep returns the name of the event's step, followed by that of its branch if it has one.
+func (e event) shownStep() string {
+	if e.Branch != nil {
+		return e.Step + "." + e.Branch.Name
+	}
+	return e.Step
+}
+
+// Inspect returns the event without the state, the value of a signal and the result of a branch. The
+// management API shows this form if the saga's state may have something to hide.
 func (e event) Inspect() any {
 	e.JSON, e.Signal = nil, nil
+	if e.Branch != nil {
+		e.Branch = &branchRecord{Name: e.Branch.Name}
+	}
 	return e
 }
 
@@ -93,6 +120,9 @@ const (
 	eventIncompatible eventKind = "incompatible" // parked, because the release can't continue the saga
 	eventResumed      eventKind = "resumed"
 	eventSkipped      eventKind = "skipped"
+	// eventBranchDone records the result of a parallel branch. Releases before 0.8 ignore it, but
+	// they park the saga, because they have no step of the kind kindParallel.
+	eventBranchDone eventKind = "branch-done"
 )
 
 // The event kinds that only branching sagas store. Most are a prefixed variant of a linear saga's
@@ -111,9 +141,6 @@ const (
 )
 
 func (k eventKind) ofPath() bool { return strings.HasPrefix(string(k), string(pathPrefix)) }
-
-// shown returns the kind as it is displayed to users, without the "path-" prefix.
-func (k eventKind) shown() string { return strings.TrimPrefix(string(k), string(pathPrefix)) }
 
 // route is the stored definition of a branching saga: its steps, final action and deadline. A saga
 // is branching if a step has a condition or names a successor, or if there is a final action. All
@@ -146,10 +173,13 @@ func indexOf(steps []planned, name string) int {
 type stepKind string
 
 const (
-	kindAction stepKind = ""
-	kindSleep  stepKind = "sleep"
-	kindSignal stepKind = "signal"
+	kindAction   stepKind = ""
+	kindSleep    stepKind = "sleep"
+	kindSignal   stepKind = "signal"
+	kindParallel stepKind = "parallel"
 )
+
+func (k stepKind) waits() bool { return k == kindSleep || k == kindSignal }
 
 // latest returns the latest time for which a reminder can be set. Later times are clamped to it,
 // which makes no practical difference.
@@ -188,6 +218,7 @@ func due(t, now time.Time) bool { return !t.IsZero() && !now.Before(t) }
 func Register(reg *codec.Registry) error {
 	return errors.Join(
 		reminder.Register(reg),
+		permit.Register(reg),
 		codec.Register[event](reg, journals.SagaProgress, codec.PermissionMember),
 		codec.Register[request](reg, "troupe.saga.Request.v1", codec.PermissionMember),
 		codec.Register[storedBegin](reg, "troupe.saga.Begin.v1", codec.PermissionMember),

@@ -16,7 +16,7 @@ type Status string
 // The statuses of a saga. Completed and Compensated are final.
 const (
 	Running      Status = "running"      // the saga is running an action, or waiting to retry one
-	Waiting      Status = "waiting"      // the saga is sleeping, or waiting for a signal
+	Waiting      Status = "waiting"      // the saga is sleeping, or waiting for a signal or a permit
 	Compensating Status = "compensating" // the saga failed or was cancelled, and is undoing its steps
 	// Parked means that the saga can't proceed: a compensation, the final action or the choice of
 	// the next step has failed, or the running release is incompatible with the saga.
@@ -53,6 +53,9 @@ type Info struct {
 	Wake time.Time
 	// Deadline is when the saga is compensated, unless it has completed.
 	Deadline time.Time
+	// Limit is the name of the [Limit] whose permit the saga waits for, if any. Its status is then
+	// Waiting, or Compensating if it was aborted.
+	Limit string
 }
 
 // Details is the full description of a saga, including its state and history, as returned by
@@ -77,9 +80,11 @@ type Event struct {
 	// Time is when the event happened.
 	Time time.Time
 	// Kind is started, waiting, signalled, done, failed, aborted, reversed, compensated, parked,
-	// incompatible, resumed or skipped; in a branching saga also entered, timed-out or ended.
+	// incompatible, resumed or skipped; in a branching saga also entered, timed-out or ended. A step
+	// with a [Limit] adds queued and granted, and [All] adds branch-done.
 	Kind string
-	// Step is the name of the step concerned, if there is one.
+	// Step is the name of the step concerned, if there is one. The result of a branch has the form
+	// "step.branch".
 	Step string
 	// Error is the text of the error that the event records, if any.
 	Error string
@@ -93,7 +98,7 @@ func (t *Type) Inspect(ctx context.Context, id string) (Details, error) {
 	var history []Event
 	p, err := t.read(ctx, id, func(e event) {
 		if !e.Mirror {
-			history = append(history[max(0, len(history)+1-historyMax):], Event{e.At, e.Kind.shown(), e.Step, e.Failure.text()})
+			history = append(history[max(0, len(history)+1-historyMax):], Event{e.At, e.shownKind(), e.shownStep(), e.Failure.text()})
 		}
 	})
 	if err != nil {
@@ -117,6 +122,9 @@ func (p progress) info(id string) Info {
 	}
 	if p.unstored != nil && p.failure == nil {
 		i.Error = resultLost(p.unstored).Error()
+	}
+	if p.awaitsPermit() {
+		i.Limit = p.ticket.Limit
 	}
 	if p.parking == "" {
 		i.Wake = p.until

@@ -13,10 +13,10 @@ type limiter struct {
 	most    int
 	mu      sync.Mutex
 	running int
-	queue   list.List // a *ticket for each waiting attempt, oldest first
+	queue   list.List // a *queuedAttempt for each waiting attempt, oldest first
 }
 
-type ticket struct {
+type queuedAttempt struct {
 	granted bool // the waiter has received a permit; guarded by limiter.mu
 	wake    actor.Latch
 }
@@ -33,7 +33,7 @@ func (l *limiter) acquire(ctx context.Context, sys *actor.System) error {
 		l.mu.Unlock()
 		return nil
 	}
-	t := new(ticket)
+	t := new(queuedAttempt)
 	place := l.queue.PushBack(t)
 	l.mu.Unlock()
 
@@ -61,7 +61,7 @@ func (l *limiter) release() {
 		l.mu.Unlock()
 		return
 	}
-	t := l.queue.Remove(first).(*ticket)
+	t := l.queue.Remove(first).(*queuedAttempt)
 	t.granted = true
 	l.mu.Unlock()
 	t.wake.Open()

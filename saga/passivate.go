@@ -33,6 +33,9 @@ const (
 	// minRecheck and maxRecheck bound the interval at which a saga that is parked as incompatible
 	// wakes up to check whether the running release can continue it.
 	minRecheck, maxRecheck = 10 * time.Second, time.Hour
+	// minQueueRecheck replaces minRecheck for a saga that waits for a permit. Such a saga must wake
+	// up too, because no grant arrives once a release has removed the limit.
+	minQueueRecheck = time.Minute
 )
 
 // rows describes the records that a passivated saga keeps in the reminder store: its index entry
@@ -98,30 +101,32 @@ type rowsUpdated struct {
 func (e *entity) wanted(now time.Time) rows {
 	r := rows{entry: e.entry(e.id), wake: earliest(e.wake(), e.expiry())}
 	if e.parking == eventIncompatible {
-		r.wake = earliest(r.wake, recheckAt(e.parkedAt, now.Add(stayFor)))
+		r.wake = earliest(r.wake, recheckAt(e.parkedAt, now.Add(stayFor), minRecheck))
+	} else if e.awaitsPermit() {
+		r.wake = earliest(r.wake, recheckAt(e.ticket.since, now.Add(stayFor), minQueueRecheck))
 	}
 	return r
 }
 
-// recheckAt returns when a saga that is parked as incompatible should next check for a compatible
-// release. The checks follow a fixed schedule with growing intervals, counted from when the saga
-// was parked. The result is the first check that is later than the parameter after.
-func recheckAt(parked, after time.Time) time.Time {
-	pause, passed := minRecheck, after.Sub(parked)
+// recheckAt returns when a saga that has waited since the given time should next check whether a new
+// release lets it continue. The checks follow a fixed schedule with growing intervals, of which pause
+// is the first. The result is the first check that is later than the parameter after.
+func recheckAt(since, after time.Time, pause time.Duration) time.Time {
+	passed := after.Sub(since)
 	for pause <= passed && pause < maxRecheck {
 		pause *= 2
 	}
 	if pause <= passed {
 		pause = passed.Truncate(maxRecheck) + maxRecheck
 	}
-	return parked.Add(pause)
+	return since.Add(pause)
 }
 
 // recoverRows works out, after a recovery, which reminders and index entry an earlier incarnation
 // may have stored, so that they can be removed when they become outdated.
 func (e *entity) recoverRows(now time.Time) {
 	e.passivation.used = now
-	if e.waiting || e.parking != "" || !e.until.IsZero() || e.status().finished() {
+	if e.waiting || e.awaitsPermit() || e.parking != "" || !e.until.IsZero() || e.status().finished() {
 		e.passivation.rows = e.wanted(now)
 	}
 	for _, at := range []time.Time{e.deadline, e.lastWake} {
@@ -195,7 +200,7 @@ func (e *entity) nextAction(want rows, now time.Time) (_ idleAction, again time.
 	case e.parking != "" && !stored: // the index counts the saga even while a waiter keeps it in memory
 		return storeWanted, time.Time{}
 	case e.attempt != nil || len(e.waiters) > 0 || due(want.wake, now.Add(stayFor)):
-	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && e.version > maxReplay:
+	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && !e.awaitsPermit() && e.version > maxReplay:
 	case p.unasked && p.used.Add(stayFor).After(now):
 		return stay, p.used.Add(stayFor)
 	case p.used.Add(idleFor).After(now):

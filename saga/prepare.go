@@ -18,6 +18,10 @@ type task struct {
 	timeout time.Duration
 	retry   Retry
 	limited bool // the task counts towards Config.MaxConcurrentSteps
+
+	limit    *Limit // the limit whose permit the task needs, or nil
+	limitKey func() string
+	fanOut   *fanOut // nil unless the task runs parallel branches
 }
 
 // result is the outcome of one attempt of a step.
@@ -32,6 +36,7 @@ type result struct {
 	// succeeded is set if the step's function returned nil. If err is set too, the new state
 	// couldn't be encoded.
 	succeeded bool
+	panicked  error // a panic of the step or one of its branches, for the log
 }
 
 // release holds a saga type's steps as the running version of the application defines them, in
@@ -41,6 +46,7 @@ type release struct {
 	route     *route    // definition that new branching sagas store; nil if linear
 	signals   []string  // names of the signals that any step awaits
 	omittable []string  // state fields that JSON omits when they are zero
+	limits    []string  // names of the limits that any step uses
 	rules     rules
 
 	state reflect.Type
@@ -58,6 +64,11 @@ func releaseOf(cfg *settings) *release {
 		}
 		if s.kind == kindSignal {
 			r.signals = append(r.signals, s.Name)
+		}
+	}
+	for _, s := range append(slices.Clip(r.steps), r.final) {
+		if s.Limit != nil {
+			r.limits = append(r.limits, s.Limit.Name())
 		}
 	}
 	switch {
@@ -144,9 +155,14 @@ func evaluate[R any](r *release, p progress, step, field string, rule func(state
 // task returns the code to run for s in a saga with the progress p: the action, the compensation,
 // the start of a wait, or the handling of a received signal.
 func (s step) task(p progress, call Call, state *loaded) (t task, err error) {
-	t = task{timeout: s.timeout(), retry: s.Retry, limited: s.kind == kindAction}
+	t = task{timeout: s.timeout(), retry: s.Retry, limited: !s.kind.waits(), limit: s.Limit}
+	if s.Limit != nil {
+		t.limitKey = s.limitKeyOf(state)
+	}
 	do := s.Do
 	switch {
+	case s.kind == kindParallel:
+		return s.parallelTask(t, p, call, state)
 	case p.undoing():
 		do = s.Compensate
 	case s.kind == kindSignal && p.signalled():
@@ -163,16 +179,38 @@ func (s step) task(p progress, call Call, state *loaded) (t task, err error) {
 		}
 		return t, nil
 	}
-	t.run = func(ctx context.Context, _ time.Time) (r result) {
-		r.err = do(ctx, call, state.value)
-		if r.err != nil {
-			r.final = isPermanent(r.err)
-			r.harmless = r.final && clusterclass.Of(r.err) != errclass.InDoubt
-			return r
+	t.run = func(ctx context.Context, _ time.Time) result { return do.run(ctx, call, state) }
+	return t, nil
+}
+
+// parallelTask completes the task t for a step that [All] has created.
+func (s step) parallelTask(t task, p progress, call Call, state *loaded) (task, error) {
+	f, err := newFanOut(s.parallel, p, state)
+	if p.undoing() {
+		t.run = func(ctx context.Context, _ time.Time) result { return s.Compensate.run(ctx, call, f.forCompensation()) }
+	} else {
+		t.run, t.fanOut = func(ctx context.Context, _ time.Time) result { return f.run(ctx, call) }, f
+	}
+	return t, err
+}
+
+func (s step) limitKeyOf(state *loaded) func() string {
+	return func() string {
+		if s.LimitKey == nil {
+			return ""
 		}
-		r.state, r.err = state.changed()
-		r.final, r.succeeded = r.err != nil, true
+		return s.LimitKey(state.value)
+	}
+}
+
+func (do action) run(ctx context.Context, call Call, state *loaded) (r result) {
+	r.err = do(ctx, call, state.value)
+	if r.err != nil {
+		r.final = isPermanent(r.err)
+		r.harmless = r.final && clusterclass.Of(r.err) != errclass.InDoubt
 		return r
 	}
-	return t, nil
+	r.state, r.err = state.changed()
+	r.final, r.succeeded = r.err != nil, true
+	return r
 }

@@ -16,6 +16,7 @@ type progress struct {
 	// signals holds the values that a linear saga has received, by signal name. A value becomes nil
 	// once its step has consumed it.
 	signals map[string][]byte
+	results *branchResult // the parallel branches that have succeeded
 
 	// omittable names the fields of the application's state that were tagged omitempty or omitzero
 	// when the saga began.
@@ -50,8 +51,9 @@ type progress struct {
 	failure       *failure  // error of the last attempt, or why the saga is parked
 	parking       eventKind // kind of the event that parked the saga; "" if not parked
 	parkedAt      time.Time
-	parkedVersion int  // the number of the event that has parked the saga
-	inDoubt       bool // the events show that the current action may have taken effect
+	ticket        *ticket // the request for the permit of the next or the running attempt, or nil
+	parkedVersion int     // the number of the event that has parked the saga
+	inDoubt       bool    // the events show that the current action may have taken effect
 }
 
 // evolve returns the progress after the event e. It never modifies maps or slices that p shares
@@ -64,7 +66,7 @@ func (p progress) evolve(e event) progress {
 	case e.Kind == eventParked:
 		p.needsOperator = false
 	}
-	p.paused = p.paused || p.waiting || p.parking != "" || !p.until.IsZero()
+	p.paused = p.paused || p.waiting || p.parking != "" || !p.until.IsZero() || p.ticket != nil
 	if !p.until.IsZero() {
 		p.lastWake = p.until
 	}
@@ -75,6 +77,12 @@ func (p progress) evolve(e event) progress {
 }
 
 func (p progress) apply(e event) progress {
+	if e.Ticket != nil {
+		return p.applyTicket(e)
+	}
+	if e.Branch != nil || p.results != nil {
+		p = p.withBranches(e)
+	}
 	if p.path != nil || e.Kind == eventStarted && e.Route != nil {
 		return p.applyBranching(e)
 	}
@@ -128,6 +136,7 @@ func (p progress) note(e event) progress {
 		p.waiting, p.until = true, e.until()
 	case eventFailed:
 		p.failures, p.failure, p.until, p.inDoubt = p.failures+1, e.Failure, e.until(), true
+		p.ticket = nil
 	case eventAborted:
 		p.cause, p.parking = e.Failure, ""
 	case eventParked:
@@ -135,9 +144,9 @@ func (p progress) note(e event) progress {
 		fallthrough
 	case eventIncompatible:
 		p.parking, p.parkedAt, p.failure, p.inDoubt = e.Kind, e.At, e.Failure, e.InDoubt
-		p.parkedVersion = p.version
+		p.parkedVersion, p.ticket = p.version, nil
 	case eventResumed:
-		p.parking, p.failures, p.failure = "", 0, nil
+		p.parking, p.failures, p.failure, p.ticket = "", 0, nil, nil
 		if !p.waiting {
 			p.until = time.Time{}
 		}
@@ -173,6 +182,7 @@ func (p progress) moveTo(at int) progress {
 // such as the count of failures, reset.
 func (p progress) fresh(at int) progress {
 	p.at, p.waiting, p.until, p.failures, p.failure, p.parking, p.inDoubt = at, false, time.Time{}, 0, nil, "", false
+	p.ticket = nil
 	return p
 }
 
@@ -212,7 +222,7 @@ func (p progress) status() Status {
 		return Compensating
 	case p.path == nil && p.at >= len(p.plan):
 		return Completed
-	case p.waiting:
+	case p.waiting || p.awaitsPermit():
 		return Waiting
 	}
 	return Running
@@ -251,7 +261,15 @@ func (p progress) mayHaveCompleted() bool {
 	if p.path != nil { // release 0.5 may have parked the saga meanwhile
 		since, attempted = p.path.entered, attempted || p.inDoubt
 	}
-	return p.atLastIrreversible() && p.step().Kind == kindAction && attempted && since.Before(p.deadline) && p.until.Before(p.deadline)
+	inTime := since.Before(p.deadline)
+	// The events of a permit or a branch may be stored after the deadline, but only for a step that
+	// has begun before it.
+	if p.ticket != nil {
+		inTime, attempted = true, p.ticket.granted || p.ticket.Repeat
+	} else if p.branchResults() != nil {
+		inTime = true
+	}
+	return p.atLastIrreversible() && !p.step().Kind.waits() && attempted && inTime && p.until.Before(p.deadline)
 }
 
 // signalled reports whether the signal that the current step awaits has arrived.

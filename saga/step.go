@@ -12,7 +12,8 @@ import (
 )
 
 // Step is one step of a saga whose state has the type S. To define an action, write a struct
-// literal with Name and Do. [Sleep], [SleepUntil] and [Await] return steps that wait instead.
+// literal with Name and Do. [Sleep], [SleepUntil] and [Await] return steps that wait instead, and
+// [All] returns one that makes several calls in parallel.
 type Step[S any] struct {
 	// Name identifies the step in stored sagas and in idempotency keys: 1 to 64 letters, digits, -
 	// and _. It must not change while a saga needs the step.
@@ -31,6 +32,13 @@ type Step[S any] struct {
 	// Retry is the retry policy for the action and for the compensation. Their attempts are counted
 	// separately.
 	Retry Retry
+	// Limit makes each attempt of the action and of the compensation wait for a permit. Default nil:
+	// attempts start at once. A new release may add, replace or remove the limit, also for sagas
+	// that have begun.
+	Limit *Limit
+	// LimitKey returns the key under which the saga waits for the Limit, such as its tenant. It must
+	// depend only on the state, and must not block. A panic parks the saga. Default nil: the key is "".
+	LimitKey func(state S) string
 	// Inactive leaves the step out of new sagas. Sagas that began with the step still run it. To
 	// add a step safely, first deploy it as Inactive and activate it in the next release, so that a
 	// rollback parks no saga. Likewise, make a step Inactive before you remove it.
@@ -51,7 +59,8 @@ type Step[S any] struct {
 	// whose signal doesn't arrive in time. Default "": the saga is compensated with [ErrTimeout].
 	OnTimeout string
 
-	waiting waiting
+	waiting  waiting
+	branches []branch // set by All
 }
 
 // End completes the saga when it is used as the name of the next step; see [Step].Next.
@@ -64,6 +73,9 @@ type step struct {
 	Timeout        time.Duration
 	Retry          Retry
 	Inactive       bool
+	Limit          *Limit
+	LimitKey       func(state any) string
+	parallel       []branch
 	waiting
 	branching
 }
@@ -77,7 +89,8 @@ type branching struct {
 
 type action func(ctx context.Context, call Call, state any) error
 
-// waiting describes a step that sleeps or awaits a signal. It is zero for an action.
+// waiting describes a step that sleeps or awaits a signal. It is zero for an action, and [All] sets
+// only kind and invalid.
 type waiting struct {
 	kind      stepKind
 	expires   bool         // the step awaits a signal with a timeout
@@ -92,7 +105,7 @@ type waiting struct {
 
 func (s Step[S]) untyped() step {
 	b := branching{ruleOf(s.If), ruleOf(s.Choose), s.Next, s.OnTimeout}
-	return step{s.Name, actionOf(s.Do), actionOf(s.Compensate), s.Timeout, s.Retry, s.Inactive, s.waiting, b}
+	return step{s.Name, actionOf(s.Do), actionOf(s.Compensate), s.Timeout, s.Retry, s.Inactive, s.Limit, ruleOf(s.LimitKey), s.branches, s.waiting, b}
 }
 
 func ruleOf[S, R any](rule func(S) R) func(state any) R {
@@ -123,7 +136,8 @@ type Call struct {
 	// Key is the idempotency key, which is the same for all attempts. It is "type/id/step" for an
 	// action, with ":compensate" appended for a compensation. From the second visit of a step on,
 	// the visit's number follows the step's name, as in "type/id/step:2". The key is at most 280
-	// bytes long, or 285 with that number.
+	// bytes long, or 285 with that number. In a branch of [All], it is the [Call.BranchKey], which is
+	// up to 65 bytes longer.
 	Key string
 	// ActionKey is the Key of the step's action, by which a compensation finds what to undo.
 	ActionKey string
@@ -138,6 +152,9 @@ type Call struct {
 	// Cause is the reason why the saga was compensated. It is set only in a call of
 	// [Config].Finally whose Outcome is [Compensated].
 	Cause string
+	// Succeeded names the branches whose results are stored. It is set only in the compensation of a
+	// step that [All] has created.
+	Succeeded BranchNames
 }
 
 // Retry specifies how often, and at what intervals, an action or a compensation is attempted.

@@ -96,6 +96,11 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 		journal: cfg.Journal, permits: persistence.NewPermits(maxRecoveries), index: index{kind, cfg.Reminders},
 		limiter: limiter{most: cfg.MaxConcurrentSteps},
 	}
+	for _, name := range t.release.limits {
+		if !slices.ContainsFunc(Limits(sys), func(l *Limit) bool { return l.Name() == name }) {
+			return nil, fmt.Errorf("%w: a step uses the limit %q, which this node lacks; use the result of troupe.Limit", persistence.ErrInvalid, name)
+		}
+	}
 	found, err := types.Start(cfg.Name, component.Settings{Messages: cfg.state}, func() (*Type, error) {
 		return t, t.start(cfg.Sharding)
 	})

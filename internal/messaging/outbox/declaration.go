@@ -16,12 +16,27 @@ type Declaration struct {
 	Self Receiver
 	// Receivers holds the entity types to which this type may send durable messages, by name.
 	Receivers map[string]Receiver
+	// Others describes all types that aren't in Receivers. It is zero unless the senders learn
+	// their receivers' types at run time.
+	Others Receiver
 	// Allow returns an error while the courier lags so far behind that external commands must not
 	// create more durable messages. It doesn't block.
 	Allow func() error
 	// CanDecrypt reports whether the type's courier can read an encrypted refusal, whichever member
 	// runs it. It may block for a second.
 	CanDecrypt func(context.Context) bool
+}
+
+// ReceiverOf describes the named entity type as a receiver. The result is zero if d is nil, or
+// doesn't allow messages to that type.
+func (d *Declaration) ReceiverOf(name string) Receiver {
+	if d == nil {
+		return Receiver{}
+	}
+	if r, ok := d.Receivers[name]; ok {
+		return r
+	}
+	return d.Others
 }
 
 // Receiver describes an entity type that receives durable messages.
@@ -45,6 +60,8 @@ type Sagas struct {
 	Role string
 	// Journal is the sagas' persistence.Journal. This package can't import that type.
 	Journal any
+	// UsesLimits reports whether a step of the sagas has a limit.
+	UsesLimits bool
 	// Entity returns the ref of a saga.
 	Entity func(id string) actor.PID
 }

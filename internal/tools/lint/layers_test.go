@@ -106,8 +106,8 @@ var mechanisms = map[string][]string{
 	},
 	clusterMechanisms: {
 		"clustered/certificate", "clustered/courier", "clustered/crossing", "clustered/failover",
-		"clustered/owner", "clustered/suspicion", "messaging/courier", "storage/erasures",
-		"storage/reading", "storage/storehealth",
+		"clustered/owner", "clustered/suspicion", "load/permit", "messaging/courier",
+		"storage/erasures", "storage/reading", "storage/storehealth",
 	},
 }
 

@@ -1,0 +1,82 @@
+package troupe
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/load/permit"
+	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/saga"
+	"github.com/troupe-go/troupe/sharding/remember"
+)
+
+// Limit declares a named limit on the attempts of saga steps in the whole cluster; see [saga.Limit].
+// The name has 1 to 32 letters, digits, - and _, and must never change. Any step of any saga type
+// can use the limit:
+//
+//	model := troupe.Must(troupe.Limit(n, "model", saga.LimitConfig{Total: 5, PerKey: 2}))
+//	draft := saga.Step[Ticket]{Name: "draft", Do: draft, Limit: model, LimitKey: func(t Ticket) string { return t.Tenant }}
+//
+// The limit is stored in the node's store as an entity of the type "limit-<name>", and exchanges
+// durable messages with the sagas. It has a courier, and so has each saga type, because any of them
+// may still hold permits from an earlier release. Call Limit on every node that has the limit's
+// role or the role of a saga type. Nodes with the limit's role must also start the saga types that
+// use it.
+func Limit(n *Node, name string, cfg saga.LimitConfig) (*saga.Limit, error) {
+	const nameMax = 32
+	if name == "" || len(name) > nameMax {
+		return nil, fmt.Errorf("limit %.100q: want a name of 1 to %d letters, digits, - and _", name, nameMax)
+	}
+	if err := cmp.Or(n.checkComponentCall(1), cfg.Validate()); err != nil {
+		return nil, fmt.Errorf("limit %q: %w", name, err)
+	}
+	rules := permit.Rules{Total: cfg.Total, PerKey: cfg.PerKey, Starts: cfg.Starts}
+	if cfg.Starts > 0 {
+		rules.Period = cmp.Or(cfg.Period, time.Minute)
+	}
+	limit, err := permit.Start(n.System(), name, rules, func(l *permit.Limit) (actor.Ref[permit.Command], error) {
+		return n.startLimitEntity(l, cfg.Role)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("limit %q: %w", name, err)
+	}
+	return (*saga.Limit)(limit), nil
+}
+
+func (n *Node) startLimitEntity(l *permit.Limit, role string) (entity actor.Ref[permit.Command], err error) {
+	var cfg EntityConfig[*permit.Queue, permit.Command]
+	cfg.Sharding.Role, cfg.Sharding.Shards = role, 1
+	// The entity has timers, so it must restart after a crash even if no message arrives.
+	if n.backend.Store != nil {
+		cfg.Sharding.Remember = remember.New(n.backend.Store)
+	}
+	// The behaviour decides when to save a snapshot, but DeleteEvents requires an interval too.
+	cfg.Persistence.SnapshotEvery, cfg.Persistence.DeleteEvents = math.MaxInt32, true
+	entities, err := EventSourcedFunc(n, permit.TypeOf(l.Name()), func(*Entity) *permit.Behaviour { return l.NewBehaviour() }, cfg)
+	if err != nil {
+		return entity, err
+	}
+	return entities.Ref(permit.EntityID), nil
+}
+
+// outboxesToLimits returns an outbox from each saga type to each limit. Even a type whose steps use
+// no limit needs them, to return the permits that an earlier release has requested. They have no
+// LagMax, because a refused write would keep a saga from storing the result of its step.
+func (n *Node) outboxesToLimits() (outboxes []declaredOutbox, err error) {
+	for _, l := range permit.All(n.System()) {
+		for _, t := range saga.Types(n.System()) {
+			o := declaredOutbox{from: sagaPrefix + t.Name(), to: permit.TypeOf(l.Name()), lagMax: -1, busyMax: courier.BusyMaxDefault}
+			_, journal := n.roleAndJournal(o.from)
+			switch _, _, err := n.journalOfSenders(journal); {
+			case err == nil:
+				outboxes = append(outboxes, o)
+			case n.sagasOf(o.from).UsesLimits:
+				return nil, o.wrap(err)
+			}
+		}
+	}
+	return outboxes, nil
+}

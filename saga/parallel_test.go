@@ -1,0 +1,193 @@
+package saga_test
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/saga"
+)
+
+// branch returns a branch that calls the world's service, and logs its own name.
+func (w *world) branch(name string) saga.BranchOf[trip] {
+	return saga.Branch(name, func(ctx context.Context, call saga.Call, _ trip) (string, error) {
+		return name, w.serve(ctx, call)
+	}, func(s *trip, result string) { s.Log = append(s.Log, result) })
+}
+
+// booking returns the step "book" with the named branches and three attempts. Its compensation logs
+// the branches that have succeeded.
+func (w *world) booking(names ...string) step {
+	var branches []saga.BranchOf[trip]
+	for _, name := range names {
+		branches = append(branches, w.branch(name))
+	}
+	s := saga.All("book", branches...)
+	s.Retry.Attempts = 3
+	s.Compensate = func(ctx context.Context, call saga.Call, s *trip) error {
+		s.Log = append(s.Log, "undo "+string(call.Succeeded))
+		return w.serve(ctx, call)
+	}
+	return s
+}
+
+func (w *world) delay(key string, d time.Duration, err error) {
+	w.when(key, func(context.Context, saga.Call) error {
+		<-time.After(d)
+		return err
+	})
+}
+
+func (w *world) awaitEvent(s *saga.Type, id, kind, step string) {
+	w.Until("the event "+kind, time.Minute, func() bool {
+		return slices.ContainsFunc(w.inspect(s, id).History, func(e saga.Event) bool { return e.Kind == kind && e.Step == step })
+	})
+}
+
+func TestBranchesRunAtOnceAndApplyInTheOrderOfTheList(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		s := w.alone(w.booking("flight", "hotel", "car"))
+		_, err := s.Run(t.Context(), "warm-up", trip{})
+		require.NoError(t, err)
+		w.delay("1/book.flight", 3*time.Second, nil)
+		w.delay("1/book.hotel", 2*time.Second, nil)
+		w.delay("1/book.car", time.Second, nil)
+
+		began := time.Now()
+		state, err := s.Run(t.Context(), "1", trip{})
+		require.NoError(t, err)
+		require.Less(t, time.Since(began), 4*time.Second)
+		require.Equal(t, []string{"flight", "hotel", "car"}, state.Log)
+		require.ElementsMatch(t, []string{"book.flight", "book.hotel", "book.car"}, w.called("1"))
+	})
+}
+
+func TestARetryRunsOnlyTheBranchesThatHaveFailed(t *testing.T) {
+	for name, fail := range map[string]func() error{
+		"error":  func() error { return errors.New("try again") },
+		"panic":  func() error { panic("a bug") },
+		"Goexit": func() error { runtime.Goexit(); return nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				s := w.alone(w.booking("flight", "hotel"))
+				w.when("1/book.flight", func(_ context.Context, call saga.Call) error {
+					if call.Attempt == 1 {
+						return fail()
+					}
+					return nil
+				})
+				w.delay("1/book.hotel", time.Second, nil)
+
+				state, err := s.Run(t.Context(), "1", trip{})
+				require.NoError(t, err)
+				require.Equal(t, []string{"flight", "hotel"}, state.Log)
+				require.ElementsMatch(t, []string{"book.flight", "book.hotel", "book.flight"}, w.called("1"))
+			})
+		})
+	}
+}
+
+func TestAPermanentErrorEndsAllBranchesBeforeTheCompensation(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		s := w.alone(w.booking("slow", "late", "refused", "early"))
+		w.delay("1/book.refused", time.Second, saga.Permanent(errFull))
+		w.delay("1/book.late", 5*time.Second, nil) // it ignores the cancellation, and succeeds
+		w.when("1/book.slow", func(ctx context.Context, _ saga.Call) error {
+			<-ctx.Done()
+			return saga.Permanent(ctx.Err())
+		})
+		var undo saga.Call
+		w.when("1/book:compensate", func(_ context.Context, call saga.Call) error { undo = call; return nil })
+
+		state, err := s.Run(t.Context(), "1", trip{})
+		require.ErrorIs(t, err, errFull, "the first permanent error is the cause")
+		require.ErrorContains(t, err, `branch "refused"`)
+		require.Equal(t, []string{"late", "early", "undo early,late"}, state.Log)
+		require.True(t, undo.Succeeded.Has("late"))
+		require.False(t, undo.Succeeded.Has("slow"))
+		require.Equal(t, "trip/1/book.slow", undo.BranchKey("slow"))
+	})
+}
+
+func TestACancellationEndsAllBranches(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		s := w.alone(w.booking("flight", "hotel"))
+		w.hang("1/book.hotel")
+		require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+		w.awaitEvent(s.Type, "1", "branch-done", "book.flight")
+
+		require.NoError(t, s.Cancel(t.Context(), "1", "no time"))
+		state, err := s.Wait(t.Context(), "1")
+		require.ErrorIs(t, err, saga.ErrCancelled)
+		require.Equal(t, []string{"flight", "undo flight"}, state.Log)
+	})
+}
+
+func TestEachVisitOfALoopHasItsOwnBranches(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		book := w.booking("flight", "hotel")
+		book.Next = "book"
+		s := w.alone(book)
+		w.delay("1/book:3.hotel", time.Second, saga.Permanent(errFull))
+
+		state, err := s.Run(t.Context(), "1", trip{})
+		require.ErrorIs(t, err, errFull)
+		require.Equal(t, "flight hotel flight hotel flight undo flight undo flight,hotel undo flight,hotel", strings.Join(state.Log, " "))
+		require.Subset(t, w.called("1"), []string{"book.flight", "book:2.flight", "book:3.flight"})
+	})
+}
+
+func TestResultsThatExceedTheStateDoNotBlockTheCompensation(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		large := func(name string) saga.BranchOf[trip] {
+			return saga.Branch(name, func(context.Context, saga.Call, trip) (string, error) { return strings.Repeat("x", 200<<10), nil },
+				func(s *trip, result string) { s.Log = append(s.Log, result) })
+		}
+		book := saga.All("book", large("a"), large("b"))
+		book.Compensate = w.booking("a").Compensate
+
+		state, err := w.alone(book).Run(t.Context(), "1", trip{})
+		require.ErrorIs(t, err, saga.ErrCompensated)
+		require.ErrorContains(t, err, "store large data elsewhere")
+		require.Equal(t, []string{"undo a,b"}, state.Log)
+	})
+}
+
+func TestALastStepWhoseBranchCannotBeStoredCompletesWithoutItsResult(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		invalid := saga.Branch("text", func(context.Context, saga.Call, trip) (string, error) { return "\xff", nil }, nil)
+		s := w.alone(w.action("pay"), saga.All("book", invalid, w.branch("hotel")))
+		w.delay("1/book.hotel", time.Second, nil)
+
+		_, err := s.Run(t.Context(), "1", trip{})
+		require.ErrorIs(t, err, saga.ErrResultLost)
+		require.Equal(t, saga.Completed, w.inspect(s.Type, "1").Status)
+	})
+}
+
+func TestInvalidBranchesAreRefused(t *testing.T) {
+	w := &world{}
+	withDo := w.booking("a")
+	withDo.Do = withDo.Compensate
+	channel := saga.Branch("a", func(context.Context, saga.Call, trip) (chan int, error) { return nil, nil }, nil)
+	for want, cfg := range map[string]saga.Config[trip]{
+		"it has 0 branches":               {Steps: []step{w.booking()}},
+		`branch 2 ("a"): an earlier`:      {Steps: []step{w.booking("a", "a")}},
+		`branch 1 ("a.b"): want a name`:   {Steps: []step{w.booking("a.b")}},
+		"its function is nil":             {Steps: []step{saga.All("book", saga.Branch[trip, int]("a", nil, nil))}},
+		"can't be stored as JSON":         {Steps: []step{saga.All("book", channel)}},
+		"a step with branches has no Do":  {Steps: []step{withDo}},
+		"it can't wait or have branches,": {Steps: []step{w.action("pay")}, Finally: saga.All("book", w.branch("a"))},
+	} {
+		cfg.Name, cfg.Journal, cfg.Reminders = "trip", &persistence.Memory{}, &w.store
+		require.ErrorContains(t, cfg.Validate(), want)
+	}
+}
