@@ -5,8 +5,9 @@
 // # Usage
 //
 // A [Config] lists the steps of one saga type. A [Step] is usually an action with an optional
-// compensation; [Sleep], [SleepUntil] and [Await] return steps that wait. The step fields If, Next,
-// Choose and OnTimeout create branches and loops. [Start] returns a [Sagas], with which the
+// compensation; [Sleep], [SleepUntil] and [Await] return steps that wait, and [All] runs calls in
+// parallel. The step fields If, Next, Choose and OnTimeout create branches and loops, and a [Limit]
+// bounds a step's attempts in the whole cluster. [Start] returns a [Sagas], with which the
 // application begins sagas and waits for their results. [Send] delivers a [Signal] to a saga. Tools
 // for operators use [Type]; [Types] lists the started types. A persistent entity begins and
 // signals sagas with the durable messages of an [Outbox].
@@ -47,6 +48,10 @@
 //   - Failures are logged with their cause. If many sagas fail at the same step for the same cause,
 //     one line is logged each minute.
 //   - An attempt counts towards [Config].MaxConcurrentSteps exactly until its function returns.
+//   - An attempt of a step with a [Limit] runs only while its saga holds a permit, and every permit
+//     returns, whatever happens to the saga.
+//   - A branch of [All] whose result is stored never runs again. The step's compensation begins only
+//     after all its branches on that node have returned.
 //
 // A saga is "branching" if any step has a condition or names a successor, or if there is a final
 // action. All other sagas are "linear". Branching sagas have these further guarantees:
@@ -104,6 +109,9 @@ package saga
 //
 // Durable messages use the deduplication of package persistence, so a saga's history may contain
 // bookkeeping records between its events, or even before its first event; see durable.go.
+//
+// A step with a limit exchanges durable messages with the limit's entity; see ticket.go. An attempt
+// with parallel branches stores their results while it is still running; see fanout.go.
 //
 // An entity's state needs no lock. The sagas of one type on a node share the types local, limiter
 // and failing, each of which has its own mutex.
