@@ -138,6 +138,9 @@ func (e *entity) Receive(ctx *actor.Context, msg any) {
 		e.reminded(ctx, m)
 		return
 	case actor.Failure: // the reply to a failed write that one of the entity's own messages caused
+		// Repeating a refused write at once would be a busy loop.
+		e.advanceBy(ctx, ctx.Now(), ctx.Now().Add(repeatAfter))
+		return
 	default:
 		ctx.Unhandled()
 	}
@@ -201,7 +204,7 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 		before := e.progress
 		e.progress, e.passivation.used, e.repeatAt = p, now, time.Time{}
 		e.overtime = e.overtime && keepsOvertime(events)
-		e.hasUnusedPermit = e.hasUnusedPermit || before.awaitsPermit() && !p.awaitsPermit()
+		e.hasUnusedPermit = e.hasUnusedPermit || events[0].Ticket != nil && !p.awaitsPermit()
 		if before.path != nil && p.at != before.at {
 			e.local.setCompletion(e.id, completion{})
 		}

@@ -3,6 +3,7 @@ package saga_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
@@ -129,6 +130,65 @@ func TestACancellationEndsAllBranches(t *testing.T) {
 		require.ErrorIs(t, err, saga.ErrCancelled)
 		require.Equal(t, []string{"flight", "undo flight"}, state.Log)
 	})
+}
+
+func TestStoredBranchesSurviveACrashAndALeave(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		book := w.booking("flight", "hotel")
+		book.Timeout = time.Hour
+		nodes := w.Start("a:1", "b:1", "c:1")
+		s := w.host(nodes[0], book)
+		others := []*trips{w.host(nodes[1], book), w.host(nodes[2], book)}
+		time.Sleep(15 * time.Second)
+		for i := range 20 {
+			id := fmt.Sprint(i)
+			w.hang(id + "/book.flight")
+			require.NoError(t, s.Begin(t.Context(), id, trip{}))
+			w.awaitCall(id, "book.flight")
+			w.awaitEvent(s.Type, id, "branch-done", "book.hotel")
+			w.fail(id+"/book.flight", nil)
+		}
+		require.NotZero(t, others[0].Stats().InMemory*others[1].Stats().InMemory)
+		moved := 20 - s.Stats().InMemory
+		w.Stop(nodes[1])
+		w.Crash(nodes[2])
+		w.Until("the moved sagas have completed", 3*time.Minute, func() bool { return len(w.list(s.Type, saga.Completed, 100)) == moved })
+		for _, id := range w.list(s.Type, saga.Completed, 100) {
+			require.ElementsMatch(t, []string{"book.flight", "book.hotel", "book.flight"}, w.called(id))
+			require.JSONEq(t, `{"Log":["flight","hotel"]}`, string(w.inspect(s.Type, id).State))
+		}
+	})
+}
+
+func TestAReleaseThatCannotApplyAStoredResultParksTheSaga(t *testing.T) {
+	number := saga.Branch("hotel", func(context.Context, saga.Call, trip) (int, error) { return 0, nil }, nil)
+	for want, changed := range map[string]func(w *world) step{
+		`has no branch "hotel"`:           func(w *world) step { return w.booking("flight") },
+		`"hotel" is of another type`:      func(w *world) step { return saga.All("book", w.branch("flight"), number) },
+		`the step "book" is of another k`: func(w *world) step { return w.action("book") },
+	} {
+		t.Run(want, func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				book, n := w.booking("flight", "hotel"), w.Start("a:1")[0]
+				book.Timeout = time.Hour
+				s := w.host(n, book)
+				w.hang("1/book.flight")
+				require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+				w.awaitCall("1", "book.flight")
+				w.awaitEvent(s.Type, "1", "branch-done", "book.hotel")
+				w.fail("1/book.flight", nil)
+
+				s = replace(w, &n, changed(w))
+				w.awaitStatus(s.Type, "1", saga.Parked)
+				require.Contains(t, w.inspect(s.Type, "1").Error, want)
+
+				state, err := replace(w, &n, w.booking("flight", "hotel", "car")).Wait(t.Context(), "1")
+				require.NoError(t, err)
+				require.Equal(t, []string{"flight", "hotel", "car"}, state.Log, "a release may add a branch")
+				require.ElementsMatch(t, []string{"book.flight", "book.hotel", "book.flight", "book.car"}, w.called("1"))
+			})
+		})
+	}
 }
 
 func TestEachVisitOfALoopHasItsOwnBranches(t *testing.T) {

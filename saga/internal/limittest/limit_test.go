@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/testkit/troupetest"
@@ -32,6 +34,8 @@ type office struct {
 	undeclared, unused bool
 	sagaCfg            saga.Config[job]
 	edit               func(call *saga.Step[job])
+	before             []saga.Step[job]   // the steps that precede the call
+	also               func(*troupe.Node) // starts further components
 	limit              *saga.Limit
 	jobs               *saga.Sagas[job]
 
@@ -54,6 +58,9 @@ func runOffice(t *testing.T, o *office, test func(t *testing.T)) {
 
 func (o *office) setup(n *troupe.Node) (err error) {
 	call := saga.Step[job]{Name: "call", Do: o.call, Compensate: o.call, Timeout: time.Hour}
+	if o.also != nil {
+		o.also(n)
+	}
 	if !o.undeclared {
 		if o.limit, err = troupe.Limit(n, "provider", o.cfg); err != nil {
 			return err
@@ -65,7 +72,7 @@ func (o *office) setup(n *troupe.Node) (err error) {
 	if o.edit != nil {
 		o.edit(&call)
 	}
-	o.jobs, err = troupe.Saga(n, "job", []saga.Step[job]{call}, o.sagaCfg)
+	o.jobs, err = troupe.Saga(n, "job", append(o.before, call), o.sagaCfg)
 	return err
 }
 
@@ -360,6 +367,81 @@ func TestNoPermitIsLostWhenAReleaseRemovesTheLimit(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestATicketFollowsItsStepToAnotherLimit(t *testing.T) {
+	o := &office{cfg: saga.LimitConfig{Total: 1}}
+	runOffice(t, o, func(t *testing.T) {
+		ids := numbered("a", 3)
+		o.block(ids...)
+		o.begin(ids...)
+		o.awaitUse(soon, 1, 2)
+
+		var other *saga.Limit
+		o.also = func(n *troupe.Node) { other = troupe.Must(troupe.Limit(n, "other", saga.LimitConfig{Total: 2})) }
+		o.edit = func(call *saga.Step[job]) { call.Limit = other }
+		o.node.Restart()
+		o.awaitUse(soon, 0, 0)
+		o.limit = other
+		o.awaitUse(soon, 2, 1)
+	})
+}
+
+// clerk is an entity that begins the saga which a command names.
+type clerk struct {
+	persistence.Effects[int, int]
+	jobs saga.Outbox[job]
+}
+
+func (c clerk) Decide(_ int, id string) persistence.Effect[int, int] {
+	return c.None().Send(c.jobs.Begin(id, job{}))
+}
+
+func (clerk) Evolve(int, int) int { return 0 }
+
+func TestADurableMessageBeginsASagaAtALimitedStep(t *testing.T) {
+	o := &office{cfg: saga.LimitConfig{Total: 1}}
+	var clerks *troupe.Entities[string]
+	o.also = func(n *troupe.Node) {
+		clerks = troupe.Must(troupe.EventSourced(n, "clerk", clerk{jobs: troupe.Must(troupe.SagaOutbox[job](n, "clerk", "job"))}))
+	}
+	runOffice(t, o, func(*testing.T) {
+		for _, id := range numbered("a", 3) {
+			clerks.Ref("ada").Tell(id)
+		}
+		o.until("all sagas have called", soon, func() bool { return len(o.called()) == 3 })
+		o.awaitUse(soon, 0, 0)
+	})
+}
+
+// unreadyJournal fails the read that precedes a type's first durable message, while down is set.
+type unreadyJournal struct {
+	*persistence.Memory
+	down     atomic.Bool
+	failures atomic.Int64
+}
+
+func (j *unreadyJournal) HighestSeq(ctx context.Context, id string) (uint64, error) {
+	if id == outbox.StartID("saga-job") && j.down.Load() {
+		j.failures.Add(1)
+		return 0, persistence.ErrUnavailable
+	}
+	return j.Memory.HighestSeq(ctx, id)
+}
+
+func TestARefusedRequestForAPermitIsRepeatedAfterAPause(t *testing.T) {
+	journal := &unreadyJournal{Memory: persistence.NewMemory()}
+	o := &office{cfg: saga.LimitConfig{Total: 1}, sagaCfg: saga.Config[job]{Journal: journal}}
+	o.before = []saga.Step[job]{{Name: "prepare", Do: func(context.Context, saga.Call, *job) error { return nil }}}
+	runOffice(t, o, func(t *testing.T) {
+		journal.down.Store(true)
+		o.begin("a")
+		o.until("the saga has tried three times", soon, func() bool { return journal.failures.Load() >= 3 })
+		require.Less(t, journal.failures.Load(), int64(10))
+
+		journal.down.Store(false)
+		o.awaitStatus(soon, saga.Completed, "a")
+	})
 }
 
 func TestInvalidLimitsAreRefused(t *testing.T) {
