@@ -50,6 +50,11 @@ type Event[E any] struct {
 	Value E
 }
 
+func eventOf[E any](e states.Event) Event[E] {
+	value, _ := e.Value.(E) // e.Value is nil if e accompanies an error
+	return Event[E]{Seq: e.Seq, Time: e.Time, Value: value}
+}
+
 // Reader reads the states (of type S) and events (of type E) of persistent entities from their
 // journal. It neither starts nor delays an entity, and is safe for concurrent use. Its methods
 // block, so don't call them in an actor's turn. Create a Reader with [NewReader].
@@ -102,15 +107,43 @@ func (r Reader[S, E]) Follow(ctx context.Context, id string) iter.Seq2[State[S],
 	}
 }
 
-// History yields the stored events of an event-sourced entity, oldest first. It doesn't wait for
-// new events. It omits Troupe's internal records, the events before a [persistence.Effects.Delete],
-// and the events that DeleteEvents has removed. The iteration stops after yielding an error.
+// History yields the stored events of an event-sourced entity, oldest first. Unlike
+// [Reader.Events], it doesn't wait for new events. It omits Troupe's internal records, the events
+// before a [persistence.Effects.Delete], and the events that DeleteEvents has removed. The iteration
+// stops after yielding an error.
 func (r Reader[S, E]) History(ctx context.Context, id string) iter.Seq2[Event[E], error] {
 	return func(yield func(Event[E], error) bool) {
-		r.of.History(ctx, id)(func(e states.Event, err error) bool {
-			value, _ := e.Value.(E) // e.Value is nil if err is set
-			return yield(Event[E]{Seq: e.Seq, Time: e.Time, Value: value}, err)
-		})
+		r.of.History(ctx, id)(func(e states.Event, err error) bool { return yield(eventOf[E](e), err) })
+	}
+}
+
+// Events yields the stored events of an event-sourced entity whose Seq is greater than after, each
+// once and in order, and then waits for more, wherever the entity runs. The entity needn't exist
+// yet. To resume, on any node, pass the Seq of the last event that was handled. To continue from a
+// state, pass the Seq that [Reader.Get] has returned. If an adapter splits a stored event, the parts
+// share one Seq, so resume after that number only if all of them were handled.
+//
+// Like [Reader.History], Events omits Troupe's internal records, but hides nothing else: an Inspect
+// method doesn't apply, so select what a client may see. The caller owns the values. A slow caller
+// misses nothing, delays nobody, and holds no database connection. Waiting callers share one search
+// for changes with [Reader.Follow], and those of one entity share the read of its new events.
+//
+// Unless the caller breaks off, the iteration always ends by yielding an error. That happens when
+// ctx is done, when the node begins to stop, when the store has been failing for a minute, or when
+// an event can't be read. A node that is draining still yields the events that were stored before
+// the call. Events also fails instead of skipping. After these two errors, start again with Get:
+//
+//   - [persistence.ErrEventsDeleted]: the entity has deleted its data since the last yielded event,
+//     or DeleteEvents has removed what follows that event. This also applies if after is 0.
+//   - [persistence.ErrOffsetAhead]: the journal ends before after, or has lost an event that this
+//     call has passed, as in a database failover.
+//
+// A number alone can't reveal that the journal has lost the event after between two calls, and has
+// stored another one under its number. To detect that, pass after-1, and compare the first event's
+// Seq and Time with those of the event that was handled.
+func (r Reader[S, E]) Events(ctx context.Context, id string, after uint64) iter.Seq2[Event[E], error] {
+	return func(yield func(Event[E], error) bool) {
+		r.of.Events(ctx, id, after)(func(e states.Event, err error) bool { return yield(eventOf[E](e), err) })
 	}
 }
 

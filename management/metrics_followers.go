@@ -5,7 +5,8 @@ import (
 	"github.com/troupe-go/troupe/internal/storage/reading"
 )
 
-// ofFollowers adds the metrics of this node's followers (calls of Reader.Follow), by entity type.
+// ofFollowers adds the metrics of this node's followers (calls of Reader.Follow and
+// Reader.Events), by entity type.
 func (m *metrics) ofFollowers(sys *actor.System) {
 	var followers, entities, waiting, reads, failures, losses []Sample
 	for _, s := range reading.StatsOf(sys) {
@@ -17,7 +18,7 @@ func (m *metrics) ofFollowers(sys *actor.System) {
 		failures = append(failures, Sample{float64(s.Failures), of})
 		losses = append(losses, Sample{float64(s.Losses), of})
 	}
-	m.gauge("followers", "Open iterations of Reader.Follow.", followers...)
+	m.gauge("followers", "Open iterations of Reader.Follow and Reader.Events.", followers...)
 	m.gauge("follower_entities", "Entities that have at least one follower on this node.", entities...)
 	m.gauge("follower_reads_waiting", "Followed entities whose next read waits behind other reads.", waiting...)
 	m.counter("follower_reads_total", "Reads of followed entities, including those that found no change.", reads...)

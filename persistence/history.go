@@ -21,46 +21,74 @@ func (c *cursor) History(ctx context.Context) iter.Seq2[states.Event, error] {
 type span struct {
 	first, last uint64
 	newest      states.Fingerprint // newest event seen so far, which may lie beyond the range
+	isFresh     bool               // newest has just been read, so the first page needs no check
 }
 
-// history passes the entity's decoded events since its last deletion to yield. It reads a page at a
-// time, so that the time spent in yield doesn't count towards a timeout.
+// history passes the entity's decoded events since its last deletion to yield.
 func (s *storage) history(ctx context.Context, yield func(states.Event) bool) error {
-	left, err := runRead(ctx, s, s.sinceDeletion)
-	for start := left.first; err == nil && left.first <= left.last; {
-		var page []Event
-		rest := left
-		page, err = runRead(ctx, s, func(l *idleTimeout) ([]Event, error) { return s.pageOf(l, rest) })
-		// The entity may have deleted its data while the consumer processed the previous page.
-		if err == nil && left.first > start {
-			left.newest, err = runRead(ctx, s, func(l *idleTimeout) (states.Fingerprint, error) { return s.checkSince(l, rest.newest) })
-		}
+	events, err := runRead(ctx, s, s.sinceDeletion)
+	if err != nil {
+		return err
+	}
+	for e, err := range s.inPages(ctx, events) {
 		if err != nil {
 			return err
 		}
-		left.first += uint64(len(page))
-		for i := range page {
-			if page[i].Name == HandledName {
-				continue
+		if more, err := s.yieldDecoded(e, yield); !more {
+			return err
+		}
+	}
+	return nil
+}
+
+// inPages yields the stored events in the range left. It reads a page at a time, so that the time
+// spent in yield doesn't count towards a timeout.
+func (s *storage) inPages(ctx context.Context, left span) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
+		for left.first <= left.last {
+			rest := left
+			page, err := runRead(ctx, s, func(l *idleTimeout) ([]Event, error) { return s.pageOf(l, rest) })
+			// The entity may have deleted its data while the consumer processed the previous page.
+			if err == nil && !left.isFresh {
+				left.newest, err = runRead(ctx, s, func(l *idleTimeout) (states.Fingerprint, error) { return s.checkSince(l, rest.newest) })
 			}
-			values, err := s.readEvents(nil, &page[i])
 			if err != nil {
-				return permanent(err)
+				yield(Event{}, err)
+				return
 			}
-			for _, value := range values {
-				if !yield(states.Event{Value: value, Seq: page[i].Seq, Time: page[i].Time}) {
-					return nil
+			left.first, left.isFresh = left.first+uint64(len(page)), false
+			for _, e := range page {
+				if !yield(e, nil) {
+					return
 				}
 			}
 		}
 	}
-	return err
+}
+
+// yieldDecoded passes the values that Evolve would receive for the stored event e to yield. There
+// are none for a bookkeeping record, and any number if an adapter converts e. It reports whether
+// the caller should continue with the next event.
+func (s *storage) yieldDecoded(e Event, yield func(states.Event) bool) (more bool, _ error) {
+	if e.Name == HandledName {
+		return true, nil
+	}
+	values, err := s.readEvents(nil, &e)
+	if err != nil {
+		return false, permanent(err)
+	}
+	for _, value := range values {
+		if !yield(states.Event{Value: value, Seq: e.Seq, Time: e.Time}) {
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // sinceDeletion returns the range of the stored events that follow the entity's last deletion.
 // Earlier events may still be in the journal if their erasure was postponed.
 func (s *storage) sinceDeletion(l *idleTimeout) (span, error) {
-	events := span{first: 1}
+	events := span{first: 1, isFresh: true}
 	var newest Event
 	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, 1, SeqMax) {
 		switch {

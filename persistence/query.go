@@ -144,6 +144,11 @@ func (f Filter) Part(i, n int) Filter {
 // continue from an offset that the journal has issued, or from the zero Offset.
 var ErrOffsetAhead = errors.New("offset is ahead of the journal")
 
+// ErrEventsDeleted means that a reader of one entity's events can't continue without skipping some,
+// because [Effects.Delete] or [Config].DeleteEvents has removed them. The reader must start again
+// from the entity's current state.
+var ErrEventsDeleted = errors.New("events were deleted")
+
 // ReadJournal reads the events of many persistence ids in commit order. Its methods block until
 // they finish or ctx is done, and are safe for concurrent use.
 //

@@ -2,6 +2,7 @@ package reading_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,12 +20,14 @@ import (
 
 // Each node follows three tallies during the faults of the simulator, and one node has no store. Every state that a follower or a
 // projection sees must be a stored state, no follower may go back, and all must arrive at the last state.
+// The followers of events must see each event once, unless it was deleted.
 func TestReadersSeeOnlyStoredStates(t *testing.T) {
 	simtest.Run(t, 6, func(w *simtest.World) {
 		const chaos = 40 * time.Second
 		o := &observers{
 			w: w, kind: w.Seed() % 3, services: map[*troupe.Node]*service{},
 			totals: map[string][]int{}, followed: map[followerKey]uint64{}, projected: map[string]uint64{},
+			names: map[string][]string{}, passed: map[followerKey]uint64{},
 		}
 		w.OnAppend(o.note)
 		cfg := troupetest.Config{StoreRoles: []string{"host"}}
@@ -54,6 +57,9 @@ func TestReadersSeeOnlyStoredStates(t *testing.T) {
 					if seq := o.followed[followerKey{simulation.Node(node), id}]; seq != last {
 						return fmt.Sprintf("%v follows %s at %d of %d", node, id, seq, last)
 					}
+					if seq := o.nextEvent(id, o.passed[followerKey{simulation.Node(node), id}]); o.kind != durable && seq > 0 {
+						return fmt.Sprintf("%v hasn't seen event %d of %s", node, seq, id)
+					}
 				}
 				if o.kind != retaining && o.totalAt(id, o.projected[id]) != o.totalAt(id, last) {
 					return fmt.Sprintf("the projection has %s at %d of %d", id, o.projected[id], last)
@@ -81,6 +87,8 @@ type observers struct {
 	totals    map[string][]int // after each stored event
 	followed  map[followerKey]uint64
 	projected map[string]uint64
+	names     map[string][]string    // of each stored event
+	passed    map[followerKey]uint64 // sequence number at which a follower of events would resume
 }
 
 type followerKey struct {
@@ -110,7 +118,7 @@ func (o *observers) note(a simtest.Appended) {
 		default:
 			total++
 		}
-		o.totals[id] = append(o.totals[id], total)
+		o.totals[id], o.names[id] = append(o.totals[id], total), append(o.names[id], e.Name)
 	}
 }
 
@@ -130,6 +138,9 @@ func (o *observers) setup(n *troupe.Node) error {
 	s.more = func(n *troupe.Node) (err error) {
 		for _, id := range followedIDs {
 			n.System().Executor().Go(func() { o.follow(n, s, id) })
+			if o.kind != durable {
+				n.System().Executor().Go(func() { o.followEvents(n, s, id) })
+			}
 		}
 		if o.kind == retaining {
 			return nil
@@ -161,6 +172,42 @@ func (o *observers) follow(n *troupe.Node, s *service, id string) {
 				o.w.Failf("a follower of %s goes back from %d to %d", id, o.followed[key], state.Seq)
 			}
 			o.followed[key] = state.Seq
+		}
+	}
+}
+
+// nextEvent returns the number of the first event or deletion after seq, or 0 if there is none.
+func (o *observers) nextEvent(id string, seq uint64) uint64 {
+	for ; seq < uint64(len(o.names[id])); seq++ {
+		if o.names[id][seq] != persistence.HandledName {
+			return seq + 1
+		}
+	}
+	return 0
+}
+
+// followEvents resumes after an outage that was too long, and starts again from the state after a
+// deletion.
+func (o *observers) followEvents(n *troupe.Node, s *service, id string) {
+	key := followerKey{n, id}
+	for await.Sleep(n.Context(), n.System(), time.Second) == nil {
+		began := n.System().Clock().Now()
+		for e, err := range s.reader.Events(n.Context(), id, o.passed[key]) {
+			switch want := o.nextEvent(id, o.passed[key]); {
+			case err == nil && e.Seq == want:
+				o.passed[key] = e.Seq
+			case err == nil:
+				o.w.Failf("a follower of %s sees event %d instead of %d", id, e.Seq, want)
+			case errors.Is(err, persistence.ErrEventsDeleted):
+				if o.kind != retaining && !slices.Contains(o.names[id][o.passed[key]:], persistence.DeletedName) {
+					o.w.Failf("nothing was deleted after event %d: %v", o.passed[key], err)
+				}
+				if state, err := s.reader.Get(n.Context(), id); err == nil {
+					o.passed[key] = state.Seq
+				}
+			case n.Context().Err() == nil && n.System().Clock().Now().Sub(began) < time.Minute:
+				o.w.Failf("a follower of events has ended early: %v", err)
+			}
 		}
 	}
 }

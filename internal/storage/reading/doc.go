@@ -2,8 +2,8 @@
 // on any node. It never starts, claims or sends a message to an entity. Reads are therefore
 // unaffected by passivation, moves and crashes, and don't disturb the entity.
 //
-// [Start] returns a [Type], which can read one state, read a history or follow an entity. A
-// [Projector] supplies a projection with the state after each event.
+// [Start] returns a [Type], which can read one state, read a history, or follow an entity's states
+// or events. A [Projector] supplies a projection with the state after each event.
 //
 // # Guarantees
 //
@@ -12,6 +12,7 @@
 //     Each later state has a higher sequence number.
 //   - The followers of one entity on a node share their reads, and the followers of one type share
 //     one search for changes. A slow follower never delays a read.
+//   - A follower of events yields each event once and in order, or fails. It never calls Evolve.
 //   - A node that doesn't host the type needs no store: it reads through any host.
 //
 // # Lost events
@@ -46,6 +47,11 @@ package reading
 // perform the refreshes and wake the followers. Refresh requests are numbered, so a new follower
 // can wait for a read that began after it joined. followers.mu guards all cached states and queues,
 // and is released during reads. An entity has at most one refresh queued or running.
+//
+// The followers of an entity's events share a followedEntity too, which caches the newest few
+// events, a states.Tail, in place of the state. Each follower keeps the fingerprint of the last
+// event that it has passed. If the tail contains that event, the follower needs no query. Otherwise
+// it reads the journal itself, as History does, and only that read reports a deletion or a loss.
 //
 // A Projector keeps the states of recently seen entities in an LRU cache, and may save evicted
 // states as checkpoints. If an event is unusable, the following states can't be computed, and the

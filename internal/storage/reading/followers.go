@@ -30,7 +30,7 @@ type followers struct {
 	of *Type
 
 	mu             sync.Mutex
-	cachedEntities map[string]*followedEntity // cached state of each followed entity, by entity id
+	cachedEntities map[followedKey]*followedEntity // cached state or tail of each followed entity
 	// firstReads queues the entities that haven't been read yet, and updates queues all others. A
 	// first read may replay a long history, so it must not hold up the updates.
 	firstReads, updates readQueue
@@ -40,9 +40,29 @@ type followers struct {
 	stats               Stats // counters; StatsOf fills in Type, Entities and Waiting
 }
 
+// view is the part of an entity that a follower waits for.
+type view uint8
+
+const (
+	stateView view = iota // the state, for [Type.Follow]
+	tailView              // the newest events, for [Type.Events]
+)
+
+// followedKey identifies a [followedEntity]. Each view of an entity is cached separately, so that
+// following the events neither costs a recovery nor depends on Evolve.
+type followedKey struct {
+	id   string
+	view view
+}
+
+func (k followedKey) compare(other followedKey) int {
+	return cmp.Or(cmp.Compare(k.id, other.id), cmp.Compare(k.view, other.view))
+}
+
 // followedEntity caches the latest state of one followed entity, for all its followers on this node.
+// In the tailView, that "state" is the one that [readTail] describes.
 type followedEntity struct {
-	id     string
+	followedKey
 	cursor states.Cursor // reads the entity; used only by the running refresh
 
 	// followers lists each *follower of the entity. followers.mu guards this field and those below.
@@ -63,7 +83,7 @@ type followedEntity struct {
 	err      error // if set, all followers of the entity stop with this error
 }
 
-// follower is the state of one loop over [Type.Follow].
+// follower is the state of one loop over [Type.Follow] or [Type.Events].
 type follower struct {
 	followedEntity *followedEntity
 	element        *list.Element
@@ -106,7 +126,7 @@ func (t *Type) Follow(ctx context.Context, entityID string) iter.Seq2[states.Sta
 			yield(states.State{}, fmt.Errorf("follow an entity of %q: %w", t.cfg.Name, err))
 			return
 		}
-		f := t.followers.add(entityID)
+		f := t.followers.add(followedKey{entityID, stateView})
 		defer t.followers.remove(f)
 		for {
 			state, err := t.followers.next(ctx, f)
@@ -122,14 +142,14 @@ func (t *Type) Follow(ctx context.Context, entityID string) iter.Seq2[states.Sta
 	}
 }
 
-func (all *followers) add(id string) *follower {
+func (all *followers) add(key followedKey) *follower {
 	all.mu.Lock()
-	v := all.cachedEntities[id]
+	v := all.cachedEntities[key]
 	if v == nil {
-		v = &followedEntity{id: id, err: all.closed}
+		v = &followedEntity{followedKey: key, err: all.closed}
 	}
 	if v.err == nil {
-		all.cachedEntities[id] = v
+		all.cachedEntities[key] = v
 		all.request(v)
 	}
 	v.joined = v.requested
@@ -201,7 +221,7 @@ func (all *followers) unlockAndStart() {
 // with cause. The caller must hold all.mu.
 func (all *followers) end(v *followedEntity, cause error) {
 	v.err = cause
-	delete(all.cachedEntities, v.id)
+	delete(all.cachedEntities, v.followedKey)
 	if v.cancel != nil {
 		v.cancel()
 	}
@@ -211,8 +231,8 @@ func (all *followers) end(v *followedEntity, cause error) {
 // eachFollowed calls visit for each followed entity, in the order of their ids. The caller must hold
 // all.mu.
 func (all *followers) eachFollowed(visit func(*followedEntity)) {
-	for _, id := range slices.Sorted(maps.Keys(all.cachedEntities)) {
-		visit(all.cachedEntities[id])
+	for _, key := range slices.SortedFunc(maps.Keys(all.cachedEntities), followedKey.compare) {
+		visit(all.cachedEntities[key])
 	}
 }
 

@@ -98,6 +98,9 @@ func (all *followers) read(ctx context.Context, v *followedEntity, r *refresh) (
 			return err
 		}
 	}
+	if v.view == tailView {
+		return readTail(ctx, v.cursor, r)
+	}
 	if r.isPoll {
 		if highest, err := v.cursor.HighestSeq(ctx); err != nil || highest == known.Seq {
 			return err
@@ -109,6 +112,25 @@ func (all *followers) read(ctx context.Context, v *followedEntity, r *refresh) (
 	}
 	r.isLost = v.cursor.Contradicts(known)
 	r.state, r.bytes = t.detach(state)
+	return nil
+}
+
+// readTail reads the newest events of an entity, and stores them in r as a state whose Value is a
+// [states.Tail]. The state's Seq isn't a sequence number, but counts the changes of the tail. The
+// followers are thus woken even if the journal has lost events, and each finds out whether it has
+// yielded one of them.
+func readTail(ctx context.Context, cursor states.Cursor, r *refresh) error {
+	known, wasRead := r.state.Value.(states.Tail)
+	if r.isPoll {
+		if highest, err := cursor.HighestSeq(ctx); err != nil || highest == known.End().Seq {
+			return err
+		}
+	}
+	tail, err := cursor.ReadTail(ctx, known)
+	if err != nil || wasRead && tail.End() == known.End() {
+		return err
+	}
+	r.state = states.State{Value: tail, Seq: r.state.Seq + 1}
 	return nil
 }
 

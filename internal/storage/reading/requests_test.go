@@ -46,6 +46,7 @@ func (s *service) methods(id string) []func(context.Context) error {
 		func(ctx context.Context) error { _, err := s.reader.Get(ctx, id); return err },
 		func(ctx context.Context) error { return firstError(s.reader.Follow(ctx, id)) },
 		func(ctx context.Context) error { return firstError(s.reader.History(ctx, id)) },
+		func(ctx context.Context) error { return firstError(s.reader.Events(ctx, id, 0)) },
 	}
 }
 
@@ -188,6 +189,9 @@ func TestReadsWorkWhileAllNodesDrain(t *testing.T) {
 			}
 			return last
 		}), actor.ErrStopped, "a stream doesn't delay the stop")
+		require.ErrorIs(w.T(), call(w, node, time.Second, func(ctx context.Context) error {
+			return firstError(s.reader.Events(ctx, "a", 1))
+		}), actor.ErrStopped)
 		w.Run(time.Minute)
 	})
 }

@@ -93,8 +93,10 @@ func (all *followers) requestChanged(changes states.Changes) {
 	}
 	prefix := all.of.persistenceID("")
 	for _, id := range changes.IDs {
-		if v := all.cachedEntities[strings.TrimPrefix(id, prefix)]; v != nil {
-			all.request(v)
+		for _, view := range []view{stateView, tailView} {
+			if v := all.cachedEntities[followedKey{strings.TrimPrefix(id, prefix), view}]; v != nil {
+				all.request(v)
+			}
 		}
 	}
 }

@@ -10,7 +10,7 @@ type Stats struct {
 	// Type is the name of the entity type.
 	Type string
 	// Followers is the number of active followers, and Entities is the number of distinct entities
-	// that they follow.
+	// that they follow. An entity counts twice if both its state and its events are followed.
 	Followers, Entities int
 	// Waiting is the number of entities whose read is queued.
 	Waiting int

@@ -90,6 +90,7 @@ type tallyConfig = troupe.EntityConfig[tally, count]
 type service struct {
 	durable  bool
 	cfg      tallyConfig
+	before   func(n *troupe.Node) error // runs before the entities start
 	more     func(n *troupe.Node) error
 	evolved  atomic.Int64
 	broken   atomic.Bool
@@ -101,6 +102,9 @@ type service struct {
 func (s *service) setup(n *troupe.Node) (err error) {
 	if err := n.Register(troupe.Named[count]("t.Count"), troupe.Named[counted]("t.Counted"), troupe.Named[tally]("t.Tally")); err != nil {
 		return err
+	}
+	if s.before != nil {
+		troupe.MustSucceed(s.before(n))
 	}
 	s.cfg.Persistence.RememberCommands = 10
 	if s.durable {
@@ -175,6 +179,8 @@ func (f follower) end() error {
 type spy struct {
 	*persistence.Memory
 	replays, searched atomic.Int64
+	heads, searches   atomic.Int64 // calls of HighestSeq and of Events
+	open              atomic.Int64 // replays in progress
 	down              atomic.Bool
 	latency           atomic.Int64           // of a replay
 	failEvery         atomic.Int64           // replays
@@ -187,6 +193,7 @@ type spy struct {
 }
 
 func (j *spy) HighestSeq(ctx context.Context, id string) (uint64, error) {
+	j.heads.Add(1)
 	if j.down.Load() {
 		return 0, errDown
 	}
@@ -212,6 +219,8 @@ func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[
 		return func(yield func(persistence.Event, error) bool) { yield(persistence.Event{}, errDown) }
 	}
 	return func(yield func(persistence.Event, error) bool) {
+		j.open.Add(1)
+		defer j.open.Add(-1)
 		j.Memory.Replay(ctx, id, from, to)(func(e persistence.Event, err error) bool {
 			if _, damaged := j.damaged.Load(e.Seq); damaged {
 				yield(persistence.Event{}, persistence.ErrCorrupt)
@@ -226,6 +235,7 @@ func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[
 }
 
 func (j *spy) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
+	j.searches.Add(1)
 	return func(yield func(persistence.Envelope, error) bool) {
 		j.Memory.Events(ctx, f, after)(func(e persistence.Envelope, err error) bool {
 			j.searched.Add(1)

@@ -61,7 +61,7 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 	}
 	running := ending.New()
 	t := &Type{cfg: cfg, sys: sys, running: running}
-	t.followers = followers{of: t, cachedEntities: map[string]*followedEntity{}}
+	t.followers = followers{of: t, cachedEntities: map[followedKey]*followedEntity{}}
 	if cfg.Hosts != nil {
 		c := &client{sys: sys, typeName: cfg.Name, hosts: cfg.Hosts}
 		t.cfg.Persistence.Journal, t.cfg.Persistence.Snapshots, t.changes = c, c, c
@@ -115,6 +115,16 @@ func (t *Type) newCursor(entityID string, snapshots persistence.SnapshotStore) (
 	return t.cfg.NewActor(entity, cfg).NewCursor(t.sys), nil
 }
 
+// newEventCursor returns a cursor for reading the events of the entity entityID. It fails for a
+// durable state.
+func (t *Type) newEventCursor(entityID string) (states.Cursor, error) {
+	cursor, err := t.newCursor(entityID, nil)
+	if err == nil && t.cfg.Durable {
+		err = fmt.Errorf("%w: the entities %q are durable states, which keep no history: start them with EventSourced", persistence.ErrInvalid, t.cfg.Name)
+	}
+	return cursor, err
+}
+
 // detach returns a state that shares no memory with s, and its size.
 func (t *Type) detach(s states.State) (_ states.State, bytes int) {
 	s.Value, bytes = t.cloner.Clone(s.Value)
@@ -140,10 +150,7 @@ func (t *Type) StateAt(ctx context.Context, entityID string, seq uint64) (_ stat
 // it is yielded last.
 func (t *Type) History(ctx context.Context, entityID string) iter.Seq2[states.Event, error] {
 	return func(yield func(states.Event, error) bool) {
-		cursor, err := t.newCursor(entityID, nil)
-		if err == nil && t.cfg.Durable {
-			err = fmt.Errorf("%w: the entities %q are durable states, which keep no history: start them with EventSourced", persistence.ErrInvalid, t.cfg.Name)
-		}
+		cursor, err := t.newEventCursor(entityID)
 		if err != nil {
 			yield(states.Event{}, err)
 			return

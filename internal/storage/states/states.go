@@ -61,6 +61,26 @@ type Event struct {
 	Time time.Time
 }
 
+// Tail is the end of an entity's history: its newest few stored events, including bookkeeping
+// records. They are consecutive, and none of them is a deletion. A Tail is never modified, so
+// readers can share it.
+type Tail struct {
+	// Events holds the stored events, oldest first. It may be empty.
+	Events []StoredEvent
+	// Fingerprints has one more element than Events: first the fingerprint of the event that
+	// precedes them, and then their own. The first has no Sum if that event couldn't be read, and is
+	// zero if there is no such event. Fingerprints is empty only in the zero Tail.
+	Fingerprints []Fingerprint
+}
+
+// End returns the fingerprint of the entity's last event. It is zero if there is none.
+func (t Tail) End() Fingerprint {
+	if len(t.Fingerprints) == 0 {
+		return Fingerprint{}
+	}
+	return t.Fingerprints[len(t.Fingerprints)-1]
+}
+
 // ErrGone means that the journal lacks the events needed to rebuild the requested state: they were
 // deleted, or aren't stored yet.
 var ErrGone = errors.New("the events of that state aren't in the journal")
@@ -144,6 +164,17 @@ type Cursor interface {
 	Snapshot() (name string, payload []byte, err error)
 	// History yields the events since the last deletion. It doesn't move the cursor.
 	History(ctx context.Context) iter.Seq2[Event, error]
+	// ReadTail returns the current end of the entity's history. earlier is the result of the previous
+	// call, or zero. ReadTail doesn't move the cursor.
+	ReadTail(ctx context.Context, earlier Tail) (Tail, error)
+	// EventsAfter yields the events that follow the event *at, up to the end of tail. It queries the
+	// journal only if tail doesn't reach back to *at. It advances *at past each stored event that it
+	// has finished, so that the next call continues there, even after an error. If at.Sum is 0, any
+	// event with that number is accepted. EventsAfter doesn't move the cursor.
+	//
+	// If the journal has lost *at, or later events were deleted, the error is permanent. After a
+	// temporary error, call EventsAfter with a newer tail.
+	EventsAfter(ctx context.Context, at *Fingerprint, tail Tail) iter.Seq2[Event, error]
 	// AwaitChanges returns the persistence ids of the cursor's entity type that have new events
 	// since the position after. It waits up to a second for a change. It doesn't use the entity's
 	// behaviour, and is safe for concurrent use.
