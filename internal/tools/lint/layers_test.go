@@ -240,6 +240,7 @@ var foreign = map[string][]string{
 	"google.golang.org/protobuf":                  {"codec/protobuf", "benchmarks", "examples/grpc"},
 	"github.com/danielgtaylor/huma/v2":            {"httpapi"}, // a module of its own
 	"connectrpc.com":                              {"examples/grpc"},
+	"github.com/coder/websocket":                  {"examples/websocket"},
 	"go.opentelemetry.io/otel":                    {"telemetry/otel", "examples/artifactstate", "examples/grpc"},
 	"go.opentelemetry.io/contrib":                 {"telemetry/otel/otlp", "examples/artifactstate"},
 	"go.etcd.io/etcd":                             {"cluster/lease/etcdv3"}, // a module of its own
