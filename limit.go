@@ -24,7 +24,7 @@ import (
 // durable messages with the sagas. It has a courier, and so has each saga type, because any of them
 // may still hold permits from an earlier release. Call Limit on every node that has the limit's
 // role or the role of a saga type. Nodes with the limit's role must also start the saga types that
-// use it.
+// use it, because the limit serves only the types of its node.
 func Limit(n *Node, name string, cfg saga.LimitConfig) (*saga.Limit, error) {
 	const nameMax = 32
 	if name == "" || len(name) > nameMax {
@@ -62,19 +62,22 @@ func (n *Node) startLimitEntity(l *permit.Limit, role string) (entity actor.Ref[
 	return entities.Ref(permit.EntityID), nil
 }
 
-// outboxesToLimits returns an outbox from each saga type to each limit. Even a type whose steps use
-// no limit needs them, to return the permits that an earlier release has requested. They have no
+// outboxesOfLimits returns the outboxes between each saga type and each limit. Even a type whose steps
+// use no limit needs them, to return the permits that an earlier release has requested. They have no
 // LagMax, because a refused write would keep a saga from storing the result of its step.
-func (n *Node) outboxesToLimits() (outboxes []declaredOutbox, err error) {
+func (n *Node) outboxesOfLimits() (outboxes []declaredOutbox, err error) {
+	between := func(from, to string) declaredOutbox {
+		return declaredOutbox{from: from, to: to, lagMax: -1, busyMax: courier.BusyMaxDefault}
+	}
 	for _, l := range permit.All(n.System()) {
 		for _, t := range saga.Types(n.System()) {
-			o := declaredOutbox{from: sagaPrefix + t.Name(), to: permit.TypeOf(l.Name()), lagMax: -1, busyMax: courier.BusyMaxDefault}
-			_, journal := n.roleAndJournal(o.from)
+			limit, sagas := permit.TypeOf(l.Name()), sagaPrefix+t.Name()
+			_, journal := n.roleAndJournal(sagas)
 			switch _, _, err := n.journalOfSenders(journal); {
 			case err == nil:
-				outboxes = append(outboxes, o)
-			case n.sagasOf(o.from).UsesLimits:
-				return nil, o.wrap(err)
+				outboxes = append(outboxes, between(sagas, limit), between(limit, sagas))
+			case n.sagasOf(sagas).UsesLimits:
+				return nil, between(sagas, limit).wrap(err)
 			}
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
-	"github.com/troupe-go/troupe/internal/load/permit"
 	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/storage/journals"
@@ -111,19 +110,15 @@ func (n *Node) startCouriers() error {
 			return o.wrap(err)
 		}
 	}
-	toLimits, err := n.outboxesToLimits()
+	ofLimits, err := n.outboxesOfLimits()
 	if err != nil {
 		return err
 	}
 	bySender := map[string][]declaredOutbox{}
-	for _, o := range slices.Concat(n.outboxes, toLimits) {
+	for _, o := range slices.Concat(n.outboxes, ofLimits) {
 		bySender[o.from] = append(bySender[o.from], o)
 		// The receiving type needs a courier too, for its refusals.
 		bySender[o.to] = slices.Clip(bySender[o.to])
-	}
-	for _, l := range permit.All(n.System()) { // a limit needs its courier even if no saga type is left
-		name := permit.TypeOf(l.Name())
-		bySender[name] = slices.Clip(bySender[name])
 	}
 	for _, name := range slices.Sorted(maps.Keys(bySender)) {
 		if err := n.startCourier(name, bySender[name]); err != nil {
@@ -202,11 +197,6 @@ func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) 
 	role, journal := n.roleAndJournal(name)
 	cfg := courier.Config{Senders: name, Cluster: n.cluster, Entity: n.receiverAt, LagMax: -1}
 	declaration := &outbox.Declaration{Self: n.receiverNamed(name), Receivers: map[string]outbox.Receiver{}}
-	// A limit must be able to store a grant for a saga type that only another release has. A refused
-	// write would stop it from serving all other types.
-	if declaration.Self.Commands == reflect.TypeFor[permit.Command]() {
-		declaration.Others = outbox.Receiver{Commands: reflect.TypeFor[permit.Grant](), CheckID: func(string) error { return nil }}
-	}
 	for _, o := range outboxes {
 		declaration.Receivers[o.to] = n.receiverNamed(o.to)
 		if cfg.LagMax < 0 || o.lagMax > 0 && o.lagMax < cfg.LagMax {

@@ -57,7 +57,7 @@ func (s storedSignal) request(m *outbox.Posted) request {
 // declareReceiver lets the outboxes and couriers of this node find the sagas.
 func (t *Type) declareReceiver(role string) error {
 	return outbox.DeclareSagas(t.sys, t.index.kind, &outbox.Sagas{
-		Receiver: outbox.Receiver{Commands: reflect.TypeFor[storedCommand](), CheckID: t.checkReceiverID, Convert: t.convert},
+		Receiver: outbox.Receiver{Commands: reflect.TypeFor[any](), CheckID: t.checkReceiverID, Convert: t.convert},
 		State:    t.release.state, Role: role, Journal: t.journal, UsesLimits: t.release.limits != nil,
 		Entity: func(id string) actor.PID { return t.entities.Ref(id).PID() },
 	})
@@ -80,6 +80,8 @@ func (t *Type) convert(command any) (stored any, err error) {
 		stored, err = t.convertBegin(c)
 	case signalCommand:
 		stored, err = t.convertSignal(c)
+	case permit.Grant: // from a limit, and stored as it is
+		stored = c
 	default:
 		err = fmt.Errorf("%w: a saga doesn't accept a %T; create the message with a saga.Outbox", persistence.ErrInvalid, command)
 	}

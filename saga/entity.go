@@ -31,6 +31,7 @@ type entity struct {
 	// hasUnusedPermit is set from the moment at which this actor stores the grant of a permit until
 	// it begins the attempt.
 	hasUnusedPermit bool
+	sending         bool // a write with durable messages has begun, and hasn't succeeded
 	// overtime is set if the saga's deadline has passed, but its irreversible last step is repeated
 	// anyway, because that step may already have succeeded.
 	overtime bool
@@ -114,6 +115,12 @@ func (e *entity) PostStop(ctx *actor.Context) {
 
 // Receive handles a message. The event-sourced actor holds messages back during a recovery or a write.
 func (e *entity) Receive(ctx *actor.Context, msg any) {
+	// Unlike other writes, one with durable messages can fail without restarting the actor. Its events
+	// may hold the result of an attempt, so the saga must not just carry on without them.
+	if e.sending {
+		ctx.Fail(&persistence.Error{ID: e.persistenceID(e.id), Step: "persist", Err: errUnsent})
+		return
+	}
 	if step := relay.OwnStep(ctx); step != nil && step.Durable() != nil {
 		e.receiveDurable(ctx, step, msg)
 		return
@@ -138,9 +145,6 @@ func (e *entity) Receive(ctx *actor.Context, msg any) {
 		e.reminded(ctx, m)
 		return
 	case actor.Failure: // the reply to a failed write that one of the entity's own messages caused
-		// Repeating a refused write at once would be a busy loop.
-		e.advanceBy(ctx, ctx.Now(), ctx.Now().Add(repeatAfter))
-		return
 	default:
 		ctx.Unhandled()
 	}
@@ -197,12 +201,12 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	effect := persistence.Effects[progress, event]{}.Persist(events...)
 	if messages := e.messagesToLimits(events); messages != nil {
 		effect = effect.Send(messages...)
-		// A write with messages can be refused without a restart, and then runs no callback.
+		e.sending = true // if the write is refused, the timer ensures that Receive notices
 		e.advanceBy(ctx, now, now.Add(repeatAfter))
 	}
 	e.store.Receive(ctx, effect.Then(func(ctx *actor.Context, p progress) {
 		before := e.progress
-		e.progress, e.passivation.used, e.repeatAt = p, now, time.Time{}
+		e.progress, e.passivation.used, e.repeatAt, e.sending = p, now, time.Time{}, false
 		e.overtime = e.overtime && keepsOvertime(events)
 		e.hasUnusedPermit = e.hasUnusedPermit || events[0].Ticket != nil && !p.awaitsPermit()
 		if before.path != nil && p.at != before.at {

@@ -33,7 +33,7 @@ type event struct {
 	Omittable []string `msgpack:"omittable,omitempty"`
 	// InDoubt indicates that the step's action may have had an effect.
 	InDoubt bool `msgpack:"in_doubt,omitempty"`
-	// Ticket is set in the two events of a wait for a permit; see ticket.go.
+	// Ticket is set in the events of a wait for a permit; see ticket.go.
 	Ticket *ticketRecord `msgpack:"ticket,omitempty"`
 	// Branch is set in an eventBranchDone.
 	Branch *branchRecord `msgpack:"branch,omitempty"`
@@ -78,7 +78,7 @@ func (e event) shownKind() string {
 	switch {
 	case e.takesTicket():
 		return "queued"
-	case e.Ticket != nil:
+	case e.Ticket != nil && e.Ticket.Limit != "":
 		return "granted"
 	}
 	return strings.TrimPrefix(string(e.Kind), string(pathPrefix))

@@ -19,9 +19,9 @@ import (
 // turns, and the sagas of one key are served in the order in which their requests arrived.
 //
 // A saga that waits for a permit uses neither attempts nor the step's Timeout, and isn't kept in
-// memory unless a caller waits for its result. Its deadline and a cancellation still apply. The
-// exception is a last step without a compensation that a crash or a move has interrupted: it is
-// repeated even after the deadline.
+// memory unless a caller waits for its result. Its deadline and a cancellation still apply. But if
+// a crash or a move has interrupted a last step without a compensation, only a cancellation ends the
+// wait for its repetition.
 //
 // Permits belong to sagas and never expire. After a crash or a move, the saga's next host repeats
 // the attempt. If the former host was only frozen, its call may still be open, and the service then

@@ -45,15 +45,17 @@ type progress struct {
 
 	// waiting is set if the current step has begun to sleep or to wait for a signal. The fields
 	// below also describe only the current step.
-	waiting       bool
-	until         time.Time // when the current step's wait or retry backoff ends
-	failures      int       // number of failed attempts of the current step
-	failure       *failure  // error of the last attempt, or why the saga is parked
-	parking       eventKind // kind of the event that parked the saga; "" if not parked
-	parkedAt      time.Time
-	ticket        *ticket // the request for the permit of the next or the running attempt, or nil
-	parkedVersion int     // the number of the event that has parked the saga
-	inDoubt       bool    // the events show that the current action may have taken effect
+	waiting  bool
+	until    time.Time // when the current step's wait or retry backoff ends
+	failures int       // number of failed attempts of the current step
+	failure  *failure  // error of the last attempt, or why the saga is parked
+	parking  eventKind // kind of the event that parked the saga; "" if not parked
+	parkedAt time.Time
+	ticket   *ticket // the request for the permit of the next or the running attempt, or nil
+	// hadTicket is set if the step has taken a ticket, so that no attempt can have run without one since.
+	hadTicket     bool
+	parkedVersion int  // the number of the event that has parked the saga
+	inDoubt       bool // the events show that the current action may have taken effect
 }
 
 // evolve returns the progress after the event e. It never modifies maps or slices that p shares
@@ -146,7 +148,7 @@ func (p progress) note(e event) progress {
 		p.parking, p.parkedAt, p.failure, p.inDoubt = e.Kind, e.At, e.Failure, e.InDoubt
 		p.parkedVersion, p.ticket = p.version, nil
 	case eventResumed:
-		p.parking, p.failures, p.failure, p.ticket = "", 0, nil, nil
+		p.parking, p.failures, p.failure, p.ticket, p.hadTicket = "", 0, nil, nil, false
 		if !p.waiting {
 			p.until = time.Time{}
 		}
@@ -182,7 +184,7 @@ func (p progress) moveTo(at int) progress {
 // such as the count of failures, reset.
 func (p progress) fresh(at int) progress {
 	p.at, p.waiting, p.until, p.failures, p.failure, p.parking, p.inDoubt = at, false, time.Time{}, 0, nil, "", false
-	p.ticket = nil
+	p.ticket, p.hadTicket = nil, false
 	return p
 }
 

@@ -16,14 +16,14 @@ import (
 // progress, and ends with any event that ends the attempt or the step. Whenever a write changes the
 // ticket, the same write stores the messages that tell the limit; see package permit.
 //
-// The two events of a ticket have the kinds eventIncompatible and eventResumed. Releases before 0.8
+// The events of a ticket have the kinds eventIncompatible and eventResumed. Releases before 0.8
 // would ignore new kinds, and could then run the step without storing anything. A later
 // cancellation would wrongly conclude that the step had never begun. As it is, those releases see a
 // parked saga, and resume it before they run the step, which ends the ticket.
 
-// ticketRecord is the part of an [event] that takes a ticket or records its grant.
+// ticketRecord is the part of an [event] that takes a ticket, records its grant or withdraws it.
 type ticketRecord struct {
-	Limit string `msgpack:"limit"`
+	Limit string `msgpack:"limit"` // empty if the ticket is withdrawn
 	// Repeat indicates that an attempt may have run whose result wasn't stored.
 	Repeat bool `msgpack:"repeat,omitempty"`
 	// key is stored only in the request to the limit.
@@ -41,14 +41,16 @@ type ticket struct {
 // takesTicket reports whether e puts the saga into the queue of a limit.
 func (e event) takesTicket() bool { return e.Ticket != nil && e.Kind == eventIncompatible }
 
-// applyTicket returns the progress after an event that takes a ticket or records its grant.
+// applyTicket returns the progress after an event with a [ticketRecord].
 func (p progress) applyTicket(e event) progress {
 	p.version++
 	p.updated = e.At
 	switch {
 	case e.takesTicket():
 		p.ticket = &ticket{ticketRecord: *e.Ticket, number: p.version, since: e.At}
-		p.until, p.inDoubt = time.Time{}, e.InDoubt && !e.Certain
+		p.until, p.inDoubt, p.hadTicket = time.Time{}, e.InDoubt && !e.Certain, true
+	case e.Ticket.Limit == "":
+		p.ticket, p.hadTicket = nil, false
 	case p.ticket != nil:
 		granted := *p.ticket
 		granted.granted = true
@@ -68,7 +70,7 @@ func (e *entity) admit(t task) (_ []event, admitted bool) {
 	case t.limit == nil && held == nil:
 		return nil, true
 	case t.limit == nil: // this release has removed the limit from the step
-		return []event{{Kind: eventResumed, Step: step}}, false
+		return []event{{Kind: eventResumed, Step: step, Ticket: &ticketRecord{}}}, false
 	case held == nil || held.Limit != t.limit.Name():
 	case !held.granted:
 		return nil, false
@@ -82,7 +84,7 @@ func (e *entity) admit(t task) (_ []event, admitted bool) {
 		cause := fmt.Errorf("the function LimitKey of step %q has failed; %s: %s", step, fixAndRetry, err.Error())
 		return []event{{Kind: eventParked, Step: step, Failure: e.failureOf(cause), InDoubt: e.doubt}}, false
 	}
-	repeat := e.doubt && e.failures == 0 || held != nil && (held.granted || held.Repeat)
+	repeat := e.doubt && !e.hadTicket || held != nil && (held.granted || held.Repeat)
 	record := &ticketRecord{Limit: t.limit.Name(), Repeat: repeat && !e.undoing(), key: shortKey(key)}
 	return []event{{Kind: eventIncompatible, Step: step, InDoubt: e.doubt, Ticket: record}}, false
 }
@@ -96,7 +98,10 @@ func shortKey(key string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
 }
 
-var errNoTicket = errors.New("the saga no longer needs this permit")
+var (
+	errNoTicket = errors.New("the saga no longer needs this permit")
+	errUnsent   = fmt.Errorf("%w: a message to a limit couldn't be stored", persistence.ErrUnavailable)
+)
 
 // decideGrant returns the events with which the saga accepts a permit. A refusal returns the permit
 // to its limit.
@@ -127,7 +132,7 @@ func (e *entity) messagesToLimits(events []event) (messages []persistence.Messag
 	// This release may have removed the limit. If a later one declares it again, the saga's refusal
 	// of the next grant returns the permit.
 	if old != nil && outbox.Of(e.sys, e.index.kind).ReceiverOf(permit.TypeOf(old.Limit)).Commands != nil {
-		messages = append(messages, permit.To(old.Limit, permit.Release{Ticket: e.nameOf(old)}))
+		messages = append(messages, permit.To(old.Limit, permit.Release{Ticket: e.nameOf(old), Unused: !old.granted}))
 	}
 	if taken != nil {
 		messages = append(messages, permit.To(taken.Limit, permit.Request{Ticket: e.nameOf(taken), Key: taken.key, First: taken.Repeat}))

@@ -1,6 +1,7 @@
 package permit
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -15,6 +16,7 @@ type Behaviour struct {
 	limit   *Limit
 	timer   time.Time // when the timer ticks next; zero if it isn't set
 	unsaved int       // the number of events since the latest snapshot
+	warned  []string  // the missing saga types that were logged
 }
 
 type effect = persistence.Effect[*Queue, Event]
@@ -44,7 +46,7 @@ func (b *Behaviour) Decide(q *Queue, command Command) effect {
 	case Started:
 		return b.Persist(Event{Kind: started, At: now, Ticket: c.Ticket}).Then(b.update)
 	case Release:
-		return b.Persist(Event{Kind: released, At: now, Ticket: c.Ticket}).Then(b.update)
+		return b.Persist(Event{Kind: released, At: now, Ticket: c.Ticket, Unused: c.Unused}).Then(b.update)
 	case serve:
 		return b.serve(q, now).Then(b.served)
 	case getStatus:
@@ -53,19 +55,50 @@ func (b *Behaviour) Decide(q *Queue, command Command) effect {
 	return b.Unhandled()
 }
 
-// serve stores the rules of the running program if they are new, and otherwise sends the grants
-// that are due.
+// serve adapts the queue to the running program if necessary, and otherwise sends the grants that
+// are due.
 func (b *Behaviour) serve(q *Queue, now time.Time) effect {
-	if rules := b.limit.rules; q.rules != rules {
-		return b.Persist(Event{Kind: configured, At: now, Rules: &rules})
+	events := b.adaptations(q, now)
+	if events != nil {
+		return b.Persist(events...)
 	}
-	var events []Event
 	var grants []persistence.Message
+	var missing string
 	for _, t := range q.due(now) {
+		// Such a ticket could keep its permit for ever, and block the sagas of all other types.
+		if !b.limit.hasSagas(t.Type) {
+			events, missing = append(events, Event{Kind: suspended, At: now, Ticket: t}), t.Type
+			continue
+		}
 		events = append(events, Event{Kind: granted, At: now, Ticket: t})
-		grants = append(grants, persistence.Message{Type: t.Type, ID: t.ID, Command: Grant{b.limit.name, t.Number}, Refused: Release{t}})
+		grants = append(grants, persistence.Message{Type: t.Type, ID: t.ID, Command: Grant{b.limit.name, t.Number}, Refused: Release{t, true}})
 	}
-	return b.Persist(events...).Send(grants...)
+	return b.Persist(events...).Send(grants...).Then(func(ctx *actor.Context, _ *Queue) { b.warnOfMissing(ctx, missing) })
+}
+
+// adaptations returns the events that store the running program's rules if they are new, and that
+// restore the tickets of saga types which are back.
+func (b *Behaviour) adaptations(q *Queue, now time.Time) (events []Event) {
+	if q.rules != b.limit.rules {
+		events = append(events, Event{Kind: configured, At: now, Rules: new(b.limit.rules)})
+	}
+	for _, sagaType := range q.suspendedTypes() {
+		if b.limit.hasSagas(sagaType) {
+			events = append(events, Event{Kind: restored, At: now, Ticket: Ticket{Type: sagaType}})
+		}
+	}
+	return events
+}
+
+// warnOfMissing logs that the tickets of sagaType are suspended, once for each incarnation and type.
+// It does nothing if sagaType is empty.
+func (b *Behaviour) warnOfMissing(ctx *actor.Context, sagaType string) {
+	if sagaType == "" || slices.Contains(b.warned, sagaType) {
+		return
+	}
+	b.warned = append(b.warned, sagaType)
+	ctx.Log().Warn().Str("limit", b.limit.name).Str("type", sagaType).
+		Msg("sagas get no permits while their limit runs on a node without their type; start them on every node that has the limit's role")
 }
 
 func (b *Behaviour) served(ctx *actor.Context, q *Queue) {
@@ -80,7 +113,7 @@ func (b *Behaviour) update(ctx *actor.Context, q *Queue) {
 	b.limit.hosted.Store(b.limit.usage(q))
 	now := ctx.Now()
 	at := q.nextDue(now)
-	if q.rules != b.limit.rules {
+	if b.adaptations(q, now) != nil {
 		at = now
 	}
 	if at.IsZero() || !b.timer.IsZero() && !at.Before(b.timer) {

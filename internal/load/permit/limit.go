@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -54,6 +55,12 @@ func (l *Limit) Name() string { return l.name }
 
 // Rules returns the bounds that this node's program has declared.
 func (l *Limit) Rules() Rules { return l.rules }
+
+// hasSagas reports whether this node has started the sagas of the given entity type, so that the
+// limit can send them grants.
+func (l *Limit) hasSagas(sagaType string) bool {
+	return outbox.Of(l.sys, TypeOf(l.name)).ReceiverOf(sagaType).Commands != nil
+}
 
 // Status describes the use of a limit. It has the same fields as saga.LimitStatus.
 type Status struct {

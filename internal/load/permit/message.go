@@ -36,6 +36,8 @@ type Started struct {
 // Release returns the permit of a ticket, or withdraws the ticket from the queue.
 type Release struct {
 	Ticket Ticket `msgpack:"ticket"`
+	// Unused indicates that the saga hasn't accepted a grant, so the permit doesn't count as a start.
+	Unused bool `msgpack:"unused,omitempty"`
 }
 
 // Grant tells a saga that its ticket with the given number has a permit.

@@ -20,6 +20,7 @@ type Event struct {
 	Ticket Ticket    `msgpack:"ticket"`
 	Key    string    `msgpack:"key,omitempty"`
 	First  bool      `msgpack:"first,omitempty"`
+	Unused bool      `msgpack:"unused,omitempty"`
 	Rules  *Rules    `msgpack:"rules,omitempty"`
 }
 
@@ -31,6 +32,8 @@ const (
 	granted    eventKind = "granted" // a grant was sent, for the first time or again
 	started    eventKind = "started"
 	released   eventKind = "released"
+	suspended  eventKind = "suspended" // the limit's node lacks the ticket's saga type
+	restored   eventKind = "restored"  // all suspended tickets of Ticket.Type wait again
 )
 
 // Queue is the state of a limit: the tickets that wait for a permit, and those that hold one. The
@@ -44,6 +47,8 @@ type Queue struct {
 	turns   list.List
 	waiting list.List // an *entry for each ticket without a permit, oldest first
 	holders list.List // an *entry for each ticket with a permit, in the order of the latest grants
+	// suspended holds an *entry for each ticket that neither waits nor counts, by saga type.
+	suspended map[string]*list.List
 	// unstarted is the number of holders whose attempt isn't known to have begun. starts holds the
 	// times by which the other attempts of the last period had begun, in ascending order.
 	unstarted int
@@ -57,8 +62,8 @@ type entry struct {
 	stage stage
 	first bool
 	since time.Time     // when the ticket arrived, or when it was last granted
-	place *list.Element // in Queue.waiting or Queue.holders
-	inKey *list.Element // in key.waiting; nil for a holder
+	place *list.Element // in Queue.waiting, Queue.holders or Queue.suspended
+	inKey *list.Element // in key.waiting; nil unless the ticket waits
 }
 
 // stage is how far a ticket has come. The numbers are stored in snapshots.
@@ -68,6 +73,7 @@ const (
 	isWaiting stage = iota
 	isGranted
 	isStarted
+	isSuspended
 )
 
 // key holds the tickets that have the same key, such as a tenant.
@@ -75,6 +81,7 @@ type key struct {
 	name    string
 	waiting list.List // an *entry for each ticket without a permit, in the order of service
 	held    int
+	tickets int           // of all stages
 	turn    *list.Element // in Queue.turns, or nil
 }
 
@@ -83,6 +90,10 @@ func (q *Queue) apply(e Event) {
 	switch known := q.entries[e.Ticket]; {
 	case e.Kind == configured && e.Rules != nil:
 		q.configure(*e.Rules)
+	case e.Kind == restored:
+		for q.suspended[e.Ticket.Type] != nil {
+			q.move(q.suspended[e.Ticket.Type].Front().Value.(*entry), isWaiting, e.At)
+		}
 	case known == nil:
 		if e.Kind == requested {
 			q.add(&entry{Ticket: e.Ticket, first: e.First, since: e.At}, e.Key)
@@ -91,8 +102,13 @@ func (q *Queue) apply(e Event) {
 		q.grant(known, e.At)
 	case e.Kind == started:
 		q.start(known, e.At)
+	case e.Kind == suspended:
+		q.start(known, e.At)
+		q.move(known, isSuspended, e.At)
 	case e.Kind == released:
-		q.start(known, e.At) // the attempt may have begun without a report
+		if !e.Unused {
+			q.start(known, e.At) // the attempt may have begun without a report
+		}
 		q.remove(known)
 	}
 }
@@ -107,7 +123,7 @@ func (q *Queue) configure(rules Rules) {
 	}
 }
 
-// add inserts a new entry, which may be a holder if it comes from a snapshot.
+// add inserts a new entry, which may have any stage if it comes from a snapshot.
 func (q *Queue) add(e *entry, keyName string) {
 	if q.entries == nil {
 		q.entries, q.keys = map[Ticket]*entry{}, map[string]*key{}
@@ -116,6 +132,7 @@ func (q *Queue) add(e *entry, keyName string) {
 		q.keys[keyName] = &key{name: keyName}
 	}
 	q.entries[e.Ticket], e.key = e, q.keys[keyName]
+	e.key.tickets++
 	q.link(e)
 	q.updateTurn(e.key)
 }
@@ -124,7 +141,8 @@ func (q *Queue) remove(e *entry) {
 	q.unlink(e)
 	q.updateTurn(e.key)
 	delete(q.entries, e.Ticket)
-	if e.key.held == 0 && e.key.waiting.Len() == 0 {
+	e.key.tickets--
+	if e.key.tickets == 0 {
 		delete(q.keys, e.key.name)
 	}
 	if len(q.entries) == 0 {
@@ -135,6 +153,14 @@ func (q *Queue) remove(e *entry) {
 // link adds e to the lists and counts of its stage.
 func (q *Queue) link(e *entry) {
 	switch {
+	case e.stage == isSuspended:
+		if q.suspended == nil {
+			q.suspended = map[string]*list.List{}
+		}
+		if q.suspended[e.Type] == nil {
+			q.suspended[e.Type] = list.New()
+		}
+		e.place = q.suspended[e.Type].PushBack(e)
 	case e.stage != isWaiting:
 		e.place = q.holders.PushBack(e)
 		e.key.held++
@@ -150,11 +176,17 @@ func (q *Queue) link(e *entry) {
 
 // unlink reverses [Queue.link].
 func (q *Queue) unlink(e *entry) {
-	if e.stage == isWaiting {
+	switch e.stage {
+	case isSuspended:
+		q.suspended[e.Type].Remove(e.place)
+		if q.suspended[e.Type].Len() == 0 {
+			delete(q.suspended, e.Type)
+		}
+	case isWaiting:
 		q.waiting.Remove(e.place)
 		e.key.waiting.Remove(e.inKey)
 		e.inKey = nil
-	} else {
+	default:
 		q.holders.Remove(e.place)
 		e.key.held--
 	}
@@ -168,8 +200,13 @@ func (q *Queue) grant(e *entry, at time.Time) {
 	if e.stage == isWaiting && e.key.turn != nil {
 		q.turns.MoveToBack(e.key.turn)
 	}
+	q.move(e, max(e.stage, isGranted), at)
+}
+
+// move puts e at the end of the lists of the given stage.
+func (q *Queue) move(e *entry, to stage, at time.Time) {
 	q.unlink(e)
-	e.stage, e.since = max(e.stage, isGranted), at
+	e.stage, e.since = to, at
 	q.link(e)
 	q.updateTurn(e.key)
 }

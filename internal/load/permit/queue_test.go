@@ -115,11 +115,11 @@ func TestRandomHistoriesKeepTheRulesAndSurviveSnapshots(t *testing.T) {
 		for i := range 200 {
 			stored, err := d.AppendBinary(nil)
 			require.NoError(t, err)
-			restored := new(Queue)
-			require.NoError(t, restored.UnmarshalBinary(stored))
-			require.Equal(t, d.nextInTurn(batchMax), restored.nextInTurn(batchMax), "seed %d", seed)
-			require.Equal(t, d.due(d.now), restored.due(d.now), "seed %d", seed)
-			require.Equal(t, d.nextDue(d.now), restored.nextDue(d.now), "seed %d", seed)
+			loaded := new(Queue)
+			require.NoError(t, loaded.UnmarshalBinary(stored))
+			require.Equal(t, d.nextInTurn(batchMax), loaded.nextInTurn(batchMax), "seed %d", seed)
+			require.Equal(t, d.due(d.now), loaded.due(d.now), "seed %d", seed)
+			require.Equal(t, d.nextDue(d.now), loaded.nextDue(d.now), "seed %d", seed)
 
 			id := ids[r.IntN(len(ids))]
 			switch r.IntN(10) {
@@ -129,7 +129,7 @@ func TestRandomHistoriesKeepTheRulesAndSurviveSnapshots(t *testing.T) {
 				ids = append(ids, fmt.Sprintf("%c%d", 'a'+r.IntN(4), i))
 				d.apply(Event{Kind: requested, At: d.now, Ticket: ticketOf(ids[len(ids)-1]), Key: ids[len(ids)-1][:1], First: r.IntN(5) == 0})
 			case 4:
-				d.record(started, id)
+				d.record([]eventKind{started, started, suspended, restored}[r.IntN(4)], id)
 			case 5, 6, 7:
 				d.record(released, id)
 				ids = slices.DeleteFunc(ids, func(other string) bool { return other == id && id != "unknown" })
@@ -139,7 +139,7 @@ func TestRandomHistoriesKeepTheRulesAndSurviveSnapshots(t *testing.T) {
 			}
 		}
 		d.record(released, ids...)
-		require.Zero(t, len(d.entries)+d.turns.Len()+d.waiting.Len()+d.holders.Len()+d.unstarted, "seed %d", seed)
+		require.Zero(t, len(d.entries)+d.turns.Len()+d.waiting.Len()+d.holders.Len()+len(d.suspended)+d.unstarted, "seed %d", seed)
 	}
 }
 

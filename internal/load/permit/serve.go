@@ -2,6 +2,8 @@ package permit
 
 import (
 	"container/list"
+	"maps"
+	"slices"
 	"sort"
 	"time"
 )
@@ -28,6 +30,9 @@ func (q *Queue) due(now time.Time) []Ticket {
 	}
 	return tickets
 }
+
+// suspendedTypes returns the saga types that have suspended tickets, sorted.
+func (q *Queue) suspendedTypes() []string { return slices.Sorted(maps.Keys(q.suspended)) }
 
 // room returns how many permits Rules.Total and Rules.Starts allow now, up to batchMax. It is
 // negative if the rules were lowered below the current use.

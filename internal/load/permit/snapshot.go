@@ -8,7 +8,8 @@ import (
 )
 
 // AppendBinary appends the stored form of q, which must never change: the rules, the times of the
-// recent starts, the waiting tickets, the holders, and the names of the keys that have a turn.
+// recent starts, the waiting tickets, the holders, the suspended tickets, and the names of the keys
+// that have a turn.
 func (q *Queue) AppendBinary(b []byte) ([]byte, error) {
 	for _, n := range []int{q.rules.Total, q.rules.PerKey, q.rules.Starts} {
 		b = wire.AppendUvarint(b, uint64(n))
@@ -18,7 +19,11 @@ func (q *Queue) AppendBinary(b []byte) ([]byte, error) {
 		b = wire.AppendVarint(b, at.UnixNano())
 	}
 	b = wire.AppendUvarint(b, uint64(len(q.entries)))
-	for _, entries := range []*list.List{&q.waiting, &q.holders} {
+	lists := []*list.List{&q.waiting, &q.holders}
+	for _, sagaType := range q.suspendedTypes() {
+		lists = append(lists, q.suspended[sagaType])
+	}
+	for _, entries := range lists {
 		for place := entries.Front(); place != nil; place = place.Next() {
 			b = place.Value.(*entry).append(b)
 		}
@@ -47,7 +52,7 @@ func (q *Queue) UnmarshalBinary(stored []byte) error {
 	const entrySizeMin = 7
 	for range r.Count(entrySizeMin) {
 		e := &entry{Ticket: Ticket{r.String(), r.String(), int(r.Uvarint())}, stage: stage(r.Byte()), first: r.Bool(), since: readTime()}
-		if q.entries[e.Ticket] != nil || e.stage > isStarted {
+		if q.entries[e.Ticket] != nil || e.stage > isSuspended {
 			r.Fail("a ticket is listed twice, or has an unknown stage")
 			break
 		}

@@ -16,9 +16,6 @@ type Declaration struct {
 	Self Receiver
 	// Receivers holds the entity types to which this type may send durable messages, by name.
 	Receivers map[string]Receiver
-	// Others describes all types that aren't in Receivers. It is zero unless the senders learn
-	// their receivers' types at run time.
-	Others Receiver
 	// Allow returns an error while the courier lags so far behind that external commands must not
 	// create more durable messages. It doesn't block.
 	Allow func() error
@@ -33,10 +30,7 @@ func (d *Declaration) ReceiverOf(name string) Receiver {
 	if d == nil {
 		return Receiver{}
 	}
-	if r, ok := d.Receivers[name]; ok {
-		return r
-	}
-	return d.Others
+	return d.Receivers[name]
 }
 
 // Receiver describes an entity type that receives durable messages.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -20,159 +19,6 @@ import (
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
-
-// job is the state of a saga that calls a provider for a tenant.
-type job struct{ Tenant string }
-
-// office is a service of one node whose sagas call a provider under the limit "provider". A test
-// changes its fields and restarts the node to deploy another release.
-type office struct {
-	t    *testing.T
-	node *troupetest.Node
-	// cfg has no effect if undeclared is set. If unused is set, the limit exists but no step has it.
-	cfg                saga.LimitConfig
-	undeclared, unused bool
-	sagaCfg            saga.Config[job]
-	edit               func(call *saga.Step[job])
-	before             []saga.Step[job]   // the steps that precede the call
-	also               func(*troupe.Node) // starts further components
-	limit              *saga.Limit
-	jobs               *saga.Sagas[job]
-
-	mu      sync.Mutex
-	answer  func(ctx context.Context, call saga.Call) error // nil: succeed after a second
-	calls   []string                                        // keys without the saga type, in the order of their start
-	starts  []time.Time
-	running map[string]int // by tenant, and under "all"
-	peak    map[string]int
-}
-
-func runOffice(t *testing.T, o *office, test func(t *testing.T)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		o.t, o.running, o.peak = t, map[string]int{}, map[string]int{}
-		o.node = troupetest.Start(t, o.setup)
-		test(t)
-	})
-}
-
-func (o *office) setup(n *troupe.Node) (err error) {
-	call := saga.Step[job]{Name: "call", Do: o.call, Compensate: o.call, Timeout: time.Hour}
-	if o.also != nil {
-		o.also(n)
-	}
-	if !o.undeclared {
-		if o.limit, err = troupe.Limit(n, "provider", o.cfg); err != nil {
-			return err
-		}
-	}
-	if !o.undeclared && !o.unused {
-		call.Limit, call.LimitKey = o.limit, func(j job) string { return j.Tenant }
-	}
-	if o.edit != nil {
-		o.edit(&call)
-	}
-	o.jobs, err = troupe.Saga(n, "job", append(o.before, call), o.sagaCfg)
-	return err
-}
-
-func (o *office) call(ctx context.Context, call saga.Call, j *job) error {
-	count := func(change int) {
-		for _, name := range []string{"all", j.Tenant} {
-			o.running[name] += change
-			o.peak[name] = max(o.peak[name], o.running[name])
-		}
-	}
-	o.mu.Lock()
-	count(1)
-	o.calls, o.starts = append(o.calls, strings.TrimPrefix(call.Key, "job/")), append(o.starts, time.Now())
-	answer := o.answer
-	o.mu.Unlock()
-	defer func() {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		count(-1)
-	}()
-	if answer != nil {
-		return answer(ctx, call)
-	}
-	return pause(ctx, time.Second)
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (o *office) answerWith(answer func(ctx context.Context, call saga.Call) error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.answer = answer
-}
-
-// block makes the actions of the named sagas run until they are cancelled or the node stops.
-func (o *office) block(ids ...string) {
-	o.answerWith(func(ctx context.Context, call saga.Call) error {
-		if slices.Contains(ids, call.ID) && call.Key == call.ActionKey {
-			return pause(ctx, 24*time.Hour)
-		}
-		return pause(ctx, time.Second)
-	})
-}
-
-func (o *office) called() []string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.Clone(o.calls)
-}
-
-func (o *office) until(what string, within time.Duration, holds func() bool) {
-	o.t.Helper()
-	require.Eventually(o.t, holds, within, 100*time.Millisecond, what)
-}
-
-// begin begins a saga for each id, whose first letter is its tenant.
-func (o *office) begin(ids ...string) {
-	for _, id := range ids {
-		require.NoError(o.t, o.jobs.Begin(o.t.Context(), id, job{Tenant: id[:1]}))
-	}
-	synctest.Wait()
-}
-
-func (o *office) info(id string) saga.Details {
-	d, err := o.jobs.Inspect(o.t.Context(), id)
-	require.NoError(o.t, err)
-	return d
-}
-
-func (o *office) awaitStatus(within time.Duration, want saga.Status, ids ...string) {
-	o.t.Helper()
-	o.until(fmt.Sprint(ids, " are ", want), within, func() bool {
-		return !slices.ContainsFunc(ids, func(id string) bool { return o.info(id).Status != want })
-	})
-}
-
-func (o *office) awaitUse(within time.Duration, inUse, waiting int) {
-	o.t.Helper()
-	o.until(fmt.Sprint(inUse, " permits are in use, and ", waiting, " sagas wait"), within, func() bool {
-		s, err := o.limit.Status(o.t.Context())
-		return err == nil && s.InUse == inUse && s.Waiting == waiting
-	})
-}
-
-// soon is too short for a repeated grant or for a saga's own check to help.
-const soon = 30 * time.Second
-
-func numbered(tenant string, count int) (ids []string) {
-	for i := range count {
-		ids = append(ids, fmt.Sprint(tenant, i))
-	}
-	return ids
-}
 
 func TestALimitBoundsAllAttemptsAndThoseOfEachKey(t *testing.T) {
 	o := &office{cfg: saga.LimitConfig{Total: 5, PerKey: 2}}
@@ -314,79 +160,6 @@ func TestAnInterruptedLastStepWaitsForItsPermitPastTheDeadline(t *testing.T) {
 	})
 }
 
-func TestAChangedLimitAppliesWithoutAnyMessage(t *testing.T) {
-	o := &office{cfg: saga.LimitConfig{Total: 4, PerKey: 1}}
-	runOffice(t, o, func(t *testing.T) {
-		ids := numbered("a", 6)
-		o.block(ids...)
-		o.begin(ids...)
-		o.awaitUse(soon, 1, 5)
-
-		o.cfg.PerKey = 3
-		o.node.Restart()
-		o.until("three calls run", soon, func() bool {
-			o.mu.Lock()
-			defer o.mu.Unlock()
-			return o.running["all"] == 3
-		})
-
-		o.cfg = saga.LimitConfig{Total: 1}
-		o.answerWith(nil)
-		o.node.Restart()
-		o.awaitStatus(soon, saga.Completed, ids...)
-		last := o.starts[len(o.starts)-3:]
-		require.GreaterOrEqual(t, last[2].Sub(last[0]), 2*time.Second, "the remaining calls have run one by one")
-	})
-}
-
-func TestNoPermitIsLostWhenAReleaseRemovesTheLimit(t *testing.T) {
-	for name, remove := range map[string]func(*office){
-		"from the step":    func(o *office) { o.unused = true },
-		"from the program": func(o *office) { o.undeclared = true },
-	} {
-		t.Run(name, func(t *testing.T) {
-			o := &office{cfg: saga.LimitConfig{Total: 2}}
-			runOffice(t, o, func(t *testing.T) {
-				ids := numbered("a", 6)
-				o.block(ids...)
-				o.begin(ids...)
-				o.awaitUse(soon, 2, 4)
-
-				remove(o)
-				o.answerWith(nil)
-				o.node.Restart()
-				o.awaitStatus(time.Minute+soon, saga.Completed, ids...)
-				for _, id := range ids[:3] { // a deleted saga must refuse its grant too
-					require.NoError(t, o.jobs.Delete(t.Context(), id))
-				}
-
-				o.unused, o.undeclared = false, false
-				o.node.Restart()
-				o.awaitUse(time.Minute+soon, 0, 0)
-				require.Len(t, o.called(), 8, "two interrupted calls, and one for each saga")
-			})
-		})
-	}
-}
-
-func TestATicketFollowsItsStepToAnotherLimit(t *testing.T) {
-	o := &office{cfg: saga.LimitConfig{Total: 1}}
-	runOffice(t, o, func(t *testing.T) {
-		ids := numbered("a", 3)
-		o.block(ids...)
-		o.begin(ids...)
-		o.awaitUse(soon, 1, 2)
-
-		var other *saga.Limit
-		o.also = func(n *troupe.Node) { other = troupe.Must(troupe.Limit(n, "other", saga.LimitConfig{Total: 2})) }
-		o.edit = func(call *saga.Step[job]) { call.Limit = other }
-		o.node.Restart()
-		o.awaitUse(soon, 0, 0)
-		o.limit = other
-		o.awaitUse(soon, 2, 1)
-	})
-}
-
 // clerk is an entity that begins the saga which a command names.
 type clerk struct {
 	persistence.Effects[int, int]
@@ -429,18 +202,25 @@ func (j *unreadyJournal) HighestSeq(ctx context.Context, id string) (uint64, err
 	return j.Memory.HighestSeq(ctx, id)
 }
 
-func TestARefusedRequestForAPermitIsRepeatedAfterAPause(t *testing.T) {
+func TestASuccessIsKeptWhileItsReleaseCannotBeStored(t *testing.T) {
 	journal := &unreadyJournal{Memory: persistence.NewMemory()}
-	o := &office{cfg: saga.LimitConfig{Total: 1}, sagaCfg: saga.Config[job]{Journal: journal}}
-	o.before = []saga.Step[job]{{Name: "prepare", Do: func(context.Context, saga.Call, *job) error { return nil }}}
+	o := &office{cfg: saga.LimitConfig{Total: 1}, sagaCfg: saga.Config[job]{Journal: journal, Deadline: time.Minute}}
+	o.lastStep()
 	runOffice(t, o, func(t *testing.T) {
-		journal.down.Store(true)
+		o.block("a")
 		o.begin("a")
-		o.until("the saga has tried three times", soon, func() bool { return journal.failures.Load() >= 3 })
-		require.Less(t, journal.failures.Load(), int64(10))
+		o.until("the call has begun", soon, func() bool { return len(o.called()) == 1 })
+		o.answerWith(nil)
+		journal.down.Store(true)
+		o.node.Restart()
 
+		late := time.Now().Add(2 * time.Minute)
+		o.until("the deadline has passed", 3*time.Minute, func() bool { return time.Now().After(late) })
+		require.Less(t, journal.failures.Load(), int64(300), "the saga pauses between its tries")
 		journal.down.Store(false)
-		o.awaitStatus(soon, saga.Completed, "a")
+		o.awaitStatus(2*time.Minute, saga.Completed, "a")
+		require.Len(t, o.called(), 2, "the interrupted call, and one success")
+		o.awaitUse(soon, 0, 0)
 	})
 }
 
