@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/load/permit"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/reading"
@@ -117,7 +119,7 @@ func (h detailsHandler) storedPage(ctx context.Context, q entityQuery) (body adm
 		window, err = h.window(ctx, q, from, next)
 		for ; len(window) > 0; window = window[:len(window)-1] {
 			e := window[len(window)-1]
-			if e.Name != persistence.HandledName && !journals.IsSystemEvent(e.Name, e.Tags) {
+			if !isBookkeeping(q, e) {
 				if full() {
 					break
 				}
@@ -142,6 +144,13 @@ func (h detailsHandler) storedPage(ctx context.Context, q entityQuery) (body adm
 	}
 	slices.Reverse(body.Events)
 	return body, err
+}
+
+// isBookkeeping reports whether e is one of Troupe's own records in the history of the entity in q.
+// The events of a limit are Troupe's own too, but they are that entity's whole history.
+func isBookkeeping(q entityQuery, e persistence.Event) bool {
+	isLimit := strings.HasPrefix(q.typ, permit.TypeOf("")) && q.id == permit.EntityID
+	return e.Name == persistence.HandledName || journals.IsSystemEvent(e.Name, e.Tags) && !isLimit
 }
 
 func tagBytes(e persistence.Event) (size int) {

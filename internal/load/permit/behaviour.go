@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -36,6 +37,10 @@ func (*Behaviour) Evolve(q *Queue, e Event) *Queue {
 	q.apply(e)
 	return q
 }
+
+// Tags implements [persistence.Tagger]. The tag makes projections of all events omit the limit's
+// events. Release 0.7 doesn't know their name, so after a rollback its projections would stop at them.
+func (*Behaviour) Tags(Event) []string { return []string{journals.SystemTag} }
 
 // Decide implements [persistence.Behaviour].
 func (b *Behaviour) Decide(q *Queue, command Command) effect {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
 // Unlucky is an amount that accounts reject with a temporary error until [Bank.Repaired] is set, so
@@ -102,10 +103,17 @@ func (b *Bank) Setup(n *troupe.Node) error {
 	return nil
 }
 
-// Open starts a bank with a journal in memory on one node. It starts the node's receptionist too.
-func Open(cl *cluster.Cluster) (*Bank, error) {
-	b := &Bank{}
-	_, err := troupe.Attach(cl, troupe.Backend{Store: persistence.NewMemory()}, troupe.Settings{}, b.Setup)
+// Open starts a bank with a journal in memory on one node. It starts the node's receptionist too,
+// and calls the further setup functions, such as [Desk.Setup].
+func Open(cl *cluster.Cluster, further ...func(*troupe.Node) error) (*Bank, error) {
+	b, backend := &Bank{}, troupe.Backend{Store: persistence.NewMemory(), Reminders: &reminder.Memory{}}
+	_, err := troupe.Attach(cl, backend, troupe.Settings{}, func(n *troupe.Node) error {
+		err := b.Setup(n)
+		for _, setup := range further {
+			err = errors.Join(err, setup(n))
+		}
+		return err
+	})
 	return b, err
 }
 
