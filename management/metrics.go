@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/load/permit"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/messaging/directory"
 	"github.com/troupe-go/troupe/internal/messaging/flow"
@@ -45,6 +46,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofPersistence(cl.System())
 	all.ofProjections(cl.System())
 	all.ofSagas(cl.System())
+	all.ofLimits(cl.System())
 	all.ofFeeds(cl.System())
 	all.ofOutboxes(cl.System())
 	all.ofStores(cl.System())
@@ -307,6 +309,38 @@ func (m *metrics) ofSagas(sys *actor.System) {
 	m.gauge("saga_attempts_overdue", "Attempts that are still running 10 s after their timeout.", overdue...)
 	m.gauge("sagas_in_memory", "Sagas that are in this node's memory.", inMemory...)
 	m.gauge("sagas_parked", "Parked sagas in the whole cluster, up to 10,000; each node reports the same sagas.", parked...)
+}
+
+// ofLimits adds the metrics of the sagas' limits that run on this node. Other nodes have no samples
+// for them, so a sum over all nodes is correct.
+func (m *metrics) ofLimits(sys *actor.System) {
+	var used, waiting, longest, total, perKey, starts, period []Sample
+	for _, l := range permit.All(sys) {
+		s, ok := l.Hosted()
+		if !ok {
+			continue
+		}
+		of := []string{"limit", l.Name()}
+		used, waiting = append(used, Sample{float64(s.InUse), of}), append(waiting, Sample{float64(s.Waiting), of})
+		longest = append(longest, Sample{s.LongestWait.Seconds(), of})
+		// A bound that isn't set has no sample, because a query would divide by its 0.
+		if s.Total > 0 {
+			total = append(total, Sample{float64(s.Total), of})
+		}
+		if s.PerKey > 0 {
+			perKey = append(perKey, Sample{float64(s.PerKey), of})
+		}
+		if s.Starts > 0 {
+			starts, period = append(starts, Sample{float64(s.Starts), of}), append(period, Sample{s.Period.Seconds(), of})
+		}
+	}
+	m.gauge("saga_limit_permits_in_use", "Sagas that hold a permit of a limit; only the node that runs the limit reports it.", used...)
+	m.gauge("saga_limit_waiting", "Sagas that wait for a permit of a limit.", waiting...)
+	m.gauge("saga_limit_longest_wait_seconds", "How long the oldest saga in a limit's queue has waited so far.", longest...)
+	m.gauge("saga_limit_permits_max", "Attempts that a limit allows at once, if it has a Total.", total...)
+	m.gauge("saga_limit_permits_per_key_max", "Attempts that a limit allows at once for each key, if it has a PerKey.", perKey...)
+	m.gauge("saga_limit_starts_max", "Attempts that a limit lets begin in each period, if it has Starts.", starts...)
+	m.gauge("saga_limit_period_seconds", "Period to which a limit's Starts applies.", period...)
 }
 
 // ofFeeds adds the metrics of the feeds that run on this node.

@@ -420,7 +420,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/sagas:
     get:
-      summary: The types of sagas, with the statistics of all nodes or of one
+      summary: The types of sagas, with the statistics of all nodes or of one, and their limits
       parameters: [{$ref: "#/components/parameters/node"}]
       responses:
         "200": {description: The types, content: {application/json: {schema: {$ref: "#/components/schemas/SagaTypes"}}}}
@@ -1198,6 +1198,22 @@ components:
               compensated: {type: integer}
               failedAttempts: {type: integer}
               trouble: {type: string, description: Why a node can't use the store of reminders}
+        limits:
+          type: array
+          description: The limits that the nodes declare, each with its use in the whole cluster. Absent if there are none
+          items:
+            type: object
+            required: [name, total, perKey, starts, periodSeconds, inUse, waiting, longestWaitSeconds]
+            properties:
+              name: {type: string}
+              total: {type: integer, description: Attempts that may run at once; 0 for any number}
+              perKey: {type: integer, description: Attempts of one key that may run at once; 0 for any number}
+              starts: {type: integer, description: Attempts that may begin in each period; 0 for any number}
+              periodSeconds: {type: number}
+              inUse: {type: integer, description: Sagas that hold a permit}
+              waiting: {type: integer, description: Sagas that wait for a permit}
+              longestWaitSeconds: {type: number, description: How long the oldest of them has waited so far}
+              trouble: {type: string, description: "Why the limit didn't answer within 1 s; its numbers are then unknown, and 0"}
         unasked: {type: array, items: {type: object, required: [node, error], properties: {node: {type: string}, error: {type: string}}}}
     Saga:
       type: object
@@ -1215,6 +1231,7 @@ components:
         updated: {type: string}
         wake: {type: string, description: "When the current sleep, wait or pause ends"}
         deadline: {type: string}
+        limit: {type: string, description: The limit whose permit the saga waits for}
     SagaDetails:
       type: object
       allOf: [{$ref: "#/components/schemas/Saga"}]

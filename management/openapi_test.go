@@ -206,8 +206,11 @@ func typeOf(v any) string {
 func inShop(t *testing.T, f func(nodes []*node, d *description)) {
 	journal := persistence.NewMemory()
 	inClusterWith(t, management.Config{Token: token, Writes: true, Values: true, Journal: journal}, func(t *testing.T, nodes []*node) {
-		bank, err := outboxtest.Open(nodes[0].cl)
+		desk := outboxtest.NewDesk()
+		bank, err := outboxtest.Open(nodes[0].cl, desk.Setup)
 		require.NoError(t, err)
+		require.NoError(t, desk.Begin(t.Context(), "acme-1", "acme-2"))
+		defer desk.Answer()
 		require.NoError(t, receptionist.Start(nodes[1].cl))
 		remembered := persistence.NewMemory()
 		for _, n := range nodes {

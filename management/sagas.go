@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -26,6 +27,9 @@ const (
 	// sagaTimeout limits the duration of a request about sagas. It is shorter than the troupe
 	// command's default timeout.
 	sagaTimeout = 8 * time.Second
+	// limitTimeout is how long a limit may take to report its use. It is well below forwardTimeout,
+	// so that a node can still tell another one about its saga types and its other limits.
+	limitTimeout = time.Second
 )
 
 type sagasHandler struct {
@@ -38,14 +42,15 @@ type sagasHandler struct {
 // sagaDuration returns how long a request about sagas may take.
 func sagaDuration(url.Values) time.Duration { return sagaTimeout }
 
-// types responds with the saga types of all nodes. If the request has a node parameter, it has
-// already been routed to that node, and types reports only the local saga types.
+// types responds with the saga types and the limits of all nodes. If the request has a node
+// parameter, it has already been routed to that node, and types reports only those that this node
+// has declared.
 func (h sagasHandler) types(w http.ResponseWriter, r *http.Request) {
 	if r.FormValue("node") == "" {
 		writeJSON(w, http.StatusOK, h.allTypes(r.Context()))
 		return
 	}
-	body := adminapi.SagaTypes{Types: []adminapi.SagaType{}, Unasked: []adminapi.NodeError{}}
+	body := adminapi.SagaTypes{Types: []adminapi.SagaType{}, Limits: h.limits(r.Context()), Unasked: []adminapi.NodeError{}}
 	for _, t := range saga.Types(h.cl.System()) {
 		s := t.Stats()
 		b := adminapi.SagaType{
@@ -58,6 +63,41 @@ func (h sagasHandler) types(w http.ResponseWriter, r *http.Request) {
 		body.Types = append(body.Types, b)
 	}
 	writeJSON(w, http.StatusOK, body)
+}
+
+// limits asks the limits that this node has declared for their use, wherever they run. It asks all
+// at once, so that one that doesn't answer takes no time from the others.
+func (h sagasHandler) limits(ctx context.Context) []adminapi.SagaLimit {
+	sys := h.cl.System()
+	ctx, cancel := sched.WithTimeoutCause(ctx, sys, limitTimeout, fmt.Errorf("no answer within %v", limitTimeout))
+	defer cancel()
+	limits := saga.Limits(sys)
+	all := make([]adminapi.SagaLimit, len(limits))
+	sched.Each(sys, len(limits), func(i int) {
+		s, err := limits[i].Status(ctx)
+		all[i] = adminapi.SagaLimit{
+			Name: limits[i].Name(), Total: s.Total, PerKey: s.PerKey, Starts: s.Starts, PeriodSeconds: s.Period.Seconds(),
+			InUse: s.InUse, Waiting: s.Waiting, LongestWaitSeconds: s.LongestWait.Seconds(),
+		}
+		if err != nil {
+			all[i].Trouble = err.Error()
+		}
+	})
+	return all
+}
+
+// limitsIn returns the limits in the members' answers, sorted by name. Every member reports a limit's
+// use in the whole cluster, so the result has the report of any one that has reached the limit.
+func limitsIn(answers []adminapi.SagaTypes) []adminapi.SagaLimit {
+	byName := map[string]adminapi.SagaLimit{}
+	for _, answer := range answers {
+		for _, l := range answer.Limits {
+			if known, ok := byName[l.Name]; !ok || known.Trouble != "" {
+				byName[l.Name] = l
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b adminapi.SagaLimit) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // allTypes queries all members and combines their statistics for each saga type.
@@ -82,7 +122,7 @@ func (h sagasHandler) allTypes(ctx context.Context) adminapi.SagaTypes {
 			sum.FailedAttempts += t.FailedAttempts
 		}
 	}
-	return adminapi.SagaTypes{Types: all, Unasked: unasked}
+	return adminapi.SagaTypes{Types: all, Limits: limitsIn(answers), Unasked: unasked}
 }
 
 // get responds with a page of the sagas of the type named in the request's URL or, if the URL also
@@ -241,6 +281,6 @@ func sagaOf(t *saga.Type, i saga.Info) adminapi.Saga {
 	return adminapi.Saga{
 		Type: t.Name(), ID: i.ID, Status: cmp.Or(string(i.Status), adminapi.SagaUnreadable), Step: i.Step, Failures: i.Failures, Error: i.Error,
 		Incompatible: i.Incompatible, Cause: i.Cause, Started: i.Started.UTC(), Updated: i.Updated.UTC(), Wake: i.Wake.UTC(),
-		Deadline: i.Deadline.UTC(),
+		Deadline: i.Deadline.UTC(), Limit: i.Limit,
 	}
 }

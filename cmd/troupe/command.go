@@ -76,7 +76,7 @@ func clusterCommands() []command {
 		{"outbox refused", "", "list the latest durable messages without IfRefused that their receivers have refused", "", outboxRefused},
 		{"outbox retry", "RECEIVER [ID]", "send a stuck receiver its next message now, and show the outcome", "senders", outboxRetry},
 		{"outbox reject", "RECEIVER [ID]", "make a stuck receiver refuse its first waiting message, or several, without handling it", "senders through all yes", outboxReject},
-		{"saga types", "", "list the saga types, and how many sagas are parked", "", sagaTypes},
+		{"saga types", "", "list the saga types, how many sagas are parked, and the use of each limit", "", sagaTypes},
 		{"saga list", "TYPE [STATUS]", "list the sagas of all nodes; STATUS is running, waiting, compensating, parked, completed or compensated", "after limit", sagaList},
 		{"saga show", "TYPE ID", "show one saga, with its state and its latest events", "", sagaShow},
 		{"saga retry", "TYPE ID", "retry the step at which a saga is parked, and reset its count of attempts", "", sagaRetry},

@@ -106,7 +106,16 @@ func TestThePageShowsWhatIsPrinted(t *testing.T) {
 func TestThePageAboutSagasShowsWhatIsPrinted(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		s.startCheckouts()
-		play(t, "../../docs/operate/sagas.md", s.managements, func(string) { synctest.Wait() })
+		overviews := 0
+		play(t, "../../docs/operate/sagas.md", s.managements, func(line string) {
+			if line == "$ troupe saga types" {
+				overviews++
+				if overviews == 2 { // the section on limits begins
+					s.openDesk()
+				}
+			}
+			synctest.Wait()
+		})
 	})
 }
 

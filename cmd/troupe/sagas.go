@@ -31,8 +31,38 @@ func sagaTypes(c *call, _ []string) error {
 			t.add(s.Name, s.Parked, s.InMemory, s.Started, s.Completed, s.Compensated, s.FailedAttempts, note)
 			t.name(s.Name)
 		}
+		t.addLimits(all.Limits)
 		t.addUnasked(all.Unasked)
 	})
+}
+
+func (t *table) addLimits(all []adminapi.SagaLimit) {
+	if len(all) == 0 {
+		return
+	}
+	t.add()
+	t.add("LIMIT", "IN USE", "WAITING", "LONGEST WAIT", "BOUNDS")
+	for _, l := range all {
+		if l.Trouble != "" {
+			t.add(l.Name, "?", "?", "?", l.Trouble)
+			continue
+		}
+		t.add(l.Name, l.InUse, l.Waiting, ageText(l.LongestWaitSeconds), boundsOf(l))
+	}
+}
+
+func boundsOf(l adminapi.SagaLimit) string {
+	var bounds []string
+	if l.Total > 0 {
+		bounds = append(bounds, fmt.Sprint(l.Total, " at once"))
+	}
+	if l.PerKey > 0 {
+		bounds = append(bounds, fmt.Sprint(l.PerKey, " per key"))
+	}
+	if l.Starts > 0 {
+		bounds = append(bounds, fmt.Sprint(l.Starts, " per ", seconds(l.PeriodSeconds)))
+	}
+	return strings.Join(bounds, ", ")
 }
 
 func sagaList(c *call, args []string) error {
@@ -46,6 +76,9 @@ func (t *table) addSagas(all ...adminapi.Saga) {
 	t.add("ID", "STATUS", "STEP", "UPDATED", "")
 	for _, s := range all {
 		note, _, _ := strings.Cut(cmp.Or(s.Error, s.Cause), "\n")
+		if s.Limit != "" { // the error of an earlier attempt, or the cause of a compensation, may follow
+			note = strings.TrimSuffix("waits for the limit "+s.Limit+"; "+note, "; ")
+		}
 		if note == "" && !s.Wake.IsZero() {
 			note = "until " + optionalTime(s.Wake)
 		}
@@ -69,7 +102,7 @@ func sagaShow(c *call, args []string) error {
 	return show(c, path, func(s adminapi.SagaDetails, t *table) {
 		for _, field := range [][2]string{
 			{"status", s.Status}, {"step", s.Step}, {"steps", strings.Join(s.Steps, ", ")}, {"path", strings.Join(s.Path, ", ")},
-			{"error", s.Error}, {"cause", s.Cause},
+			{"limit", s.Limit}, {"error", s.Error}, {"cause", s.Cause},
 			{"wakes", optionalTime(s.Wake)}, {"deadline", optionalTime(s.Deadline)},
 			{"state", cmp.Or(string(s.State), "not shown: the node's management.Config has no Journal")},
 		} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
@@ -37,4 +38,17 @@ func (s *shop) startCheckouts() {
 		require.NoError(s.t, checkouts.Begin(s.t.Context(), id, purchase{item}))
 	}
 	time.Sleep(11 * time.Second) // until the parked sagas are counted
+}
+
+// openDesk adds a node with a limit. Two sagas hold its permits, and two have waited for 40 s.
+func (s *shop) openDesk() {
+	s.t.Helper()
+	desk := outboxtest.NewDesk()
+	_, err := outboxtest.Open(s.join("10.0.0.4", 4004, outboxtest.Role), desk.Setup)
+	require.NoError(s.t, err)
+	time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute))) // the page shows times
+	require.NoError(s.t, desk.Begin(s.t.Context(), "acme-1", "zeta-1"))
+	time.Sleep(10 * time.Second)
+	require.NoError(s.t, desk.Begin(s.t.Context(), "acme-2", "acme-3"))
+	time.Sleep(40 * time.Second)
 }

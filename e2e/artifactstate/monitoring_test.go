@@ -41,8 +41,8 @@ import (
 // projectionName has characters that the format of the metrics has to escape.
 const projectionName = "reads \"1\"\t"
 
-// reader is a node with what the service doesn't use: distributed data, sagas, outboxes and a projection. It has a
-// cluster of its own, and reads the events of the service.
+// reader is a node with what the service doesn't use: distributed data, sagas, a limit, outboxes and a projection. It
+// has a cluster of its own, and reads the events of the service.
 type reader struct {
 	metrics string           // where it serves them
 	broken  atomic.Bool      // its projection can't handle events
@@ -74,8 +74,11 @@ func startReader(t *testing.T, p places) *reader {
 	require.NoError(t, err)
 	r.metrics = server.Addr()
 
-	_, err = outboxtest.Open(cl)
+	desk := outboxtest.NewDesk()
+	desk.Answer()
+	_, err = outboxtest.Open(cl, desk.Setup)
 	require.NoError(t, err)
+	require.NoError(t, desk.Begin(t.Context(), "acme-1")) // a limit has metrics from its first use on
 	data, err := ddata.Start(cl, ddata.Config{})
 	require.NoError(t, err)
 	open, err := ddata.Use[ddata.Flag](data, "open")

@@ -19,9 +19,25 @@ type SagaType struct {
 	Trouble        string   `json:"trouble,omitempty"` // why a node can't use the store of reminders
 }
 
-// SagaTypes lists the saga types of one node or of all nodes.
+// SagaLimit describes a limit on the steps of sagas, and its use in the whole cluster.
+type SagaLimit struct {
+	Name string `json:"name"`
+	// Total, PerKey, Starts and PeriodSeconds are the limit's bounds. A bound of 0 doesn't apply.
+	Total              int     `json:"total"`
+	PerKey             int     `json:"perKey"`
+	Starts             int     `json:"starts"`
+	PeriodSeconds      float64 `json:"periodSeconds"`
+	InUse              int     `json:"inUse"`   // number of sagas that hold a permit
+	Waiting            int     `json:"waiting"` // number of sagas that wait for a permit
+	LongestWaitSeconds float64 `json:"longestWaitSeconds"`
+	// Trouble is why the limit didn't answer. If it is set, all numbers are unknown, and 0.
+	Trouble string `json:"trouble,omitempty"`
+}
+
+// SagaTypes lists the saga types and the limits of one node or of all nodes.
 type SagaTypes struct {
 	Types   []SagaType  `json:"types"`
+	Limits  []SagaLimit `json:"limits,omitempty"`
 	Unasked []NodeError `json:"unasked"` // nodes that didn't answer
 }
 
@@ -40,6 +56,7 @@ type Saga struct {
 	Updated      time.Time `json:"updated,omitzero"`
 	Wake         time.Time `json:"wake,omitzero"`
 	Deadline     time.Time `json:"deadline,omitzero"`
+	Limit        string    `json:"limit,omitempty"` // limit whose permit the saga waits for
 }
 
 // Additional values of [Saga].Status, for a saga that has been deleted or can't be read. They are

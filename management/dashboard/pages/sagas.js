@@ -2,7 +2,7 @@
 
 import { get, put } from "../api.js";
 import { h, mark, table } from "../dom.js";
-import { count, plural } from "../format.js";
+import { count, plural, seconds } from "../format.js";
 import { turner } from "./parts.js";
 
 export const title = "Sagas";
@@ -24,14 +24,14 @@ const part = (path, query, signal) => get(path, query, signal).catch((error) => 
 });
 
 export async function load({ query, signal }) {
-	const { types, unasked } = await get("api/v1/sagas", {}, signal);
+	const { types, limits = [], unasked } = await get("api/v1/sagas", {}, signal);
 	const type = query.type ?? (types.find((t) => t.parked > 0) ?? types[0])?.name;
 	const status = query.status ?? (types.find((t) => t.name === type)?.parked > 0 ? "parked" : "running");
 	const [page, saga] = await Promise.all([
 		type && part(pathOf(type), { status: status === "all" ? "" : status, after: query.after, limit: pageSize }, signal),
 		type && query.id && part(pathOf(type, query.id), {}, signal),
 	]);
-	return { types, unasked, type, status, page, saga };
+	return { types, limits, unasked, type, status, page, saga };
 }
 
 // change sends an operation on a saga to the node. If question is given, the user must confirm it
@@ -50,7 +50,7 @@ async function change(saga, fields, question, { staying, look }) {
 }
 
 const state = (kind, text) => h("span", { class: "state" }, mark(kind), h("span", {}, text));
-const status = (saga) => state(marks[saga.status] ?? "bad", saga.status);
+const status = (saga) => state(marks[saga.status] ?? "bad", saga.limit ? `${saga.status} (limit ${saga.limit})` : saga.status);
 const time = (at) => at && h("time", { datetime: at }, new Date(at).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" }));
 const pair = (name, value) => value && [h("dt", {}, name), h("dd", {}, value)];
 
@@ -67,6 +67,21 @@ function health(type) {
 	if (type.parked > 0) return state("bad", `${count(type.parked)} parked`);
 	return type.overdue > 0 ? state("warn", `${plural(type.overdue, "step")} overdue`) : state("good", "none parked");
 }
+
+const bounds = (limit) => [
+	limit.total > 0 && `${count(limit.total)} at once`,
+	limit.perKey > 0 && `${count(limit.perKey)} per key`,
+	limit.starts > 0 && `${count(limit.starts)} per ${seconds(limit.periodSeconds)}`,
+].filter(Boolean).join(", ");
+
+// The numbers of a limit that didn't answer are unknown, so its row shows only the reason.
+const limitTable = (limits) => table("Limits", [
+	{ head: "Limit", class: "first", cell: (l) => h("code", {}, l.name) },
+	{ head: "Bounds", class: "long", cell: (l) => (l.trouble ? state("bad", l.trouble) : bounds(l)) },
+	{ head: "In use", class: "n", cell: (l) => (l.trouble ? "–" : count(l.inUse)) },
+	{ head: "Waiting", class: "n", cell: (l) => (l.trouble ? "–" : count(l.waiting)) },
+	{ head: "Longest wait", class: "n", cell: (l) => (l.waiting > 0 ? seconds(l.longestWaitSeconds) : "–") },
+], limits.map((l) => ({ ...l, key: l.name })));
 
 function actions(saga, context) {
 	const parked = saga.status === "parked", name = `${saga.type} ${saga.id}`;
@@ -123,7 +138,7 @@ function list({ type, status: chosen, page }, context) {
 }
 
 export function view(data, context) {
-	const { types, unasked, type, saga } = data;
+	const { types, limits, unasked, type, saga } = data;
 	return [
 		h("div", { class: "head" }, h("h1", {}, "Sagas")),
 		unasked.map(({ node, error }) => h("p", { class: "notice", key: node }, error)),
@@ -136,6 +151,7 @@ export function view(data, context) {
 			{ head: "Compensated", class: "n", cell: (t) => count(t.compensated) },
 			{ head: "Failed attempts", class: "n", cell: (t) => count(t.failedAttempts) },
 		], types.map((t) => ({ ...t, key: t.name })), "No node runs sagas."),
+		limits.length > 0 && h("section", { key: "limits" }, h("h2", {}, "Limits"), limitTable(limits)),
 		type && h("div", { class: saga ? "split detailed" : "" }, list(data, context), saga && detail(saga, context)),
 	];
 }

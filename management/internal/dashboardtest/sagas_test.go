@@ -10,6 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
@@ -72,5 +74,23 @@ func TestSagasAreRetriedSkippedAndCancelled(t *testing.T) {
 	b.sees(soon, "Cancel saga")
 	b.run(press("button[name=Cancel]"))
 	b.sees(soon, "cancelled: by an operator", "No saga is parked.")
+	b.quiet()
+}
+
+func TestLimitsAreShownWithTheSagasThatWaitForThem(t *testing.T) {
+	t.Parallel()
+	s, desk := newShop(t, "10.0.0.1"), outboxtest.NewDesk()
+	defer desk.Answer()
+	_, err := outboxtest.Open(s.join("10.0.0.2", outboxtest.Role), desk.Setup, func(n *troupe.Node) error {
+		_, err := troupe.Limit(n, "mail", saga.LimitConfig{Total: 1, Role: "absent"})
+		return err
+	})
+	require.NoError(t, err)
+	require.NoError(t, desk.Begin(t.Context(), "acme-1", "acme-2"))
+	b := newBrowser(t)
+	b.size(1400, 800)
+	b.signIn(s.url + "/dashboard/#sagas?status=waiting")
+	b.sees(soon, "2 at once, 1 per key, 600 per 60.0 s", "waiting (limit model)", `status of the limit "mail"`)
+	b.picture("limits")
 	b.quiet()
 }
