@@ -180,7 +180,7 @@ releases() {
 
 # A cluster rolls from each of the two newest releases to this tree and back, under load: the main job, a service with every
 # component, and Workers with a backlog. RELEASE names the commit of the only release to start from.
-# The release before those two must be refused.
+# The release before those two must be refused. Sagas with limits and parallel branches must survive a rollback to 0.7.
 section_upgrade() {
 	local commit from
 	need_postgres
@@ -192,6 +192,7 @@ section_upgrade() {
 		go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -v "${from[@]}" | grep -Ev ' (DBG|INF) '
 	done
 	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -run TooOld -v -too-old "$(releases 3)" | grep -Ev ' (DBG|INF) '
+	go test -vet=off -timeout 20m ./e2e/upgrade/limits -v -baseline | grep -Ev ' (DBG|INF) '
 }
 
 # The procedures of docs/operate/databases.md and faults of the server, against real servers; and the slower
