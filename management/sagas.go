@@ -69,7 +69,7 @@ func (h sagasHandler) types(w http.ResponseWriter, r *http.Request) {
 // at once, so that one that doesn't answer takes no time from the others.
 func (h sagasHandler) limits(ctx context.Context) []adminapi.SagaLimit {
 	sys := h.cl.System()
-	ctx, cancel := sched.WithTimeoutCause(ctx, sys, limitTimeout, fmt.Errorf("no answer within %v", limitTimeout))
+	ctx, cancel := sched.WithTimeout(ctx, sys, limitTimeout)
 	defer cancel()
 	limits := saga.Limits(sys)
 	all := make([]adminapi.SagaLimit, len(limits))

@@ -76,7 +76,7 @@ func TestSagasContinueAndLeftMessagesAreRejectedAfterALimitIsRemoved(t *testing.
 		d.Answer()
 		time.Sleep(time.Minute)
 		d.prints("saga list triage", `^ID .*\n(\S+ +completed .*\n){4}$`)
-		d.prints("doctor", "outbox-stranded")
+		d.prints("doctor", `outbox-stranded.*\n.*\n.*troupe\.Limit`)
 		d.prints("outbox reject limit-model/permits -all -yes", "no node has an outbox")
 
 		d.keepsCourier = true

@@ -30,7 +30,8 @@ type Stranded struct {
 
 // StrandedAdvice tells an operator what to do about stranded messages.
 const StrandedAdvice = "deploy a release that calls troupe.Outbox for this type (to the type itself, if its receivers are retired), " +
-	"or troupe.SagaOutbox if sagas are involved, and remove the outbox only when troupe outbox list shows no backlog"
+	"or troupe.SagaOutbox if sagas are involved, or troupe.Limit if a limit was removed, " +
+	"and remove the outbox only when troupe outbox list shows no backlog"
 
 // Journal is a journal that [SearchStranded] reads.
 type Journal struct {
