@@ -38,7 +38,7 @@ func Limit(n *Node, name string, cfg saga.LimitConfig) (*saga.Limit, error) {
 		rules.Period = cmp.Or(cfg.Period, time.Minute)
 	}
 	limit, err := permit.Start(n.System(), name, rules, func(l *permit.Limit) (actor.Ref[permit.Command], error) {
-		return n.startLimitEntity(l, cfg.Role)
+		return startLimitEntity(n, l, cfg.Role)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("limit %q: %w", name, err)
@@ -46,7 +46,9 @@ func Limit(n *Node, name string, cfg saga.LimitConfig) (*saga.Limit, error) {
 	return (*saga.Limit)(limit), nil
 }
 
-func (n *Node) startLimitEntity(l *permit.Limit, role string) (entity actor.Ref[permit.Command], err error) {
+// startLimitEntity isn't a method of Node, because the generic types in its signature would then be
+// compiled again in every package that names a Node.
+func startLimitEntity(n *Node, l *permit.Limit, role string) (entity actor.Ref[permit.Command], err error) {
 	var cfg EntityConfig[*permit.Queue, permit.Command]
 	cfg.Sharding.Role, cfg.Sharding.Shards = role, 1
 	// The entity has timers, so it must restart after a crash even if no message arrives.
