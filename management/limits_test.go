@@ -39,18 +39,21 @@ func TestALimitIsCountedOnceAlthoughAllNodesDeclareIt(t *testing.T) {
 			return values
 		}
 		require.NoError(t, desk.Begin(t.Context(), "acme-1", "acme-2", "acme-3", "acme-4", "zeta-1"))
-		time.Sleep(time.Minute)
+		time.Sleep(30 * time.Second)
+		require.Equal(t, []string{"2"}, samplesOf("recent_starts"))
+		time.Sleep(40 * time.Second)
 
 		for name, want := range map[string]string{
 			"permits_in_use": "2", "waiting": "3", "permits_max": "2", "permits_per_key_max": "1", "starts_max": "600", "period_seconds": "60",
+			"recent_starts": "0",
 		} {
 			require.Equal(t, []string{want}, samplesOf(name), name)
 		}
-		require.Regexp(t, `^\[(5\d|60)(\.\d+)?\]$`, samplesOf("longest_wait_seconds"))
+		require.Regexp(t, `^\[(6\d|70)(\.\d+)?\]$`, samplesOf("longest_wait_seconds"))
 		for _, n := range nodes {
 			limits := n.limits()
 			require.Len(t, limits, 1)
-			require.InDelta(t, 55, limits[0].LongestWaitSeconds, 5)
+			require.InDelta(t, 65, limits[0].LongestWaitSeconds, 5)
 			limits[0].LongestWaitSeconds = 0
 			require.Equal(t, adminapi.SagaLimit{Name: "model", Total: 2, PerKey: 1, Starts: 600, PeriodSeconds: 60, InUse: 2, Waiting: 3}, limits[0])
 		}

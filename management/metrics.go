@@ -314,7 +314,7 @@ func (m *metrics) ofSagas(sys *actor.System) {
 // ofLimits adds the metrics of the sagas' limits that run on this node. Other nodes have no samples
 // for them, so a sum over all nodes is correct.
 func (m *metrics) ofLimits(sys *actor.System) {
-	var used, waiting, longest, total, perKey, starts, period []Sample
+	var used, waiting, longest, total, perKey, starts, recent, period []Sample
 	for _, l := range permit.All(sys) {
 		s, ok := l.Hosted()
 		if !ok {
@@ -332,6 +332,7 @@ func (m *metrics) ofLimits(sys *actor.System) {
 		}
 		if s.Starts > 0 {
 			starts, period = append(starts, Sample{float64(s.Starts), of}), append(period, Sample{s.Period.Seconds(), of})
+			recent = append(recent, Sample{float64(s.RecentStarts), of})
 		}
 	}
 	m.gauge("saga_limit_permits_in_use", "Sagas that hold a permit of a limit; only the node that runs the limit reports it.", used...)
@@ -340,6 +341,7 @@ func (m *metrics) ofLimits(sys *actor.System) {
 	m.gauge("saga_limit_permits_max", "Attempts that a limit allows at once, if it has a Total.", total...)
 	m.gauge("saga_limit_permits_per_key_max", "Attempts that a limit allows at once for each key, if it has a PerKey.", perKey...)
 	m.gauge("saga_limit_starts_max", "Attempts that a limit lets begin in each period, if it has Starts.", starts...)
+	m.gauge("saga_limit_recent_starts", "Attempts that count towards a limit's Starts now.", recent...)
 	m.gauge("saga_limit_period_seconds", "Period to which a limit's Starts applies.", period...)
 }
 

@@ -1203,7 +1203,7 @@ components:
           description: The limits that the nodes declare, each with its use in the whole cluster. Absent if there are none
           items:
             type: object
-            required: [name, total, perKey, starts, periodSeconds, inUse, waiting, longestWaitSeconds]
+            required: [name, total, perKey, starts, periodSeconds, inUse, waiting, longestWaitSeconds, recentStarts]
             properties:
               name: {type: string}
               total: {type: integer, description: Attempts that may run at once; 0 for any number}
@@ -1213,6 +1213,7 @@ components:
               inUse: {type: integer, description: Sagas that hold a permit}
               waiting: {type: integer, description: Sagas that wait for a permit}
               longestWaitSeconds: {type: number, description: How long the oldest of them has waited so far}
+              recentStarts: {type: integer, description: How many attempts count towards the bound on starts now}
               trouble: {type: string, description: "Why the limit didn't answer within 1 s; its numbers are then unknown, and 0"}
         unasked: {type: array, items: {type: object, required: [node, error], properties: {node: {type: string}, error: {type: string}}}}
     Saga:

@@ -77,7 +77,7 @@ func (h sagasHandler) limits(ctx context.Context) []adminapi.SagaLimit {
 		s, err := limits[i].Status(ctx)
 		all[i] = adminapi.SagaLimit{
 			Name: limits[i].Name(), Total: s.Total, PerKey: s.PerKey, Starts: s.Starts, PeriodSeconds: s.Period.Seconds(),
-			InUse: s.InUse, Waiting: s.Waiting, LongestWaitSeconds: s.LongestWait.Seconds(),
+			InUse: s.InUse, RecentStarts: s.RecentStarts, Waiting: s.Waiting, LongestWaitSeconds: s.LongestWait.Seconds(),
 		}
 		if err != nil {
 			all[i].Trouble = err.Error()

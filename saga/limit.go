@@ -77,6 +77,8 @@ type LimitStatus struct {
 	Period                time.Duration
 	// InUse is how many sagas hold a permit.
 	InUse int
+	// RecentStarts is how many attempts count towards Starts now. It is 0 without that bound.
+	RecentStarts int
 	// Waiting is how many sagas wait for a permit.
 	Waiting int
 	// LongestWait is how long the oldest of them has waited so far.

@@ -37,7 +37,8 @@ type Step[S any] struct {
 	// that have begun.
 	Limit *Limit
 	// LimitKey returns the key under which the saga waits for the Limit, such as its tenant. It must
-	// depend only on the state, and must not block. A panic parks the saga. Default nil: the key is "".
+	// depend only on the state, and must not block. A panic parks the saga. The limit stores the key,
+	// and operators can see it. Default nil: the key is "".
 	LimitKey func(state S) string
 	// Inactive leaves the step out of new sagas. Sagas that began with the step still run it. To
 	// add a step safely, first deploy it as Inactive and activate it in the next release, so that a

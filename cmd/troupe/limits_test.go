@@ -88,27 +88,23 @@ func TestSagasContinueAndLeftMessagesAreRejectedAfterALimitIsRemoved(t *testing.
 	})
 }
 
-func TestARemovedSagaTypeKeepsItsPermitsUntilItsGrantsAreRejected(t *testing.T) {
-	atDesk(t, func(_ *testing.T, d *desk) {
-		d.WithoutSagas = true
+func TestASagaWhoseRequestIsRejectedWaitsUntilItIsCancelled(t *testing.T) {
+	atDesk(t, func(t *testing.T, d *desk) {
+		d.prints("projection pause outbox-saga-triage", "paused")
+		require.NoError(t, d.Begin(t.Context(), "acme-3"))
+		time.Sleep(5 * time.Second) // the saga leaves memory, so the next release doesn't wake it
+		d.WithoutLimit, d.keepsCourier = true, true
 		d.node.Restart()
-		time.Sleep(2 * time.Minute)
-		d.prints("doctor", "outbox-stuck.*\n.*saga-triage/acme-1")
-		d.prints("saga types", `\nmodel +2 +1 `)
-		d.prints("outbox reject saga-triage/acme-1 -all -yes", "^rejected")
-		d.prints("saga types", `\nmodel +2 +0 `) // the permit has passed to the waiting saga
-		d.prints("outbox reject saga-triage/acme-2 -all -yes", "^rejected")
-		d.prints("outbox reject saga-triage/zeta-1 -all -yes", "^rejected")
-		d.prints("saga types", `\nmodel +0 +0 `)
+		d.prints("projection resume outbox-saga-triage", "outbox-saga-triage")
+		d.prints("outbox reject limit-model/permits -all -yes", "^rejected")
 
-		// The saga whose first grant was rejected is no longer in the limit's queue.
-		d.WithoutSagas = false
+		d.WithoutLimit = false
 		d.node.Restart()
 		d.Answer()
 		time.Sleep(3 * time.Minute)
-		d.prints("saga list triage waiting", `^ID .*\nacme-2 .* waits for the limit model\n$`)
+		d.prints("saga list triage waiting", `^ID .*\nacme-3 .* waits for the limit model\n$`)
 		d.prints("saga types", `\nmodel +0 +0 `)
-		d.prints("saga cancel triage acme-2 -yes", "compensated")
+		d.prints("saga cancel triage acme-3 -yes", "compensated")
 	})
 }
 
@@ -133,5 +129,11 @@ func TestALimitContinuesInACopyOfItsJournal(t *testing.T) {
 		start("10.0.0.5", 5005, copied)
 		require.Regexp(t, `^ID .*\n(\S+ +completed .*\n){4}$`, enter(s.managements, "troupe saga list triage"))
 		require.Regexp(t, `\nmodel +0 +0 `, enter(s.managements, "troupe saga types"))
+	})
+}
+
+func TestTheStateOfALimitListsItsHolders(t *testing.T) {
+	atDesk(t, func(_ *testing.T, d *desk) {
+		d.prints("entity show limit-model permits", `(?s)"Holders".*"saga-triage/acme-1".*"OldestWaiting".*"saga-triage/acme-2"`)
 	})
 }

@@ -60,7 +60,7 @@ func boundsOf(l adminapi.SagaLimit) string {
 		bounds = append(bounds, fmt.Sprint(l.PerKey, " per key"))
 	}
 	if l.Starts > 0 {
-		bounds = append(bounds, fmt.Sprint(l.Starts, " per ", seconds(l.PeriodSeconds)))
+		bounds = append(bounds, fmt.Sprint(l.Starts, " per ", seconds(l.PeriodSeconds), " (", l.RecentStarts, " used)"))
 	}
 	return strings.Join(bounds, ", ")
 }

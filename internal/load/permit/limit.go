@@ -64,13 +64,14 @@ func (l *Limit) hasSagas(sagaType string) bool {
 
 // Status describes the use of a limit. It has the same fields as saga.LimitStatus.
 type Status struct {
-	Total       int           `msgpack:"total"`
-	PerKey      int           `msgpack:"per_key"`
-	Starts      int           `msgpack:"starts"`
-	Period      time.Duration `msgpack:"period"`
-	InUse       int           `msgpack:"in_use"`
-	Waiting     int           `msgpack:"waiting"`
-	LongestWait time.Duration `msgpack:"longest_wait"`
+	Total        int           `msgpack:"total"`
+	PerKey       int           `msgpack:"per_key"`
+	Starts       int           `msgpack:"starts"`
+	Period       time.Duration `msgpack:"period"`
+	InUse        int           `msgpack:"in_use"`
+	RecentStarts int           `msgpack:"recent_starts"`
+	Waiting      int           `msgpack:"waiting"`
+	LongestWait  time.Duration `msgpack:"longest_wait"`
 }
 
 // Status asks the limit's entity for its use.
@@ -87,15 +88,19 @@ func (l *Limit) Hosted() (_ Status, ok bool) {
 	return u.at(l.sys.Clock().Now()), true
 }
 
-// usage is a [Status] whose longest wait is still to be computed.
+// usage is a [Status] without the figures that change as time passes.
 type usage struct {
 	status Status
-	oldest time.Time // when the oldest waiting ticket arrived
+	oldest time.Time   // when the oldest waiting ticket arrived
+	starts []time.Time // shared with the queue, which only appends to it
 }
 
 func (l *Limit) usage(q *Queue) *usage {
 	r := l.rules
 	u := &usage{status: Status{Total: r.Total, PerKey: r.PerKey, Starts: r.Starts, Period: r.Period, InUse: q.holders.Len(), Waiting: q.waiting.Len()}}
+	if r.Starts > 0 {
+		u.status.RecentStarts, u.starts = q.unstarted, q.starts
+	}
 	if oldest := q.waiting.Front(); oldest != nil {
 		u.oldest = oldest.Value.(*entry).since
 	}
@@ -104,6 +109,7 @@ func (l *Limit) usage(q *Queue) *usage {
 
 func (u *usage) at(now time.Time) Status {
 	s := u.status
+	s.RecentStarts += len(within(u.starts, s.Period, now))
 	if s.Waiting > 0 {
 		s.LongestWait = max(0, now.Sub(u.oldest))
 	}

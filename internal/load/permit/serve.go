@@ -48,8 +48,11 @@ func (q *Queue) room(now time.Time) int {
 }
 
 // recentStarts returns the times of the starts in the period that ends now.
-func (q *Queue) recentStarts(now time.Time) []time.Time {
-	return q.starts[sort.Search(len(q.starts), func(i int) bool { return now.Sub(q.starts[i]) < q.rules.Period }):]
+func (q *Queue) recentStarts(now time.Time) []time.Time { return within(q.starts, q.rules.Period, now) }
+
+// within returns those of the ascending times that lie in the period that ends now.
+func within(times []time.Time, period time.Duration, now time.Time) []time.Time {
+	return times[sort.Search(len(times), func(i int) bool { return now.Sub(times[i]) < period }):]
 }
 
 // nextInTurn returns the waiting tickets that are served next, at most the given number. It takes

@@ -30,6 +30,8 @@ type SagaLimit struct {
 	InUse              int     `json:"inUse"`   // number of sagas that hold a permit
 	Waiting            int     `json:"waiting"` // number of sagas that wait for a permit
 	LongestWaitSeconds float64 `json:"longestWaitSeconds"`
+	// RecentStarts is how many attempts count towards Starts now.
+	RecentStarts int `json:"recentStarts"`
 	// Trouble is why the limit didn't answer. If it is set, all numbers are unknown, and 0.
 	Trouble string `json:"trouble,omitempty"`
 }

@@ -12,8 +12,8 @@ import (
 // Desk is a help desk whose sagas of the type "triage" call a language model under the limit
 // "model". That limit allows two calls at once, one for each tenant, and 600 in a minute.
 type Desk struct {
-	// WithoutLimit and WithoutSagas make [Desk.Setup] act as a release that has removed that part.
-	WithoutLimit, WithoutSagas bool
+	// WithoutLimit makes [Desk.Setup] act as a release that has removed the limit.
+	WithoutLimit bool
 	// Limit and Triages are set by [Desk.Setup].
 	Limit   *saga.Limit
 	Triages *saga.Sagas[string]
@@ -38,7 +38,7 @@ func (d *Desk) Setup(n *troupe.Node) (err error) {
 		d.Limit, err = troupe.Limit(n, "model", saga.LimitConfig{Total: 2, PerKey: 1, Starts: 600, Role: cfg.Sharding.Role})
 		draft.Limit, draft.LimitKey = d.Limit, func(tenant string) string { return tenant }
 	}
-	if err == nil && !d.WithoutSagas {
+	if err == nil {
 		d.Triages, err = troupe.Saga(n, "triage", []saga.Step[string]{draft}, cfg)
 	}
 	return err

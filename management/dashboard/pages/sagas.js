@@ -71,7 +71,7 @@ function health(type) {
 const bounds = (limit) => [
 	limit.total > 0 && `${count(limit.total)} at once`,
 	limit.perKey > 0 && `${count(limit.perKey)} per key`,
-	limit.starts > 0 && `${count(limit.starts)} per ${seconds(limit.periodSeconds)}`,
+	limit.starts > 0 && `${count(limit.starts)} per ${seconds(limit.periodSeconds)} (${count(limit.recentStarts)} used)`,
 ].filter(Boolean).join(", ");
 
 // The numbers of a limit that didn't answer are unknown, so its row shows only the reason.
