@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/persistence"
 )
 
 // The messages are stored in journals, so their field names must never change.
@@ -68,6 +69,7 @@ func Register(reg *codec.Registry) error {
 		codec.Register[getStatus](reg, "troupe.limit.GetStatus.v1", codec.PermissionMember),
 		codec.Register[Status](reg, "troupe.limit.Status.v1", codec.PermissionMember),
 		codec.Register[Event](reg, "troupe.limit.Event.v1", codec.PermissionMember),
-		codec.Register[*Queue](reg, "troupe.limit.Queue.v1", codec.PermissionMember),
+		// The default size would hold only about 30,000 tickets.
+		codec.Register[*Queue](reg, "troupe.limit.Queue.v1", codec.PermissionMember, codec.MaxSize(persistence.SnapshotMax)),
 	)
 }

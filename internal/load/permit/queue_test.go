@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/codec"
 )
 
 // desk drives a queue as its entity does, with a clock of its own.
@@ -157,6 +159,19 @@ func (d *desk) checkServing(t *testing.T) {
 			require.True(t, d.room(d.now) >= 0 && d.hasRoomForKey(e.key.held-1), "%v breaks a rule", e.Ticket)
 		}
 	}
+}
+
+func TestALongQueueFitsIntoASnapshot(t *testing.T) {
+	d, reg := newDesk(Rules{Total: 1}), codec.NewRegistry()
+	for i := range 100_000 {
+		d.request(fmt.Sprint("a", i))
+	}
+	require.NoError(t, Register(reg))
+	name, stored, err := reg.Encode(codec.Scope{}, nil, d.Queue)
+	require.NoError(t, err)
+	restored, err := reg.Decode(codec.Scope{}, name, stored)
+	require.NoError(t, err)
+	require.Equal(t, 100_000, restored.(*Queue).waiting.Len())
 }
 
 func TestATruncatedSnapshotIsAnError(t *testing.T) {
