@@ -20,14 +20,35 @@ import (
 // compensation.
 type attempt struct {
 	retry  Retry
-	fanOut *fanOut     // nil unless the attempt runs parallel branches
-	abort  actor.Latch // opened to cancel the context of the running step
-	queued atomic.Bool // the attempt is waiting because of MaxConcurrentSteps
+	fanOut *fanOut      // nil unless the attempt runs parallel branches
+	abort  actor.Latch  // opened to cancel the context of the running step
+	queued atomic.Bool  // the attempt is waiting because of MaxConcurrentSteps
+	stop   *attemptStop // nil unless the step has a limit or parallel branches
 	// cause is a cancellation or deadline that arrived during the attempt and isn't stored yet. The
 	// saga is compensated for this reason, unless the attempt succeeds and no further step follows;
 	// see [entity.interrupt].
 	cause      error
 	cancellers []actor.PID // callers of Cancel who wait for the attempt's outcome
+}
+
+// attemptStop lets a stopping entity cancel its attempt, and wait until the attempt has returned.
+type attemptStop struct{ requested, done actor.Latch }
+
+// stopMax is how long a stopping entity waits for its cancelled attempt. A longer wait would delay
+// the shutdown of a node whose steps ignore their context.
+const stopMax = time.Second
+
+// stopAttempt cancels the running attempt of a step with a limit or parallel branches, and waits
+// until it has returned. Otherwise the saga's next actor, which may be on another node, could use or
+// release the permit, or begin the compensation, while the attempt's calls are still open.
+func (e *entity) stopAttempt(ctx *actor.Context) {
+	if e.attempt == nil || e.attempt.stop == nil {
+		return
+	}
+	stop := e.attempt.stop
+	stop.requested.Open()
+	defer e.sys.Clock().AfterFunc(stopMax, func() { stop.done.Open() }).Stop()
+	_ = e.sys.Wait(ctx, &stop.done) // the entity stops in any case
 }
 
 // attemptEnded is the message that delivers the result of an attempt to the saga's entity.
@@ -95,7 +116,7 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 	a, step, number := &attempt{retry: t.retry, fanOut: t.fanOut}, e.step().Name, e.failures+1
 	e.attempt, e.attempted, e.repeatAt, e.hasUnusedPermit = a, true, time.Time{}, false
 	if t.fanOut != nil || t.limit != nil {
-		t = e.reporting(ctx.Self(), t)
+		t, a.stop = e.reporting(ctx.Self(), t), new(attemptStop)
 	}
 	if e.overtime {
 		a.cause = ErrDeadline
@@ -107,6 +128,10 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 		c, cancel := context.WithCancelCause(c)
 		defer cancel(nil)
 		a.abort.Notify(func() { cancel(errors.New("the saga was aborted")) })
+		if a.stop != nil {
+			a.stop.requested.Notify(func() { cancel(nil) })
+			defer a.stop.done.Open()
+		}
 		if t.limited {
 			if err := e.limiter.acquire(c, e.sys); err != nil {
 				return result{err: err, harmless: true}, nil

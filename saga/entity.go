@@ -102,10 +102,11 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 
 func (e *entity) PreStart(ctx *actor.Context) error { return e.store.(actor.PreStarter).PreStart(ctx) }
 
-// PostStop sends the callers of Wait an empty answer, which makes them ask the saga's next
-// incarnation.
+// PostStop ends the running attempt, and sends the callers of Wait an empty answer, which makes them
+// ask the saga's next incarnation.
 func (e *entity) PostStop(ctx *actor.Context) {
 	e.stopped.Store(true)
+	e.stopAttempt(ctx)
 	e.local.remove(e)
 	e.store.(actor.PostStopper).PostStop(ctx)
 	for _, w := range e.waiters {

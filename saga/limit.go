@@ -25,7 +25,8 @@ import (
 //
 // Permits belong to sagas and never expire. After a crash or a move, the saga's next host repeats
 // the attempt. If the former host was only frozen, its call may still be open, and the service then
-// sees more calls than the limit allows.
+// sees more calls than the limit allows. The same can happen if a move or a failed write interrupts
+// an attempt, and the step takes more than a second to return after its context is cancelled.
 type Limit permit.Limit
 
 // LimitConfig holds the bounds of a [Limit]. Set at least one of Total, PerKey and Starts. A change

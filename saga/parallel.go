@@ -25,7 +25,8 @@ import (
 //
 // If the step fails after it has begun, its compensation runs when all branches have returned. It
 // receives the state with the stored results applied, and their names in [Call].Succeeded. Any other
-// branch may have had an effect too; see [Call.BranchKey].
+// branch may have had an effect too; see [Call.BranchKey]. A saga that moves to another node waits
+// at most a second for its cancelled branches, and can't wait for those of a frozen process.
 //
 // A new release may add a branch. It parks a saga that is at this step if it lacks a branch whose
 // result is stored. To replace an ordinary step with All, give the new step another name.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 )
@@ -186,6 +187,40 @@ func TestAReleaseThatCannotApplyAStoredResultParksTheSaga(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, []string{"flight", "hotel", "car"}, state.Log, "a release may add a branch")
 				require.ElementsMatch(t, []string{"book.flight", "book.hotel", "book.flight", "book.car"}, w.called("1"))
+			})
+		})
+	}
+}
+
+// The branch outlasts the hand-off, so the leaving node cancels it.
+func TestAMovingSagaWaitsBrieflyForItsCancelledBranches(t *testing.T) {
+	for returnsAfter, want := range map[time.Duration]string{900 * time.Millisecond: "returned", 5 * time.Second: "open"} {
+		t.Run(want, func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				book := w.booking("flight")
+				book.Timeout = time.Hour
+				nodes := w.Start("a:1", "b:1")
+				s := w.host(nodes[0], book)
+				var returned actor.Latch
+				w.when("1/book.flight", func(ctx context.Context, _ saga.Call) error {
+					<-ctx.Done()
+					time.Sleep(returnsAfter)
+					returned.Open()
+					return ctx.Err()
+				})
+				require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+				w.awaitCall("1", "book.flight")
+				first := make(chan string, 1)
+				w.when("1/book.flight", func(context.Context, saga.Call) error {
+					first <- map[bool]string{true: "returned", false: "open"}[returned.IsOpen()]
+					return nil
+				})
+				next := w.host(nodes[1], book)
+				w.Stop(nodes[0])
+
+				w.awaitStatus(next.Type, "1", saga.Completed)
+				require.Equal(t, want, <-first, "the first call, when the next host repeats it")
+				<-returned.Done()
 			})
 		})
 	}
