@@ -31,6 +31,7 @@ var (
 	bridgingTests    = check{"./internal/clustered/failover", 2 * time.Minute}
 	persistenceTests = check{"./persistence", time.Minute}
 	sagaTests        = check{"./saga", time.Minute}
+	limitsSim        = check{"./saga/internal/limittest -run ^TestLimitsAndBranchesSurviveChaos$ -sim.seeds=40 -sim.budget=0", 5 * time.Minute}
 	feedTests        = check{"./feed", time.Minute}
 	courierCore      = check{"./internal/messaging/courier/internal/core", time.Minute}
 	courierTests     = check{"./internal/messaging/courier -sim.budget=1s", 3 * time.Minute}

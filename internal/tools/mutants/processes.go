@@ -93,6 +93,30 @@ var saga = area{
 		old:    `return p.path.current.label()`,
 		new:    `return p.path.current.Name`,
 		breaks: "a repeated skip leaves out the compensation of another visit",
+	}, {
+		name: "waiting-ticket-is-not-released", file: "saga/ticket.go",
+		old:    `if old != nil && outbox.Of(`,
+		new:    `if old != nil && old.granted && outbox.Of(`,
+		breaks: "a saga that was cancelled while it waited keeps its place in the limit's queue",
+		checks: []check{limitsSim},
+	}, {
+		name: "repeated-attempt-is-no-start", file: "saga/ticket.go",
+		old:    `case e.hasUnusedPermit || !t.limit.boundsStarts():`,
+		new:    `case held.granted:`,
+		breaks: "the attempts that are repeated after a crash exceed a limit's Starts",
+		checks: []check{limitsSim},
+	}, {
+		name: "stored-branch-runs-again", file: "saga/fanout.go",
+		old:    `return indexOfResult(f.results, b.name) >= 0`,
+		new:    `return indexOfResult(f.results, b.name) > 0`,
+		breaks: "the branch whose result was stored last runs again",
+		checks: []check{limitsSim},
+	}, {
+		name: "stop-leaves-calls-open", file: "saga/entity.go",
+		old:    "\te.stopAttempt(ctx)\n",
+		new:    "",
+		breaks: "a saga's next host uses its permit while the calls of its former host are open",
+		checks: []check{sagaTests, limitsSim},
 	}},
 }
 
