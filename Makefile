@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci full test integration smoke race fresh fuzz lint storms campaign kills transfers failover mutants stops refs overload scaling matrix connections drill flaws drills kafka cassandra bench cores cluster docs
+.PHONY: soak api pins dist compare help ci full test integration smoke race fresh fuzz lint storms campaign kills transfers limits failover mutants stops refs overload scaling matrix connections drill flaws drills kafka cassandra bench cores cluster docs
 
 # All targets compile with the flags of .ci/run, so they share its compiled packages. Only the released
 # binaries are built with the caller's flags, which keeps their debug information.
@@ -68,6 +68,9 @@ kills: ## kill the processes of a bank 60 times under load, and check every acco
 
 transfers: ## kill processes 60 times while accounts transfer money with durable messages, and check every transfer (5 minutes; KILLS=60)
 	go test -count=1 -timeout 1h ./e2e/transfers -v -drill.kills $(or $(KILLS),60) -drill.seed $(or $(SEED),0)
+
+limits: ## kill processes 30 times while sagas run with limits and parallel branches, and check every call (5 minutes; KILLS=30)
+	go test -count=1 -timeout 1h ./e2e/limits -v -drill.kills $(or $(KILLS),30) -drill.seed $(or $(SEED),0)
 
 failover: ## measure the gap of 60 kills with proof of death, and check that no other fault counts as proof (5 minutes; KILLS=60)
 	TROUPE_TEST_LIMITS=1 go test -count=1 -timeout 1h ./e2e/bank -run '^TestProofOfDeath$$' -v -failover.kills $(or $(KILLS),60) -drill.seed $(or $(SEED),0)

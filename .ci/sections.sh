@@ -22,7 +22,7 @@ govulncheck_version=v1.11.0
 actionlint_version=v1.7.12
 chaos_seeds=${CHAOS_SEEDS:-200} # worlds of TestClustersSurviveChaos; World.Sometimes needs 200
 sim_times=${SIM_TIMES:-8}       # multiplies the seeds that every other scenario runs in go test
-kills=${KILLS:-5}               # processes of the bank, on each store
+kills=${KILLS:-5}               # processes of the bank on each store, and of the drill for limits
 
 # inputs_of SECTION prints what decides the result of a section, apart from the files. A recorded pass
 # counts only for the same inputs, so list here each variable that you add to a section.
@@ -237,6 +237,7 @@ section_kills() {
 	go test -vet=off ./e2e/bank -run '^TestARejectedFirstSeedFormsNoSecondCluster$' -v -reject | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
 	go test -vet=off ./e2e/bank -run '^TestTwoNodesSurviveTheLossOfEither$' -v -pair.kills 2 -pair.partitions 2
 	go test -vet=off -timeout 2h ./e2e/bank -run '^TestKills' -v -drill.kills "$kills" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+	go test -vet=off -timeout 1h ./e2e/limits -v -drill.kills "$kills" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
 	TROUPE_TEST_LIMITS=1 go test -vet=off -timeout 20m ./e2e/artifactstate -run '^(TestKilledProcesses|TestRollingUpdate)$' -kill.all -updates 1
 	TROUPE_TEST_LIMITS=1 go test -vet=off -timeout 20m ./e2e/artifactstate -run '^Test(FrozenProcess|StopAndStartAll|ScarceResources|DashboardsAndAlerts)$' -long
 }
