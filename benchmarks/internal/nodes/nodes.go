@@ -11,7 +11,9 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/system"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/postgres"
+	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
 // Postgres starts a server that commits durably, and returns the URL of a database. Without
@@ -34,12 +36,15 @@ func Start(b *testing.B, count int, setup func(*troupe.Node) error) (all []*trou
 		store, err := postgres.Open(b.Context(), url, postgres.Config{})
 		check(b, err)
 		b.Cleanup(func() { check(b, store.Close()) })
+		tables, err := postgres.Driver{}.OpenDB(persistence.Location{URL: url})
+		check(b, err)
+		b.Cleanup(func() { check(b, tables.Close()) })
 		sys, err := system.New(actor.Config{}, zerolog.ErrorLevel)
 		check(b, err)
 		b.Cleanup(func() { check(b, sys.Stop(context.Background())) })
 		cl, err := cluster.Open(sys, cluster.Config{Listen: "127.0.0.1:0", JoinLater: true})
 		check(b, err)
-		n, err := troupe.Attach(cl, troupe.Backend{Store: store}, troupe.Settings{}, setup)
+		n, err := troupe.Attach(cl, troupe.Backend{Store: store, Reminders: &reminder.SQL{DB: tables, Journal: store}}, troupe.Settings{}, setup)
 		check(b, err)
 		all = append(all, n)
 		check(b, cl.JoinSeeds(all[0].Cluster().Self().Addr))
