@@ -105,6 +105,11 @@ func (e *entity) guarded(t task) (task, *crashloop.Delay) {
 // returns to the entity as an [attemptEnded] message. If crash-loop protection delays the step,
 // begin only records in e.repeatAt when to try again.
 func (e *entity) begin(ctx *actor.Context, t task) {
+	var stop *attemptStop
+	// The guard must wrap the reports, because it may wait, and a start mustn't be reported early.
+	if t.fanOut != nil || t.limit != nil {
+		t, stop = e.reporting(ctx.Self(), t), new(attemptStop)
+	}
 	if e.guard.Active() {
 		var delay *crashloop.Delay
 		t, delay = e.guarded(t)
@@ -113,11 +118,8 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 			return
 		}
 	}
-	a, step, number := &attempt{retry: t.retry, fanOut: t.fanOut}, e.step().Name, e.failures+1
+	a, step, number := &attempt{retry: t.retry, fanOut: t.fanOut, stop: stop}, e.step().Name, e.failures+1
 	e.attempt, e.attempted, e.repeatAt, e.hasUnusedPermit = a, true, time.Time{}, false
-	if t.fanOut != nil || t.limit != nil {
-		t, a.stop = e.reporting(ctx.Self(), t), new(attemptStop)
-	}
 	if e.overtime {
 		a.cause = ErrDeadline
 	}
