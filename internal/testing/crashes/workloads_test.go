@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery"
 	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -141,7 +142,7 @@ func feedRecords(inDecoder bool) func(n *node) (submitFunc, error) {
 	return func(n *node) (submitFunc, error) {
 		meters, err := eventSourced(n, "meter", n.decideJob)
 		if err == nil && n.HasRole(hostRole) {
-			_, err = troupe.Feed(n.Node, "jobs", n.topic.Source("group"), meters, func(r *feed.Record) (any, error) {
+			_, err = troupe.Feed(n.Node, "jobs", remoteBroker{n.topic.Source("group")}, meters, func(r *feed.Record) (any, error) {
 				if inDecoder {
 					n.handle(string(r.Key))
 				}
@@ -153,6 +154,27 @@ func feedRecords(inDecoder bool) func(n *node) (submitFunc, error) {
 			return nil
 		}, err
 	}
+}
+
+// remoteBroker delays each assignment by a second. A real broker takes even longer to notice a crash.
+// The topic in memory reassigns the partition at once, so the next host could begin before the news
+// of the crash has reached it.
+type remoteBroker struct{ feed.Source }
+
+func (b remoteBroker) Run(ctx context.Context, sink feed.Sink) error {
+	return b.Source.Run(ctx, delayedSink{sink, ctx})
+}
+
+type delayedSink struct {
+	feed.Sink
+	ctx context.Context
+}
+
+func (s delayedSink) Assign(partitions ...feed.Partition) {
+	if len(partitions) > 0 {
+		_ = await.Sleep(s.ctx, s.System(), time.Second) // the source notices a cancellation
+	}
+	s.Sink.Assign(partitions...)
 }
 
 func sagas(n *node) (submitFunc, error) {
