@@ -166,9 +166,9 @@ func startPermitDesk(b *testing.B, storeName string) *permitDesk {
 	b.Cleanup(func() { require.NoError(b, sys.Stop(context.Background())) })
 	kind, anyID := permit.TypeOf("provider"), func(string) error { return nil }
 	require.NoError(b, outbox.Declare(sys, kind, &outbox.Declaration{
-		Self:   outbox.Receiver{Commands: reflect.TypeFor[permit.Command](), CheckID: anyID},
-		Others: outbox.Receiver{Commands: reflect.TypeFor[permit.Grant](), CheckID: anyID},
-		Allow:  func() error { return nil },
+		Self:      outbox.Receiver{Commands: reflect.TypeFor[permit.Command](), CheckID: anyID},
+		Receivers: map[string]outbox.Receiver{ticket(0).Type: {Commands: reflect.TypeFor[permit.Grant](), CheckID: anyID}},
+		Allow:     func() error { return nil },
 	}))
 	d := &permitDesk{SnapshotStore: store, b: b}
 	cfg := persistence.Config[*permit.Queue]{ID: kind + "/" + permit.EntityID, Journal: store, Snapshots: d, SnapshotEvery: math.MaxInt32}
