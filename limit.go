@@ -18,7 +18,7 @@ import (
 // can use the limit:
 //
 //	model := troupe.Must(troupe.Limit(n, "model", saga.LimitConfig{Total: 5, PerKey: 2}))
-//	draft := saga.Step[Ticket]{Name: "draft", Do: draft, Limit: model, LimitKey: func(t Ticket) string { return t.Tenant }}
+//	step := saga.Step[Ticket]{Name: "draft", Do: draft, Limit: model, LimitKey: tenantOf}
 //
 // The limit is stored in the node's store as an entity of the type "limit-<name>", and exchanges
 // durable messages with the sagas. It has a courier, and so has each saga type, because any of them

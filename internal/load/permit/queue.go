@@ -62,8 +62,8 @@ type entry struct {
 	stage stage
 	first bool
 	since time.Time     // when the ticket arrived, or when it was last granted
-	place *list.Element // in Queue.waiting, Queue.holders or Queue.suspended
-	inKey *list.Element // in key.waiting; nil unless the ticket waits
+	place *list.Element // its element in Queue.waiting, Queue.holders or Queue.suspended
+	inKey *list.Element // its element in key.waiting; nil unless the ticket waits
 }
 
 // stage is how far a ticket has come. The numbers are stored in snapshots.
@@ -81,8 +81,8 @@ type key struct {
 	name    string
 	waiting list.List // an *entry for each ticket without a permit, in the order of service
 	held    int
-	tickets int           // of all stages
-	turn    *list.Element // in Queue.turns, or nil
+	tickets int           // the number of the key's tickets, in any stage
+	turn    *list.Element // its element in Queue.turns, or nil
 }
 
 // apply changes q according to e. It ignores an event that doesn't fit the ticket's stage.

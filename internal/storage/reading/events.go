@@ -36,7 +36,7 @@ type eventFollower struct {
 	cursor  states.Cursor
 	at      states.Fingerprint // last stored event that was passed, which may be a bookkeeping record
 	yielded uint64             // sequence number of the last yielded event
-	outage  outage             // of this follower's own reads
+	outage  outage             // tracks the failures of this follower's own reads
 }
 
 // run passes events to yield. It returns nil if yield has returned false.
