@@ -134,7 +134,8 @@ func (r Reader[S, E]) History(ctx context.Context, id string) iter.Seq2[Event[E]
 // the call. Events also fails instead of skipping. After these two errors, start again with Get:
 //
 //   - [persistence.ErrEventsDeleted]: the entity has deleted its data since the last yielded event,
-//     or DeleteEvents has removed what follows that event. This also applies if after is 0.
+//     or DeleteEvents has removed what follows that event. This also applies if after is 0. A
+//     slow caller may first receive up to 512 events that were read before the deletion.
 //   - [persistence.ErrOffsetAhead]: the journal ends before after, or has lost an event that this
 //     call has passed, as in a database failover.
 //

@@ -52,7 +52,10 @@ func (e *entity) stopAttempt(ctx *actor.Context) {
 }
 
 // attemptEnded is the message that delivers the result of an attempt to the saga's entity.
-type attemptEnded struct{ result }
+type attemptEnded struct {
+	result
+	attempt *attempt
+}
 
 // repeatAfter is the delay before a stopping node repeats an attempt that may have failed only
 // because of the shutdown.
@@ -162,7 +165,7 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 			e.logPanic(ctx, step, number, r.panicked)
 		}
 		// Unlike this callback, a message waits for any write in progress.
-		ctx.Tell(ctx.Self(), attemptEnded{r})
+		ctx.Tell(ctx.Self(), attemptEnded{r, a})
 	})
 }
 
@@ -245,7 +248,7 @@ func (e *entity) extendDeadline() bool {
 func (e *entity) ended(ctx *actor.Context, r result) {
 	a := e.attempt
 	e.attempt, e.doubt = nil, e.doubt || !r.harmless
-	results := e.unstoredResults(a)
+	results := e.unstoredResults(a.fanOut)
 	// An attempt that starts after the deadline has a cause, but isn't interrupted.
 	interrupted := a.cause != nil && a.abort.IsOpen()
 	if !interrupted && (e.cause == nil || e.reversed) && e.failedByStop(r) {
@@ -271,7 +274,7 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 			e.log(ctx, failureLine{level: slog.LevelError, step: e.step().Name, attempt: e.failures + 1, cause: fmt.Sprint(r.err),
 				message: "saga completes without the last step's changes to its state"})
 		}
-		e.local.setCompletion(e.id, completion{e.at, events})
+		e.local.setCompletion(e.id, completion{at: e.at, events: events})
 	}
 	e.persist(ctx, events, func() {
 		var reply answer

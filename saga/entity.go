@@ -87,16 +87,26 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 	e.recoverRows(ctx.Now())
 	// If the irreversible last step succeeded on this node but its result wasn't stored, store that
 	// result now instead of treating the step as in doubt.
-	if c := e.local.completion(e.id); c.events != nil && c.at == e.at && e.atLastIrreversible() {
+	c := e.local.completion(e.id)
+	if c.at != e.at || !e.atLastIrreversible() {
+		c = completion{}
+	}
+	if c.events != nil {
 		e.persist(ctx, c.events, nil)
 		return
 	}
-	e.local.setCompletion(e.id, completion{})
 	e.overtime = due(p.deadline, ctx.Now()) && p.mayHaveCompleted()
 	if e.overtime && e.parking != "" {
 		_, err := e.release.prepare(p, e.call())
 		e.overtime = err == nil
 	}
+	// Likewise store the results of its branches, so that those which have succeeded don't run again.
+	forget := func() { e.local.setCompletion(e.id, completion{}) }
+	if results := e.unstoredResults(c.fanOut); results != nil {
+		e.persist(ctx, results, forget)
+		return
+	}
+	forget()
 	e.advance(ctx)
 }
 
@@ -107,6 +117,9 @@ func (e *entity) PreStart(ctx *actor.Context) error { return e.store.(actor.PreS
 func (e *entity) PostStop(ctx *actor.Context) {
 	e.stopped.Store(true)
 	e.stopAttempt(ctx)
+	if f := e.runningBranches(); e.atLastIrreversible() && e.unstoredResults(f) != nil {
+		e.local.setCompletion(e.id, completion{at: e.at, fanOut: f})
+	}
 	e.local.remove(e)
 	e.store.(actor.PostStopper).PostStop(ctx)
 	for _, w := range e.waiters {
@@ -132,7 +145,9 @@ func (e *entity) Receive(ctx *actor.Context, msg any) {
 		e.handle(ctx, m)
 		return
 	case attemptEnded:
-		e.ended(ctx, m.result)
+		if m.attempt == e.attempt { // otherwise it belongs to the actor from before a restart
+			e.ended(ctx, m.result)
+		}
 		return
 	case attemptBegan:
 		e.reportStart(ctx, m)
@@ -295,7 +310,7 @@ func (e *entity) advanceBy(ctx *actor.Context, now, at time.Time) {
 // next returns the events that the saga must store now, for example because a wait is over. If
 // there are none, it returns nil, and starts an attempt of the current step if one is due.
 func (e *entity) next(ctx *actor.Context, now time.Time) []event {
-	if results := e.unstoredResults(e.attempt); results != nil {
+	if results := e.unstoredResults(e.runningBranches()); results != nil {
 		return results
 	}
 	step := e.step()

@@ -158,15 +158,23 @@ func (f *fanOut) forCompensation() *loaded {
 	return &merged
 }
 
-// unstoredResults returns an event for each result of the attempt a that the saga hasn't stored.
-func (e *entity) unstoredResults(a *attempt) (events []event) {
-	if a == nil || a.fanOut == nil {
+// runningBranches returns the branches of the running attempt, or nil if there are none.
+func (e *entity) runningBranches() *fanOut {
+	if e.attempt == nil {
+		return nil
+	}
+	return e.attempt.fanOut
+}
+
+// unstoredResults returns an event for each result in f that the saga hasn't stored. f may be nil.
+func (e *entity) unstoredResults(f *fanOut) (events []event) {
+	if f == nil {
 		return nil
 	}
 	stored := e.branchResults()
-	a.fanOut.mu.Lock()
-	defer a.fanOut.mu.Unlock()
-	for _, r := range a.fanOut.results {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range f.results {
 		if indexOfResult(stored, r.Name) < 0 {
 			events = append(events, event{Kind: eventBranchDone, Step: e.step().Name, Branch: &r})
 		}

@@ -29,6 +29,7 @@ type local struct {
 type completion struct {
 	at     int // the saga's position (progress.at) when the step succeeded
 	events []event
+	fanOut *fanOut // set instead of events if the actor stopped with unstored results of branches
 }
 
 const (
@@ -73,7 +74,7 @@ func (l *local) setCompletion(id string, c completion) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case c.events == nil:
+	case c.events == nil && c.fanOut == nil:
 		delete(l.completions, id)
 	case l.completions == nil:
 		l.completions = map[string]completion{id: c}

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -224,6 +225,37 @@ func TestAMovingSagaWaitsBrieflyForItsCancelledBranches(t *testing.T) {
 			})
 		})
 	}
+}
+
+// unwritable is a journal that refuses the events of sagas while down is set.
+type unwritable struct {
+	persistence.Journal
+	down atomic.Bool
+}
+
+func (j *unwritable) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
+	if persistence.KindOf(id) == "saga-trip" && j.down.Load() {
+		return persistence.ErrUnavailable
+	}
+	return j.Journal.Append(ctx, id, epoch, events)
+}
+
+func TestAnOutageDoesNotUndoALastStepWhoseBranchesHaveSucceeded(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		journal := &unwritable{Journal: w.journal}
+		w.journal = journal
+		steps := []step{w.action("pay"), saga.All("book", w.branch("flight"), w.branch("hotel"))}
+		s := startAs(w, w.Start("a:1")[0], saga.Config[trip]{Steps: steps, Deadline: time.Minute})
+		w.delay("1/book.hotel", 5*time.Second, nil)
+		require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+		w.awaitEvent(s.Type, "1", "branch-done", "book.flight")
+
+		journal.down.Store(true)
+		time.Sleep(2 * time.Minute)
+		journal.down.Store(false)
+		w.awaitStatus(s.Type, "1", saga.Completed)
+		require.ElementsMatch(t, []string{"pay", "book.flight", "book.hotel"}, w.called("1"))
+	})
 }
 
 func TestEachVisitOfALoopHasItsOwnBranches(t *testing.T) {

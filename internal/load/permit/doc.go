@@ -22,7 +22,7 @@
 //     from a saga that ended under a program which couldn't send the release.
 //   - A saga type that the limit's node lacks doesn't block the others. Its tickets are suspended
 //     when their grant is due, and wait again once the type is back. A suspended ticket doesn't count,
-//     even if its attempt is running on another node.
+//     even if its attempt is running on another node. A former holder doesn't wait for a new grant.
 //   - The work for a message doesn't grow with the length of the queue. Snapshots do, but they are
 //     saved correspondingly less often.
 package permit
