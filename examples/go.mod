@@ -13,7 +13,7 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270102175618-f66eef0838b6
+	github.com/troupe-go/troupe v0.0.0-20270103010142-e9ff415b4e22
 	github.com/troupe-go/troupe/httpapi v0.0.0-20270102112523-fef02a800c49
 	github.com/troupe-go/troupe/kafka v0.0.0-20270101025621-78497dd1d0f1
 	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270102175620-f06d74efc2e1
