@@ -125,7 +125,9 @@ func (r *referee) begin(c *providerCall) {
 	switch {
 	case strings.HasSuffix(c.Key, ":compensate"):
 		r.checkCompensation(c)
-		s.compensated[c.ActionKey] = s.compensated[c.ActionKey]
+		if !undone {
+			s.compensated[c.ActionKey] = false
+		}
 	case undone:
 		r.w.Failf("%s begins after the compensation of its step", c.Key)
 	case r.stored[c.Key] != "":
