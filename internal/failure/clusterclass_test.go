@@ -104,7 +104,8 @@ actor.ErrAttached actor.ErrBadAddress actor.ErrBadName actor.ErrCallCycle actor.
 actor.ErrNoRecipient actor.ErrNoRemoting actor.ErrNoSystem actor.ErrNobody actor.ErrStashed actor.DeathPactError
 actor.ReplyTypeError actor.WatchConflictError cluster.ErrIncompatible cluster.ErrNoMember codec.ErrClash codec.ErrDenied
 codec.ErrMalformed codec.ErrTooDeep codec.ErrTooLarge codec.ErrUnregistered codec.DeniedError codec.UnregisteredError
-ddata.ErrDeleted delivery.ErrRefused feed.ErrPermanent feed.ErrSkip fencing.ErrFull persistence.ErrInvalid persistence.ErrOffsetAhead
+ddata.ErrDeleted delivery.ErrRefused feed.ErrPermanent feed.ErrSkip fencing.ErrFull persistence.ErrEventsDeleted
+persistence.ErrInvalid persistence.ErrOffsetAhead
 httpapi.ErrForbidden httpapi.ErrNotFound httpapi.ErrUnauthenticated
 persistence.ErrRejected persistence.ErrRepeated postgres.SchemaError pubsub.ErrClosed repair.ErrProblems router.ErrNoKey saga.ErrCancelled
 sqlite.IncompleteBackupError saga.ErrInvalidValue saga.ErrResultLost
