@@ -95,6 +95,7 @@ func TestASagaWhoseRequestIsRejectedWaitsUntilItIsCancelled(t *testing.T) {
 		time.Sleep(5 * time.Second) // the saga leaves memory, so the next release doesn't wake it
 		d.WithoutLimit, d.keepsCourier = true, true
 		d.node.Restart()
+		time.Sleep(20 * time.Second) // the courier starts after the node is up
 		d.prints("projection resume outbox-saga-triage", "outbox-saga-triage")
 		d.prints("outbox reject limit-model/permits -all -yes", "^rejected")
 
