@@ -189,7 +189,7 @@ func (s *service) refuseOverload(w http.ResponseWriter, r *http.Request, err err
 	handler, _ := s.mux.Handler(r)
 	rt, ok := handler.(*route)
 	if ok {
-		rt.explain(w.Header(), r, err, progress{outcome: OutcomeNotDone}).write(w)
+		rt.fail(w, r, err, progress{outcome: OutcomeNotDone})
 	}
 	return ok
 }

@@ -23,7 +23,7 @@ func newRoute(s *service, text string, t target, options []Option) (_ *route, er
 			return nil, err
 		}
 	}
-	if err := errors.Join(rt.checkTarget(), rt.checkView()); err != nil {
+	if err := errors.Join(rt.checkTarget(), rt.checkView(), rt.checkUntil()); err != nil {
 		return nil, err
 	}
 	if rt.input, err = newInput(t.input, rt.pattern, rt.setters, s.requests); err != nil {

@@ -39,6 +39,9 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 	state := func(pattern string, options ...httpapi.Option) func(*httpapi.API) {
 		return func(api *httpapi.API) { httpapi.State(api, pattern, new(charity).reader, options...) }
 	}
+	live := func(options ...httpapi.Option) func(*httpapi.API) {
+		return func(api *httpapi.API) { httpapi.Live(api, "GET /x/{id}", new(charity).reader, options...) }
+	}
 	wholeState := httpapi.View(func(_ *http.Request, f Fund) (string, error) { return f.PIN, nil })
 	type (
 		misspelt struct {
@@ -93,6 +96,8 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 		{"but receives a int", routeCarrying[int](post, wholeState)},
 		{"result of the state's Inspect method", state("GET /x/{id}", wholeState)},
 		{"method GET", state(post)},
+		{"remove the option Until", state("GET /x/{id}", untilDissolved)},
+		{"but the state is a httpapi_test.Fund", live(httpapi.Until(func(troupe.State[PublicFund]) bool { return true }))},
 		{"isn't read from the wildcard", routeCarrying[int]("POST /x/{load}")},
 		{"would take effect twice", func(api *httpapi.API) { httpapi.Command[unusedKey](api, post, new(charity).funds) }},
 		{"panics for a command with unset fields", routeEcho[scoped]},

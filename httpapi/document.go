@@ -75,6 +75,9 @@ func (rt *route) describe() error {
 	for status := range s.document.Components.Responses { //det:ok it fills a map
 		op.Responses[status] = &huma.Response{Ref: "#/components/responses/" + status}
 	}
+	if rt.until != nil {
+		op.Responses["204"] = &huma.Response{Description: "The stream has ended: the header Last-Event-ID names the event end."}
+	}
 	if b := rt.input.body; len(b.fields) > 0 {
 		ref := &huma.Schema{Ref: schemaPrefix + s.requests.add(rt.input.typ, "Body", b.schema)}
 		op.RequestBody = &huma.RequestBody{Required: len(b.schema.Required) > 0, Content: map[string]*huma.MediaType{jsonMedia: {Schema: ref}}}
@@ -133,7 +136,10 @@ func (rt *route) describeSuccess() *huma.Response {
 	}
 	// OpenAPI 3.1 can't describe the items of a stream, so an extension holds their schema.
 	response.Description = "Server-sent events. The data of each event is the current state as JSON, as x-event-data describes. " +
-		"After a failure, the last event has the type problem, and its data is a Problem."
+		"After a failure, the last event has the type problem, and its data is a Problem. That may also be the only event."
+	if rt.until != nil {
+		response.Description += " After a final state, the last event has the type end."
+	}
 	response.Content = map[string]*huma.MediaType{eventsMedia: {
 		Schema: &huma.Schema{Type: huma.TypeString}, Extensions: map[string]any{"x-event-data": schema},
 	}}

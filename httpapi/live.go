@@ -6,26 +6,71 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"sync"
-	"time"
+	"reflect"
 
 	"github.com/troupe-go/troupe"
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
 )
 
+// The events of a stream, as formats for fmt.Fprintf.
 const (
-	// keepAliveInterval is the time between the comments that keep proxies from closing an idle
-	// stream, and that reveal a client that has vanished.
-	keepAliveInterval = 15 * time.Second
-	// writeTimeout limits each write to a client that has stopped reading. It must exceed
-	// keepAliveInterval, because HTTP/2 resets a stream at its deadline even if nothing is written.
-	writeTimeout = time.Minute
+	stateEvent   = "id: %d\ndata: %s\n\n"
+	problemEvent = "event: problem\ndata: %s\n\n"
+	// A browser ignores an event without data.
+	endEvent = "event: end\nid: " + endID + "\ndata: {}\n\n"
 )
 
-// serveLive streams the states of an entity. An error before the first event is returned, so that
-// the client receives it as a status. A later error becomes the stream's last event.
+// endID is the id of the event that follows a final state. A browser sends it back when it
+// reconnects, so any node can tell that it has seen everything, without reading the store.
+const endID = "end"
+
+// Until ends the stream of a [Live] route after a state for which final returns true. The last
+// event then has the type "end". A browser's EventSource reconnects once more, receives the status
+// 204, and stops. A new client still receives the final state. Unlike a [View], final receives the
+// whole state, even if that has an Inspect method.
+func Until[S any](final func(state troupe.State[S]) bool) Option {
+	end := &streamEnd{state: reflect.TypeFor[S](), final: func(state any) bool { return final(state.(troupe.State[S])) }}
+	return end.option(final != nil)
+}
+
+// streamEnd holds the argument of [Until].
+type streamEnd struct {
+	state reflect.Type
+	final func(state any) bool
+}
+
+func (e *streamEnd) option(valid bool) Option {
+	return newOption(valid, "the function of Until is nil", func(s *settings) { s.until = e })
+}
+
+// checkUntil returns an error if the option Until doesn't suit the route.
+func (rt *route) checkUntil() error {
+	switch {
+	case rt.until == nil:
+		return nil
+	case rt.target.kind != liveTarget:
+		return errors.New("only a Live route has a stream that can end: remove the option Until")
+	case rt.until.state != rt.target.output:
+		return fmt.Errorf("the function of Until takes a troupe.State[%v], but the state is a %v: change its parameter", rt.until.state, rt.target.output)
+	}
+	return nil
+}
+
+// liveState is one state that a Live route has read.
+type liveState struct {
+	seq   uint64
+	value any // the S of the entity
+	whole any // the troupe.State[S] around value
+}
+
+// serveLive streams the states of an entity. An error before the first event is returned, because
+// it may still become the response's status. A later error becomes the stream's last event.
 func (rt *route) serveLive(w http.ResponseWriter, r *http.Request, id string) (err error) {
+	if rt.until != nil && r.Header.Get("Last-Event-ID") == endID {
+		w.Header().Set("Cache-Control", "no-store") // a cache mustn't give this response to a new client
+		w.WriteHeader(http.StatusNoContent)
+		return nil
+	}
 	if !canFlush(w) {
 		return errors.New("the http.ResponseWriter can't flush events: give your middleware's writer the method Unwrap() http.ResponseWriter")
 	}
@@ -38,21 +83,21 @@ func (rt *route) serveLive(w http.ResponseWriter, r *http.Request, id string) (e
 		err = rt.sendStates(stream, r, id)
 		if err != nil && stream.opened {
 			problem := rt.explain(http.Header{}, r, err, progress{outcome: OutcomeNotDone})
-			stream.send("event: problem\ndata: %s\n\n", problem.encode())
+			stream.send(problemEvent, problem.encode())
 			err = nil
 		}
 	})(w, r)
 	return err
 }
 
-// sendStates follows the entity until an error occurs, which includes the end of r's context.
+// sendStates follows the entity until its final state or an error, such as the end of r's context.
 func (rt *route) sendStates(stream *eventStream, r *http.Request, id string) (err error) {
 	defer recoverWithStack(&err)
 	var sent []byte
-	rt.target.follow(r.Context(), id, func(state any, seq uint64, failure error) bool {
+	rt.target.follow(r.Context(), id, func(state liveState, failure error) bool {
 		var data []byte
 		if err = failure; err == nil {
-			data, err = rt.render(r, state)
+			data, err = rt.render(r, state.value)
 		}
 		if err != nil {
 			return false
@@ -62,8 +107,12 @@ func (rt *route) sendStates(stream *eventStream, r *http.Request, id string) (er
 			return false
 		}
 		if !bytes.Equal(data, sent) { // a change of hidden fields causes no event
-			stream.send("id: %d\ndata: %s\n\n", seq, data)
+			stream.send(stateEvent, state.seq, data)
 			sent = data
+		}
+		if rt.until != nil && rt.until.final(state.whole) {
+			stream.send(endEvent)
+			return false
 		}
 		return true
 	})
@@ -71,84 +120,4 @@ func (rt *route) sendStates(stream *eventStream, r *http.Request, id string) (er
 		return refuse(http.StatusServiceUnavailable, "the database has lost the latest state; reconnect to receive the stored state")
 	}
 	return err
-}
-
-// canFlush reports whether http.ResponseController can flush w. Trying it would send the status.
-func canFlush(w http.ResponseWriter) bool {
-	switch w := w.(type) {
-	case http.Flusher, interface{ FlushError() error }:
-		return true
-	case interface{ Unwrap() http.ResponseWriter }:
-		return canFlush(w.Unwrap())
-	}
-	return false
-}
-
-// eventStream writes server-sent events, and keeps their connection alive.
-type eventStream struct {
-	node   *troupe.Node
-	cancel func() // ends the request after a failed write
-	opened bool   // whether the status has been written; used only by the handler's goroutine
-
-	mu        sync.Mutex          // guards the fields below, and serializes the writes
-	w         http.ResponseWriter // nil once the handler returns, after which it must not be used
-	keepAlive actor.Timer
-}
-
-// open writes the status and the headers, unless it has already done so.
-func (s *eventStream) open() {
-	if s.opened {
-		return
-	}
-	s.opened = true
-	s.w.Header().Set("Content-Type", eventsMedia)
-	s.w.Header().Set("Cache-Control", "no-store")
-	s.w.Header().Set("X-Accel-Buffering", "no") // nginx would otherwise hold events back
-	s.w.WriteHeader(http.StatusOK)
-	s.scheduleKeepAlive()
-}
-
-func (s *eventStream) scheduleKeepAlive() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.w == nil {
-		return
-	}
-	sys := s.node.System()
-	s.keepAlive = sys.Clock().AfterFunc(keepAliveInterval, func() {
-		sys.Executor().Go(func() { // a timer's function must not block
-			s.send(": keep-alive\n\n")
-			s.scheduleKeepAlive()
-		})
-	})
-}
-
-// send writes and flushes one event. If that fails, it ends the request.
-func (s *eventStream) send(format string, args ...any) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.w == nil {
-		return
-	}
-	controller, now := http.NewResponseController(s.w), s.node.System().Clock().Now()
-	_ = controller.SetWriteDeadline(now.Add(writeTimeout)) // not every writer has deadlines
-	// That call may have replaced the short deadline that Node.Stream sets when the node stops.
-	if s.node.Context().Err() != nil {
-		_ = controller.SetWriteDeadline(now.Add(lastWriteTimeout))
-	}
-	if _, err := fmt.Fprintf(s.w, format, args...); err != nil || controller.Flush() != nil {
-		s.cancel()
-	}
-}
-
-// lastWriteTimeout limits a write on a stopping node, so that a client can't delay the shutdown.
-const lastWriteTimeout = 500 * time.Millisecond
-
-func (s *eventStream) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.w = nil
-	if s.keepAlive != nil {
-		s.keepAlive.Stop()
-	}
 }

@@ -19,6 +19,7 @@ type settings struct {
 	setters     []setter
 	id          func(*http.Request) (string, error)
 	view        *view
+	until       *streamEnd
 	status      int
 	askTimeout  time.Duration
 	idempotent  bool

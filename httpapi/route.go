@@ -30,8 +30,20 @@ type progress struct {
 func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p := progress{outcome: OutcomeNotDone}
 	if err := rt.serve(w, r, &p); err != nil {
-		rt.explain(w.Header(), r, err, p).write(w)
+		rt.fail(w, r, err, p)
 	}
+}
+
+// fail writes the response to a request that has failed.
+func (rt *route) fail(w http.ResponseWriter, r *http.Request, err error, p progress) {
+	problem := rt.explain(w.Header(), r, err, p)
+	// A browser's EventSource reconnects when a stream ends, but never after another status than 200.
+	if rt.target.kind == liveTarget && problem.Retryable && r.Method != http.MethodHead {
+		beginEvents(w)
+		_, _ = fmt.Fprintf(w, problemEvent, problem.encode()) // the client may be gone
+		return
+	}
+	problem.write(w)
 }
 
 // serve handles a request, and keeps p up to date. If it returns an error, it has written nothing.

@@ -80,13 +80,15 @@ func State[S, E any](api *API, pattern string, reader troupe.Reader[S, E], optio
 // a slow client misses intermediate states. An event's id is the state's sequence number.
 //
 // If the stream fails or the node stops, the last event has the type "problem" and contains a
-// [Problem]. A client that reconnects receives the current state again. [Authorize] is called once
-// for each connection, whereas [View] is called for each state, and can end the stream.
+// [Problem]. A retryable failure before the first state is sent in the same way, with the status
+// 200, because a browser never reconnects after another status. A client that reconnects receives
+// the current state again. [Authorize] is called once for each connection, whereas [View] is called
+// for each state, and can end the stream with an error. [Until] ends it after a final state.
 func Live[S, E any](api *API, pattern string, reader troupe.Reader[S, E], options ...Option) {
 	api.declare(pattern, target{
 		kind: liveTarget, output: reflect.TypeFor[S](), missing: reader == troupe.Reader[S, E]{},
-		follow: func(ctx context.Context, id string, yield func(any, uint64, error) bool) {
-			reader.Follow(ctx, id)(func(state troupe.State[S], err error) bool { return yield(state.Value, state.Seq, err) })
+		follow: func(ctx context.Context, id string, yield func(liveState, error) bool) {
+			reader.Follow(ctx, id)(func(s troupe.State[S], err error) bool { return yield(liveState{s.Seq, s.Value, s}, err) })
 		},
 	}, options)
 }
@@ -108,7 +110,7 @@ type target struct {
 	// One of these functions is set. The input of call is a pointer to a value of the type input.
 	call   func(ctx context.Context, id string, input any) (any, error)
 	get    func(ctx context.Context, id string) (state any, exists bool, err error)
-	follow func(ctx context.Context, id string, yield func(state any, seq uint64, err error) bool)
+	follow func(ctx context.Context, id string, yield func(liveState, error) bool)
 }
 
 type targetKind int

@@ -1,0 +1,105 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+)
+
+const (
+	// keepAliveInterval is the time between the comments that keep proxies from closing an idle
+	// stream, and that reveal a client that has vanished.
+	keepAliveInterval = 15 * time.Second
+	// writeTimeout limits each write to a client that has stopped reading. It must exceed
+	// keepAliveInterval, because HTTP/2 resets a stream at its deadline even if nothing is written.
+	writeTimeout = time.Minute
+)
+
+// beginEvents writes the status and the headers of a stream of server-sent events.
+func beginEvents(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", eventsMedia)
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would otherwise hold events back
+	w.WriteHeader(http.StatusOK)
+}
+
+// canFlush reports whether http.ResponseController can flush w. Trying it would send the status.
+func canFlush(w http.ResponseWriter) bool {
+	switch w := w.(type) {
+	case http.Flusher, interface{ FlushError() error }:
+		return true
+	case interface{ Unwrap() http.ResponseWriter }:
+		return canFlush(w.Unwrap())
+	}
+	return false
+}
+
+// eventStream writes server-sent events, and keeps their connection alive.
+type eventStream struct {
+	node   *troupe.Node
+	cancel func() // ends the request after a failed write
+	opened bool   // whether the status has been written; used only by the handler's goroutine
+
+	mu        sync.Mutex          // guards the fields below, and serializes the writes
+	w         http.ResponseWriter // nil once the handler returns, after which it must not be used
+	keepAlive actor.Timer
+}
+
+// open writes the status and the headers, unless it has already done so.
+func (s *eventStream) open() {
+	if s.opened {
+		return
+	}
+	s.opened = true
+	beginEvents(s.w)
+	s.scheduleKeepAlive()
+}
+
+func (s *eventStream) scheduleKeepAlive() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.w == nil {
+		return
+	}
+	sys := s.node.System()
+	s.keepAlive = sys.Clock().AfterFunc(keepAliveInterval, func() {
+		sys.Executor().Go(func() { // a timer's function must not block
+			s.send(": keep-alive\n\n")
+			s.scheduleKeepAlive()
+		})
+	})
+}
+
+// send writes and flushes one event. If that fails, it ends the request.
+func (s *eventStream) send(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.w == nil {
+		return
+	}
+	controller, now := http.NewResponseController(s.w), s.node.System().Clock().Now()
+	_ = controller.SetWriteDeadline(now.Add(writeTimeout)) // not every writer has deadlines
+	// That call may have replaced the short deadline that Node.Stream sets when the node stops.
+	if s.node.Context().Err() != nil {
+		_ = controller.SetWriteDeadline(now.Add(lastWriteTimeout))
+	}
+	if _, err := fmt.Fprintf(s.w, format, args...); err != nil || controller.Flush() != nil {
+		s.cancel()
+	}
+}
+
+// lastWriteTimeout limits a write on a stopping node, so that a client can't delay the shutdown.
+const lastWriteTimeout = 500 * time.Millisecond
+
+func (s *eventStream) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.w = nil
+	if s.keepAlive != nil {
+		s.keepAlive.Stop()
+	}
+}

@@ -1,0 +1,87 @@
+package httpapi_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/httpapi"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+// requireReconnect checks that got is a response after which a browser reconnects, and that it
+// reports a temporary failure.
+func requireReconnect(t *testing.T, got troupetest.Response) {
+	t.Helper()
+	require.Equal(t, http.StatusOK, got.Status, got.Body)
+	require.Equal(t, "text/event-stream", got.Header.Get("Content-Type"))
+	require.Equal(t, "no-store", got.Header.Get("Cache-Control"))
+	require.Regexp(t, `^event: problem\ndata: \{.*"status":503.*"retryable":true\}$`, got.Body)
+}
+
+func TestALiveRouteSendsATemporaryFailureAsAnEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, _ := start(t, func(c *charity, api *httpapi.API) {
+			httpapi.Live(api, "GET /check/{id}", c.reader, httpapi.Authorize(func(*http.Request) error { return actor.ErrTimeout }))
+			httpapi.Live(api, "GET /view/{id}", c.reader, httpapi.View(func(*http.Request, PublicFund) (int, error) { return 0, actor.ErrOverloaded }))
+			httpapi.Live(api, "GET /private/{id}", c.reader, httpapi.Set("User", userOf))
+		})
+		requireReconnect(t, node.Request("GET", "/check/a", ""))
+		requireReconnect(t, node.Request("GET", "/view/a", ""))
+		// A browser should give up if reconnecting can't help, and a HEAD has no body for an event.
+		requireProblem(t, node.Request("GET", "/private/a", ""), 401, "credentials")
+		require.Equal(t, 503, node.Request("HEAD", "/check/a", "").Status)
+	})
+}
+
+func TestAFullPortLetsABrowserReconnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := troupetest.Start(t, func(n *troupe.Node) error {
+			n.Settings().HTTP.RequestsMax = 1
+			c := new(charity)
+			c.startFunds(n)
+			return httpapi.Serve(n, config, c.routes)
+		})
+		ctx, leave := context.WithCancel(t.Context())
+		defer leave()
+		go troupetest.Request(ctx, node.Node, "GET", "/funds/a/live", "")
+		synctest.Wait()
+		requireReconnect(t, node.Request("GET", "/funds/a/live", ""))
+		requireReconnect(t, node.WithHeader("Accept", "text/event-stream").Request("GET", "/funds/a/live", ""))
+	})
+}
+
+var untilDissolved = httpapi.Until(func(s troupe.State[Fund]) bool { return s.Deleted || s.Value.PIN == "closed" })
+
+func TestALiveRouteEndsAfterAFinalState(t *testing.T) {
+	const end = "event: end\nid: end\ndata: {}"
+	synctest.Test(t, func(t *testing.T) {
+		node, _ := start(t, func(c *charity, api *httpapi.API) {
+			httpapi.Live(api, "GET /amounts/{id}", c.reader, smallAmounts, untilDissolved, httpapi.Set("User", userOf))
+		})
+		ada := node.WithHeader("User", "ada")
+		events := make(chan string)
+		go func() { events <- ada.Request("GET", "/amounts/a", "").Body }()
+		// The second change is invisible to the client, but still ends the stream.
+		for _, step := range [][3]string{{"POST", "", `{"cents":5}`}, {"PUT", "/pin", `{"pin":"closed"}`}} {
+			time.Sleep(3 * time.Second)
+			require.Equal(t, 200, node.Request(step[0], "/funds/a"+step[1], step[2]).Status)
+		}
+		require.Equal(t, "id: 0\ndata: 0\n\nid: 1\ndata: 5\n\n"+end, <-events)
+
+		// A client that has missed the end receives the final state first.
+		require.Equal(t, "200 id: 2\ndata: 5\n\n"+end, ada.WithHeader("Last-Event-ID", "2").Request("GET", "/amounts/a", "").String())
+		require.Equal(t, "204", ada.WithHeader("Last-Event-ID", "end").Request("GET", "/amounts/a", "").String())
+		requireProblem(t, node.WithHeader("Last-Event-ID", "end").Request("GET", "/amounts/a", ""), 401, "credentials")
+
+		require.Equal(t, "204", node.Request("DELETE", "/funds/a", "").String())
+		require.Contains(t, ada.Request("GET", "/amounts/a", "").Body, "data: 0\n\n"+end)
+		require.NotEmpty(t, lookUp(t, node.Request("GET", "/openapi.json", "").Body, "paths", "/amounts/{id}", "get", "responses", "204"))
+	})
+}
