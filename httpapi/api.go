@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -26,13 +27,18 @@ type Config struct {
 	Statuses troupe.Statuses
 	// BodyMax limits the size of a request's body, in bytes. Default 256 KiB.
 	BodyMax int
-	// AuthScheme is the scheme of the Authorization header that the routes with [Authorize] or
-	// [Set] expect, such as "Bearer" or "Basic". It appears in the document and in 401 responses;
-	// checking the credentials is up to your functions. Default: the document names no scheme.
+	// AuthScheme is the scheme of the Authorization header, such as "Bearer" or "Basic". It appears
+	// in 401 responses, and in the document for the routes with [Authorize], [Set], [ID] or [Check];
+	// checking the credentials is up to your functions. [DocSecurity] describes cookies, API keys
+	// and exceptions. Default: the document names no scheme.
 	AuthScheme string
 	// DocumentPath is the path at which anyone can get the OpenAPI document. With [troupe.None],
 	// the document isn't served. Default "/openapi.json".
 	DocumentPath string
+	// SchemaNames names the schemas of struct types in the document. The schema for requests has the
+	// suffix "Input". Default: the type's Go name. If two types have the same name, a warning is
+	// logged, and the later one gets a number, so reordering the routes would rename generated types.
+	SchemaNames map[reflect.Type]string
 	// EditDocument may add to the finished document, for example a description or the URLs of
 	// servers. It must not change existing schemas, which also validate requests. Default: none.
 	EditDocument func(document *huma.OpenAPI)
@@ -114,7 +120,9 @@ func (s *service) build(declare func(*API)) ([]byte, error) {
 	if err := s.cfg.complete(); err != nil {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}
-	s.beginDocument()
+	if err := s.beginDocument(); err != nil {
+		return nil, fmt.Errorf("httpapi: %w", err)
+	}
 	declare(&API{service: s})
 	s.finished = true
 	if len(s.mistakes) > 0 {
@@ -140,9 +148,7 @@ func (c *Config) complete() error {
 	if c.DocumentPath != troupe.None && !strings.HasPrefix(c.DocumentPath, "/") {
 		return fmt.Errorf("DocumentPath is %q: want a path that begins with a slash, or troupe.None", c.DocumentPath)
 	}
-	statuses := troupe.Statuses{
-		ErrUnauthenticated: http.StatusUnauthorized, ErrForbidden: http.StatusForbidden, ErrNotFound: http.StatusNotFound,
-	}
+	statuses := maps.Clone(ownStatuses)
 	maps.Copy(statuses, c.Statuses)
 	c.Statuses = statuses
 	for err, status := range statuses { //det:ok any invalid entry may be reported

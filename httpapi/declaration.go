@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"reflect"
 	"slices"
 	"strings"
 )
@@ -23,7 +22,7 @@ func newRoute(s *service, text string, t target, options []Option) (_ *route, er
 			return nil, err
 		}
 	}
-	if err := errors.Join(rt.checkTarget(), rt.checkView(), rt.checkUntil()); err != nil {
+	if err := errors.Join(rt.checkTarget(), rt.checkView(), rt.checkUntil(), rt.checkHeaders(), rt.checkChecks()); err != nil {
 		return nil, err
 	}
 	if rt.input, err = newInput(t.input, rt.pattern, rt.setters, s.requests); err != nil {
@@ -49,6 +48,20 @@ func (rt *route) checkTarget() error {
 		return fmt.Errorf("the receiver accepts a %v, which a %v isn't: route another type, or add the missing methods", t.protocol, t.input)
 	}
 	return checkNoRef(rt.target.input)
+}
+
+// checkChecks returns an error if a function of Check can't receive the route's input. Skipping
+// such a check would leave the route unprotected.
+func (rt *route) checkChecks() error {
+	for _, c := range rt.checks {
+		if rt.target.readsStates() {
+			return errors.New("a route that reads states has no input for the option Check: use Authorize, or a View to check the state")
+		}
+		if !accepts(c.takes, rt.target.input) {
+			return fmt.Errorf("the function of Check takes a %v, but the input is a %v: change its parameter", c.takes, rt.target.input)
+		}
+	}
+	return nil
 }
 
 // findID determines which wildcard is the entity's id.
@@ -79,36 +92,6 @@ func (rt *route) checkWildcards() error {
 			if strings.EqualFold(f.jsonName, name) {
 				return fmt.Errorf("the field %s isn't read from the wildcard {%s}: tag it `path:%[2]q`, or rename the wildcard", f.Name, name)
 			}
-		}
-	}
-	return nil
-}
-
-// checkEncoding returns an error if the route fills a field that the command's registered encoding
-// omits, as codec.JSON does for the tag `json:"-"`. An entity on another node would miss the field.
-func (rt *route) checkEncoding() error {
-	if rt.service.node == nil || rt.target.protocol == nil {
-		return nil
-	}
-	in, sys := rt.input, rt.service.node.System()
-	parameters := append(slices.Clone(in.parameters), rt.key.header)
-	for _, f := range fieldsOf(withoutPointers(in.typ)) {
-		fills := func(p *parameter) bool { return p != nil && slices.Equal(p.field.Index, f.Index) }
-		pointer, fields := in.newValue()
-		if !in.isSetByServer(f) && !slices.ContainsFunc(parameters, fills) || !setSample(fields.FieldByIndex(f.Index)) {
-			continue
-		}
-		name, payload, err := sys.Registry().Encode(sys.Scope(), nil, pointer.Elem().Interface())
-		if err != nil {
-			continue // the command may be registered later, or go to a local actor
-		}
-		decoded, _ := sys.Registry().Decode(sys.Scope(), name, payload)
-		received := reflect.Indirect(reflect.ValueOf(decoded))
-		if !received.IsValid() || received.Type() != fields.Type() {
-			continue
-		}
-		if value, err := received.FieldByIndexErr(f.Index); err != nil || value.IsZero() {
-			return fmt.Errorf(`the field %s of %v would be lost between nodes: remove its tag "-", since the body can't set the field anyway`, f.Name, in.typ)
 		}
 	}
 	return nil

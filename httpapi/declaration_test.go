@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"testing"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/httpapi"
 	"github.com/troupe-go/troupe/stream"
 	"github.com/troupe-go/troupe/testkit/troupetest"
@@ -96,6 +96,19 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 		{"but receives a int", routeCarrying[int](post, wholeState)},
 		{"result of the state's Inspect method", state("GET /x/{id}", wholeState)},
 		{"method GET", state(post)},
+		{"option ETag", routeCarrying[int](post, httpapi.ETag())},
+		{"option ETag", live(httpapi.ETag())},
+		{"in middleware", live(constantHeader("Link", ""))},
+		{"invalid name", routeCarrying[int](post, constantHeader("Location:", ""))},
+		{"sets the header content-type itself", routeCarrying[int](post, constantHeader("content-type", ""))},
+		{"sets the header ETag itself", state("GET /x/{id}", httpapi.ETag(), constantHeader("ETag", ""))},
+		{"Header takes a httpapi_test.Fund", state("GET /x/{id}", httpapi.Header("Link", func(*http.Request, Fund) (string, error) { return "", nil }))},
+		{"no input for the option Check", state("GET /x/{id}", ownCustomer)},
+		{"Check takes a httpapi_test.ofCustomer", routeCarrying[int](post, ownCustomer)},
+		{"Credentials of DocSecurity", routeCarrying[int](post, httpapi.DocSecurity(httpapi.Credentials{}))},
+		{"Credentials of DocSecurity", routeCarrying[int](post, httpapi.DocSecurity(httpapi.Credentials{Header: "X-Key: 1"}))},
+		{"names no error of Config.Statuses", routeCarrying[int](post, httpapi.DocErrors(troupe.NamedError("test.SoldOut.v1", errSoldOut)))},
+		{"names no error of Config.Statuses", routeCarrying[int](post, httpapi.DocErrors(troupe.Named[Fund]("test.Fund.v1")))},
 		{"remove the option Until", state("GET /x/{id}", untilDissolved)},
 		{"but the state is a httpapi_test.Fund", live(httpapi.Until(func(troupe.State[PublicFund]) bool { return true }))},
 		{"isn't read from the wildcard", routeCarrying[int]("POST /x/{load}")},
@@ -123,30 +136,14 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 
 func TestAWrongConfigIsRefused(t *testing.T) {
 	for mistake, cfg := range map[string]httpapi.Config{
-		"BodyMax": {BodyMax: -1}, "begins with a slash": {DocumentPath: "api.json"},
-		"400 to 599": {Statuses: troupe.Statuses{errUnwelcome: 200}}, "another Config.DocumentPath": {DocumentPath: "/funds/{x}"},
+		"BodyMax": {BodyMax: -1}, "want a struct type": {SchemaNames: map[reflect.Type]string{reflect.TypeFor[Fund](): "A fund"}},
+		"give both":           {SchemaNames: map[reflect.Type]string{reflect.TypeFor[Fund](): "A", reflect.TypeFor[Donate](): "AInput"}},
+		"begins with a slash": {DocumentPath: "api.json"},
+		"400 to 599":          {Statuses: troupe.Statuses{errUnwelcome: 200}}, "another Config.DocumentPath": {DocumentPath: "/funds/{x}"},
 	} {
 		_, err := httpapi.Describe(cfg, new(charity).routes)()
 		require.ErrorContains(t, err, mistake)
 	}
-}
-
-func TestAFieldThatTheEncodingOmitsIsRefused(t *testing.T) {
-	type signed struct {
-		actor.MessageOf[FundCommand]
-		actor.Returns[int]
-		User string `json:"-"`
-	}
-	troupetest.Start(t, func(n *troupe.Node) error {
-		c := new(charity)
-		c.startFunds(n)
-		troupe.MustSucceed(n.Register(troupe.Named[signed]("test.Signed.v1", codec.WithSerializer(codec.JSON{}))))
-		err := httpapi.Serve(n, config, func(api *httpapi.API) {
-			httpapi.Command[signed](api, "POST /{id}", c.funds, httpapi.Set("User", userOf))
-		})
-		require.ErrorContains(t, err, "would be lost between nodes")
-		return nil
-	})
 }
 
 // doubler answers with twice the number in its request.

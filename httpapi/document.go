@@ -15,75 +15,102 @@ import (
 	"github.com/troupe-go/troupe"
 )
 
-// securityName is the name of the document's security scheme for Config.AuthScheme.
-const securityName = "authorization"
-
 // beginDocument creates the OpenAPI document with the parts that all routes share.
-func (s *service) beginDocument() {
+func (s *service) beginDocument() error {
+	namer, err := newSchemaNames(s.cfg.SchemaNames, s.log())
+	if err != nil {
+		return err
+	}
 	named := huma.NewMapRegistry(schemaPrefix, huma.DefaultSchemaNamer)
-	s.requests = newSchemas(named, true)
-	s.responses = newSchemas(named, false)
+	s.requests = newSchemas(named, namer, true)
+	s.responses = newSchemas(named, namer, false)
 	s.document = &huma.OpenAPI{
 		OpenAPI: "3.1.0", Info: &huma.Info{Title: s.cfg.Title, Version: s.cfg.Version},
-		Components: &huma.Components{Schemas: named, Responses: map[string]*huma.Response{}},
+		Components: &huma.Components{Schemas: named, SecuritySchemes: map[string]*huma.SecurityScheme{}},
 	}
-	if s.cfg.AuthScheme != "" {
-		s.document.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
-			securityName: {Type: "http", Scheme: strings.ToLower(s.cfg.AuthScheme)},
+	s.addSchemes(Credentials{AuthScheme: s.cfg.AuthScheme})
+	// Every route lists all error statuses, because its types don't reveal which errors its target
+	// and its options can return.
+	causes := slices.Clone(ownCauses)
+	for err, status := range s.cfg.Statuses { //det:ok describeProblems sorts the causes
+		c := cause{status: status, text: err.Error()}
+		if _, own := ownStatuses[err]; own {
+			c.code = mappedCode(nil, err)
 		}
+		causes = append(causes, c)
 	}
-	s.describeProblems()
+	s.document.Components.Responses = s.describeProblems(causes)
+	return nil
 }
 
-// describeProblems adds a response for each error status to the document. Every route lists them
-// all, because its types don't reveal which errors its target and its options can return.
-func (s *service) describeProblems() {
-	causes := map[int][]string{
-		http.StatusBadRequest:            {"the JSON is malformed, or the id or the idempotency key is invalid"},
-		http.StatusNotFound:              {ErrNotFound.Error()},
-		http.StatusConflict:              {"the request conflicts with an earlier one", "an earlier attempt has succeeded (the outcome is then done)"},
-		http.StatusRequestEntityTooLarge: {"the request is too large"},
-		http.StatusUnprocessableEntity:   {"a field is unknown, missing or invalid"},
-		http.StatusInternalServerError:   {"internal error"},
-		http.StatusServiceUnavailable:    {"the service is overloaded or unavailable at the moment"},
+// describeProblems returns a response for each status that occurs in causes.
+func (s *service) describeProblems(causes []cause) map[string]*huma.Response {
+	texts, codes := map[int][]string{}, map[int][]string{}
+	for _, c := range causes {
+		texts[c.status] = append(texts[c.status], c.text)
+		if c.code != "" {
+			codes[c.status] = append(codes[c.status], c.code)
+		}
 	}
-	for err, status := range s.cfg.Statuses { //det:ok the texts are sorted below
-		causes[status] = append(causes[status], err.Error())
-	}
-	problem := s.responses.Schema(reflect.TypeFor[Problem](), true, "")
-	for status, texts := range causes { //det:ok it fills a map
-		slices.Sort(texts)
+	distinct := func(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }
+	problem, responses := s.responses.Schema(reflect.TypeFor[Problem](), true, ""), map[string]*huma.Response{}
+	for status := range texts { //det:ok it fills a map
 		response := &huma.Response{
-			Description: "Possible causes: " + strings.Join(slices.Compact(texts), "; ") + ".",
+			Description: "Possible causes: " + strings.Join(distinct(texts[status]), "; ") + ".",
 			Content:     map[string]*huma.MediaType{problemMedia: {Schema: problem}},
 			Headers:     map[string]*huma.Param{outcomeHeader: {Description: "The outcome, as in the body.", Schema: &huma.Schema{Type: huma.TypeString}}},
+		}
+		// The codes aren't an enum, because generated clients would then fail on each new code.
+		if known := distinct(codes[status]); len(known) > 0 {
+			response.Description += " Known codes: " + strings.Join(known, ", ") + "."
+			response.Extensions = map[string]any{"x-codes": known}
 		}
 		if status == http.StatusServiceUnavailable {
 			response.Headers["Retry-After"] = &huma.Param{Description: "Seconds to wait before a retry.", Schema: &huma.Schema{Type: huma.TypeInteger}}
 		}
-		s.document.Components.Responses[strconv.Itoa(status)] = response
+		responses[strconv.Itoa(status)] = response
 	}
+	return responses
+}
+
+// describeErrors returns the route's error responses. It refers to the shared responses, except
+// for the statuses to which the option DocErrors adds codes.
+func (rt *route) describeErrors() (map[string]*huma.Response, error) {
+	causes, err := rt.declaredCauses()
+	if err != nil {
+		return nil, err
+	}
+	for _, own := range ownCauses {
+		if slices.ContainsFunc(causes, func(c cause) bool { return c.status == own.status }) {
+			causes = append(causes, own)
+		}
+	}
+	responses := rt.service.describeProblems(causes)
+	for status := range rt.service.document.Components.Responses { //det:ok it fills a map
+		responses[status] = cmp.Or(responses[status], &huma.Response{Ref: "#/components/responses/" + status})
+	}
+	return responses, nil
 }
 
 // describe adds the route to the document.
-func (rt *route) describe() error {
+func (rt *route) describe() (err error) {
 	s := rt.service
 	op := &huma.Operation{
 		Method: rt.pattern.method, Path: rt.pattern.path, OperationID: cmp.Or(rt.name, rt.pattern.operationID()), Summary: rt.summary,
-		Parameters: rt.describeParameters(), Responses: map[string]*huma.Response{strconv.Itoa(rt.status): rt.describeSuccess()},
+		Parameters: rt.describeParameters(), Security: rt.describeSecurity(),
 	}
-	for status := range s.document.Components.Responses { //det:ok it fills a map
-		op.Responses[status] = &huma.Response{Ref: "#/components/responses/" + status}
+	if op.Responses, err = rt.describeErrors(); err != nil {
+		return err
 	}
+	success := rt.describeSuccess()
+	op.Responses[strconv.Itoa(rt.status)] = success
+	rt.describeHeaders(op, success)
 	if rt.until != nil {
 		op.Responses["204"] = &huma.Response{Description: "The stream has ended: the header Last-Event-ID names the event end."}
 	}
 	if b := rt.input.body; len(b.fields) > 0 {
 		ref := &huma.Schema{Ref: schemaPrefix + s.requests.add(rt.input.typ, "Body", b.schema)}
 		op.RequestBody = &huma.RequestBody{Required: len(b.schema.Required) > 0, Content: map[string]*huma.MediaType{jsonMedia: {Schema: ref}}}
-	}
-	if s.cfg.AuthScheme != "" && (len(rt.authorizers) > 0 || len(rt.setters) > 0) {
-		op.Security = []map[string][]string{{securityName: {}}}
 	}
 	if slices.Contains(s.operationIDs, op.OperationID) {
 		return fmt.Errorf("another route has the name %q: choose a different one with the option Doc", op.OperationID)
@@ -113,7 +140,7 @@ func (rt *route) describeParameters() (all []*huma.Param) {
 	}
 	if rt.key.header != nil {
 		key := rt.key.header.describe()
-		key.Description = "A unique text, such as a UUID. Send the same key when you repeat the request, so that it takes effect once."
+		key.Description = "A unique text, such as a UUID. Send the same key when you repeat the request, so that its changes are stored once."
 		all = append(all, key)
 	}
 	return all

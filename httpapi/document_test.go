@@ -1,20 +1,26 @@
 package httpapi_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"maps"
 	"math/big"
 	"net"
+	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/httpapi"
+	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
 // lookUp returns the part of a JSON document that the keys lead to, or "" if there is none.
@@ -101,10 +107,68 @@ func TestSchemasDescribeWhatEncodingJSONWrites(t *testing.T) {
 func TestTypesWithTheSameNameGetSeparateSchemas(t *testing.T) {
 	type Problem struct{ Puzzle string }
 	cfg := httpapi.Config{EditDocument: func(d *huma.OpenAPI) { d.Info.Description = "Puzzles" }}
-	document, err := httpapi.Describe(cfg, routeEcho[Problem])()
-	require.NoError(t, err)
-	require.Equal(t, []string{"FieldError", "Problem", "Problem2", "ProblemInput"}, keysOf(t, lookUp(t, string(document), "components", "schemas")))
-	require.Equal(t, `"Puzzles"`, lookUp(t, string(document), "info", "description"))
+	document, log := serveDocument(t, cfg, routeEcho[Problem])
+	require.Equal(t, []string{"FieldError", "Problem", "Problem2", "ProblemInput"}, keysOf(t, lookUp(t, document, "components", "schemas")))
+	require.Equal(t, `"Puzzles"`, lookUp(t, document, "info", "description"))
+	require.Regexp(t, `Problem2.*Config.SchemaNames`, log)
+
+	cfg.SchemaNames = map[reflect.Type]string{reflect.TypeFor[Problem](): "Puzzle"}
+	document, log = serveDocument(t, cfg, routeEcho[*Problem])
+	require.Equal(t, []string{"FieldError", "Problem", "Puzzle", "PuzzleInput"}, keysOf(t, lookUp(t, document, "components", "schemas")))
+	require.NotContains(t, log, "SchemaNames")
+}
+
+func TestAChosenSchemaNameIsReserved(t *testing.T) {
+	type (
+		Item struct{ First int }
+		ware struct{ Second int }
+	)
+	document, _ := serveDocument(t, httpapi.Config{SchemaNames: map[reflect.Type]string{reflect.TypeFor[ware](): "Item"}}, func(api *httpapi.API) {
+		httpapi.Func(api, "POST /first", echo[Item])
+		httpapi.Func(api, "POST /second", echo[ware])
+	})
+	require.Contains(t, lookUp(t, document, "components", "schemas", "Item"), "Second")
+	require.Contains(t, lookUp(t, document, "components", "schemas", "ItemInput"), "Second")
+}
+
+// serveDocument starts a node with the routes, and returns their document and the node's warnings.
+func serveDocument(t *testing.T, cfg httpapi.Config, declare func(*httpapi.API)) (document, log string) {
+	var lines bytes.Buffer
+	var settings troupetest.Config
+	settings.Settings.System.Logger = new(zerolog.New(zerolog.SyncWriter(&lines)).Level(zerolog.WarnLevel))
+	node := troupetest.Start(t, func(n *troupe.Node) error { return httpapi.Serve(n, cfg, declare) }, settings)
+	document = node.Request("GET", "/openapi.json", "").Body
+	require.NoError(t, node.Stop(t.Context())) // afterwards, nothing writes to the log
+	return document, lines.String()
+}
+
+func TestTheDocumentShowsWhichCredentialsARouteNeeds(t *testing.T) {
+	session, apiKey := httpapi.Credentials{Cookie: "session"}, httpapi.Credentials{Header: "X-API-Key", AuthScheme: "Basic"}
+	node, _ := start(t, func(c *charity, api *httpapi.API) {
+		httpapi.State(api, "GET /mine", c.reader, httpapi.ID(userOf))
+		httpapi.Func(api, "GET /checked", echo[invoiceQuery], ownCustomer)
+		either := api.With(httpapi.DocSecurity(session, apiKey))
+		httpapi.State(either, "GET /either", c.reader, httpapi.ID(userOf))
+		httpapi.State(either, "GET /public", c.reader, httpapi.ID(func(*http.Request) (string, error) { return "a", nil }), httpapi.DocSecurity())
+		httpapi.State(api, "GET /session", c.reader, httpapi.ID(userOf), httpapi.DocSecurity(session))
+	})
+	document := node.Request("GET", "/openapi.json", "").Body
+	for path, security := range map[string]string{
+		"/mine": `[{"authorization":[]}]`, "/checked": `[{"authorization":[]}]`, "/public": `[]`,
+		"/either": `[{"cookie-session":[]}, {"authorization-basic":[], "header-X-API-Key":[]}]`,
+	} {
+		require.JSONEq(t, security, lookUp(t, document, "paths", path, "get", "security"), path)
+	}
+	require.JSONEq(t, `{
+		"authorization": {"type":"http", "scheme":"bearer"}, "authorization-basic": {"type":"http", "scheme":"basic"},
+		"cookie-session": {"type":"apiKey", "in":"cookie", "name":"session"},
+		"header-X-API-Key": {"type":"apiKey", "in":"header", "name":"X-API-Key"}
+	}`, lookUp(t, document, "components", "securitySchemes"))
+	for path, challenge := range map[string]string{"/mine": `Bearer realm="API"`, "/either": `Basic realm="API"`, "/session": ""} {
+		got := node.Request("GET", path, "")
+		requireProblem(t, got, 401, "credentials")
+		require.Equal(t, challenge, got.Header.Get("WWW-Authenticate"))
+	}
 }
 
 func TestSchemasOfTypesThatContainThemselves(t *testing.T) {

@@ -52,5 +52,5 @@ func Example() {
 	}
 	// Output:
 	// 2
-	// {"title":"Unprocessable Entity","status":422,"detail":"body.amount: expected number >= 1","errors":[{"location":"body.amount","message":"expected number >= 1"}],"outcome":"not-done","retryable":false}
+	// {"title":"Unprocessable Entity","status":422,"detail":"body.amount: expected number >= 1","code":"troupe.Invalid","errors":[{"location":"body.amount","message":"expected number >= 1"}],"outcome":"not-done","retryable":false}
 }

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ops/routebridge"
@@ -22,10 +23,15 @@ type idempotency struct {
 	required   bool       // whether the key must be present, in the header or in its field
 	identified bool       // whether the input has a CommandID method
 	parts      []keyField // the optional fields that form the key, if none of them receives the header
-	// deduplicated is set if the target is known or declared to recognise a repeated key.
-	deduplicated bool
+	// declared is set if the program has declared that a request with a key is safe to repeat. A
+	// key alone doesn't prove that: an entity forgets a command that stores nothing, although that
+	// command may have had another effect, such as sending a text message.
+	declared bool
 	// harmless is set if every request is safe to repeat, with or without a key.
 	harmless bool
+	// remembered is set if the target is known to recognise the keys of commands that store something.
+	remembered bool
+	hinted     atomic.Bool // whether suggestIdempotent has logged its line
 }
 
 // findKey determines which field of the input receives the header Idempotency-Key, if any, and
@@ -43,7 +49,7 @@ func (rt *route) findKey() error {
 	k.required = k.header != nil && k.header.field.isRequired()
 	empty, _ := in.newValue()
 	k.harmless = rt.pattern.method == http.MethodGet || actor.TraitsOf(empty.Elem().Interface()).ReadOnly || rt.idempotent && k.header == nil
-	k.deduplicated = rt.idempotent
+	k.declared = rt.idempotent
 	if k.harmless || rt.target.protocol == nil {
 		return nil
 	}
@@ -70,8 +76,7 @@ func (rt *route) findUntaggedKey() (err error) {
 	return nil
 }
 
-// checkDeduplication determines whether the receiver recognises a repeated command. It returns an
-// error if the route would accept a key that has no effect.
+// checkDeduplication returns an error if the route would accept a key that has no effect.
 func (rt *route) checkDeduplication() error {
 	const twice = "a request with a repeated " + keyHeader + " would take effect twice"
 	k := &rt.key
@@ -89,9 +94,7 @@ func (rt *route) checkDeduplication() error {
 	if known && !remembers && k.header != nil {
 		return fmt.Errorf("%s, because the receiver remembers no commands: set Persistence.RememberCommands in its config, also on nodes that only send to it", twice)
 	}
-	// If the server chooses the key, it may choose another for a retry.
-	serverChooses := k.header == nil && len(rt.setters) > 0
-	k.deduplicated = rt.idempotent || remembers && !serverChooses
+	k.remembered = remembers
 	return nil
 }
 
@@ -138,7 +141,7 @@ func (k *idempotency) apply(pointer, fields reflect.Value, r *http.Request) (rep
 	if len(key) > persistence.IDMax || strings.HasPrefix(key, "\x00troupe") {
 		return false, refuse(http.StatusBadRequest, "the idempotency key is invalid: want a short text, such as a UUID")
 	}
-	return k.harmless || k.deduplicated && (key != "" || hasKey), nil
+	return k.harmless || k.declared && (key != "" || hasKey), nil
 }
 
 // decodeHeader stores the header's value, if there is one, in the key's field.
@@ -161,6 +164,17 @@ func (k *idempotency) decodeHeader(texts []string, variable reflect.Value) error
 		return refuse(http.StatusConflict, "the header %s differs from the field %s: send only one of them", keyHeader, k.header.field.jsonName)
 	}
 	return nil
+}
+
+// suggestIdempotent logs, once for each route, that only a missing declaration has kept a client
+// from repeating a command whose ask has failed with err.
+func (rt *route) suggestIdempotent(pointer reflect.Value, err error) {
+	k := &rt.key
+	if k.declared || !k.remembered || !k.identified || outcomeOfError(err) != OutcomeUnknown || commandID(pointer).Key == "" || k.hinted.Swap(true) {
+		return
+	}
+	rt.service.log().Warn("a request with an idempotency key has an unknown outcome, and isn't reported as retryable: "+
+		"give its route the option httpapi.Idempotent if the command has no effect unless it stores something", "route", rt.pattern.text)
 }
 
 // explainReuse returns err, the error of an ask, or a refusal if err shows that the client has

@@ -97,7 +97,10 @@ func (rt *route) sendStates(stream *eventStream, r *http.Request, id string) (er
 	rt.target.follow(r.Context(), id, func(state liveState, failure error) bool {
 		var data []byte
 		if err = failure; err == nil {
-			data, err = rt.render(r, state.value)
+			state.value, err = rt.redact(state.value)
+		}
+		if err == nil {
+			data, err = rt.encode(r, state.value)
 		}
 		if err != nil {
 			return false

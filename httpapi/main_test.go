@@ -109,7 +109,7 @@ func (c *charity) startFunds(n *troupe.Node) {
 }
 
 func (c *charity) routes(api *httpapi.API) {
-	httpapi.Command[Donate](api, "POST /funds/{id}", c.funds)
+	httpapi.Command[Donate](api, "POST /funds/{id}", c.funds, httpapi.Idempotent())
 	httpapi.Command[Donate](api, "POST /funds/{id}/signed", c.funds, httpapi.Set("Donor", userOf), httpapi.Status(http.StatusCreated))
 	httpapi.Command[SetPIN](api, "PUT /funds/{id}/pin", c.funds)
 	httpapi.Command[Dissolve](api, "DELETE /funds/{id}", c.funds, httpapi.Status(http.StatusNoContent))

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"reflect"
 	"time"
+
+	"github.com/troupe-go/troupe/codec"
 )
 
 // Option configures a route. The errors that an option's function returns are mapped through
@@ -18,7 +20,10 @@ type settings struct {
 	authorizers []func(*http.Request) error
 	setters     []setter
 	id          func(*http.Request) (string, error)
+	checks      []*inputCheck
 	view        *view
+	headers     []*responseHeader
+	etag        bool
 	until       *streamEnd
 	status      int
 	askTimeout  time.Duration
@@ -26,6 +31,8 @@ type settings struct {
 	showInitial bool
 	name        string
 	summary     string
+	credentials []Credentials // nil without the option DocSecurity
+	namedErrors []codec.Registration
 }
 
 // setter holds the arguments of [Set].
@@ -55,6 +62,7 @@ func newOption(valid bool, mistake string, change func(*settings)) Option {
 
 // Authorize refuses the requests for which check returns an error. It runs before the body is read,
 // and can get the wildcards from r.PathValue. If a route has several checks, all must succeed.
+// To check the values of the query or the body, use [Check].
 func Authorize(check func(r *http.Request) error) Option {
 	return newOption(check != nil, "the function of Authorize is nil", func(s *settings) { s.authorizers = append(s.authorizers, check) })
 }
@@ -65,6 +73,10 @@ func Authorize(check func(r *http.Request) error) Option {
 // error, the request is refused, as with [Authorize]. If the command's CommandID uses the field,
 // value must return the same result for a repeated request. On a [State] or [Live] route, Set only
 // refuses requests, so that such routes can share an [API.With] group with commands.
+//
+// The declaration also fails if the command's encoding would lose the value on the way to another
+// node, or an exported part of it that has the tag "-". That check needs the command to be
+// registered first.
 func Set[T any](field string, value func(r *http.Request) (T, error)) Option {
 	set := setter{field: field, typ: reflect.TypeFor[T](), value: func(r *http.Request) (any, error) { return value(r) }}
 	return set.option(value != nil)
@@ -83,11 +95,30 @@ func ID(id func(r *http.Request) (string, error)) Option {
 	return newOption(id != nil, "the function of ID is nil", func(s *settings) { s.id = id })
 }
 
+// Check refuses the requests for which check returns an error, like [Authorize], but sees the
+// command or the function's argument exactly as the target would receive it: validated, and with
+// the fields of [Set]. T is the input's type, or an interface that it implements, so that a group
+// of routes can share a check. [State] and [Live] routes have no input, and can't have the option.
+func Check[T any](check func(r *http.Request, input T) error) Option {
+	c := &inputCheck{takes: reflect.TypeFor[T](), call: func(r *http.Request, input any) error { return check(r, input.(T)) }}
+	return c.option(check != nil)
+}
+
+// inputCheck holds the argument of [Check].
+type inputCheck struct {
+	takes reflect.Type
+	call  func(*http.Request, any) error
+}
+
+func (c *inputCheck) option(valid bool) Option {
+	return newOption(valid, "the function of Check is nil", func(s *settings) { s.checks = append(s.checks, c) })
+}
+
 // View converts a state or a reply into the value that the client receives. If a state has an
 // Inspect method, convert receives that method's result, and T must be the type of that result.
 func View[T, V any](convert func(r *http.Request, value T) (V, error)) Option {
 	v := &view{from: reflect.TypeFor[T](), to: reflect.TypeFor[V](), convert: func(r *http.Request, value any) (any, error) {
-		typed, _ := value.(T) // render has checked the type; a nil interface becomes the zero T
+		typed, _ := value.(T) // encode has checked the type; a nil interface becomes the zero T
 		return convert(r, typed)
 	}}
 	return v.option(convert != nil)
@@ -117,6 +148,10 @@ func AskTimeout(d time.Duration) Option {
 // Idempotent declares that repeating a request to the route has no further effect, so that
 // [Problem].Retryable is true even if the first attempt's outcome is unknown. If the route accepts
 // an Idempotency-Key, the declaration applies only to the requests that have one.
+//
+// A key needs this declaration too, because an entity remembers only the commands that store
+// something. Add it if the command either stores something or has no effect. Don't add it if the
+// command can act without storing, for example by sending an e-mail from the Then of a None effect.
 func Idempotent() Option { return newOption(true, "", func(s *settings) { s.idempotent = true }) }
 
 // Doc names and describes the route in the document. name is the operationId, after which

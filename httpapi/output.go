@@ -27,42 +27,59 @@ func (rt *route) responseType() reflect.Type {
 
 // checkView returns an error if the route's view doesn't accept the values that it would receive.
 func (rt *route) checkView() error {
-	if rt.view == nil || rt.target.output.Kind() == reflect.Interface {
-		return nil // for an interface, only render sees the concrete type and its Inspect method
+	if rt.view == nil {
+		return nil
+	}
+	return rt.checkReceiver("the View", rt.view.from)
+}
+
+// checkReceiver returns an error if a function whose parameter has the type wanted can't receive
+// the route's results. who names that function.
+func (rt *route) checkReceiver(who string, wanted reflect.Type) error {
+	if rt.target.output.Kind() == reflect.Interface {
+		return nil // only a request reveals the concrete type and its Inspect method
 	}
 	if !rt.hidesState() {
-		return rt.checkViewAccepts(rt.target.output)
+		return rt.checkAccepts(who, wanted, rt.target.output)
 	}
 	// Only a call reveals the type that Inspect returns. If the zero state doesn't reveal it, the
-	// check in render still applies.
+	// check during each request still applies.
 	sample, _ := routebridge.Redact(reflect.Zero(rt.target.output).Interface())
-	return rt.checkViewAccepts(reflect.TypeOf(sample))
+	return rt.checkAccepts(who, wanted, reflect.TypeOf(sample))
 }
 
-// checkViewAccepts checks the view against one type, which is nil for a nil interface.
-func (rt *route) checkViewAccepts(given reflect.Type) error {
-	switch wanted := rt.view.from; {
-	case given == nil || given == wanted || wanted.Kind() == reflect.Interface && given.Implements(wanted):
+// checkAccepts is like checkReceiver, but for one type of result, which is nil for a nil interface.
+func (rt *route) checkAccepts(who string, wanted, given reflect.Type) error {
+	switch {
+	case given == nil || accepts(wanted, given):
 		return nil
 	case rt.hidesState():
-		return fmt.Errorf("the View takes a %v, but receives the result of the state's Inspect method, a %v: change its parameter", wanted, given)
+		return fmt.Errorf("%s takes a %v, but receives the result of the state's Inspect method, a %v: change its parameter", who, wanted, given)
 	default:
-		return fmt.Errorf("the View takes a %v, but receives a %v: change its parameter", wanted, given)
+		return fmt.Errorf("%s takes a %v, but receives a %v: change its parameter", who, wanted, given)
 	}
 }
 
-// render returns the JSON that the client receives for a state, a reply or a function's result.
-func (rt *route) render(r *http.Request, value any) (_ []byte, err error) {
-	if rt.target.readsStates() {
-		if v := reflect.ValueOf(value); v.Kind() == reflect.Pointer && v.IsNil() {
-			value = nil // an initial state, on which Inspect would probably panic
-		}
-		if value, err = routebridge.Redact(value); err != nil {
-			return nil, err
-		}
+// accepts reports whether a type assertion to wanted succeeds for a value of the type given.
+func accepts(wanted, given reflect.Type) bool {
+	return given == wanted || wanted.Kind() == reflect.Interface && given.Implements(wanted)
+}
+
+// redact returns what the options may see of a state, a reply or a function's result.
+func (rt *route) redact(value any) (any, error) {
+	if !rt.target.readsStates() {
+		return value, nil
 	}
+	if v := reflect.ValueOf(value); v.Kind() == reflect.Pointer && v.IsNil() {
+		value = nil // an initial state, on which Inspect would probably panic
+	}
+	return routebridge.Redact(value)
+}
+
+// encode returns the JSON that the client receives for a result of redact.
+func (rt *route) encode(r *http.Request, value any) (_ []byte, err error) {
 	if rt.view != nil {
-		if err := rt.checkViewAccepts(reflect.TypeOf(value)); err != nil {
+		if err := rt.checkAccepts("the View", rt.view.from, reflect.TypeOf(value)); err != nil {
 			return nil, err
 		}
 		if value, err = rt.view.convert(r, value); err != nil {
@@ -81,15 +98,31 @@ func (rt *route) render(r *http.Request, value any) (_ []byte, err error) {
 
 // respond writes a successful response. If it returns an error, it has written nothing.
 func (rt *route) respond(w http.ResponseWriter, r *http.Request, value any) error {
-	if rt.status == http.StatusNoContent {
-		w.WriteHeader(rt.status)
-		return nil
-	}
-	body, err := rt.render(r, value)
+	value, err := rt.redact(value)
 	if err != nil {
 		return err
 	}
-	writeJSON(w, rt.status, jsonMedia, body)
+	var body []byte
+	if rt.status != http.StatusNoContent {
+		if body, err = rt.encode(r, value); err != nil {
+			return err
+		}
+	}
+	headers, err := rt.headersFor(r, value)
+	if err != nil {
+		return err
+	}
+	for name, values := range headers { //det:ok it fills a map
+		w.Header()[name] = append(w.Header()[name], values...) // middleware may have set cookies too
+	}
+	switch {
+	case rt.status == http.StatusNoContent:
+		w.WriteHeader(rt.status)
+	case rt.etag && setETag(w.Header(), r, body):
+		w.WriteHeader(http.StatusNotModified)
+	default:
+		writeJSON(w, rt.status, jsonMedia, body)
+	}
 	return nil
 }
 

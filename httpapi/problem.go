@@ -24,6 +24,11 @@ var (
 	ErrNotFound = errors.New("not found")
 )
 
+// ownStatuses holds the entries that Config.Statuses has by default.
+var ownStatuses = troupe.Statuses{
+	ErrUnauthenticated: http.StatusUnauthorized, ErrForbidden: http.StatusForbidden, ErrNotFound: http.StatusNotFound,
+}
+
 // Problem is the body of every error response, in the format of RFC 9457.
 type Problem struct {
 	// Title is the standard text for Status.
@@ -33,6 +38,10 @@ type Problem struct {
 	// Detail names the cause. For an application's error, it is the text of the matching entry in
 	// [Config].Statuses, so the text of a wrapping error is never revealed.
 	Detail string `json:"detail" doc:"The cause of the failure."`
+	// Code identifies the cause for programs, and doesn't change with the wording of Detail. For an
+	// entry in [Config].Statuses, it is the name that [troupe.NamedError] or codec.NewError has
+	// given to that error, and is empty if there is none. Troupe's own codes begin with "troupe.".
+	Code string `json:"code,omitempty" doc:"A stable name for the cause. Each response lists its known codes in x-codes."`
 	// Errors lists up to ten invalid values of the request.
 	Errors []FieldError `json:"errors,omitempty" doc:"Up to ten invalid values of the request."`
 	// Outcome reports whether the request had an effect, as the header Troupe-Outcome does. It is
@@ -95,12 +104,19 @@ func (rt *route) explain(header http.Header, r *http.Request, err error, p progr
 	var problem Problem
 	if refused, ok := errors.AsType[*refusal](err); ok {
 		problem = Problem{Status: refused.status, Detail: refused.detail, Errors: refused.fields, Outcome: OutcomeNotDone}
+		problem.Code = ownCode(refused, refused.status)
 	} else {
 		problem.Status, problem.Detail = rt.service.cfg.Statuses.Explain(header, r, err)
+		mapped := rt.service.entryFor(err, problem)
+		if mapped != nil {
+			problem.Code = mappedCode(rt.service.node.System().Registry(), mapped)
+		} else {
+			problem.Code = ownCode(err, problem.Status)
+		}
 		ofAsk := cmp.Or(Outcome(header.Get(outcomeHeader)), outcomeOfError(err))
 		problem.Outcome = p.outcomeOf(problem.Status, ofAsk)
 		// Troupe's text states the outcome of a single ask, which may differ from the request's.
-		if problem.Status == http.StatusServiceUnavailable && problem.Outcome != ofAsk && !rt.service.isMapped(err) {
+		if problem.Status == http.StatusServiceUnavailable && problem.Outcome != ofAsk && mapped == nil {
 			problem.Detail = "the service is overloaded or unavailable at the moment"
 		}
 	}
@@ -112,8 +128,8 @@ func (rt *route) explain(header http.Header, r *http.Request, err error, p progr
 	if problem.Outcome != "" {
 		header.Set(outcomeHeader, string(problem.Outcome))
 	}
-	if scheme := rt.service.cfg.AuthScheme; problem.Status == http.StatusUnauthorized && scheme != "" {
-		header.Set("WWW-Authenticate", fmt.Sprintf("%s realm=%q", scheme, rt.service.cfg.Title))
+	if problem.Status == http.StatusUnauthorized {
+		rt.challenge(header)
 	}
 	return problem
 }
@@ -144,14 +160,15 @@ func (p progress) outcomeOf(status int, ofAsk Outcome) Outcome {
 	return cmp.Or(p.outcome, ofAsk, OutcomeUnknown)
 }
 
-// isMapped reports whether err matches an entry of Config.Statuses.
-func (s *service) isMapped(err error) bool {
-	for known := range s.cfg.Statuses { //det:ok the result doesn't depend on the order
-		if errors.Is(err, known) {
-			return true
+// entryFor returns the error in Config.Statuses that has given err the status and the detail of p,
+// or nil. err may match further entries.
+func (s *service) entryFor(err error, p Problem) (entry error) {
+	for known, status := range s.cfg.Statuses { //det:ok it prefers the error that wraps the others
+		if status == p.Status && errors.Is(err, known) && known.Error() == p.Detail && (entry == nil || errors.Is(known, entry)) {
+			entry = known
 		}
 	}
-	return false
+	return entry
 }
 
 func (p Problem) encode() []byte {

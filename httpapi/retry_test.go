@@ -112,9 +112,10 @@ func TestAProblemStatesWhetherARetryIsSafe(t *testing.T) {
 			httpapi.Func(api, "POST /panic", func(context.Context, struct{}) (int, error) { panic("a secret") })
 			httpapi.Command[Donate](api, "POST /before/{id}", c.funds, httpapi.Authorize(func(*http.Request) error { return actor.ErrTimeout }))
 			httpapi.Command[Donate](api, "POST /after/{id}", c.funds, httpapi.View(func(*http.Request, int) (int, error) { return 0, actor.ErrOverloaded }))
-			httpapi.Command[Donate](api, "POST /fixed", c.funds, httpapi.ID(func(*http.Request) (string, error) { return "a", nil }))
+			httpapi.Command[Donate](api, "POST /fixed", c.funds, httpapi.ID(func(*http.Request) (string, error) { return "a", nil }), httpapi.Idempotent())
+			httpapi.Command[Donate](api, "POST /undeclared/{id}", c.funds)
 			random := func(*http.Request) (string, error) { return rand.Text(), nil }
-			httpapi.Command[Donate](api, "POST /new", c.funds, httpapi.ID(random))
+			httpapi.Command[Donate](api, "POST /new", c.funds, httpapi.ID(random), httpapi.Idempotent())
 			httpapi.Command[Donate](api, "POST /keyed/{id}", c.funds, httpapi.Set("Token", random))
 			httpapi.Command[Donate](api, "POST /patient/{id}", c.funds, httpapi.AskTimeout(time.Minute))
 		})
@@ -127,6 +128,8 @@ func TestAProblemStatesWhetherARetryIsSafe(t *testing.T) {
 			{"POST", "/funds/a", `{"cents":666}`, 402, "", false},
 			{"POST", "/funds/a", `{"cents":777}`, 503, httpapi.OutcomeUnknown, false},
 			{"POST", "/funds/a", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, true},
+			// The fund stores nothing for this amount, so it wouldn't recognise the key.
+			{"POST", "/undeclared/a", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, false},
 			{"POST", "/fixed", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, true},
 			{"POST", "/new", `{"cents":777,"token":"k"}`, 503, httpapi.OutcomeUnknown, false},
 			{"POST", "/keyed/a", `{"cents":777}`, 503, httpapi.OutcomeUnknown, false},

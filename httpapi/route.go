@@ -72,6 +72,11 @@ func (rt *route) serve(w http.ResponseWriter, r *http.Request, p *progress) (err
 	if p.repeatable, err = rt.key.apply(pointer, fields, r); err != nil {
 		return err
 	}
+	for _, check := range rt.checks {
+		if err := check.call(r, pointer.Elem().Interface()); err != nil {
+			return err
+		}
+	}
 	ctx := r.Context()
 	if rt.askTimeout > 0 {
 		ctx = actor.WithAskTimeout(ctx, rt.askTimeout)
@@ -87,6 +92,7 @@ func (rt *route) serve(w http.ResponseWriter, r *http.Request, p *progress) (err
 			again, _ := rt.id(r)
 			p.repeatable = again == id
 		}
+		rt.suggestIdempotent(pointer, err)
 		return rt.key.explainReuse(pointer, err)
 	}
 	p.outcome = OutcomeDone

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -25,14 +24,15 @@ const schemaPrefix = "#/components/schemas/"
 type schemas struct {
 	huma.Registry // stores the named schemas of both directions
 	forRequests   bool
-	hasDefaults   bool // whether any field has a default value
+	hasDefaults   bool         // whether any field has a default value
+	namer         *schemaNames // shared by both directions
 	names         map[reflect.Type]string
 	times         map[*huma.Schema]bool // the schemas of time.Time values, as opposed to formatted strings
 	expanding     []reflect.Type        // the maps and slices whose schemas are being generated
 }
 
-func newSchemas(named huma.Registry, forRequests bool) *schemas {
-	return &schemas{Registry: named, forRequests: forRequests, names: map[reflect.Type]string{}, times: map[*huma.Schema]bool{}}
+func newSchemas(named huma.Registry, namer *schemaNames, forRequests bool) *schemas {
+	return &schemas{Registry: named, namer: namer, forRequests: forRequests, names: map[reflect.Type]string{}, times: map[*huma.Schema]bool{}}
 }
 
 // Schema returns a new schema for t. For a struct, that is a reference to a named schema, and hint
@@ -149,22 +149,6 @@ func (s *schemas) ofStruct(t reflect.Type, hint string) *huma.Schema {
 		}
 	}
 	return &huma.Schema{Ref: schemaPrefix + s.names[t]}
-}
-
-var notInSchemaName = regexp.MustCompile(`[^A-Za-z0-9_]`)
-
-// add stores the schema of t under an unused name, and returns that name.
-func (s *schemas) add(t reflect.Type, hint string, schema *huma.Schema) string {
-	base := cmp.Or(notInSchemaName.ReplaceAllString(huma.DefaultSchemaNamer(t, hint), ""), "Object")
-	if s.forRequests {
-		base = strings.TrimSuffix(base, "Input") + "Input"
-	}
-	name := base
-	for i := 2; s.Map()[name] != nil; i++ {
-		name = fmt.Sprint(base, i)
-	}
-	s.Map()[name] = schema
-	return name
 }
 
 // object returns the schema of a JSON object with the given fields of the struct named owner.

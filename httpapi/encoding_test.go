@@ -1,0 +1,106 @@
+package httpapi_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/httpapi"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+type (
+	// hiding is a command whose field neither encoding sends.
+	hiding[T any] struct {
+		actor.MessageOf[FundCommand]
+		actor.Returns[int]
+		Load T `json:"-" msgpack:"-"`
+	}
+	// Audit is a struct that commands embed.
+	Audit       struct{ Load string }
+	hidingAudit struct {
+		actor.MessageOf[FundCommand]
+		actor.Returns[int]
+		Audit `json:"-" msgpack:"-"`
+	}
+	caller struct {
+		Name   string
+		Admin  bool
+		Deputy *caller
+	}
+	partlyHidden struct {
+		Name  string
+		Roles []string `json:"-" msgpack:"-"`
+	}
+	// handWritten sends the field that its tag seems to exclude.
+	handWritten struct {
+		Name string `json:"-"`
+	}
+	// mute sends nothing of its contents.
+	mute struct{ Name string }
+)
+
+func (h handWritten) MarshalJSON() ([]byte, error) { return json.Marshal([]string{h.Name}) }
+func (h *handWritten) UnmarshalJSON(data []byte) error {
+	return json.Unmarshal(data, &[]*string{&h.Name})
+}
+
+func (mute) MarshalText() ([]byte, error) { return []byte("***"), nil }
+func (*mute) UnmarshalText([]byte) error  { return nil }
+
+// declareLoad returns the error of a route whose option Set fills the field Load of C with a T.
+func declareLoad[C actor.RequestOf[FundCommand, int], T any](t *testing.T, encoding ...codec.Option) (err error) {
+	troupetest.Start(t, func(n *troupe.Node) error {
+		c := new(charity)
+		c.startFunds(n)
+		troupe.MustSucceed(n.Register(troupe.Named[C]("test.Load.v1", encoding...)))
+		err = httpapi.Serve(n, config, func(api *httpapi.API) {
+			httpapi.Command[C](api, "POST /{id}", c.funds, httpapi.Set("Load", func(*http.Request) (load T, _ error) { return load, nil }))
+		})
+		return nil
+	})
+	return err
+}
+
+func TestAValueFromSetMustReachOtherNodes(t *testing.T) {
+	asJSON := codec.WithSerializer(codec.JSON{})
+	for name, encoding := range map[string][]codec.Option{"msgpack": nil, "JSON": {asJSON}} {
+		t.Run(name, func(t *testing.T) {
+			for i, err := range []error{
+				declareLoad[hiding[string], string](t, encoding...),
+				declareLoad[hiding[bool], bool](t, encoding...),
+				declareLoad[hiding[caller], caller](t, encoding...),
+				declareLoad[hiding[map[string][]*caller], map[string][]*caller](t, encoding...),
+				declareLoad[hiding[netip.Addr], netip.Addr](t, encoding...),
+				declareLoad[hidingAudit, string](t, encoding...),
+				declareLoad[carrying[any], caller](t, encoding...), // the entity would receive no caller
+			} {
+				require.ErrorContains(t, err, "the field Load of", i)
+				require.ErrorContains(t, err, "would be lost between nodes", i)
+			}
+			require.ErrorContains(t, declareLoad[carrying[partlyHidden], partlyHidden](t, encoding...), "the field Load.Roles of")
+			require.ErrorContains(t, declareLoad[carrying[map[string]*partlyHidden], map[string]*partlyHidden](t, encoding...), "the field Load.Roles of")
+			for i, err := range []error{
+				declareLoad[carrying[caller], caller](t, encoding...),
+				declareLoad[carrying[map[string][]*caller], map[string][]*caller](t, encoding...),
+				declareLoad[carrying[netip.Addr], netip.Addr](t, encoding...),
+				declareLoad[carrying[time.Time], time.Time](t, encoding...),
+				declareLoad[carrying[[]byte], []byte](t, encoding...),
+				declareLoad[carrying[any], string](t, encoding...),
+				declareLoad[carrying[handWritten], handWritten](t, encoding...),
+			} {
+				require.NoError(t, err, i)
+			}
+		})
+	}
+	require.NoError(t, declareLoad[carrying[*url.URL], *url.URL](t))
+	require.ErrorContains(t, declareLoad[carrying[mute], mute](t, asJSON), "would be lost between nodes")
+}
