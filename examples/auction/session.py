@@ -26,7 +26,7 @@ for _ in range(2):  # the repeated deposit has no effect
 print("The auction ends at", put_auctions_by_id.sync(lot, client=sam, body=OpenInput(title="lamp", minimum=10, seconds=10)))
 
 refusal = post_auctions_by_id_bids.sync(lot, client=ada, body=BidInput(cents=5), idempotency_key=str(uuid.uuid4()))
-assert isinstance(refusal, Problem) and refusal.detail == "the bid is too low" and not refusal.retryable, refusal
+assert isinstance(refusal, Problem) and refusal.code == "auction.TooLow.v1" and not refusal.retryable, refusal
 assert post_auctions_by_id_bids.sync(lot, client=ada, body=BidInput(cents=30), idempotency_key=str(uuid.uuid4())) == 1
 
 deadline = time.monotonic() + 120
