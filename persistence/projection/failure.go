@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/outage"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/pageread"
 )
@@ -144,6 +145,24 @@ func (p *projection) applyFailed(a attempt) {
 	if a.stored > 0 {
 		p.since, p.unsure = a.first, false
 	}
+}
+
+// PostgreSQL's error codes for a text that it can't store.
+const (
+	characterNotInRepertoire = "22021" // a zero byte or invalid UTF-8 in any text
+	untranslatableCharacter  = "22P05" // \u0000 in jsonb, or a character that the database's encoding lacks
+)
+
+// explainRefusedText adds the cause and the remedy to a handler's error if PostgreSQL has refused a
+// text, and returns other errors unchanged. The journal stores such a text without complaint, so a
+// projection is the first to fail on it. The advice precedes err, because the doctor shows only the
+// beginning of a long error.
+func explainRefusedText(err error) error {
+	if state := outage.SQLState(err); state != characterNotInRepertoire && state != untranslatableCharacter {
+		return err
+	}
+	return fmt.Errorf("PostgreSQL can't store a character of a text, usually a zero byte (U+0000) or invalid UTF-8; "+
+		"strip or replace it in the handler, or skip the event; httpapi.Config.RefuseNUL keeps zero bytes out of requests: %w", err)
 }
 
 // resolveFailure determines the outcome of a, a failed attempt at a batch of events, from the

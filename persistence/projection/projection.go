@@ -285,7 +285,7 @@ func (p *projection) handle(ctx *actor.Context) {
 				ctx.AfterKey(pauseTimer, gatherFor, checkJournal{})
 			}
 		case t.entered():
-			p.applyFailed(attempt{batch: b, from: from, err: err, consumed: t.call.consumed.Load()})
+			p.applyFailed(attempt{batch: b, from: from, err: explainRefusedText(err), consumed: t.call.consumed.Load()})
 		case p.postponed(ctx, b, err):
 		default:
 			p.readFailed(ctx, b, err)
