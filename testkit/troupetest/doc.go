@@ -17,8 +17,8 @@
 // # Tour
 //
 // [Start] runs one node, also inside synctest.Test. [Simulate] runs a service in a simtest.World.
-// [Request] sends an HTTP request without a connection; for a real client, pass the node's Handler to
-// httptest.NewServer.
+// [Request] sends an HTTP request without a connection, and [Node.Events] reads server-sent events in
+// the same way. For a real client, pass the node's Handler to httptest.NewServer.
 package troupetest
 
 // # Design

@@ -38,6 +38,12 @@ func request(ctx context.Context, n *troupe.Node, header http.Header, method, ta
 	// context, those that handlers derive from it need no goroutine to propagate the cancellation.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	w := httptest.NewRecorder()
+	n.Handler().ServeHTTP(w, newRequest(ctx, header, method, target, body))
+	return Response{Status: w.Code, Header: w.Header(), Body: strings.TrimSpace(w.Body.String())}
+}
+
+func newRequest(ctx context.Context, header http.Header, method, target, body string) *http.Request {
 	if !strings.HasPrefix(target, "/") && !strings.Contains(target, "://") && target != "*" && method != http.MethodConnect {
 		target = "/" + target
 	}
@@ -50,7 +56,5 @@ func request(ctx context.Context, n *troupe.Node, header http.Header, method, ta
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
 	maps.Copy(r.Header, header.Clone())
-	w := httptest.NewRecorder()
-	n.Handler().ServeHTTP(w, r)
-	return Response{Status: w.Code, Header: w.Header(), Body: strings.TrimSpace(w.Body.String())}
+	return r
 }
