@@ -16,6 +16,7 @@ import (
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	browserlog "github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
@@ -28,6 +29,7 @@ type browser struct {
 
 	mu         sync.Mutex
 	complaints []string
+	lastStatus int64 // status of the latest response
 }
 
 // newBrowser opens a window that shares no storage with those of other tests.
@@ -52,6 +54,8 @@ func (b *browser) listen(event any) {
 		b.complaints = append(b.complaints, fmt.Sprint(e.ExceptionDetails.Text, " ", e.ExceptionDetails.Exception.Description))
 	case *runtime.EventConsoleAPICalled:
 		b.complaints = append(b.complaints, fmt.Sprint("console.", e.Type, " ", e.Args[0].Description))
+	case *network.EventResponseReceived:
+		b.lastStatus = e.Response.Status
 	case *browserlog.EventEntryAdded:
 		b.complaints = append(b.complaints, fmt.Sprintf("%s: %s %s", e.Entry.Level, e.Entry.Text, e.Entry.URL))
 	}
@@ -132,8 +136,9 @@ func (b *browser) sees(limit time.Duration, want ...string) {
 			return
 		}
 		if time.Now().After(end) {
+			b.t.Errorf("after %v the page has no %q:\n%s", limit, missing, text)
 			b.quiet()
-			b.t.Fatalf("after %v the page has no %q:\n%s", limit, missing, text)
+			b.t.FailNow()
 		}
 	}
 }
