@@ -37,6 +37,7 @@ func (c *askCycleLog) Deliver(event any, _ actor.PID) error {
 
 func (c *askCycleLog) list(w http.ResponseWriter, _ *http.Request) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	writeJSON(w, http.StatusOK, adminapi.AskCycles{AskCycles: c.ring.latest(maxAskCycles)})
+	cycles := c.ring.latest(maxAskCycles)
+	c.mu.Unlock() // before the write, so that a slow client can't block Deliver
+	writeJSON(w, http.StatusOK, adminapi.AskCycles{AskCycles: cycles})
 }

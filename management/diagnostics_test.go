@@ -83,6 +83,22 @@ func TestANodeReportsItsEnd(t *testing.T) {
 	}
 }
 
+// The shutdown that writes the report can begin as soon as the membership has ended, so the events
+// must be recorded by then. The callback reads them in that very turn of the cluster's actor.
+func TestTheLastEventsAreRecordedWhenTheMembershipEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := openNode(t, memnet.New(), "a:1", management.Config{Token: token})
+		<-n.cl.Up().Done()
+		recorded := make(chan string, 1)
+		n.cl.OnMemberRemoved(func() { recorded <- n.answer("GET", "/api/v1/events", nil).Body.String() })
+		require.NoError(t, n.cl.Down("a:1"))
+		events := <-recorded
+		require.NoError(t, n.sys.Stop(context.Background()))
+		require.Contains(t, events, `"type":"MemberDowned"`)
+		require.Contains(t, events, `"type":"Ended"`)
+	})
+}
+
 func TestSlowTurns(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		n := nodes[0]

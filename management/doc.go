@@ -72,7 +72,9 @@ package management
 //
 // Recent dead letters, slow turns, ask cycles, cluster events and log lines are kept in ring
 // buffers. These buffers and the responder are extensions of the actor system, so all management
-// servers of a node share them. Each buffer has its own mutex; there is no package-wide lock.
+// servers of a node share them. Each buffer has its own mutex; there is no package-wide lock. The
+// code that causes an entry waits until it is recorded, so the diagnostics of a stopping node are
+// complete. For that reason, no buffer stays locked while a response is written.
 //
 // Health checks, event replays, Inspect methods and JSON marshalers are application code, which may
 // panic or block. The functions isolated and health.Call run such code on a separate goroutine and

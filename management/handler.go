@@ -48,7 +48,7 @@ func (d *dependencies) startRecording() error {
 		d.deadLetters, errs[1] = deadLetterLogOf(d.sys)
 		d.log, errs[2] = logBufferOf(d.sys)
 		d.askCycles, errs[3] = askCycleLogOf(d.sys)
-		d.history, errs[4] = historyOf(d.sys)
+		d.history, errs[4] = historyOf(d.cl)
 	}
 	return errors.Join(errs[:]...)
 }
@@ -60,7 +60,7 @@ func (d *dependencies) startServing() error {
 	if d.cfg.Token == "" {
 		return nil
 	}
-	if err := startResponder(d.cl, d.peers, d.history); err != nil || d.cfg.ReportsIn == "" {
+	if err := startResponder(d.peers); err != nil || d.cfg.ReportsIn == "" {
 		return err
 	}
 	r := reporter{d.cl, diagnosticsHandler{d.cl, d.peers}, d.cfg.ReportsIn, d.cfg.ReportOn}

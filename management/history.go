@@ -3,25 +3,51 @@ package management
 import (
 	"net/http"
 	"sync"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
 // eventHistory keeps the latest events of the cluster, as this node has seen them.
+//
+// It records each event in the turn of the cluster's actor that publishes it. An actor of its own
+// could fall behind, or be stopped with events in its mailbox, and the diagnostics that a downed
+// node writes during its shutdown would then lack the events that explain its end.
 type eventHistory struct {
+	cl   *cluster.Cluster
 	mu   sync.Mutex
 	ring ring[adminapi.RecordedEvent]
 }
 
-// historyOf returns the eventHistory of sys, creating it on first use. The responder actor adds the
-// cluster events to it.
-func historyOf(sys *actor.System) (*eventHistory, error) {
-	return actor.Extension(sys, func(*actor.System) (*eventHistory, error) { return &eventHistory{}, nil })
+// historyOf returns the eventHistory of cl. The first call creates the history and starts
+// recording.
+func historyOf(cl *cluster.Cluster) (*eventHistory, error) {
+	return actor.Extension(cl.System(), func(sys *actor.System) (*eventHistory, error) {
+		h := &eventHistory{cl: cl}
+		ref := sys.NewRef("/management/events", h)
+		cl.Subscribe(ref)
+		return h, actor.Subscribe[downing.Decision](sys, ref)
+	})
 }
 
-func (h *eventHistory) add(now time.Time, e adminapi.Event) {
+// Deliver records the events of a [cluster.Change], or a [downing.Decision]. The cluster's actor
+// waits for it, so it must not block.
+func (h *eventHistory) Deliver(message any, _ actor.PID) error {
+	switch m := message.(type) {
+	case cluster.Change:
+		for _, event := range m.Events {
+			h.add(eventOf(h.cl, event))
+		}
+	case downing.Decision:
+		h.add(adminapi.Event{Type: "DowningDecision", Text: m.String()})
+	}
+	return nil
+}
+
+func (h *eventHistory) add(e adminapi.Event) {
+	now := h.cl.System().Clock().Now()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ring.add(adminapi.RecordedEvent{Time: now.UTC(), Event: e})
@@ -34,6 +60,7 @@ func (h *eventHistory) list(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	writeJSON(w, http.StatusOK, adminapi.EventHistory{Events: h.ring.latest(limit)})
+	events := h.ring.latest(limit)
+	h.mu.Unlock() // before the write, so that a slow client can't block the cluster's actor
+	writeJSON(w, http.StatusOK, adminapi.EventHistory{Events: events})
 }

@@ -7,26 +7,20 @@ import (
 	"net/url"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/downing"
-	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// responder is the actor that serves management requests from other nodes. It also records the
-// history of cluster events.
+// responder is the actor that serves management requests from other nodes.
 type responder struct {
-	cl      *cluster.Cluster
-	peers   *peers
-	history *eventHistory
-	busy    int
+	peers *peers
+	busy  int
 }
 
-// startResponder starts the actor that serves management requests from other nodes and records
-// cluster events. It does nothing if that actor is already running, so if an actor system has
-// several management servers, the first one serves the other nodes.
-func startResponder(cl *cluster.Cluster, peers *peers, history *eventHistory) error {
-	_, err := actor.Extension(cl.System(), func(sys *actor.System) (*responder, error) {
-		a := &responder{cl: cl, peers: peers, history: history}
+// startResponder starts the actor that serves management requests from other nodes. It does nothing
+// if that actor is already running, so if an actor system has several management servers, the first
+// one serves the other nodes.
+func startResponder(peers *peers) error {
+	_, err := actor.Extension(peers.cl.System(), func(sys *actor.System) (*responder, error) {
+		a := &responder{peers: peers}
 		err := registerTypes(sys.Registry())
 		if err == nil {
 			_, err = sys.Internal().Spawn(responderName, func() actor.Actor { return a })
@@ -36,20 +30,13 @@ func startResponder(cl *cluster.Cluster, peers *peers, history *eventHistory) er
 	return err
 }
 
-func (a *responder) PreStart(ctx *actor.Context) error {
+func (a *responder) PreStart(*actor.Context) error {
 	a.busy = 0 // a restart discards the pending results
-	a.cl.Subscribe(ctx.Self())
-	return actor.Subscribe[downing.Decision](ctx.System(), ctx.Self())
+	return nil
 }
 
 func (a *responder) Receive(ctx *actor.Context) {
 	switch e := ctx.Message().(type) {
-	case cluster.Change:
-		for _, event := range e.Events {
-			a.history.add(ctx.Now(), eventOf(a.cl, event))
-		}
-	case downing.Decision:
-		a.history.add(ctx.Now(), adminapi.Event{Type: "DowningDecision", Text: e.String()})
 	case peerRequest:
 		a.respond(ctx, http.MethodGet, e)
 	case peerChange:

@@ -18,7 +18,7 @@ func TestAnswersOfOtherNodesThatMakeNoSense(t *testing.T) {
 		w.AwaitUp(time.Minute)
 		fails := func(http.ResponseWriter, *http.Request) { panic("boom") }
 		for _, p := range []*peers{{cl: a}, {cl: b, routes: routeTable{nodeRoute("/x", handlers{get: fails})}}} {
-			require.NoError(t, startResponder(p.cl, p, &eventHistory{}))
+			require.NoError(t, startResponder(p))
 		}
 		_, err := c.System().Internal().Spawn(responderName, func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) { ctx.Reply(peerResponse{Status: 7}) })

@@ -46,6 +46,7 @@ func (s *slowTurnLog) Deliver(event any, _ actor.PID) error {
 
 func (s *slowTurnLog) list(w http.ResponseWriter, _ *http.Request) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	writeJSON(w, http.StatusOK, adminapi.SlowTurns{SlowTurns: s.ring.latest(maxSlowTurns)})
+	turns := s.ring.latest(maxSlowTurns)
+	s.mu.Unlock() // before the write, so that a slow client can't block Deliver
+	writeJSON(w, http.StatusOK, adminapi.SlowTurns{SlowTurns: turns})
 }
