@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -38,6 +39,7 @@ func inDispatch(t *testing.T, f func(t *testing.T, nodes []*node, d *outboxtest.
 
 func (n *node) entity(name, query string) adminapi.EntityDetails {
 	n.t.Helper()
+	synctest.Wait() // an entity may still be working after its reply, and so may a member after a join
 	return get[adminapi.EntityDetails](n, "/api/v1/entities/"+url.PathEscape(name)+"?include=all&"+query)
 }
 
@@ -92,6 +94,7 @@ func TestEveryNodeShowsAnEntity(t *testing.T) {
 		third := openNode(t, nodes[0].net, "c:1", management.Config{Token: token})
 		defer func() { _ = third.sys.Stop(context.Background()) }()
 		<-third.cl.Up().Done()
+		synctest.Wait()
 		third.refuses(404, "[trip] not found", "/api/v1/entities/trip/42")
 		third.refuses(404, "[tea] not found on any member", "/api/v1/entities/tea/42?include=all")
 		check(third)

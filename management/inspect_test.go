@@ -68,6 +68,7 @@ func inClusterWith(t *testing.T, cfg management.Config, f func(t *testing.T, nod
 		for _, n := range nodes {
 			<-n.cl.Up().Done()
 		}
+		synctest.Wait() // a node can be Up before the other one has published that change
 		f(t, nodes)
 	})
 }
@@ -320,6 +321,7 @@ func TestShards(t *testing.T) {
 			_, err := actor.Ask(t.Context(), nodes[0].carts.Ref(fmt.Sprint("c/", i)), add{})
 			require.NoError(t, err)
 		}
+		synctest.Wait() // an entity can answer before its shard has finished the turn that started it
 		local := 0
 		for _, n := range nodes {
 			require.Equal(t, map[string][]string{"entityTypeKeys": {"cart"}}, get[map[string][]string](n, "/cluster/shards"))
