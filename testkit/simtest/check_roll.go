@@ -101,7 +101,7 @@ func (m *Membership) checkForming(p *process, v membership.View) error {
 		if q == nil || q.roll == nil || q.roll.Owner != p.roll.Owner || m.views[q] == nil || m.out(q) || m.views[q].view.Created == v.Created {
 			continue
 		}
-		if !q.isPaused() && max(q.woke, q.roll.ableSince) < since && !q.roll.waitsFor(rollPrompt) {
+		if !m.hasExited(q) && !q.isPaused() && max(q.woke, q.roll.ableSince) < since && !q.roll.waitsFor(rollPrompt) {
 			able = append(able, n)
 		}
 	}
@@ -110,6 +110,20 @@ func (m *Membership) checkForming(p *process, v membership.View) error {
 		return nil
 	}
 	return fmt.Errorf("MB-11: %v has formed a second cluster, although it and the members %v can use the database", p.node, able)
+}
+
+// hasExited reports whether the member q is Exiting, has handed over its shards and singletons, and
+// only awaits its removal. Other members may then delete its entry from the roll.
+func (m *Membership) hasExited(q *process) bool {
+	if m.views[q].view.SelfMember().Status != membership.Exiting {
+		return false
+	}
+	// A phase refuses tasks once it has begun. A task that really ran would change the schedule.
+	cancel, err := q.sys.AddStopTask(actor.PhaseClusterExitingDone, "probe the phase", func(context.Context) error { return nil })
+	if err == nil {
+		cancel()
+	}
+	return errors.Is(err, actor.ErrStopped)
 }
 
 // followRoll starts the check of MB-11 for p. A second cluster remains possible while the database

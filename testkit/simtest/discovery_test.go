@@ -1,15 +1,19 @@
 package simtest_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/remote/transport"
+	"github.com/troupe-go/troupe/singleton"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -78,6 +82,72 @@ func TestDiscoveryInChaos(t *testing.T) {
 		w.Chaos(time.Minute, nodes...)
 		w.Until("all in one cluster", 5*time.Minute, w.AllUp(nodes...))
 	})
+}
+
+// slowToStop is a singleton that needs five seconds to stop. It counts its running instances.
+type slowToStop struct {
+	n       *simtest.Node
+	running *int
+}
+
+func (s slowToStop) PreStart(*actor.Context) error { *s.running++; return nil }
+func (slowToStop) Receive(*actor.Context, any)     {}
+func (s slowToStop) PostStop(*actor.Context)       { sleep(s.n, 5*time.Second); *s.running-- }
+
+// Both members stop, and a new node starts at the moment when one of them has deleted entries from
+// the roll and exited. The other member is still Exiting then.
+func TestAClusterFormsBesideAnExitingMemberOnlyAfterItsHandOver(t *testing.T) {
+	for name, handedOver := range map[string]bool{"its singleton still runs": false, "it only awaits its removal": true} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 3, func(w *simtest.World) {
+				running := 0
+				program := simtest.Clustered{Adjust: discovers, Open: func(n *simtest.Node, cl *cluster.Cluster) error {
+					_, err := singleton.Start(cl, singleton.Config[any]{Name: "slow", New: func() actor.Receiver[any] { return slowToStop{n, &running} }})
+					return err
+				}}
+				host := w.Node("host", program)
+				w.Until("the singleton runs", time.Minute, simtest.That(func() bool { return running == 1 }))
+				other := w.Node("other", program)
+				w.Until("both are up", time.Minute, w.AllUp(host, other))
+				w.Run(12 * time.Second)
+				var handOver actor.Latch // lets the other member finish its exit
+				other.Do(func() {
+					require.NoError(w.T(), other.System().OnStop(actor.PhaseClusterExiting, "wait", func(ctx context.Context) error {
+						return other.System().Wait(ctx, &handOver)
+					}))
+				})
+				hostCluster := host.Cluster()
+				w.Stop(host)
+				stopped := w.Stop(other)
+				// The host restores a deleted entry within a second, so vary the moment within that second.
+				w.Run(time.Second + time.Duration(w.Rand("moment").IntN(1000))*time.Millisecond)
+				if handedOver {
+					w.Distance(w.Side(host), w.Side(other), 400*time.Millisecond)
+					w.Until("the singleton has stopped", time.Minute, simtest.That(func() bool { return running == 0 }))
+					w.Run(300 * time.Millisecond)
+				}
+				other.Do(func() { handOver.Open() })
+				if handedOver {
+					// Both have had their last messages read by now, but only the host's confirmation of its
+					// exit will arrive. So the host never learns that the other member has finished.
+					w.Run(250 * time.Millisecond)
+					w.OneWay(w.Side(other), w.Side(host))
+				}
+				w.Until("the other member has stopped", time.Minute, stopped)
+				require.Equal(w.T(), membership.Exiting, hostCluster.Status())
+				require.Equal(w.T(), handedOver, running == 0)
+
+				newcomer := discoveringFleet(w, 1, nil)[0]
+				w.Until("the new node is up", time.Minute, simtest.That(func() bool { return newcomer.Cluster() != nil && newcomer.Cluster().Up().IsOpen() }))
+				require.Zero(w.T(), running)
+				if handedOver {
+					require.Equal(w.T(), membership.Exiting, hostCluster.Status())
+				}
+				w.Run(time.Minute)
+				require.Equal(w.T(), 1, newcomer.Process(), "the new cluster doesn't yield to the one that ends")
+			})
+		})
+	}
 }
 
 func TestNoClusterFormsDuringAnOutageWithDiscovery(t *testing.T) {
