@@ -58,6 +58,10 @@ func (d *desk) prints(line, pattern string) {
 	time.Sleep(5 * time.Second)
 }
 
+// resumed matches the whole reply to "projection resume" for the courier of the sagas: one row,
+// without a note such as "paused", and without an error.
+const resumed = `^PROJECTION +NODE +OFFSET +BEHIND +HANDLED +SKIPPED *\noutbox-saga-triage +test:2551 +\d+\.\d+ +\S+ +\d+ +0 *\n$`
+
 func TestTheToolsShowALimitAsAnEntity(t *testing.T) {
 	atDesk(t, func(_ *testing.T, d *desk) {
 		d.prints("entity show limit-model permits", `"Kind":"requested".*"ID":"acme-2".*"Key":"acme"`)
@@ -69,7 +73,7 @@ func TestTheToolsShowALimitAsAnEntity(t *testing.T) {
 
 func TestSagasContinueAndLeftMessagesAreRejectedAfterALimitIsRemoved(t *testing.T) {
 	atDesk(t, func(t *testing.T, d *desk) {
-		d.prints("projection pause outbox-saga-triage", "paused")
+		d.prints("projection pause outbox-saga-triage", `\noutbox-saga-triage .* paused\n$`)
 		require.NoError(t, d.Begin(t.Context(), "acme-3")) // its request stays undelivered
 		d.WithoutLimit = true
 		d.node.Restart()
@@ -82,7 +86,7 @@ func TestSagasContinueAndLeftMessagesAreRejectedAfterALimitIsRemoved(t *testing.
 		d.keepsCourier = true
 		d.node.Restart()
 		time.Sleep(20 * time.Second)
-		d.prints("projection resume outbox-saga-triage", "outbox-saga-triage")
+		d.prints("projection resume outbox-saga-triage", resumed)
 		d.prints("outbox reject limit-model/permits -all -yes", "^rejected")
 		d.prints("outbox refused", `limit-model/permits .* saga-triage/acme-3 +troupe.limit.Request.v1`)
 	})
@@ -90,13 +94,13 @@ func TestSagasContinueAndLeftMessagesAreRejectedAfterALimitIsRemoved(t *testing.
 
 func TestASagaWhoseRequestIsRejectedWaitsUntilItIsCancelled(t *testing.T) {
 	atDesk(t, func(t *testing.T, d *desk) {
-		d.prints("projection pause outbox-saga-triage", "paused")
+		d.prints("projection pause outbox-saga-triage", `\noutbox-saga-triage .* paused\n$`)
 		require.NoError(t, d.Begin(t.Context(), "acme-3"))
 		time.Sleep(5 * time.Second) // the saga leaves memory, so the next release doesn't wake it
 		d.WithoutLimit, d.keepsCourier = true, true
 		d.node.Restart()
 		time.Sleep(20 * time.Second) // the courier starts after the node is up
-		d.prints("projection resume outbox-saga-triage", "outbox-saga-triage")
+		d.prints("projection resume outbox-saga-triage", resumed)
 		d.prints("outbox reject limit-model/permits -all -yes", "^rejected")
 
 		d.WithoutLimit = false
