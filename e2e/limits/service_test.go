@@ -91,12 +91,14 @@ func (s *service) complete(limit *saga.Limit, step saga.Step[matter]) saga.Step[
 	return step
 }
 
-// request is what a saga sends to the provider.
+// request is the JSON body of a call from a saga's step to the provider. It identifies the call,
+// and carries the name of the step's limit, if there is one, and the saga's state.
 type request struct {
 	saga.Call
 	Limit string
 	State matter
-	// Began is taken in the step, because the limits say nothing about the time that a request travels.
+	// Began is the time at which the step started the call. The provider can't use the time of arrival
+	// instead, because a limit controls when calls start, and network delays vary.
 	Began time.Time
 }
 

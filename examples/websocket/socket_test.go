@@ -39,12 +39,14 @@ func start(t *testing.T, database string) *troupe.Node {
 
 // client does what a browser must do to resume.
 type client struct {
-	t     *testing.T
-	ctx   context.Context
-	user  string
-	conn  *websocket.Conn
-	after uint64   // Seq of the last message received
-	texts []string // of all messages received
+	t    *testing.T
+	ctx  context.Context
+	user string
+	conn *websocket.Conn
+	// after is the Seq of the last message that the client has received.
+	after uint64
+	// texts holds the text of each message that the client has received, in the order of arrival.
+	texts []string
 	// unconfirmed holds the messages that were sent, but haven't come back yet.
 	unconfirmed []Frame
 }

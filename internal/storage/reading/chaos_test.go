@@ -84,11 +84,14 @@ type observers struct {
 	w         *simtest.World
 	kind      uint64
 	services  map[*troupe.Node]*service
-	totals    map[string][]int // after each stored event
 	followed  map[followerKey]uint64
 	projected map[string]uint64
-	names     map[string][]string    // of each stored event
-	passed    map[followerKey]uint64 // sequence number at which a follower of events would resume
+	// totals maps each entity's id to its total after each of its stored events, oldest first.
+	totals map[string][]int
+	// names maps each entity's id to the names of its stored events, oldest first.
+	names map[string][]string
+	// passed holds the sequence number at which each follower of events would resume.
+	passed map[followerKey]uint64
 }
 
 type followerKey struct {

@@ -37,14 +37,22 @@ type referee struct {
 	cases      map[string]int
 }
 
-// record is what the referee knows about one saga.
+// record holds the referee's observations of one saga, against which it checks the saga's later
+// calls and its outcome.
 type record struct {
-	host    uint64   // the process that has last claimed or written the saga's journal
-	effects []string // the keys of the actions that may have had an effect, and must be undone
-	// compensated has the key of each action whose compensation has begun, and whether it has succeeded.
+	// host identifies the process that most recently claimed or wrote the saga's journal.
+	host uint64
+	// effects lists the keys of the actions that may have had an effect. If the saga fails, it must
+	// compensate each of them.
+	effects []string
+	// compensated contains the key of each action whose compensation has begun. The value is true
+	// once the compensation has succeeded.
 	compensated map[string]bool
-	notified    bool    // the latest call of an order's last step has succeeded
-	final       *result // what the final action of a review was told
+	// notified is set if the saga is an order, and the latest call of its last step has succeeded.
+	notified bool
+	// final holds the outcome, cause and state that the final action of a review has received. It is
+	// nil until that action has run.
+	final *result
 }
 
 type result struct {
