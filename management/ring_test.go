@@ -17,7 +17,8 @@ type lockProbe struct {
 }
 
 func (p *lockProbe) Write(b []byte) (int, error) {
-	if p.unlocked = p.mu.TryLock(); p.unlocked {
+	p.unlocked = p.mu.TryLock()
+	if p.unlocked {
 		p.mu.Unlock()
 	}
 	return p.ResponseWriter.Write(b)
