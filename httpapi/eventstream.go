@@ -42,23 +42,16 @@ func canFlush(w http.ResponseWriter) bool {
 type eventStream struct {
 	node   *troupe.Node
 	cancel func() // ends the request after a failed write
-	opened bool   // whether the status has been written; used only by the handler's goroutine
 
 	mu        sync.Mutex          // guards the fields below, and serializes the writes
 	w         http.ResponseWriter // nil once the handler returns, after which it must not be used
+	opened    bool                // whether the status has been written
 	keepAlive actor.Timer
 }
 
-// open writes the status and the headers, unless it has already done so.
-func (s *eventStream) open() {
-	if s.opened {
-		return
-	}
-	s.opened = true
-	beginEvents(s.w)
-	s.scheduleKeepAlive()
-}
-
+// scheduleKeepAlive sends a comment at intervals. If the first state is slow, as in a database
+// outage, the first comment also opens the stream. A proxy would otherwise time out and answer
+// with 504, after which a browser never reconnects.
 func (s *eventStream) scheduleKeepAlive() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +67,8 @@ func (s *eventStream) scheduleKeepAlive() {
 	})
 }
 
-// send writes and flushes one event. If that fails, it ends the request.
+// send writes and flushes one event, after the status if it is the first. If that fails, it ends
+// the request.
 func (s *eventStream) send(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,6 +80,10 @@ func (s *eventStream) send(format string, args ...any) {
 	// That call may have replaced the short deadline that Node.Stream sets when the node stops.
 	if s.node.Context().Err() != nil {
 		_ = controller.SetWriteDeadline(now.Add(lastWriteTimeout))
+	}
+	if !s.opened {
+		s.opened = true
+		beginEvents(s.w)
 	}
 	if _, err := fmt.Fprintf(s.w, format, args...); err != nil || controller.Flush() != nil {
 		s.cancel()
@@ -102,4 +100,15 @@ func (s *eventStream) close() {
 	if s.keepAlive != nil {
 		s.keepAlive.Stop()
 	}
+}
+
+// closeIfUnused closes a stream that has written nothing, so that the caller can send another
+// response without racing with a keep-alive. It reports whether it has done so.
+func (s *eventStream) closeIfUnused() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.opened {
+		s.w = nil
+	}
+	return !s.opened
 }

@@ -80,8 +80,13 @@ func (rt *route) serveLive(w http.ResponseWriter, r *http.Request, id string) (e
 		r = r.WithContext(ctx)
 		stream := &eventStream{node: rt.service.node, w: w, cancel: cancel}
 		defer stream.close()
+		if r.Method != http.MethodHead {
+			stream.scheduleKeepAlive()
+		}
 		err = rt.sendStates(stream, r, id)
-		if err != nil && stream.opened {
+		if unused := stream.closeIfUnused(); unused && err == nil { // only a HEAD ends like that
+			beginEvents(w)
+		} else if !unused && err != nil {
 			problem := rt.explain(http.Header{}, r, err, progress{outcome: OutcomeNotDone})
 			stream.send(problemEvent, problem.encode())
 			err = nil
@@ -102,11 +107,7 @@ func (rt *route) sendStates(stream *eventStream, r *http.Request, id string) (er
 		if err == nil {
 			data, err = rt.encode(r, state.value)
 		}
-		if err != nil {
-			return false
-		}
-		stream.open()
-		if r.Method == http.MethodHead {
+		if err != nil || r.Method == http.MethodHead {
 			return false
 		}
 		if !bytes.Equal(data, sent) { // a change of hidden fields causes no event

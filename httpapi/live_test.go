@@ -40,6 +40,21 @@ func TestALiveRouteSendsATemporaryFailureAsAnEvent(t *testing.T) {
 	})
 }
 
+func TestALiveRouteAnswersBeforeAProxyTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, _ := start(t, func(c *charity, api *httpapi.API) {
+			httpapi.Live(api, "GET /slow/{id}", c.reader, httpapi.View(func(*http.Request, PublicFund) (int, error) {
+				time.Sleep(20 * time.Second)
+				return 0, httpapi.ErrForbidden
+			}))
+		})
+		got := node.Request("GET", "/slow/a", "")
+		require.Equal(t, "text/event-stream", got.Header.Get("Content-Type"))
+		require.Regexp(t, `^200 : keep-alive\n\nevent: problem\ndata: \{.*"status":403.*\}$`, got.String())
+		require.Equal(t, 403, node.Request("HEAD", "/slow/a", "").Status)
+	})
+}
+
 func TestAFullPortLetsABrowserReconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := troupetest.Start(t, func(n *troupe.Node) error {
