@@ -155,6 +155,7 @@ section_limits() {
 	packages="$(git grep -l 'measured\.AtMost' -- '*_test.go' | sed 's|/[^/]*$||; s|^|./|' | sort -u | grep -v '/artifactstate$')"
 	# shellcheck disable=SC2086
 	TROUPE_TEST_LIMITS=1 go test -vet=off -p 1 $packages -run "^Test($(IFS='|' && echo "${tests[*]}"))\$"
+	go test -vet=off -timeout 3m ./httpapi -run '^TestARequestCostsInProportionToItsSize$' -large
 }
 
 section_api() { batch .ci/api; }

@@ -27,6 +27,10 @@ type Config struct {
 	Statuses troupe.Statuses
 	// BodyMax limits the size of a request's body, in bytes. Default 256 KiB.
 	BodyMax int
+	// RefuseNUL refuses a request with the character U+0000 in a text of its body or its parameters.
+	// PostgreSQL can't store that character in a text or jsonb column, so one such text would stop a
+	// projection that writes it there. The status is 422. Default false: the character is accepted.
+	RefuseNUL bool
 	// AuthScheme is the scheme of the Authorization header, such as "Bearer" or "Basic". It appears
 	// in 401 responses, and in the document for the routes with [Authorize], [Set], [ID] or [Check];
 	// checking the credentials is up to your functions. [DocSecurity] describes cookies, API keys

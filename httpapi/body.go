@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 
@@ -82,4 +83,16 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int, buffer *bytes.B
 		return nil, refuse(http.StatusBadRequest, "the body is incomplete, or has arrived too slowly")
 	}
 	return bytes.TrimRight(bytes.TrimPrefix(data, []byte("\ufeff")), " \t\r\n"), nil
+}
+
+// explainEncoding returns err, the refusal of a body, or a clearer one if the body isn't JSON because
+// it is compressed. The header alone is no reason to refuse: some clients name a character set in it,
+// and middleware that decompresses the body may leave it in place.
+func explainEncoding(w http.ResponseWriter, r *http.Request, err error) error {
+	encoded := slices.ContainsFunc(r.Header.Values("Content-Encoding"), func(name string) bool { return name != "" && !strings.EqualFold(name, "identity") })
+	if refused, ok := errors.AsType[*refusal](err); !ok || refused.status != http.StatusBadRequest || !encoded {
+		return err
+	}
+	w.Header().Set("Accept-Encoding", "identity")
+	return refuse(http.StatusUnsupportedMediaType, "the body has a Content-Encoding, and isn't JSON: send it without compression")
 }

@@ -1,20 +1,13 @@
 package httpapi
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
-	"math/big"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/validation"
 )
 
 const (
@@ -22,12 +15,13 @@ const (
 	fieldErrorsMax = 10 // invalid values that a response lists
 )
 
-// checker validates well-formed JSON against a schema. It checks types and field names itself, and
-// passes the values that have further constraints, such as a minimum, to huma.
+// checker validates JSON against a schema, in one pass and before anything is decoded. Its results
+// are meaningless for malformed JSON. It checks objects and arrays itself, and passes only strings,
+// numbers and booleans to huma (scalars.go).
 //
-// huma alone would need the whole request as a tree of maps, which costs more than decoding it. Such
-// a tree also keeps only one of two fields with the same name, whereas encoding/json uses both, so
-// the other would reach the command without being validated.
+// For the rest, huma would need the request as a tree of maps, which costs more than decoding it.
+// Such a tree also keeps only one of two fields with the same name, whereas encoding/json uses both,
+// so the other would reach the command without being validated.
 type checker struct {
 	scanner
 	schemas  *schemas
@@ -37,228 +31,273 @@ type checker struct {
 	path  [nestingMax]int
 	depth int
 
-	errors []FieldError
-	// completed is data[:copied] with the defaults of absent fields inserted, and with integers and
-	// times in their standard form. It is nil as long as no such change is needed.
-	completed []byte
-	copied    int
+	errors  []FieldError
+	stopped bool // whether further errors are of no interest, which ends the pass or the trial
+	objects int  // number of objects so far
+	completion
+
+	comparing bool // whether the fingerprints of values are needed (fingerprint.go)
+	inTrial   bool // whether the checker is trying one of several alternatives (choices.go)
+	decoding  bool // whether the checker looks only for values that can't be decoded (decode.go)
+
+	// These caches keep the cost of a request in proportion to its size. They are nil until needed.
+	literals       map[*any][]byte
+	literalPrints  map[literalIn]fingerprint
+	verdicts       map[choice]bool
+	unicodeClasses map[string]bool
 }
 
-// validation holds the buffers of huma.Validate.
-type validation struct {
-	path   huma.PathBuffer
-	result huma.ValidateResult
-}
-
-var validations = sync.Pool{New: func() any { return new(validation) }}
-
-// check validates the next value, and moves past it. schema is nil if any value is allowed.
-func (c *checker) check(schema *huma.Schema) {
-	schema = c.schemas.resolve(schema)
+// check validates the next value, and moves past it. declared is nil if any value is allowed. If
+// c.comparing is set, it returns the value's fingerprint.
+func (c *checker) check(declared *huma.Schema) (hash fingerprint) {
+	schema := c.schemas.resolve(declared)
 	nullable := schema.Nullable
 	if ref := nullableStruct(schema); ref != nil {
 		schema, nullable = c.schemas.resolve(ref), true
 	}
 	got := c.nextType()
-	start, count, errorsBefore := c.pos, 0, len(c.errors)
+	start, errorsBefore := c.pos, len(c.errors)
 	switch {
-	case got == huma.TypeNull && nullable || errorsBefore == fieldErrorsMax:
+	case got == huma.TypeNull && nullable:
 		c.skip()
-		return
+		return 0
+	case c.decoding && got != huma.TypeNull && c.schemas.goTypes[declared].fallible:
+		c.tryDecoding(c.schemas.goTypes[declared].Type, c.skip())
 	case schema.Type != got && schema.Type != "" && (schema.Type != huma.TypeInteger || got != huma.TypeNumber):
-		c.fail("", fmt.Sprintf("expected %s, not %s", schema.Type, got))
+		c.fail("expected %s, not %s", schema.Type, got)
 		c.skip()
-	case schema.Type == huma.TypeInteger:
-		c.checkInteger()
-	case schema.Format == "date-time" && c.schemas.times[schema]:
-		c.checkTime()
+	case got == huma.TypeString:
+		hash = c.checkString(schema)
+	case got == huma.TypeNumber:
+		hash = c.checkNumber(schema)
 	case got != huma.TypeObject && got != huma.TypeArray:
-		c.skip()
+		hash = c.checkKeyword(schema)
 	case c.depth == nestingMax:
-		c.fail("", fmt.Sprintf("the value is nested more than %d levels deep", nestingMax))
+		c.fail("the value is nested more than %d levels deep", nestingMax)
 		c.skip()
-	case got == huma.TypeObject:
-		c.checkObject(schema)
 	default:
-		count = c.checkArray(schema)
+		hash = c.checkContainer(schema)
 	}
-	if len(c.errors) == errorsBefore && needsValidation(schema, count) {
-		c.validate(schema, got, c.data[start:c.pos])
+	if hasChoices(schema) && len(c.errors) == errorsBefore && !c.stopped && !c.decoding {
+		c.checkChoices(schema, start)
 	}
+	return hash
 }
 
-// checkInteger moves past the next number. A schema counts numbers such as 5.0 and 1e3 as integers,
-// and some clients send them, so it rewrites them in the form that encoding/json requires. Decoding
-// reports the numbers that remain unsuitable.
-func (c *checker) checkInteger() {
-	start := c.pos
-	number := c.skip()
-	if !slices.ContainsFunc(number, func(b byte) bool { return b == '.' || b > '9' }) || !modestNumber.Match(number) {
-		return
+// checkContainer checks the next object or array.
+func (c *checker) checkContainer(schema *huma.Schema) (hash fingerprint) {
+	wasComparing, listed := c.comparing, len(schema.Enum) > 0 || schema.Const != nil
+	c.comparing = wasComparing || listed || schema.UniqueItems
+	if c.peek() == '{' {
+		hash = c.checkObject(schema)
+	} else {
+		hash = c.checkArray(schema)
 	}
-	if exact, ok := new(big.Rat).SetString(string(number)); ok && exact.IsInt() {
-		c.rewrite(start, exact.Num().Append(nil, 10))
+	c.pos = min(c.pos+1, len(c.data)) // the closing bracket
+	if listed {
+		c.checkListed(schema, hash)
 	}
+	c.comparing = wasComparing
+	return hash
 }
 
-// checkTime moves past the next string, which is meant for a time.Time, and rewrites it in UTC. A
-// message from another node arrives with its times in UTC, so an offset would make the command, and
-// perhaps its id, depend on the node that has received the request.
-func (c *checker) checkTime() {
-	start := c.pos
-	var t time.Time
-	if t.UnmarshalText(unquote(c.skip())) != nil {
-		c.fail("", "expected a time such as 2030-01-31T12:00:00Z")
-		return
+// checkArray checks the next array, and stops at its closing bracket.
+func (c *checker) checkArray(schema *huma.Schema) fingerprint {
+	var seen map[fingerprint]struct{} // nil unless duplicates are of interest
+	if schema.UniqueItems {
+		seen = map[fingerprint]struct{}{}
 	}
-	inUTC, err := t.UTC().MarshalJSON()
-	if err != nil { // no response could contain the time
-		c.fail("", "expected a time whose year in UTC is from 0 to 9999")
-	} else if !bytes.Equal(inUTC, c.data[start:c.pos]) {
-		c.rewrite(start, inUTC)
-	}
-}
-
-// rewrite replaces the JSON from start to the scanner's position, in the text that will be decoded.
-func (c *checker) rewrite(start int, replacement []byte) {
-	c.completed = append(append(c.completed, c.data[c.copied:start]...), replacement...)
-	c.copied = c.pos
-}
-
-// modestNumber matches the numbers that are short enough to be converted exactly at little cost.
-var modestNumber = regexp.MustCompile(`^-?[0-9.]{1,40}([eE][+-]?[01]?[0-9])?$`)
-
-// checkArray checks the items of the next array, and returns their number.
-func (c *checker) checkArray(schema *huma.Schema) (count int) {
+	hash, count, errorsBefore, repeats := emptyArray, 0, len(c.errors), false
 	c.pos++
 	c.depth++
-	for ; c.peek() != ']'; count++ {
+	for ; c.hasMore() && !c.stopped; count++ {
+		if repeats || schema.MaxItems != nil && count >= *schema.MaxItems {
+			c.skip() // the array is invalid, whatever else it contains
+			continue
+		}
 		c.path[c.depth-1] = -1 - count
-		c.check(schema.Items)
-	}
-	c.depth--
-	c.pos++
-	return count
-}
-
-func (c *checker) checkObject(schema *huma.Schema) {
-	c.pos++
-	c.depth++
-	present, empty := make([]*huma.Schema, 0, 16), c.peek() == '}'
-	for c.peek() != '}' {
-		c.path[c.depth-1] = c.pos
-		switch property := propertyNamed(schema, unquote(c.skip())); {
-		case len(c.errors) == fieldErrorsMax:
-			c.skip()
-		case slices.Contains(present, property):
-			c.fail("", "the field occurs twice")
-			c.skip()
-		case property != nil:
-			present = append(present, property)
-			c.check(property)
-		case schema.AdditionalProperties == false:
-			c.fail("", fmt.Sprint("unknown field; the known fields are ", slices.Sorted(maps.Keys(schema.Properties))))
-			c.skip()
-		default:
-			values, _ := schema.AdditionalProperties.(*huma.Schema)
-			c.check(values)
+		item := c.check(schema.Items)
+		if c.comparing {
+			hash = c.combine(hash, item)
+		}
+		if seen != nil && len(c.errors) == errorsBefore { // an invalid item has no proper fingerprint
+			_, repeats = seen[item]
+			seen[item] = struct{}{}
 		}
 	}
 	c.depth--
-	if len(present) < len(schema.Properties) {
-		c.checkAbsent(schema, present, empty)
+	switch {
+	case schema.MaxItems != nil && count > *schema.MaxItems:
+		c.fail(validation.MsgExpectedMaxItems, *schema.MaxItems)
+	case schema.MinItems != nil && count < *schema.MinItems:
+		c.fail(validation.MsgExpectedMinItems, *schema.MinItems)
+	case repeats:
+		c.fail("%s", validation.MsgExpectedArrayItemsUnique)
 	}
-	c.pos++
+	return hash
 }
 
-// propertyNamed returns the property that encoding/json would match with name, or nil.
-func propertyNamed(schema *huma.Schema, name []byte) *huma.Schema {
-	if property := schema.Properties[string(name)]; property != nil {
-		return property
+// member is a member of an object that the object's schema mentions by name.
+type member struct {
+	name []byte // as the schema spells it
+	null bool
+}
+
+// checkObject checks the next object, and stops at its closing brace.
+func (c *checker) checkObject(schema *huma.Schema) fingerprint {
+	var entries map[fingerprint]fingerprint // the members without a property; nil if they don't matter
+	if (c.comparing || schema.MinProperties != nil || schema.MaxProperties != nil) && schema.AdditionalProperties != false {
+		entries = map[fingerprint]fingerprint{}
 	}
+	c.objects++
+	c.pos++
+	c.depth++
+	present, empty, hash, fields := make([]member, 0, 16), !c.hasMore(), emptyObject, 0
+	for c.hasMore() && !c.stopped {
+		c.path[c.depth-1] = c.pos
+		quoted := c.skip()
+		if schema.MaxProperties != nil && fields+len(entries) > *schema.MaxProperties {
+			c.skip()
+			continue
+		}
+		name := unquote(quoted)
+		property, otherSpelling := propertyNamed(schema, name)
+		if otherSpelling != "" {
+			name = []byte(otherSpelling)
+		}
+		m := member{name, c.peek() == 'n'}
+		switch {
+		case property != nil && slices.ContainsFunc(present, func(earlier member) bool { return string(earlier.name) == string(name) }):
+			c.fail("the field occurs twice")
+			c.skip()
+		case property != nil:
+			present, fields = append(present, m), fields+1
+			hash += c.checkField(schema, property, m)
+		case schema.AdditionalProperties == false:
+			c.failUnknown(schema)
+			c.skip()
+		default:
+			if slices.Contains(schema.Required, string(m.name)) && find(present, string(m.name)) == nil {
+				present = append(present, m)
+			}
+			c.checkKey(schema, quoted, m.name)
+			values, _ := schema.AdditionalProperties.(*huma.Schema)
+			value := c.check(values)
+			if entries != nil {
+				entries[c.ofText(m.name)] = value // as in a Go map, the last of equal keys wins
+			}
+		}
+	}
+	c.depth--
+	c.checkMembers(schema, present, fields+len(entries))
+	if c.schemas.hasDefaults && fields < len(schema.Properties) {
+		c.insertDefaults(schema, present, empty)
+	}
+	if c.comparing {
+		for key, value := range entries { //det:ok a sum doesn't depend on the order
+			hash += c.combine(key, value)
+		}
+	}
+	return hash
+}
+
+// checkField checks the value of m, and returns its share of the object's fingerprint.
+func (c *checker) checkField(object, property *huma.Schema, m member) fingerprint {
+	if c.inTrial && m.null && !slices.Contains(object.Required, string(m.name)) {
+		c.skip() // the schemas of providers are written for huma, which takes such a null for an absent field
+		return 0
+	}
+	value := c.check(property)
+	if !c.comparing {
+		return 0
+	}
+	return c.ofField(m.name, property, value)
+}
+
+// checkKey checks a key of a map. Its errors have the location of the map, which doesn't quote it.
+func (c *checker) checkKey(object *huma.Schema, quoted, key []byte) {
+	c.depth--
+	c.checkNUL(key)
+	if c.decoding && c.schemas.goTypes[object].textKeys {
+		c.tryDecoding(c.schemas.goTypes[object].Key(), quoted)
+	}
+	c.depth++
+}
+
+// propertyNamed returns the property that encoding/json would match with name, or nil. If the
+// property's own name is in another letter case, it returns that name too.
+func propertyNamed(schema *huma.Schema, name []byte) (_ *huma.Schema, otherSpelling string) {
+	if property := schema.Properties[string(name)]; property != nil || len(schema.Properties) == 0 {
+		return property, ""
+	}
+	text := string(name)
 	for known, property := range schema.Properties { //det:ok schemas.object allows at most one match
-		if strings.EqualFold(known, string(name)) {
-			return property
+		if strings.EqualFold(known, text) {
+			return property, known
+		}
+	}
+	return nil, ""
+}
+
+// find returns the member with the given name, or nil.
+func find(members []member, name string) *member {
+	for i := range members {
+		if string(members[i].name) == name {
+			return &members[i]
 		}
 	}
 	return nil
 }
 
-// checkAbsent reports the required fields that an object lacks, and inserts the defaults of the
-// others. The scanner is at the object's closing brace, and empty is set if it has no members.
-func (c *checker) checkAbsent(schema *huma.Schema, present []*huma.Schema, empty bool) {
+// checkMembers checks that an object has the right members. count is the number of all its members.
+func (c *checker) checkMembers(schema *huma.Schema, present []member, count int) {
+	if schema.MaxProperties != nil && count > *schema.MaxProperties {
+		c.fail(validation.MsgExpectedMaxProperties, *schema.MaxProperties)
+		return // the remaining members were skipped
+	}
+	if schema.MinProperties != nil && count < *schema.MinProperties {
+		c.fail(validation.MsgExpectedMinProperties, *schema.MinProperties)
+	}
 	for _, name := range schema.Required {
-		if !slices.Contains(present, schema.Properties[name]) {
-			c.fail("."+name, "the field is required")
+		if find(present, name) == nil && c.noteFailure() {
+			c.record("."+name, "the field is required")
 		}
 	}
-	if !c.schemas.hasDefaults {
+	if len(schema.DependentRequired) == 0 {
 		return
 	}
-	for name, property := range schema.Properties { //det:ok the order of members doesn't matter
-		if property.Default == nil || slices.Contains(present, property) {
-			continue
+	has := func(name string) bool { m := find(present, name); return m != nil && !m.null }
+	for _, m := range present {
+		for _, dependent := range schema.DependentRequired[string(m.name)] {
+			if !m.null && !has(dependent) {
+				c.fail(validation.MsgExpectedDependentRequiredProperty, dependent, string(m.name))
+			}
 		}
-		if !empty {
-			c.rewrite(c.pos, []byte(","))
-		}
-		object, _ := json.Marshal(map[string]any{name: property.Default}) // it was encoded for the document
-		c.rewrite(c.pos, object[1:len(object)-1])
-		empty = false
 	}
 }
 
-// needsValidation reports whether a value may violate a constraint of s that the checker doesn't
-// cover. items is the length of the value, if it is an array.
-func needsValidation(s *huma.Schema, items int) bool {
-	return s.Enum != nil || s.Const != nil || s.OneOf != nil || s.AnyOf != nil || s.AllOf != nil || s.Not != nil ||
-		s.Minimum != nil || s.Maximum != nil || s.ExclusiveMinimum != nil || s.ExclusiveMaximum != nil || s.MultipleOf != nil ||
-		s.MinLength != nil || s.MaxLength != nil || s.Pattern != "" || s.ContentEncoding != "" || s.Format != "" && s.Type == huma.TypeString ||
-		s.MinProperties != nil || s.MaxProperties != nil || len(s.DependentRequired) > 0 ||
-		s.UniqueItems || s.MinItems != nil && items < *s.MinItems || s.MaxItems != nil && items > *s.MaxItems
+func (c *checker) failUnknown(schema *huma.Schema) {
+	if c.noteFailure() {
+		c.record("", fmt.Sprint("unknown field; the known fields are ", slices.Sorted(maps.Keys(schema.Properties))))
+	}
 }
 
-// validate lets huma check one value, whose JSON is data.
-func (c *checker) validate(schema *huma.Schema, jsonType string, data []byte) {
-	value, err := parseValue(jsonType, data)
-	if err != nil {
-		c.fail("", "a number is out of range")
-		return
+// fail reports that the current value is invalid. The message must not contain the value, which may
+// be a secret.
+func (c *checker) fail(format string, args ...any) {
+	if c.noteFailure() {
+		c.record("", fmt.Sprintf(format, args...))
 	}
-	v := validations.Get().(*validation)
-	defer validations.Put(v)
-	result := &v.result
-	huma.Validate(c.schemas, schema, &v.path, huma.ModeWriteToServer, value, result)
-	for _, err := range result.Errors {
-		message := err.Error()
-		if detail, ok := errors.AsType[*huma.ErrorDetail](err); ok {
-			message = detail.Message // without the value, which may be a secret
-		}
-		c.fail("", message)
-	}
-	result.Reset()
 }
 
-// parseValue decodes data into an interface, with shortcuts for the most common types.
-func parseValue(jsonType string, data []byte) (any, error) {
-	switch jsonType {
-	case huma.TypeString:
-		return string(unquote(data)), nil
-	case huma.TypeNumber:
-		return strconv.ParseFloat(string(data), 64)
-	}
-	var value any
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.UseNumber() // as float64, large ids that differ would violate uniqueItems
-	err := decoder.Decode(&value)
-	return value, err
+// noteFailure is called for an invalid value, and reports whether the error is to be recorded.
+func (c *checker) noteFailure() bool {
+	c.stopped = c.stopped || c.inTrial // one failure decides a trial
+	return !c.stopped && !c.decoding
 }
 
-// fail records an error of the current value. suffix is appended to the value's location.
-func (c *checker) fail(suffix, message string) {
-	if len(c.errors) == fieldErrorsMax {
-		return
-	}
+// record adds an error of the current value. suffix is appended to the value's location.
+func (c *checker) record(suffix, message string) {
 	location := c.location
 	for _, step := range c.path[:c.depth] {
 		if step < 0 {
@@ -269,4 +308,5 @@ func (c *checker) fail(suffix, message string) {
 		}
 	}
 	c.errors = append(c.errors, FieldError{location + suffix, message})
+	c.stopped = len(c.errors) == fieldErrorsMax
 }

@@ -31,6 +31,7 @@ var ownCauses = []cause{
 	{http.StatusConflict, "troupe.persistence.Repeated", "an earlier attempt has succeeded (the outcome is then done)", persistence.ErrRepeated},
 	{http.StatusConflict, "troupe.KeyConflict", "the request conflicts with an earlier one", nil},
 	{http.StatusRequestEntityTooLarge, "troupe.TooLarge", "the request is too large", nil},
+	{http.StatusUnsupportedMediaType, "troupe.UnsupportedEncoding", "the body has a Content-Encoding, and isn't JSON", nil},
 	{http.StatusUnprocessableEntity, "troupe.Invalid", "a field is unknown, missing or invalid", nil},
 	{http.StatusInternalServerError, "troupe.Internal", "internal error", nil},
 	{http.StatusServiceUnavailable, "troupe.Unavailable", "the service is overloaded or unavailable at the moment", nil},

@@ -78,6 +78,9 @@ func (rt *route) findID() error {
 			"and a name, or bind the wildcards that don't identify the entity to a command's fields with the tag path")
 	}
 	rt.idWildcard = candidates[0]
+	if p := rt.input.parameter(inPath, rt.idWildcard); p != nil {
+		p.isID = true
+	}
 	return nil
 }
 

@@ -6,45 +6,116 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// decode stores the JSON in data in the variable that into points to, and validates it against
-// schema. After an error, the variable must be discarded. location names the part of the request
-// that data comes from.
+// decode validates the JSON in data against schema, and stores it in the variable that into points
+// to. After an error, the variable must be discarded. location names the part of the request that
+// data comes from. The error has the status 400 if data isn't JSON, and otherwise 422.
+//
+// Validation comes first, because decoding builds a whole struct for the two bytes of {}. Most
+// requests then need no separate check of the syntax, since json.Unmarshal begins with one.
 func (s *schemas) decode(location string, schema *huma.Schema, data []byte, into any) error {
 	if !utf8.Valid(data) { // encoding/json would silently replace the invalid bytes
 		return refuse(http.StatusBadRequest, "%s: malformed JSON: the text isn't UTF-8", location)
 	}
-	// Decoding comes first, because the checker relies on its check of the syntax. Its other errors
-	// are reported last, because those of the checker are more precise.
-	err := json.Unmarshal(data, into)
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return refuse(http.StatusBadRequest, "%s: malformed JSON at byte %d: %v", location, syntax.Offset, syntax)
-	}
 	c := checker{scanner: scanner{data: data}, schemas: s, location: location}
+	c.insertedMax = len(data) + 4096
 	c.check(schema)
+	sparse := c.objects > 100 && len(data) < 32*c.objects // whether decoding takes much more memory than data
+	if (len(c.errors) > 0 || c.inserted > 0 || sparse) && !json.Valid(data) {
+		return explainJSON(location, json.Unmarshal(data, new(struct{})))
+	}
 	if len(c.errors) > 0 {
 		return invalid(c.errors...)
 	}
-	if c.completed != nil {
-		reflect.ValueOf(into).Elem().SetZero()
-		err = json.Unmarshal(append(c.completed, data[c.copied:]...), into)
+	if needed := c.inserted; needed > c.insertedMax {
+		c.pos, c.completion = 0, completion{completed: make([]byte, 0, len(data)+needed), insertedMax: needed}
+		c.check(schema)
+	}
+	if c.inserted > 0 {
+		data = append(c.completed, data[c.copied:]...)
+	}
+	if sparse && s.hasFallible {
+		if err := s.findUndecodable(location, schema, data); err != nil {
+			return err
+		}
+	}
+	err := json.Unmarshal(data, into)
+	if err == nil {
+		return nil
+	}
+	if json.Valid(data) {
+		if precise := s.findUndecodable(location, schema, data); precise != nil {
+			return precise
+		}
+		err = withoutSyntaxError(err)
 	}
 	return explainJSON(location, err)
 }
 
-// explainJSON converts the error of decoding well-formed JSON, which may be nil, into a refusal.
-func explainJSON(location string, err error) error {
+// withoutSyntaxError hides a syntax error that arose within a field's own method.
+func withoutSyntaxError(err error) error {
+	if _, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return errors.New(undecodable)
+	}
+	return err
+}
+
+// findUndecodable decodes the values whose types may refuse them, one at a time, and returns their
+// errors. An error of json.Unmarshal wouldn't reveal which value has caused it.
+func (s *schemas) findUndecodable(location string, schema *huma.Schema, data []byte) error {
+	c := checker{scanner: scanner{data: data}, schemas: s, location: location, decoding: true}
+	c.check(schema)
+	if len(c.errors) > 0 {
+		return invalid(c.errors...)
+	}
+	return nil
+}
+
+// tryDecoding records an error if the JSON in value can't be decoded into a variable of type t.
+func (c *checker) tryDecoding(t reflect.Type, value []byte) {
+	var err error
+	variable := reflect.New(t).Interface()
+	if custom, ok := variable.(json.Unmarshaler); ok {
+		err = custom.UnmarshalJSON(value) // json.Unmarshal would allocate for each of many short values
+	} else {
+		err = json.Unmarshal(value, variable)
+	}
 	if err == nil {
-		return nil
+		return
+	}
+	message := fmt.Sprintf("%.300s", err)
+	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		message = explainMismatch(mismatch)
+	} else if reveals(message, value) {
+		message = undecodable
+	}
+	c.record("", message)
+}
+
+const undecodable = "the value doesn't have the form that its type requires"
+
+// quotedCharacter matches the part of a syntax error that quotes the request.
+var quotedCharacter = regexp.MustCompile(` '(\\.[^']*|[^'])'`)
+
+// explainJSON converts an error of json.Unmarshal into a refusal that quotes no value.
+func explainJSON(location string, err error) error {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		cause := quotedCharacter.ReplaceAllString(strings.Split(syntax.Error(), " (expecting")[0], "")
+		return refuse(http.StatusBadRequest, "%s: malformed JSON at byte %d: %s", location, syntax.Offset, cause)
 	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		location = strings.TrimSuffix(location+"."+mismatch.Field, ".")
-		return invalid(FieldError{location, fmt.Sprintf("the %.50s doesn't fit the type %v", mismatch.Value, mismatch.Type.Kind())})
+		return invalid(FieldError{strings.TrimSuffix(location+"."+mismatch.Field, "."), explainMismatch(mismatch)})
 	}
-	return invalid(FieldError{location, err.Error()}) // from a field's UnmarshalText or UnmarshalJSON
+	return invalid(FieldError{location, undecodable})
+}
+
+func explainMismatch(mismatch *json.UnmarshalTypeError) string {
+	jsonType, _, _ := strings.Cut(mismatch.Value, " ") // a number is followed by its digits
+	return fmt.Sprintf("the %s doesn't fit the type %v", jsonType, mismatch.Type.Kind())
 }

@@ -25,9 +25,9 @@ package httpapi
 // spelling of a name can reach another field. A request is authorized, validated and decoded
 // completely before anything is sent.
 //
-// The library huma generates the schemas, checks constraints and encodes the document. schema.go
-// corrects the schemas where they would differ from the behaviour of encoding/json. Routes are
+// The library huma generates the schemas, checks strings and numbers, and encodes the document.
+// schema.go corrects the schemas where they would differ from encoding/json. Routes are
 // plain http.Handlers instead of huma operations, because an operation needs its input as a
 // compile-time type, whereas the fields that a client may set differ from route to route.
 //
-// Read route.go first, and then input.go and checker.go.
+// Read route.go first, and then input.go, decode.go and checker.go.

@@ -23,6 +23,7 @@ func (s *service) beginDocument() error {
 	}
 	named := huma.NewMapRegistry(schemaPrefix, huma.DefaultSchemaNamer)
 	s.requests = newSchemas(named, namer, true)
+	s.requests.refuseNUL = s.cfg.RefuseNUL
 	s.responses = newSchemas(named, namer, false)
 	s.document = &huma.OpenAPI{
 		OpenAPI: "3.1.0", Info: &huma.Info{Title: s.cfg.Title, Version: s.cfg.Version},

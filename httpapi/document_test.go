@@ -48,7 +48,7 @@ func TestTheDocumentIsTheSameWithoutANode(t *testing.T) {
 	require.Equal(t, strings.TrimSpace(string(printed)), served)
 
 	signed := lookUp(t, served, "paths", "/funds/{id}/signed", "post")
-	require.Equal(t, strings.Fields("201 400 401 402 403 404 409 413 422 500 503"), keysOf(t, lookUp(t, signed, "responses")))
+	require.Equal(t, strings.Fields("201 400 401 402 403 404 409 413 415 422 500 503"), keysOf(t, lookUp(t, signed, "responses")))
 	require.Contains(t, lookUp(t, served, "components", "responses", "402", "description"), errUnwelcome.Error())
 	require.Contains(t, lookUp(t, signed, "parameters"), key)
 	require.JSONEq(t, `[{"authorization":[]}]`, lookUp(t, signed, "security"))

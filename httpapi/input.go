@@ -20,6 +20,7 @@ type input struct {
 	setters    []setter
 	parameters []*parameter
 	body       *body
+	wildcards  []string
 	// unbound lists the fields that neither the server nor a tag binds. One of them may be the
 	// command's idempotency key.
 	unbound []field
@@ -27,7 +28,7 @@ type input struct {
 
 // newInput assigns each field of t to its source. t is nil for a route without input.
 func newInput(t reflect.Type, p pattern, setters []setter, schemas *schemas) (*input, error) {
-	in := &input{typ: cmp.Or(t, reflect.TypeFor[struct{}]())}
+	in := &input{typ: cmp.Or(t, reflect.TypeFor[struct{}]()), wildcards: p.wildcards}
 	base := withoutPointers(in.typ)
 	if err := in.checkStruct(base); err != nil {
 		return nil, err
@@ -166,14 +167,19 @@ func (in *input) fillFromServer(fields reflect.Value, r *http.Request) error {
 
 // fillFromClient validates and decodes the parameters and the body.
 func (in *input) fillFromClient(fields reflect.Value, w http.ResponseWriter, r *http.Request, bodyMax int) (err error) {
+	for _, name := range in.wildcards { // also those without a tag, which Set may have read
+		if in.body.schemas.refuseNUL && strings.Contains(r.PathValue(name), "\x00") {
+			return invalid(FieldError{string(inPath) + "." + name, nulMessage})
+		}
+	}
 	var query url.Values
 	if r.URL.RawQuery != "" {
 		if query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
-			return refuse(http.StatusBadRequest, "the query is malformed: %v", err)
+			return refuse(http.StatusBadRequest, "the query is malformed, or has too many parameters: escape each %% and ; in it") // err quotes the query
 		}
 	}
 	for _, p := range in.parameters {
-		if err := p.decode(p.textsIn(r, query), fields.FieldByIndex(p.field.Index)); err != nil {
+		if err := p.fill(r, query, fields.FieldByIndex(p.field.Index)); err != nil {
 			return err
 		}
 	}
@@ -183,5 +189,8 @@ func (in *input) fillFromClient(fields reflect.Value, w http.ResponseWriter, r *
 	if err != nil {
 		return err
 	}
-	return in.body.decode(data, fields)
+	if err := in.body.decode(data, fields); err != nil {
+		return explainEncoding(w, r, err)
+	}
+	return nil
 }

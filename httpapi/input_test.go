@@ -156,7 +156,7 @@ func TestNestedAndEmbeddedFieldsFollowTheSameRules(t *testing.T) {
 		`{"lines":{"a":[{"next":{"count":0}}]}}`: "body.lines.a[0].next.count: expected number >= 1",
 		`{"lines":{"a":[` + strings.Repeat(`{"next":`, 40) + `null` + strings.Repeat("}", 40) + `]}}`: "nested more than",
 		`{"sizes":[]}`: "body.sizes: expected array length >= 1", `{"sizes":["S","S"]}`: "unique", `{"sizes":[ "\u0053" , "X" ]}`: "body.sizes[1]: expected value to be one of",
-		`{"number":1.5}`: "body.Number",
+		`{"number":1.5}`: "body.number: expected integer",
 	} {
 		requireProblem(t, node.Request("POST", "/orders", body), 422, cause)
 	}

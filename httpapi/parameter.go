@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -33,6 +32,8 @@ type parameter struct {
 	place    place
 	name     string
 	required bool
+	anyCase  bool // whether the name of a query parameter matches in any letter case, as in a body
+	isID     bool // whether the parameter is a wildcard that is also the entity's id
 	schema   *huma.Schema
 	schemas  *schemas
 }
@@ -49,12 +50,14 @@ func parameterTag(f field) (place, string) {
 
 func newParameter(f field, place place, name string, schemas *schemas) (*parameter, error) {
 	p := &parameter{field: f, place: place, name: name, required: place == inPath || f.isRequired(), schemas: schemas}
+	tag, _ := parameterTag(f)
+	p.anyCase = tag == ""
 	p.schema = huma.SchemaFromField(schemas, f.StructField, f.Name)
 	p.schema.Nullable = false // a parameter is absent instead of null
-	if withoutPointers(f.Type) == reflect.TypeFor[time.Time]() && p.schema.Format == "date-time-http" {
+	if withoutPointers(f.Type) == timeType && p.schema.Format == "date-time-http" {
 		p.schema.Format = "date-time" // huma assumes another format for headers
 	}
-	checkConstraints(f, p.schema)
+	applyConstraints(f, p.schema)
 	item := withoutPointers(f.Type)
 	if p.isList() && item.Kind() == reflect.Slice {
 		item = item.Elem()
@@ -84,22 +87,71 @@ func (p *parameter) itemType() string {
 func (p *parameter) location() string { return string(p.place) + "." + p.name }
 
 // textsIn returns the occurrences of the parameter in r, whose parsed query is query.
-func (p *parameter) textsIn(r *http.Request, query url.Values) (texts []string) {
+func (p *parameter) textsIn(r *http.Request, query url.Values) (texts []string, err error) {
 	switch p.place {
 	case inPath:
-		return []string{r.PathValue(p.name)}
+		return []string{r.PathValue(p.name)}, nil
 	case inHeader:
 		if strings.EqualFold(p.name, "Host") { // net/http removes it from the other headers
-			return []string{r.Host}
+			return []string{r.Host}, nil
 		}
-		return r.Header.Values(p.name)
+		return r.Header.Values(p.name), nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(query)) {
-		if strings.EqualFold(name, p.name) { // as for the names in a body
-			texts = append(texts, query[name]...)
+	var spellings []string
+	for name := range query { //det:ok the names are sorted below
+		if strings.EqualFold(name, p.name) {
+			spellings = append(spellings, name)
 		}
 	}
-	return texts
+	slices.Sort(spellings)
+	for _, name := range spellings {
+		// Authorize and middleware look for the exact name, so another spelling must not fill the field.
+		// Ignoring it would be dangerous too, as with ?DryRun=true.
+		if name != p.name && !p.anyCase {
+			return nil, invalid(FieldError{p.location(), fmt.Sprintf("the name is in another letter case: write it as %q", p.name)})
+		}
+		texts = append(texts, query[name]...)
+	}
+	return texts, nil
+}
+
+// fill stores the parameter of r in the variable into. query is the parsed query of r.
+func (p *parameter) fill(r *http.Request, query url.Values, into reflect.Value) error {
+	texts, err := p.textsIn(r, query)
+	if err != nil {
+		return err
+	}
+	if err := p.decode(texts, into); err != nil || !p.isID {
+		return err
+	}
+	// The entity's id is the wildcard's text, so two spellings of one value would be two entities.
+	if form := p.standardFormUnless(texts[0], into); form != "" {
+		return refuse(http.StatusBadRequest, "the id is invalid: want %s", form)
+	}
+	return nil
+}
+
+var standardInteger = regexp.MustCompile(`^(0|-?[1-9][0-9]*)$`)
+
+// standardFormUnless describes the standard spelling of the parameter's values, or returns "" if text
+// has that spelling. decoded is the value of text. What a type's own method accepts isn't known.
+func (p *parameter) standardFormUnless(text string, decoded reflect.Value) string {
+	for decoded.Kind() == reflect.Pointer && !decoded.IsNil() {
+		decoded = decoded.Elem()
+	}
+	switch t := p.schemas.goTypes[p.schema]; {
+	case p.schema.Type == huma.TypeInteger && !standardInteger.MatchString(text):
+		return "an integer in its shortest form, such as 7 instead of 07 or 7.0"
+	case t.floatBits() > 0 && (text == "-0" || text != strconv.FormatFloat(decoded.Float(), 'f', -1, t.floatBits())):
+		return "a number without an exponent or needless zeros, such as 1.5 instead of 1.50"
+	case p.schema.Type == huma.TypeBoolean && text != "true" && text != "false":
+		return "true or false"
+	case t.Type == timeType && text != decoded.Interface().(time.Time).Format(time.RFC3339Nano):
+		return "a time in UTC and without needless zeros, such as 2030-01-31T12:00:00Z"
+	case (isEmail(p.schema) || p.schema.Type != huma.TypeString && t.Kind() != reflect.String) && text != strings.TrimSpace(text):
+		return "a value without white space around it"
+	}
+	return ""
 }
 
 // decode stores the occurrences of the parameter in the variable into. It converts them to JSON

@@ -5,11 +5,11 @@ import (
 	"encoding"
 	"encoding/json"
 	"fmt"
+	"hash/maphash"
 	"math"
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -24,20 +24,36 @@ const schemaPrefix = "#/components/schemas/"
 type schemas struct {
 	huma.Registry // stores the named schemas of both directions
 	forRequests   bool
-	hasDefaults   bool         // whether any field has a default value
 	namer         *schemaNames // shared by both directions
 	names         map[reflect.Type]string
-	times         map[*huma.Schema]bool // the schemas of time.Time values, as opposed to formatted strings
-	expanding     []reflect.Type        // the maps and slices whose schemas are being generated
+	expanding     []reflect.Type // the maps and slices whose schemas are being generated
+
+	// The remaining fields are for checking requests.
+	goTypes   map[*huma.Schema]goType
+	seed      maphash.Seed // for fingerprints
+	refuseNUL bool         // from the Config
+	// These fields let the checker skip work that no type needs.
+	hasDefaults     bool // whether any field has a default value
+	hasFallible     bool // whether any goType is fallible or has textKeys
+	hasSpecialTexts bool // whether any goType is big or quotedTwice
 }
 
 func newSchemas(named huma.Registry, namer *schemaNames, forRequests bool) *schemas {
-	return &schemas{Registry: named, namer: namer, forRequests: forRequests, names: map[reflect.Type]string{}, times: map[*huma.Schema]bool{}}
+	return &schemas{
+		Registry: named, namer: namer, forRequests: forRequests,
+		names: map[reflect.Type]string{}, goTypes: map[*huma.Schema]goType{}, seed: maphash.MakeSeed(),
+	}
 }
 
 // Schema returns a new schema for t. For a struct, that is a reference to a named schema, and hint
 // is the name to use if the struct has none.
 func (s *schemas) Schema(t reflect.Type, allowRef bool, hint string) *huma.Schema {
+	schema := s.ofType(t, allowRef, hint)
+	s.noteType(schema, t)
+	return schema
+}
+
+func (s *schemas) ofType(t reflect.Type, allowRef bool, hint string) *huma.Schema {
 	if t.Kind() == reflect.Pointer {
 		if withoutPointers(t).Kind() == reflect.Pointer {
 			panic(fmt.Errorf("a %v only points to pointers, and has no JSON form: use another type, or tag the field `json:\"-\"`", t))
@@ -85,10 +101,8 @@ func (s *schemas) ofCustomEncoding(t reflect.Type) *huma.Schema {
 	switch {
 	case t.Kind() == reflect.Interface:
 		return nil
-	case t == reflect.TypeFor[time.Time]():
-		schema := huma.SchemaFromType(s, t)
-		s.times[schema] = true
-		return schema
+	case t == timeType:
+		return huma.SchemaFromType(s, t)
 	case implements[huma.SchemaProvider](t):
 		return new(*huma.SchemaFromType(s, t)) // a copy, because a provider may return a shared value
 	case t == reflect.TypeFor[json.Number]():
@@ -187,10 +201,17 @@ func (s *schemas) ofField(f field, owner string) *huma.Schema {
 		if s.forRequests && (schema.Enum != nil || schema.Default != nil) {
 			panic(fmt.Errorf("the field %s is a string in JSON, so the tags enum and default have no effect: remove them", f.Name))
 		}
-		schema = &huma.Schema{Type: huma.TypeString, Nullable: schema.Nullable, Description: schema.Description}
+		schema = &huma.Schema{
+			Type: huma.TypeString, Nullable: schema.Nullable, Description: schema.Description,
+			MinLength: schema.MinLength, MaxLength: schema.MaxLength, Pattern: schema.Pattern,
+		}
+		schema.PrecomputeMessages()
+	} else if t := s.goTypes[schema]; f.hasOption("string") && t.Kind() == reflect.String {
+		t.quotedTwice, s.hasSpecialTexts = true, true
+		s.goTypes[schema] = t
 	}
 	if s.forRequests {
-		checkConstraints(f, schema)
+		applyConstraints(f, schema)
 	}
 	// A nil value is left out of a response by omitempty, and doesn't satisfy the tag required.
 	if s.forRequests && f.isRequired() && f.Tag.Get("nullable") == "" || !s.forRequests && f.hasOption("omitempty") && f.Type.Kind() != reflect.Pointer {

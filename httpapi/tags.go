@@ -1,11 +1,11 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -22,9 +22,14 @@ var constraintTags = []struct{ tags, types []string }{
 	{[]string{"minProperties", "maxProperties"}, []string{huma.TypeObject}},
 }
 
-// checkConstraints panics if the request field f has a constraint that its schema can't enforce.
+// applyConstraints panics if the request field f has a constraint that its schema can't enforce.
 // The constraints of a slice may also apply to its items.
-func checkConstraints(f field, schema *huma.Schema) {
+func applyConstraints(f field, schema *huma.Schema) {
+	// huma passes the constraints of numbers and strings on to the items, but not those of maps.
+	if items := schema.Items; schema.Type == huma.TypeArray && items != nil && items.Type == huma.TypeObject {
+		items.MinProperties, schema.MinProperties = cmp.Or(schema.MinProperties, items.MinProperties), nil
+		items.MaxProperties, schema.MaxProperties = cmp.Or(schema.MaxProperties, items.MaxProperties), nil
+	}
 	for _, group := range constraintTags {
 		if slices.Contains(group.types, schema.Type) || schema.Items != nil && slices.Contains(group.types, schema.Items.Type) {
 			continue
@@ -36,7 +41,7 @@ func checkConstraints(f field, schema *huma.Schema) {
 			}
 		}
 	}
-	if withoutPointers(f.Type) == reflect.TypeFor[time.Time]() && schema.Format != "date-time" {
+	if withoutPointers(f.Type) == timeType && schema.Format != "date-time" {
 		panic(fmt.Errorf("the field %s is a time.Time, which accepts only the format date-time: use a string", f.Name))
 	}
 }
