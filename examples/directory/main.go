@@ -92,7 +92,7 @@ func setup(n *troupe.Node) error {
 	troupe.Must(troupe.SQLStateProjection(n, "users", users, storeUser))
 
 	statuses := troupe.Statuses{errEmail: http.StatusUnprocessableEntity, errPending: http.StatusConflict}
-	return httpapi.Serve(n, httpapi.Config{Title: "Directory", Statuses: statuses}, func(api *httpapi.API) {
+	return httpapi.Serve(n, httpapi.Config{Title: "Directory", Statuses: statuses, RefuseNUL: true}, func(api *httpapi.API) {
 		httpapi.Command[Update](api, "PUT /users/{id}", users, httpapi.Status(http.StatusAccepted))
 		httpapi.State(api, "GET /users/{id}", userReader)
 		httpapi.Func(api, "GET /teams/{team}", table{db}.members)
