@@ -11,7 +11,8 @@
 // function. [State] and [Live] read stored states. Nothing is exposed without such a declaration.
 // [Mount] adds the routes to your own http.ServeMux, and [Describe] returns the document without a
 // node. The guide docs/guides/http-api.md has a complete program, and docs/reference/http-api.md
-// lists the struct tags and the error responses.
+// lists the options, the struct tags and the error responses. docs/guides/browsers.md covers CORS
+// and cookies.
 package httpapi
 
 // # Design
