@@ -19,15 +19,16 @@ import (
 )
 
 var (
-	errSoldOut  = errors.New("sold out")
-	errLastOne  = fmt.Errorf("somebody was faster: %w", errSoldOut)
-	errClosed   = codec.NewError("test.Closed.v1", "closed")
-	errNameless = errors.New("nameless")
+	errSoldOut   = errors.New("sold out")
+	errLastOne   = fmt.Errorf("somebody was faster: %w", errSoldOut)
+	errWithdrawn = fmt.Errorf("%w: withdrawn", errSoldOut)
+	errClosed    = codec.NewError("test.Closed.v1", "closed")
+	errNameless  = errors.New("nameless")
 
 	soldOut = troupe.NamedError("test.A.SoldOut.v1", errSoldOut)
 	lastOne = troupe.NamedError("test.B.LastOne.v1", errLastOne)
 
-	shopConfig = httpapi.Config{Statuses: troupe.Statuses{errSoldOut: 410, errLastOne: 409, errClosed: 409, errNameless: 409}}
+	shopConfig = httpapi.Config{Statuses: troupe.Statuses{errSoldOut: 410, errWithdrawn: 410, errLastOne: 409, errClosed: 409, errNameless: 409}}
 )
 
 func TestAProblemHasTheCodeOfItsCause(t *testing.T) {
@@ -39,6 +40,7 @@ func TestAProblemHasTheCodeOfItsCause(t *testing.T) {
 		{fmt.Errorf("order 7: %w", errSoldOut), 410, "test.A.SoldOut.v1"},
 		{errLastOne, 409, "test.B.LastOne.v1"},
 		{errors.Join(errSoldOut, errClosed), 409, "test.Closed.v1"}, // the code belongs to the status and the detail
+		{errWithdrawn, 410, "test.Withdrawn.v1"},                    // although the text of errSoldOut is the detail
 		{errNameless, 409, ""},
 		{httpapi.ErrForbidden, 403, "troupe.Forbidden"},
 		{saga.ErrNotFound, 404, "troupe.NotFound"},
@@ -49,7 +51,8 @@ func TestAProblemHasTheCodeOfItsCause(t *testing.T) {
 		{codec.NewError("test.Secret.v1", "unmapped"), 500, "troupe.Internal"},
 	}
 	node := troupetest.Start(t, func(n *troupe.Node) error {
-		troupe.MustSucceed(n.Register(soldOut, lastOne, troupe.NamedError("test.Forbidden.v1", httpapi.ErrForbidden)))
+		troupe.MustSucceed(n.Register(soldOut, lastOne, troupe.NamedError("test.Withdrawn.v1", errWithdrawn),
+			troupe.NamedError("test.Forbidden.v1", httpapi.ErrForbidden)))
 		return httpapi.Serve(n, shopConfig, func(api *httpapi.API) {
 			httpapi.Func(api, "GET /fail", func(_ context.Context, in struct{ Cause int }) (int, error) { return 0, causes[in.Cause].err })
 		})

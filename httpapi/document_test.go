@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"maps"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
@@ -133,13 +131,10 @@ func TestAChosenSchemaNameIsReserved(t *testing.T) {
 
 // serveDocument starts a node with the routes, and returns their document and the node's warnings.
 func serveDocument(t *testing.T, cfg httpapi.Config, declare func(*httpapi.API)) (document, log string) {
-	var lines bytes.Buffer
-	var settings troupetest.Config
-	settings.Settings.System.Logger = new(zerolog.New(zerolog.SyncWriter(&lines)).Level(zerolog.WarnLevel))
-	node := troupetest.Start(t, func(n *troupe.Node) error { return httpapi.Serve(n, cfg, declare) }, settings)
-	document = node.Request("GET", "/openapi.json", "").Body
-	require.NoError(t, node.Stop(t.Context())) // afterwards, nothing writes to the log
-	return document, lines.String()
+	log = warningsOf(t, func(n *troupe.Node) error { return httpapi.Serve(n, cfg, declare) }, func(node *troupetest.Node) {
+		document = node.Request("GET", "/openapi.json", "").Body
+	})
+	return document, log
 }
 
 func TestTheDocumentShowsWhichCredentialsARouteNeeds(t *testing.T) {

@@ -1,9 +1,13 @@
 package httpapi
 
 import (
+	"encoding"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
+
+	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/troupe-go/troupe/codec"
 )
@@ -11,6 +15,10 @@ import (
 // checkEncoding returns an error if the route fills a field that the command's registered encoding
 // omits, wholly or in part, as codec.JSON does for the tag `json:"-"`. The route would work on one
 // node, but an entity on another node would miss the value.
+//
+// Registration refuses most types that lose data. That leaves the tag "-", interfaces, and types
+// that encode themselves. Of the last, only the loss of the whole field is reported, because such a
+// type may derive a part from others, or send it in another form.
 func (rt *route) checkEncoding() error {
 	if rt.service.node == nil || rt.target.protocol == nil {
 		return nil
@@ -27,138 +35,124 @@ func (rt *route) checkEncoding() error {
 		}
 	}
 	for _, f := range filled {
-		pointer, fields := in.newValue()
-		trial := encodingTrial{registered: registered, scope: sys.Scope(), command: pointer.Elem(), seen: map[reflect.Type]bool{}}
-		if lost := trial.findLost(fields, f); lost != "" {
-			return fmt.Errorf(`the field %s of %v would be lost between nodes: remove the tag "-" there, since the body can't set `+
-				`the field anyway, or use a concrete type that the command's encoding sends`, lost, in.typ)
+		if path, remedy := (commandEncoding{registered, sys.Scope(), in}).findLoss(f); path != "" {
+			return fmt.Errorf("the field %s of %v would be lost between nodes: %s", path, in.typ, remedy)
 		}
 	}
 	return nil
 }
 
-// encodingTrial finds out whether one field of a command reaches another node. Tags alone don't
-// tell, because a type may encode itself. So the trial sets one part of a sample command at a time,
-// and watches whether the decoded command changes.
-type encodingTrial struct {
+// commandEncoding is the registered encoding of a route's command.
+type commandEncoding struct {
 	registered *codec.Type
 	scope      codec.Scope
-	command    reflect.Value
-	seen       map[reflect.Type]bool // the types that have been examined, which ends recursion
-
-	tried, arrived int    // the samples that were sent, and those that changed the decoded command
-	omitted        string // the path of a part that has the tag "-", and of which nothing arrived
+	input      *input
 }
 
-// findLost examines the field f of the command, whose struct is fields. It returns the path of what
-// is lost, such as "Caller.Tenant", or "".
-//
-// A part without the tag "-" isn't reported. Registration refuses types that lose such parts, unless
-// they encode themselves, and then a part may be derived or unused, like the RawPath of a url.URL.
-func (t *encodingTrial) findLost(fields reflect.Value, f setter) string {
-	variable := fields.FieldByIndex(f.index)
-	value := variable
-	if variable.Kind() == reflect.Interface && f.typ.Kind() != reflect.Interface {
-		value = reflect.New(f.typ).Elem()
-	}
-	t.try(value, f.field, func() { variable.Set(value) })
-	// Encodings simplify the value in an interface, for example from a struct to a map.
-	if value.Type() != variable.Type() && !holds(t.receive(), f) {
-		return f.field
-	}
-	tagged := false // types without a sample, such as netip.Addr, can only be judged by their tag
-	for depth := range f.index {
-		tagged = tagged || t.hasOmitTag(fields.Type().FieldByIndex(f.index[:depth+1]))
-	}
-	if t.arrived == 0 && (t.tried > 0 || tagged) {
-		return f.field
-	}
-	return t.omitted
-}
-
-// holds reports whether the interface f of the received command, which may be invalid, contains a
-// value of the type that the route has stored.
-func holds(received reflect.Value, f setter) bool {
-	if !received.IsValid() {
-		return false
-	}
-	variable, err := reflect.Indirect(received).FieldByIndexErr(f.index)
-	return err == nil && reflect.TypeOf(variable.Interface()) == f.typ
-}
-
-// try sends samples for the variable v, which is at path. store copies v into the command, which is
-// needed within maps and interfaces, because their values can't be changed in place.
-func (t *encodingTrial) try(v reflect.Value, path string, store func()) {
-	store()
-	before := t.receive()
-	if v.Kind() == reflect.Bool {
-		v.SetBool(true)
-	} else if !setSample(v) {
-		v.SetZero() // the sample may have been stored in part
-		t.tryParts(v, path, store)
-		return
-	}
-	store()
-	if after := t.receive(); before.IsValid() && after.IsValid() {
-		t.tried++
-		if !reflect.DeepEqual(before.Interface(), after.Interface()) {
-			t.arrived++
+// findLoss returns the path of what the field f loses, such as "Caller.Tenant", or "".
+func (e commandEncoding) findLoss(f setter) (path, remedy string) {
+	if command := withoutPointers(e.input.typ); !encodesItself(command) {
+		for depth := range f.index { // the field may be promoted from an embedded struct
+			if e.omits(command.FieldByIndex(f.index[:depth+1])) {
+				return f.field, `remove its tag "-", since the body can't set the field anyway`
+			}
+		}
+		if part := e.omittedPart(f.typ, map[reflect.Type]bool{}); part != "" {
+			return f.field + part, `it has the tag "-", so give the command a type that holds only what the receiver needs; ` +
+				"removing the tag may reveal the field in responses"
 		}
 	}
+	pointer, fields := e.input.newValue()
+	empty := e.send(pointer)
+	variable, sample := fields.FieldByIndex(f.index), reflect.New(f.typ).Elem()
+	sampled := setSample(sample) || setSampleParts(sample, map[reflect.Type]bool{})
+	variable.Set(sample)
+	received := e.send(pointer)
+	switch {
+	case empty == nil: // the encoding refuses such a sample command, so nothing can be concluded
+	case variable.Kind() == reflect.Interface && f.typ.Kind() != reflect.Interface && typeIn(received, f.index) != f.typ:
+		return f.field, fmt.Sprintf("an interface doesn't keep a %v on the way, so give the field that type", f.typ)
+	case sampled && reflect.DeepEqual(received, empty):
+		return f.field, "make the method that encodes it send its value"
+	}
+	return "", ""
 }
 
-// tryParts is like try, but for the items or fields of v.
-func (t *encodingTrial) tryParts(v reflect.Value, path string, store func()) {
-	typ := v.Type()
-	if t.seen[typ] {
-		return
+// omits reports whether a tag excludes f from the encoding.
+func (e commandEncoding) omits(f reflect.StructField) bool {
+	return f.Tag.Get(e.registered.Encoding()) == "-"
+}
+
+// omittedPart returns the path to an exported field within t that a tag excludes, such as
+// ".Tenant", or "". An unexported field with that tag is local data, such as a cache.
+func (e commandEncoding) omittedPart(t reflect.Type, seen map[reflect.Type]bool) string {
+	if seen[t] || encodesItself(t) {
+		return ""
 	}
-	t.seen[typ] = true
-	switch v.Kind() {
-	case reflect.Pointer:
-		v.Set(reflect.New(typ.Elem()))
-		t.try(v.Elem(), path, store)
-	case reflect.Slice, reflect.Array:
-		if v.Kind() == reflect.Slice {
-			v.Set(reflect.MakeSlice(typ, 1, 1))
-		}
-		if v.Len() > 0 {
-			t.try(v.Index(0), path, store)
-		}
-	case reflect.Map:
-		v.Set(reflect.MakeMap(typ))
-		item := reflect.New(typ.Elem()).Elem()
-		t.try(item, path, func() { v.SetMapIndex(reflect.Zero(typ.Key()), item); store() })
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return e.omittedPart(t.Elem(), seen)
 	case reflect.Struct:
-		for f, part := range v.Fields() {
-			arrived := t.arrived
-			switch {
-			case f.IsExported():
-				t.try(part, path+"."+f.Name, store)
-			case f.Anonymous && f.Type.Kind() == reflect.Struct: // only its fields can be set
-				t.tryParts(part, path, store)
-			default: // registration has accepted the field as local data, such as a cache
+		for f := range t.Fields() {
+			if !f.IsExported() && !f.Anonymous {
 				continue
 			}
-			if t.hasOmitTag(f) && t.arrived == arrived {
-				t.omitted = path + "." + f.Name
+			if part := e.omittedPart(f.Type, seen); part != "" || e.omits(f) && f.IsExported() {
+				return "." + f.Name + part
 			}
 		}
 	}
+	return ""
 }
 
-// hasOmitTag reports whether a tag excludes f from the command's encoding.
-func (t *encodingTrial) hasOmitTag(f reflect.StructField) bool {
-	return f.Tag.Get(t.registered.Encoding()) == "-"
+// encodesItself reports whether t has a method that may override its tags.
+func encodesItself(t reflect.Type) bool {
+	return implements[json.Marshaler](t) || implements[json.Unmarshaler](t) || implements[encoding.TextMarshaler](t) ||
+		implements[encoding.BinaryMarshaler](t) || implements[encoding.BinaryAppender](t) || implements[codec.Appender](t) ||
+		implements[msgpack.Marshaler](t) || implements[msgpack.CustomEncoder](t)
 }
 
-// receive returns the command as another node would receive it. The result is invalid if the
-// sample doesn't suit the encoding, in which case nothing can be concluded.
-func (t *encodingTrial) receive() reflect.Value {
-	payload, err := t.registered.Append(t.scope, nil, t.command.Interface())
-	if err != nil {
-		return reflect.Value{}
+// setSampleParts sets the texts and booleans in a variable, and reports whether there are any. It
+// leaves out numbers and lists, whose samples a method may well round or filter to nothing.
+func setSampleParts(v reflect.Value, seen map[reflect.Type]bool) (sampled bool) {
+	switch {
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
+		return true
+	case v.Kind() == reflect.String:
+		return setSampleText(v)
+	case v.Kind() == reflect.Pointer && !seen[v.Type()]:
+		seen[v.Type()] = true
+		v.Set(reflect.New(v.Type().Elem()))
+		return setSampleParts(v.Elem(), seen)
+	case v.Kind() == reflect.Struct:
+		for f, part := range v.Fields() {
+			sampled = f.IsExported() && setSampleParts(part, seen) || sampled
+		}
 	}
-	received, _ := t.registered.Decode(t.scope, payload)
-	return reflect.ValueOf(received)
+	return sampled
+}
+
+// send returns the command that pointer points to as another node would receive it, or nil if the
+// encoding refuses it.
+func (e commandEncoding) send(pointer reflect.Value) any {
+	payload, err := e.registered.Append(e.scope, nil, pointer.Elem().Interface())
+	if err != nil {
+		return nil
+	}
+	received, _ := e.registered.Decode(e.scope, payload)
+	return received
+}
+
+// typeIn returns the type of the value in an interface field of command, or nil if there is none.
+func typeIn(command any, index []int) reflect.Type {
+	if command == nil {
+		return nil
+	}
+	variable, err := reflect.Indirect(reflect.ValueOf(command)).FieldByIndexErr(index)
+	if err != nil {
+		return nil
+	}
+	return reflect.TypeOf(variable.Interface())
 }

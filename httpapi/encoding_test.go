@@ -2,9 +2,12 @@ package httpapi_test
 
 import (
 	"encoding/json"
+	"errors"
+	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"testing"
 	"time"
 
@@ -44,6 +47,11 @@ type (
 	handWritten struct {
 		Name string `json:"-"`
 	}
+	// scopes is sent as a list of its keys.
+	scopes map[string]bool
+	// day panics on JSON that is too short to be a string.
+	day    struct{ Text string }
+	member struct{ Since day }
 	// mute sends nothing of its contents.
 	mute struct{ Name string }
 )
@@ -51,6 +59,26 @@ type (
 func (h handWritten) MarshalJSON() ([]byte, error) { return json.Marshal([]string{h.Name}) }
 func (h *handWritten) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, &[]*string{&h.Name})
+}
+
+func (s scopes) MarshalJSON() ([]byte, error) { return json.Marshal(slices.Sorted(maps.Keys(s))) }
+func (s *scopes) UnmarshalJSON(data []byte) error {
+	var names []string
+	*s = scopes{}
+	err := json.Unmarshal(data, &names)
+	for _, name := range names {
+		(*s)[name] = true
+	}
+	return err
+}
+
+func (d day) MarshalJSON() ([]byte, error) { return json.Marshal(d.Text) }
+func (d *day) UnmarshalJSON(data []byte) error {
+	if text := string(data[1 : len(data)-1]); len(text) <= len(time.DateOnly) {
+		d.Text = text
+		return nil
+	}
+	return errors.New("want a date")
 }
 
 func (mute) MarshalText() ([]byte, error) { return []byte("***"), nil }
@@ -96,6 +124,9 @@ func TestAValueFromSetMustReachOtherNodes(t *testing.T) {
 				declareLoad[carrying[[]byte], []byte](t, encoding...),
 				declareLoad[carrying[any], string](t, encoding...),
 				declareLoad[carrying[handWritten], handWritten](t, encoding...),
+				declareLoad[carrying[scopes], scopes](t, encoding...),
+				declareLoad[carrying[day], day](t, encoding...),
+				declareLoad[carrying[member], member](t, encoding...),
 			} {
 				require.NoError(t, err, i)
 			}

@@ -29,7 +29,7 @@ type idempotency struct {
 	declared bool
 	// harmless is set if every request is safe to repeat, with or without a key.
 	harmless bool
-	// remembered is set if the target is known to recognise the keys of commands that store something.
+	// remembered is set if the target is known to recognise a repeated command that stores something.
 	remembered bool
 	hinted     atomic.Bool // whether suggestIdempotent has logged its line
 }
@@ -80,21 +80,26 @@ func (rt *route) findUntaggedKey() (err error) {
 func (rt *route) checkDeduplication() error {
 	const twice = "a request with a repeated " + keyHeader + " would take effect twice"
 	k := &rt.key
-	if k.header != nil && (!k.identified || rt.input.influenceOf(k.header.field) == noInfluence) {
-		if rt.idempotent {
-			return nil
-		}
-		return fmt.Errorf("%s: give %v a CommandID method with a value receiver that uses the field %s, "+
-			"or add the option Idempotent if the actor checks the key itself", twice, rt.input.typ, k.header.field.Name)
+	var remembers, known bool
+	if rt.service.node != nil {
+		remembers, known = routebridge.RemembersCommands(rt.service.node.System(), rt.target.name())
 	}
-	if rt.service.node == nil {
+	if k.header != nil && (!k.identified || rt.input.influenceOf(k.header.field) == noInfluence) {
+		remedy := fmt.Sprintf("give %v a CommandID method with a value receiver that uses the field %s", rt.input.typ, k.header.field.Name)
+		if !rt.idempotent {
+			return fmt.Errorf("%s: %s, or add the option Idempotent if the actor checks the key itself", twice, remedy)
+		}
+		if remembers { // the program may rely on RememberCommands, or on a check of its own
+			rt.service.log().Warn("unless the actor checks the key itself, "+twice+": "+remedy, "route", rt.pattern.text)
+		}
 		return nil
 	}
-	remembers, known := routebridge.RemembersCommands(rt.service.node.System(), rt.target.name())
 	if known && !remembers && k.header != nil {
 		return fmt.Errorf("%s, because the receiver remembers no commands: set Persistence.RememberCommands in its config, also on nodes that only send to it", twice)
 	}
-	k.remembered = remembers
+	// If the server chooses the key, it may choose another for a retry.
+	serverChooses := k.header == nil && len(rt.setters) > 0
+	k.remembered = remembers && !serverChooses
 	return nil
 }
 

@@ -75,15 +75,18 @@ func (f keyField) location() string {
 }
 
 // setSampleText stores sampleKey in a variable, and reports whether its type allows that.
-func setSampleText(variable reflect.Value) bool {
-	return json.Unmarshal([]byte(`"`+sampleKey+`"`), variable.Addr().Interface()) == nil
-}
+func setSampleText(variable reflect.Value) bool { return setJSON(variable, `"`+sampleKey+`"`) }
 
 // setSample is like setSampleText, but also accepts a variable for a number or a time.
 func setSample(variable reflect.Value) bool {
-	return setSampleText(variable) || slices.ContainsFunc([]string{`7`, `"2031-07-09T10:11:12Z"`, `"2031-07-09"`}, func(sample string) bool {
-		return json.Unmarshal([]byte(sample), variable.Addr().Interface()) == nil
-	})
+	return setSampleText(variable) || setJSON(variable, `7`) || setJSON(variable, `"2031-07-09T10:11:12Z"`) || setJSON(variable, `"2031-07-09"`)
+}
+
+// setJSON decodes a sample into a variable, and reports whether its type accepts the sample. An
+// UnmarshalJSON method may panic on a value of a kind that it doesn't expect.
+func setJSON(variable reflect.Value, sample string) bool {
+	defer func() { _ = recover() }()
+	return json.Unmarshal([]byte(sample), variable.Addr().Interface()) == nil
 }
 
 func (in *input) influenceOf(f field) influence {

@@ -123,5 +123,9 @@ func (rt *route) sendStates(stream *eventStream, r *http.Request, id string) (er
 	if errors.Is(err, persistence.ErrOffsetAhead) {
 		return refuse(http.StatusServiceUnavailable, "the database has lost the latest state; reconnect to receive the stored state")
 	}
+	// Usually the client is gone. If middleware has cancelled the request instead, it should reconnect.
+	if errors.Is(err, context.Canceled) && r.Context().Err() != nil {
+		return refuse(http.StatusServiceUnavailable, "the stream was interrupted; reconnect to receive the current state")
+	}
 	return err
 }

@@ -55,6 +55,16 @@ func TestALiveRouteAnswersBeforeAProxyTimesOut(t *testing.T) {
 	})
 }
 
+func TestAStreamThatMiddlewareCancelsIsRetryable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, _ := start(t, nil)
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		got := troupetest.Request(ctx, node.Node, "GET", "/funds/a/live", "")
+		require.Regexp(t, `event: problem\ndata: \{.*"status":503.*"retryable":true\}$`, got.Body)
+	})
+}
+
 func TestAFullPortLetsABrowserReconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := troupetest.Start(t, func(n *troupe.Node) error {

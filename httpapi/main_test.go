@@ -5,9 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -129,6 +132,30 @@ func start(t testing.TB, more func(*charity, *httpapi.API)) (*troupetest.Node, *
 			}
 		})
 	}), c
+}
+
+// warningsOf starts a node, calls use, stops the node, and returns the warnings that it has logged.
+func warningsOf(t *testing.T, setup func(*troupe.Node) error, use func(*troupetest.Node)) string {
+	var log lockedBuffer
+	var cfg troupetest.Config
+	cfg.Settings.System.Logger = new(zerolog.New(&log).Level(zerolog.WarnLevel))
+	node := troupetest.Start(t, setup, cfg)
+	use(node)
+	require.NoError(t, node.Stop(t.Context()))
+	log.mu.Lock()
+	defer log.mu.Unlock()
+	return log.text.String()
+}
+
+type lockedBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *lockedBuffer) Write(line []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(line)
 }
 
 func userOf(r *http.Request) (string, error) {

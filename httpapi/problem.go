@@ -161,10 +161,20 @@ func (p progress) outcomeOf(status int, ofAsk Outcome) Outcome {
 }
 
 // entryFor returns the error in Config.Statuses that has given err the status and the detail of p,
-// or nil. err may match further entries.
+// or nil. If err also matches an entry with that status that wraps this one, it returns that more
+// specific entry, so that a code doesn't depend on which of their texts has become the detail.
 func (s *service) entryFor(err error, p Problem) (entry error) {
-	for known, status := range s.cfg.Statuses { //det:ok it prefers the error that wraps the others
-		if status == p.Status && errors.Is(err, known) && known.Error() == p.Detail && (entry == nil || errors.Is(known, entry)) {
+	var matches []error
+	for known, status := range s.cfg.Statuses { //det:ok only entries that wrap each other compete
+		if status == p.Status && errors.Is(err, known) {
+			matches = append(matches, known)
+			if known.Error() == p.Detail {
+				entry = known
+			}
+		}
+	}
+	for _, known := range matches {
+		if entry != nil && errors.Is(known, entry) {
 			entry = known
 		}
 	}

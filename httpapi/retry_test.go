@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -150,6 +151,34 @@ func TestAProblemStatesWhetherARetryIsSafe(t *testing.T) {
 		began := time.Now()
 		node.Request("POST", "/patient/a", `{"cents":777}`)
 		require.InDelta(t, time.Minute, time.Since(began), float64(time.Second))
+	})
+}
+
+func TestTheLogNamesRoutesWhoseDeclarationMayBeWrong(t *testing.T) {
+	type unusedKey struct {
+		carrying[int]
+		Key string `header:"Idempotency-Key"`
+	}
+	synctest.Test(t, func(t *testing.T) {
+		log := warningsOf(t, func(n *troupe.Node) error {
+			c := new(charity)
+			c.startFunds(n)
+			return httpapi.Serve(n, config, func(api *httpapi.API) {
+				c.routes(api)
+				httpapi.Command[unusedKey](api, "POST /unused/{id}", c.funds, httpapi.Idempotent())
+				httpapi.Command[Donate](api, "POST /undeclared/{id}", c.funds)
+				// Idempotent would be wrong here, because a retry gets another key.
+				httpapi.Command[Donate](api, "POST /random/{id}", c.funds, httpapi.Set("Token", func(*http.Request) (string, error) { return rand.Text(), nil }))
+			})
+		}, func(node *troupetest.Node) {
+			for _, path := range []string{"/funds/a", "/undeclared/a", "/undeclared/b"} {
+				require.Equal(t, 503, node.WithHeader(key, "k").Request("POST", path, `{"cents":777}`).Status)
+			}
+			require.Equal(t, 503, node.Request("POST", "/random/a", `{"cents":777}`).Status)
+		})
+		require.Regexp(t, `POST /unused/.*would take effect twice`, log)
+		require.Regexp(t, `POST /undeclared/.*httpapi.Idempotent`, log)
+		require.Equal(t, 1, strings.Count(log, "httpapi.Idempotent"), log)
 	})
 }
 
