@@ -66,6 +66,12 @@ func (e commandEncoding) findLoss(f setter) (path, remedy string) {
 	empty := e.send(pointer)
 	variable, sample := fields.FieldByIndex(f.index), reflect.New(f.typ).Elem()
 	sampled := setSample(sample) || setSampleParts(sample, map[reflect.Type]bool{})
+	switch { // in an interface, a nil map or slice would arrive without its type
+	case sample.Kind() == reflect.Map && !sampled:
+		sample.Set(reflect.MakeMap(f.typ))
+	case sample.Kind() == reflect.Slice && !sampled:
+		sample.Set(reflect.MakeSlice(f.typ, 0, 0))
+	}
 	variable.Set(sample)
 	received := e.send(pointer)
 	switch {
@@ -83,8 +89,7 @@ func (e commandEncoding) omits(f reflect.StructField) bool {
 	return f.Tag.Get(e.registered.Encoding()) == "-"
 }
 
-// omittedPart returns the path to an exported field within t that a tag excludes, such as
-// ".Tenant", or "". An unexported field with that tag is local data, such as a cache.
+// omittedPart returns the path to a field within t that a tag excludes, such as ".Tenant", or "".
 func (e commandEncoding) omittedPart(t reflect.Type, seen map[reflect.Type]bool) string {
 	if seen[t] || encodesItself(t) {
 		return ""
@@ -95,10 +100,10 @@ func (e commandEncoding) omittedPart(t reflect.Type, seen map[reflect.Type]bool)
 		return e.omittedPart(t.Elem(), seen)
 	case reflect.Struct:
 		for f := range t.Fields() {
-			if !f.IsExported() && !f.Anonymous {
-				continue
+			if e.omits(f) && f.Type.Size() > 0 {
+				return "." + f.Name
 			}
-			if part := e.omittedPart(f.Type, seen); part != "" || e.omits(f) && f.IsExported() {
+			if part := e.omittedPart(f.Type, seen); part != "" {
 				return "." + f.Name + part
 			}
 		}

@@ -123,6 +123,7 @@ func TestAValueFromSetMustReachOtherNodes(t *testing.T) {
 				declareLoad[carrying[time.Time], time.Time](t, encoding...),
 				declareLoad[carrying[[]byte], []byte](t, encoding...),
 				declareLoad[carrying[any], string](t, encoding...),
+				declareLoad[carrying[any], map[string]any](t, encoding...),
 				declareLoad[carrying[handWritten], handWritten](t, encoding...),
 				declareLoad[carrying[scopes], scopes](t, encoding...),
 				declareLoad[carrying[day], day](t, encoding...),

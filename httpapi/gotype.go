@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding"
 	"encoding/json"
 	"reflect"
@@ -21,6 +22,7 @@ type goType struct {
 	textKeys     bool // whether the type is a map whose keys have an UnmarshalText method
 	big          bool // whether the type decodes itself, and has a field from package math/big
 	quotedTwice  bool // whether the variable is a string with the JSON option "string"
+	quotedNumber bool // whether the variable is a number with that option
 	zero         *any // a value that decodes to the variable's zero value; nil if none is known
 }
 
@@ -63,6 +65,8 @@ func (t goType) holds(number []byte) bool {
 		_, err = strconv.ParseInt(string(number), 10, t.Bits())
 	case t.Kind() >= reflect.Uint && t.Kind() <= reflect.Uintptr:
 		_, err = strconv.ParseUint(string(number), 10, t.Bits())
+	case t.floatBits() > 0 && len(number) < 38 && bytes.Contains(number, []byte("e-")):
+		// Such a number can't overflow, and parsing a tiny one is slow.
 	case t.floatBits() > 0:
 		_, err = strconv.ParseFloat(string(number), t.Bits())
 	}

@@ -24,7 +24,7 @@ func (c *checker) checkNumber(schema *huma.Schema) fingerprint {
 			c.validate(schema, value)
 		}
 	}
-	if schema.MultipleOf != nil && !isMultiple(number, *schema.MultipleOf, c.schemas.goTypes[schema].floatBits() > 0) {
+	if schema.MultipleOf != nil && !isMultiple(number, *schema.MultipleOf) && !isNearMultiple(number, schema) {
 		c.fail(validation.MsgExpectedNumberBeMultipleOf, *schema.MultipleOf)
 	}
 	if !c.comparing {
@@ -42,6 +42,9 @@ func isInBounds(value float64, s *huma.Schema) bool {
 // isOrdinary reports whether number is so short and simple that it fits the Go type of schema. The
 // schemas of unsigned types, and of those with fewer than 32 bits, have their own limits.
 func isOrdinary(number []byte, schema *huma.Schema) bool {
+	if string(number) == "-0" { // it is within those limits, but no unsigned type accepts it
+		return false
+	}
 	for _, b := range number {
 		if b > '9' || b == '.' && schema.Type == huma.TypeInteger {
 			return false
@@ -137,19 +140,13 @@ func (d decimal) appendInteger(text []byte) []byte {
 }
 
 // isMultiple reports whether number is a multiple of step. It calculates with decimal digits,
-// because a step such as 0.01 has no exact binary form. isFloat is set if the number is for a float.
-func isMultiple(number []byte, step float64, isFloat bool) bool {
+// because a step such as 0.01 has no exact binary form.
+func isMultiple(number []byte, step float64) bool {
 	n := parseDecimal(number, make([]byte, 0, 32))
 	if len(n.digits) == 0 || step == 0 {
 		return true
 	}
 	s := parseDecimal(strconv.AppendFloat(make([]byte, 0, 32), math.Abs(step), 'e', -1, 64), make([]byte, 0, 32))
-	if isFloat && len(n.digits) > 15 && n.exponent < min(s.exponent, -9) {
-		// A client that calculates with floats sends 0.1 + 0.2 as 0.30000000000000004. Only 15 digits
-		// of a float are reliable.
-		value, _ := strconv.ParseFloat(string(number), 64)
-		n = parseDecimal(strconv.AppendFloat(make([]byte, 0, 32), value, 'e', 14, 64), make([]byte, 0, 32))
-	}
 	divisor, _ := strconv.ParseUint(string(s.digits), 10, 64) // it has at most 17 digits
 	if n.exponent < s.exponent {
 		return false
@@ -163,4 +160,17 @@ func isMultiple(number []byte, step float64, isFloat bool) bool {
 		remainder = remainder * 10 % divisor
 	}
 	return remainder == 0
+}
+
+// isNearMultiple reports whether a number that needn't be an integer misses the multipleOf of schema
+// only by a rounding error. A client that calculates with floats sends 0.1 + 0.2 as
+// 0.30000000000000004, and 100 - 90.01 as 9.989999999999995.
+func isNearMultiple(number []byte, schema *huma.Schema) bool {
+	value, err := strconv.ParseFloat(string(number), 64)
+	if err != nil || schema.Type == huma.TypeInteger {
+		return false
+	}
+	// The error of a large number grows with its size, but must stay far below one step.
+	tolerance := min(max(1e-9, math.Abs(value)*1e-15), math.Abs(*schema.MultipleOf)/1000)
+	return math.Abs(math.Remainder(value, *schema.MultipleOf)) <= tolerance
 }

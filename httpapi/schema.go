@@ -35,7 +35,7 @@ type schemas struct {
 	// These fields let the checker skip work that no type needs.
 	hasDefaults     bool // whether any field has a default value
 	hasFallible     bool // whether any goType is fallible or has textKeys
-	hasSpecialTexts bool // whether any goType is big or quotedTwice
+	hasSpecialTexts bool // whether any goType is big, quotedTwice or a quotedNumber
 }
 
 func newSchemas(named huma.Registry, namer *schemaNames, forRequests bool) *schemas {
@@ -201,11 +201,13 @@ func (s *schemas) ofField(f field, owner string) *huma.Schema {
 		if s.forRequests && (schema.Enum != nil || schema.Default != nil) {
 			panic(fmt.Errorf("the field %s is a string in JSON, so the tags enum and default have no effect: remove them", f.Name))
 		}
+		number, isNumber := s.goTypes[schema], schema.Type != huma.TypeBoolean
 		schema = &huma.Schema{
 			Type: huma.TypeString, Nullable: schema.Nullable, Description: schema.Description,
 			MinLength: schema.MinLength, MaxLength: schema.MaxLength, Pattern: schema.Pattern,
 		}
 		schema.PrecomputeMessages()
+		s.goTypes[schema], s.hasSpecialTexts = goType{Type: number.Type, plain: number.plain, quotedNumber: isNumber && number.plain}, true
 	} else if t := s.goTypes[schema]; f.hasOption("string") && t.Kind() == reflect.String {
 		t.quotedTwice, s.hasSpecialTexts = true, true
 		s.goTypes[schema] = t

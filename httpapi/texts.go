@@ -19,7 +19,7 @@ func (c *checker) checkString(schema *huma.Schema) fingerprint {
 	if c.schemas.hasSpecialTexts || schema.Format == "date-time" {
 		t = c.schemas.goTypes[schema]
 	}
-	if !constrained && !c.comparing && !c.schemas.refuseNUL && !t.big {
+	if !constrained && !c.comparing && !c.schemas.refuseNUL && !t.big && !t.quotedNumber {
 		return 0
 	}
 	original := unquote(quoted)
@@ -27,6 +27,10 @@ func (c *checker) checkString(schema *huma.Schema) fingerprint {
 		c.checkNUL(unquote(original))
 	}
 	if !c.checkNUL(original) || t.big && !c.checkBig(original) {
+		return 0
+	}
+	if t.quotedNumber && string(original) != "null" && (bytes.HasPrefix(original, []byte("+")) || !t.holds(original)) {
+		c.fail("expected a number of the type %v in quotes", t.Kind())
 		return 0
 	}
 	// The constraints apply to text, which may be repaired. The target receives standard.
@@ -49,11 +53,15 @@ func (c *checker) checkString(schema *huma.Schema) fingerprint {
 	if c.inTrial && !bytes.Equal(text, original) {
 		c.noteFailure() // the target would receive the text without the repair
 	}
-	if !bytes.Equal(standard, original) {
+	// A time.Time doesn't decode the escapes of JSON.
+	if !bytes.Equal(standard, original) || t.Type == timeType && len(quoted) != len(original)+2 {
 		c.rewrite(start, appendQuoted(make([]byte, 0, 64), standard))
 	}
 	if !c.comparing {
 		return 0
+	}
+	if t.quotedNumber {
+		return c.ofNumber(schema, standard)
 	}
 	return c.ofText(standard)
 }

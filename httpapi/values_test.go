@@ -178,7 +178,8 @@ func TestNumbersAreCheckedExactly(t *testing.T) {
 	const no = "multiple of"
 	requireVerdicts(t, serve(t, httpapi.Config{}, routeEcho[numbers]), map[string]string{
 		`{"Price":50000000}`: "", `{"Price":19.99}`: "", `{"Price":-1999e-2}`: "", `{"Price":0}`: "", `{"Price":0.30000000000000004}`: "",
-		`{"Price":19.991}`: no, `{"Price":50000000.001}`: no, `{"Price":1e-10}`: no, `{"Price":1234567890123.456}`: no,
+		`{"Price":9.989999999999995}`: "", `{"Price":50000000.300000004}`: "",
+		`{"Price":19.991}`: no, `{"Price":50000000.001}`: no, `{"Price":1e-8}`: no, `{"Price":1234567890123.456}`: no,
 		`{"Even":9007199254740994}`: "", `{"Even":9007199254740993}`: no, `{"Even":1e18}`: "",
 		`{"Share":0}`: "> 0", `{"Share":1}`: "< 1", `{"Share":0.5}`: "", `{"Size":2.0}`: "", `{"Size":3}`: "one of",
 		`{"Quarters":1e300}`: "", `{"Quarters":0.5}`: "", `{"Quarters":0.1}`: no,
@@ -397,5 +398,23 @@ func FuzzSyntax(f *testing.F) {
 		got, text := node.Request("POST", "/x", body), strings.TrimRight(strings.TrimPrefix(body, "\ufeff"), " \t\r\n")
 		require.Less(t, got.Status, 500)
 		require.Equal(t, text != "" && (!json.Valid([]byte(text)) || !utf8.ValidString(text)), got.Status == 400, got.Body)
+	})
+}
+
+func TestValuesThatOnlyDecodingWouldRefuseHaveALocation(t *testing.T) {
+	type item struct {
+		ID    int64 `json:",string"`
+		Count uint
+		Due   time.Time
+	}
+	type order struct {
+		Items []item `uniqueItems:"true"`
+	}
+	requireVerdicts(t, serve(t, httpapi.Config{}, routeEcho[order]), map[string]string{
+		`{"Items":[{"ID":"7"},{"ID":"-7"},{"ID":"null"}]}`:     "",
+		`{"Items":[{"ID":"7"},{"ID":"07"}]}`:                   "unique",
+		`{"Items":[{},{"ID":"x"}]}`:                            "body.Items[1].ID: expected a number",
+		`{"Items":[{"Count":-0}]}`:                             "body.Items[0].Count",
+		`{"Items":[{"Due":"2030-01-31T12\u003a00\u003a00Z"}]}`: "",
 	})
 }
