@@ -27,8 +27,11 @@ package httpapi
 // completely before anything is sent.
 //
 // The library huma generates the schemas, checks strings and numbers, and encodes the document.
-// schema.go corrects the schemas where they would differ from encoding/json. Routes are
-// plain http.Handlers instead of huma operations, because an operation needs its input as a
-// compile-time type, whereas the fields that a client may set differ from route to route.
+// schema.go corrects the schemas where they would differ from encoding/json. Routes are plain
+// http.Handlers instead of huma operations, because an operation needs its input as a compile-time
+// type, whereas the fields that a client may set differ from route to route.
+//
+// The document depends only on the declarations, never on the node, so that Describe returns the
+// document that is served. That is why error codes need the option DocErrors (codes.go).
 //
 // Read route.go first, and then input.go, decode.go and checker.go.

@@ -30,8 +30,8 @@ type schemas struct {
 
 	// The remaining fields are for checking requests.
 	goTypes   map[*huma.Schema]goType
-	seed      maphash.Seed // for fingerprints
-	refuseNUL bool         // from the Config
+	seed      maphash.Seed // seed of the hash that yields fingerprints
+	refuseNUL bool         // the value of Config.RefuseNUL
 	// These fields let the checker skip work that no type needs.
 	hasDefaults     bool // whether any field has a default value
 	hasFallible     bool // whether any goType is fallible or has textKeys
