@@ -7,8 +7,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/troupe-go/troupe/codec"
 )
 
@@ -113,9 +111,10 @@ func (e commandEncoding) omittedPart(t reflect.Type, seen map[reflect.Type]bool)
 
 // encodesItself reports whether t has a method that may override its tags.
 func encodesItself(t reflect.Type) bool {
+	_, encodesMsgpack := reflect.PointerTo(t).MethodByName("EncodeMsgpack") // its parameter would need an import
 	return implements[json.Marshaler](t) || implements[json.Unmarshaler](t) || implements[encoding.TextMarshaler](t) ||
 		implements[encoding.BinaryMarshaler](t) || implements[encoding.BinaryAppender](t) || implements[codec.Appender](t) ||
-		implements[msgpack.Marshaler](t) || implements[msgpack.CustomEncoder](t)
+		implements[interface{ MarshalMsgpack() ([]byte, error) }](t) || encodesMsgpack
 }
 
 // setSampleParts sets the texts and booleans in a variable, and reports whether there are any. It
