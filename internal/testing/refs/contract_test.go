@@ -17,7 +17,7 @@ import (
 var receivers = []string{
 	"actor.Selection", "ref.handler", // the exported forms of refs that have a row
 	"relay.Step", "pubsub.streamInput", "crossing.departures", "crossing.drainResponder", "reading.server", "reading.Skips",
-	"management.askCycleLog", "management.deadLetterLog", "management.slowTurnLog",
+	"management.askCycleLog", "management.deadLetterLog", "management.eventHistory", "management.slowTurnLog",
 	"doctor.blocked", "doctor.journalFailures", "doctor.stuckShards", "simtest.decisions", "simtest.proofs",
 }
 
