@@ -62,8 +62,8 @@ type entry struct {
 	stage stage
 	first bool
 	since time.Time     // when the ticket arrived, or when it was last granted
-	place *list.Element // its element in Queue.waiting, Queue.holders or Queue.suspended
-	inKey *list.Element // its element in key.waiting; nil unless the ticket waits
+	place *list.Element // the ticket's position in Queue.waiting, Queue.holders or Queue.suspended
+	inKey *list.Element // the ticket's position in key.waiting; nil unless the ticket waits
 }
 
 // stage is how far a ticket has come. The numbers are stored in snapshots.
@@ -82,7 +82,7 @@ type key struct {
 	waiting list.List // an *entry for each ticket without a permit, in the order of service
 	held    int
 	tickets int           // the number of the key's tickets, in any stage
-	turn    *list.Element // its element in Queue.turns, or nil
+	turn    *list.Element // the key's position in Queue.turns; nil if the key isn't in that list
 }
 
 // apply changes q according to e. It ignores an event that doesn't fit the ticket's stage.

@@ -182,7 +182,7 @@ func (o *postOffice) watch() *browser {
 	return b
 }
 
-// fetched is what a page can read of a response. Status is 0 if the browser hides the response.
+// fetched holds the parts of a response that a page may read. Status is 0 if the browser hides it all.
 type fetched struct {
 	Status  int               `json:"status"`
 	Headers map[string]string `json:"headers"`
