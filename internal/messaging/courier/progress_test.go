@@ -1,6 +1,7 @@
 package courier_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -50,12 +51,34 @@ func TestAPauseIsStoredBeforeItIsConfirmed(t *testing.T) {
 		c.faults.commit.Store(int64(400 * time.Millisecond))
 		for _, command := range []actor.Request[projection.Status]{projection.Pause{}, projection.Resume{}} {
 			c.command("log", command)
-			events := c.Backend().Store.Replay(c.t.Context(), outbox.ProgressID("log"), 1, persistence.SeqMax)
-			stored, err := outbox.ReadProgress(events, func(e persistence.Event) (uint64, []byte) { return e.Seq, e.Payload }, nil)
-			require.NoError(c.t, err)
-			require.Equal(c.t, command == projection.Pause{}, stored.Paused)
+			require.Equal(c.t, command == projection.Pause{}, c.isPauseStored("log"))
 		}
 	})
+}
+
+// A save that failed before the pause says nothing about whether the pause can be stored.
+func TestAPauseAfterAFailedSaveIsStoredBeforeItIsConfirmed(t *testing.T) {
+	converseOnce(t, func(c *conversation) {
+		c.pass(time.Second)
+		c.faults.unwritable.Store(outbox.ProgressID("log"))
+		c.send("log", "log", "receiver", false, "a")
+		c.pass(3500 * time.Millisecond)
+		c.faults.unwritable.Store("")
+		c.faults.commit.Store(int64(100 * time.Millisecond))
+		// This doesn't use c.command, which first waits long enough for the failed save to be repeated.
+		reader := projection.Running(c.System())[slices.Index(c.startedTypes(), "log")].Ref
+		_, err := actor.Ask(c.t.Context(), reader, projection.Pause{})
+		require.NoError(c.t, err)
+		require.True(c.t, c.isPauseStored("log"))
+	})
+}
+
+// isPauseStored reports whether the next courier of an entity type would start paused.
+func (c *conversation) isPauseStored(senders string) bool {
+	events := c.Backend().Store.Replay(c.t.Context(), outbox.ProgressID(senders), 1, persistence.SeqMax)
+	stored, err := outbox.ReadProgress(events, func(e persistence.Event) (uint64, []byte) { return e.Seq, e.Payload }, nil)
+	require.NoError(c.t, err)
+	return stored.Paused
 }
 
 func TestACourierCanBePausedWhileItsProgressCannotBeStored(t *testing.T) {

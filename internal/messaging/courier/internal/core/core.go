@@ -73,7 +73,7 @@ func New(limits Limits, start Start) *Core {
 	c := &Core{
 		limits: limits, reached: start.Done, paused: start.Paused, listed: len(start.Listed),
 		window: window{senders: map[string]*list.List{}}, lanes: map[outbox.Address]*lane{},
-		saver: saver{saved: Save{Done: start.Done, Paused: start.Paused}},
+		saver: saver{saved: Save{Done: start.Done, Paused: start.Paused}, triedPaused: start.Paused},
 	}
 	for _, to := range start.Listed {
 		c.lanes[to] = &lane{to: to, listing: listed, unknown: true}

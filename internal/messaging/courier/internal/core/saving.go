@@ -30,6 +30,8 @@ type saver struct {
 	reads  int // reads that have advanced the offset since the last save
 	lastAt time.Time
 	cause  error // error of the latest save; nil if it succeeded
+	// triedPaused is the value of Paused in the latest finished save, even if that save failed.
+	triedPaused bool
 }
 
 func (s *saver) noteRead(from, to outbox.Offset) {
@@ -51,14 +53,15 @@ func (c *Core) done() outbox.Offset {
 
 func (c *Core) wantsSave() bool {
 	s := &c.saver
-	return len(s.listings) > 0 || c.paused != s.saved.Paused || (s.passed || s.reads >= maxQuietReads) && c.done() != s.saved.Done
+	return len(s.listings) > 0 || c.paused != s.saved.Paused || c.paused != s.triedPaused ||
+		(s.passed || s.reads >= maxQuietReads) && c.done() != s.saved.Done
 }
 
-// IsSavingPause reports whether a pause or a resume still waits to be saved. It is false once a save
-// has failed, so that an operator can pause a courier whose journal is down.
+// IsSavingPause reports whether a pause or a resume still waits to be saved. It is false once one
+// attempt to save it has failed, so that an operator can pause a courier whose journal is down.
 func (c *Core) IsSavingPause() bool {
 	s := &c.saver
-	return s.cause == nil && (c.paused != s.saved.Paused || s.current != nil && c.paused != s.current.Paused)
+	return c.paused != s.triedPaused || s.current != nil && c.paused != s.current.Paused
 }
 
 // Unsaved returns the progress that a stopping courier should save. The boolean is false if no save
@@ -76,7 +79,7 @@ func (c *Core) saveIfDue(now time.Time) {
 	if s.current != nil || !c.wantsSave() {
 		return
 	}
-	isUrgent := s.cause == nil && (len(s.listings) > 0 || c.paused != s.saved.Paused)
+	isUrgent := c.paused != s.triedPaused || s.cause == nil && len(s.listings) > 0
 	if !isUrgent && now.Before(s.lastAt.Add(c.limits.SaveEvery)) {
 		return
 	}
@@ -90,7 +93,7 @@ func (c *Core) saveIfDue(now time.Time) {
 func (c *Core) saved(err error) {
 	s := &c.saver
 	save := *s.current
-	s.current, s.cause = nil, err
+	s.current, s.cause, s.triedPaused = nil, err, save.Paused
 	if err != nil {
 		s.passed = true
 		return
