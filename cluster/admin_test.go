@@ -164,7 +164,7 @@ func TestVersionLater(t *testing.T) {
 	})
 }
 
-func TestANodeThatCannotJoinGivesUp(t *testing.T) { // F-23
+func TestANodeThatCannotJoinGivesUp(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		n := w.Open("x:1", func(c *clustertest.Config) { c.Membership.GiveUpAfter = 3 * time.Second })
 		<-n.System().Stopped().Done()
@@ -222,7 +222,7 @@ func TestADownedNodeDropsNothing(t *testing.T) {
 
 // A minority that downs itself stops all at once: the member that decides notifies the others, so they
 // don't have to detect it themselves.
-func TestTheMinorityGoesTogether(t *testing.T) { // F-03
+func TestTheMinorityGoesTogether(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1", "f:1", "g:1")
 		minority, majority := nodes[:3], nodes[3:]

@@ -271,7 +271,7 @@ func echo(t *testing.T, n *cluster.Cluster, name string, from *cluster.Cluster) 
 	return from.System().RefOf(pid.Location())
 }
 
-func TestACrashedNodeIsRemovedAndItsWatchersNotified(t *testing.T) { // F-01
+func TestACrashedNodeIsRemovedAndItsWatchersNotified(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1")
 		got := watch(t, nodes[0], echo(t, nodes[4], "x", nodes[0]))
@@ -315,7 +315,7 @@ func TestDowningIsPunctual(t *testing.T) {
 	})
 }
 
-func TestTheMinorityOfAPartitionIsDownedAndCanRejoin(t *testing.T) { // F-03
+func TestTheMinorityOfAPartitionIsDownedAndCanRejoin(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1")
 		w.Cut(nodes[:2]...)
@@ -334,7 +334,7 @@ func TestTheMinorityOfAPartitionIsDownedAndCanRejoin(t *testing.T) { // F-03
 	})
 }
 
-func TestShortPartitionDoesNoHarm(t *testing.T) { // F-05, F-06
+func TestShortPartitionDoesNoHarm(t *testing.T) {
 	for _, cut := range []time.Duration{2 * time.Second, 7 * time.Second} {
 		inCluster(t, func(t *testing.T, w *clustertest.World) {
 			nodes := w.Start("a:1", "b:1", "c:1")
@@ -353,7 +353,7 @@ func TestShortPartitionDoesNoHarm(t *testing.T) { // F-05, F-06
 	}
 }
 
-func TestSleeperIsShutOut(t *testing.T) { // F-12
+func TestSleeperIsShutOut(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1")
 		c := nodes[2]
@@ -370,7 +370,7 @@ func TestSleeperIsShutOut(t *testing.T) { // F-12
 	})
 }
 
-func TestANewIncarnationReplacesTheOldOneAtOnce(t *testing.T) { // F-13
+func TestANewIncarnationReplacesTheOldOneAtOnce(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1")
 		got := watch(t, nodes[0], echo(t, nodes[2], "x", nodes[0]))

@@ -111,7 +111,7 @@ func count[T any](p *prey, what string, from <-chan T, n int) {
 
 // TestAFloodToOneActor lets a connected peer send one actor more messages than it can handle. No other
 // actor is affected, and the cluster keeps all its members.
-func TestAFloodToOneActor(t *testing.T) { // F-28
+func TestAFloodToOneActor(t *testing.T) {
 	v := newVictim(t, remote.Config{})
 	p := newPrey(v)
 	attacks := []struct {

@@ -130,7 +130,7 @@ func TestHeartbeatState(t *testing.T) {
 		_, good = s.run(time.Second)
 		require.Equal(t, "b", good[:1])
 	})
-	t.Run("a node that was asleep accuses nobody at first", func(t *testing.T) { // FD-3, F-12
+	t.Run("a node that was asleep accuses nobody at first", func(t *testing.T) { // FD-3
 		s := newSimulation(Heartbeat{}, viewOf("abc"))
 		s.answers = "bc"
 		s.run(20 * time.Second)

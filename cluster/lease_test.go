@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
-func TestLeaseMajority(t *testing.T) { // F-15
+func TestLeaseMajority(t *testing.T) {
 	settings := func(store lease.Store) func(*clustertest.Config) {
 		return func(c *clustertest.Config) {
 			c.Downing = downing.LeaseMajority{StableAfter: 1500 * time.Millisecond, MinorityDelay: time.Second, ReleaseAfter: 3 * time.Second}

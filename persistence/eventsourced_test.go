@@ -230,7 +230,7 @@ func TestFencedOwnerStops(t *testing.T) {
 	})
 }
 
-// F-18: with a backoff, an actor recovers when its journal is available again, and handles the commands that
+// With a backoff, an actor recovers when its journal is available again, and handles the commands that
 // have waited. Without one, a failed recovery stops it.
 func TestAnActorWithABackoffOutlastsAnOutageOfItsJournal(t *testing.T) {
 	clock := testkit.NewClock()

@@ -37,7 +37,7 @@ var recordings = []struct{ title, said, answered string }{
 
 // TestNodesOfTheFirstRelease replays the recordings to a current node. The messages must arrive, the
 // watch must be acknowledged, and the final goodbye must be answered.
-func TestNodesOfTheFirstRelease(t *testing.T) { // F-16
+func TestNodesOfTheFirstRelease(t *testing.T) {
 	for _, c := range recordings {
 		t.Run(c.title, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

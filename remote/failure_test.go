@@ -31,7 +31,7 @@ func memConfig(net *memnet.Network, addr string) remote.Config {
 	return remote.Config{Listen: addr, Transport: net.Node(addr), ReconnectMax: 50 * time.Millisecond}
 }
 
-func TestARestartAtTheSameAddressTerminatesTheOldActors(t *testing.T) { // F-13
+func TestARestartAtTheSameAddressTerminatesTheOldActors(t *testing.T) {
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	watcher, there := a.inbox("watcher"), b.inbox("there")
@@ -243,7 +243,7 @@ func TestManyUnreachableAddressesDoNotAffectOtherPeers(t *testing.T) {
 	})
 }
 
-func TestSlowPeerIsBounded(t *testing.T) { // F-22
+func TestSlowPeerIsBounded(t *testing.T) {
 	net := memnet.New()
 	cfg := memConfig(net, "a:1")
 	cfg.BufferMax = 256 << 10

@@ -125,7 +125,7 @@ func TestEmptyAndOverlongIDsAreRefused(t *testing.T) {
 	})
 }
 
-// F-03, MB-10, SB-5: the minority stops its entities by itself.
+// MB-10, SB-5: the minority stops its entities by itself.
 func TestADownedNodeStopsItsEntities(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1", "c:1", "d:1", "e:1")

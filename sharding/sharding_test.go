@@ -110,7 +110,7 @@ func TestANodeThatJoinsGetsItsShare(t *testing.T) {
 	})
 }
 
-// F-01, F-02: a host dies, or the node of the coordinator.
+// A host dies, or the node of the coordinator.
 func TestShardsOfADeadNodeMove(t *testing.T) {
 	for _, dead := range []int{0, 1, 2} {
 		t.Run([]string{"coordinator", "second", "youngest"}[dead], func(t *testing.T) {

@@ -194,7 +194,7 @@ func TestTheInstanceRunsOnTheOldestNodeOfTheRole(t *testing.T) {
 	})
 }
 
-// F-09: a node sends all the time while others leave, first one after
+// A node sends all the time while others leave, first one after
 // another, then two at once. No message is lost.
 func TestLeavingHandsOverAndLosesNothing(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
@@ -235,7 +235,7 @@ func TestLeavingHandsOverAndLosesNothing(t *testing.T) {
 	})
 }
 
-func TestTheInstanceMovesWhenTheOldestCrashes(t *testing.T) { // F-02
+func TestTheInstanceMovesWhenTheOldestCrashes(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1", "c:1", "d:1", "e:1")
 		first := nodes[4].mustBe("a:1")
@@ -250,7 +250,7 @@ func TestTheInstanceMovesWhenTheOldestCrashes(t *testing.T) { // F-02
 	})
 }
 
-func TestADownedNodeStopsItsInstance(t *testing.T) { // F-03, SB-5
+func TestADownedNodeStopsItsInstance(t *testing.T) { // SB-5
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1", "c:1")
 		nodes[0].mustBe("a:1")

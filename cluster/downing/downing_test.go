@@ -163,7 +163,7 @@ func TestStrategies(t *testing.T) {
 		{majority, "{a b c d e} => {c d e}", "", "ab ac bc ae bd"},
 		{majority, "{a b c} | {d e} => {}", "", "bc"}, // no three can all talk; Akka keeps a alone: see docs/start/from-akka.md
 		{majority, "{a b c d} | {e} => {a b c}", "", "ad"},
-		{majority, "{a b c d e} => {a b c}", "", "ad ae bd be"}, // F-10: c is the bridge
+		{majority, "{a b c d e} => {a b c}", "", "ad ae bd be"}, // c is the bridge
 		{majority, "{a b c} => {}", "", "ab ac bc"},
 		{oldest, "{a e} | {b c d} => {a e}", "", ""},
 		{oldest, "{e} | {a b c d} => {a b c d}", "", ""},
@@ -328,7 +328,7 @@ func TestTimingBySize(t *testing.T) {
 	require.Equal(t, 3*time.Second, Timing{StableAfter: time.Second, UnstableFor: 2 * time.Second}.unstableAfter(3))
 }
 
-func TestResolver(t *testing.T) { // SB-3, F-06
+func TestResolver(t *testing.T) { // SB-3
 	at := func(s float64) time.Time { return time.Unix(1000, 0).Add(time.Duration(s * float64(time.Second))) }
 	whole := view(t, sides("{a b c}"), 0, "", "")
 	cut := view(t, sides("{a b} | {c}"), 0, "", "")
@@ -384,7 +384,7 @@ func TestResolver(t *testing.T) { // SB-3, F-06
 		r.Step(at(0), j)
 		require.Empty(t, r.Step(at(6), j).Down)
 	})
-	t.Run("links that come and go for too long and leave no majority down everybody", func(t *testing.T) { // F-17
+	t.Run("links that come and go for too long and leave no majority down everybody", func(t *testing.T) {
 		r := NewResolver(KeepMajority{})
 		one := view(t, sides("{b a c}"), 0, "", "ab bc")
 		two := view(t, sides("{b a c}"), 0, "", "ac bc")
@@ -402,7 +402,7 @@ func TestResolver(t *testing.T) { // SB-3, F-06
 		require.Len(t, d.Down, 3)
 		require.InDelta(t, 8.75, now-2, 2)
 	})
-	t.Run("a node that can't survive speaks only for itself while links still break", func(t *testing.T) { // F-07
+	t.Run("a node that can't survive speaks only for itself while links still break", func(t *testing.T) {
 		r := NewResolver(KeepMajority{})
 		r.Step(at(0), view(t, sides("{e a b c d}"), 0, "", "eb ec ed"))
 		late := view(t, sides("{e a b c d}"), 0, "", "eb ec ed ab")
@@ -421,7 +421,7 @@ func TestResolver(t *testing.T) { // SB-3, F-06
 		require.Empty(t, r.Step(at(1008.9), both).Down)
 		require.Equal(t, []membership.Node{node("d"), node("e")}, r.Step(at(1009), both).Down)
 	})
-	t.Run("links that only ever break aren't flapping", func(t *testing.T) { // F-07
+	t.Run("links that only ever break aren't flapping", func(t *testing.T) {
 		r := NewResolver(KeepMajority{})
 		broken := ""
 		for i, pair := range []string{"ad", "ae", "bd", "be", "cd", "ce"} {

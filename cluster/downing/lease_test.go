@@ -102,7 +102,7 @@ func TestResolverAndTheLease(t *testing.T) {
 		require.Equal(t, "de", addrs(d.Down))
 		require.Contains(t, d.Why, "didn't get the lease")
 	})
-	t.Run("the minority goes on when it is granted: the others are dead", func(t *testing.T) { // F-15
+	t.Run("the minority goes on when it is granted: the others are dead", func(t *testing.T) {
 		r := NewResolver(LeaseMajority{})
 		r.Step(at(0), right)
 		r.Step(at(5), right)

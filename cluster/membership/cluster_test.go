@@ -77,7 +77,7 @@ func TestFormation(t *testing.T) {
 			require.NotEqual(t, old.node, w.nodes[addrOf("a")].node)
 		})
 	})
-	t.Run("first seed that is cut off from the other seeds forms nothing", func(t *testing.T) { // F-23
+	t.Run("first seed that is cut off from the other seeds forms nothing", func(t *testing.T) {
 		w := newWorld(t, 3)
 		w.form("a", "b", "c")
 		w.cut(true, []string{"a"}, []string{"b", "c"})
@@ -127,7 +127,7 @@ func TestFormation(t *testing.T) {
 		w.run(200 * time.Millisecond)
 		require.True(t, a.core.joined())
 	})
-	t.Run("two nodes that both believe to be first form one cluster", func(t *testing.T) { // F-27
+	t.Run("two nodes that both believe to be first form one cluster", func(t *testing.T) {
 		seeds(t, 50, func(w *world) {
 			w.start("b", "b", "a")
 			w.start("a", "a", "b")
@@ -159,7 +159,7 @@ func TestFormation(t *testing.T) {
 	})
 }
 
-func TestCrashedNodeIsRemovedAndComesBack(t *testing.T) { // F-13
+func TestCrashedNodeIsRemovedAndComesBack(t *testing.T) {
 	seeds(t, 50, func(w *world) {
 		w.form("a", "b", "c", "d", "e")
 		w.nodes[addrOf("d")].alive = false
@@ -224,7 +224,7 @@ func TestLeaving(t *testing.T) {
 			}
 		})
 	})
-	t.Run("three oldest at once", func(t *testing.T) { // F-09
+	t.Run("three oldest at once", func(t *testing.T) {
 		seeds(t, 30, func(w *world) {
 			w.form(names(5)...)
 			for _, name := range names(3) {
@@ -317,7 +317,7 @@ func TestDowning(t *testing.T) {
 			require.True(t, w.allUp(right...)())
 		})
 	})
-	t.Run("a node that slept through its removal is told when it wakes", func(t *testing.T) { // F-12, MB-10
+	t.Run("a node that slept through its removal is told when it wakes", func(t *testing.T) { // MB-10
 		for _, sleep := range []time.Duration{5 * time.Second, 2 * time.Hour} {
 			seeds(t, 10, func(w *world) {
 				w.form("a", "b", "c")
@@ -376,7 +376,7 @@ func TestDowning(t *testing.T) {
 	})
 }
 
-func TestPartitionHeals(t *testing.T) { // F-05, MB-8
+func TestPartitionHeals(t *testing.T) { // MB-8
 	seeds(t, 50, func(w *world) {
 		w.form(names(5)...)
 		w.cut(true, names(2), names(5)[2:])
@@ -386,7 +386,7 @@ func TestPartitionHeals(t *testing.T) { // F-05, MB-8
 	})
 }
 
-func TestAOneWayCutHeals(t *testing.T) { // F-08 without downing: it heals
+func TestAOneWayCutHeals(t *testing.T) {
 	seeds(t, 20, func(w *world) {
 		w.form(names(4)...)
 		w.cuts[[2]string{addrOf("n01"), addrOf("n02")}] = true

@@ -48,7 +48,7 @@ func TestJoinByHand(t *testing.T) {
 	})
 }
 
-func TestGivingUp(t *testing.T) { // F-23
+func TestGivingUp(t *testing.T) {
 	impatient := func(c *Config) { c.GiveUpAfter = 10 * time.Second }
 	t.Run("a node that finds no cluster reports the answer of each seed", func(t *testing.T) {
 		w := newWorld(t, 1)

@@ -26,7 +26,7 @@ func (p *process) freeze(t *testing.T) {
 	require.True(t, status.Stopped(), "the process has ended")
 }
 
-// F-14: a process is frozen in the middle of a transaction. The others can't write until it continues, but
+// A process is frozen in the middle of a transaction. The others can't write until it continues, but
 // they soon learn which process it is, and nothing is lost.
 func TestAFrozenProcessIsNamed(t *testing.T) {
 	path := file(t)

@@ -110,7 +110,7 @@ func writer(s *sqlite.Store) error {
 	return <-failed
 }
 
-// F-01: acknowledged writes survive kill -9.
+// Acknowledged writes survive kill -9.
 func TestKilledWriterLosesNothing(t *testing.T) {
 	path := file(t)
 	store := open(t, path, sqlite.Config{})
@@ -169,7 +169,7 @@ func owner(s *sqlite.Store) error {
 	}
 }
 
-// F-12: an owner in another process is fenced, although it doesn't know that it was replaced.
+// An owner in another process is fenced, although it doesn't know that it was replaced.
 func TestFenceAcrossProcesses(t *testing.T) {
 	path := file(t)
 	store := open(t, path, contended)

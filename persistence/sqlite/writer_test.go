@@ -32,7 +32,7 @@ func sabotage(t *testing.T, s *Store, f func(tx *transaction) error) {
 	require.NoError(t, s.writer.queue.Do(context.Background(), 0, f))
 }
 
-// F-19: writes fail while the disk is full, and succeed again once space is freed.
+// Writes fail while the disk is full, and succeed again once space is freed.
 func TestWritesFailWhileTheFileCannotGrow(t *testing.T) {
 	s := testStore(t, Config{})
 	ctx := context.Background()

@@ -38,7 +38,7 @@ func TestACalmClusterFormsAtOnce(t *testing.T) {
 	})
 }
 
-// F-01, F-13: a killed process is removed, and its successor at the same address joins.
+// A killed process is removed, and its successor at the same address joins.
 func TestAKilledNodeComesBackAsAnother(t *testing.T) {
 	simtest.Run(t, 10, func(w *simtest.World) {
 		nodes := fleet(w, 5, simtest.Clustered{})
@@ -83,7 +83,7 @@ func TestAFirewallForgetsConnections(t *testing.T) {
 	})
 }
 
-// F-03: after a clean cut the minority stops, and it comes back when the partition ends.
+// After a clean cut the minority stops, and it comes back when the partition ends.
 func TestTheMinorityOfAPartitionStops(t *testing.T) {
 	simtest.Run(t, short.Count(10), func(w *simtest.World) {
 		nodes := fleet(w, 5, simtest.Clustered{})
@@ -104,7 +104,7 @@ func TestTheMinorityOfAPartitionStops(t *testing.T) {
 	})
 }
 
-// F-05: a cut that ends before any node is declared dead changes nothing.
+// A cut that ends before any node is declared dead changes nothing.
 func TestAShortCutChangesNothing(t *testing.T) {
 	simtest.Run(t, short.Count(6), func(w *simtest.World) {
 		nodes := fleet(w, 5, simtest.Clustered{})
@@ -120,7 +120,7 @@ func TestAShortCutChangesNothing(t *testing.T) {
 	})
 }
 
-// F-09: nodes that leave together hand over their work, and the others keep running.
+// Nodes that leave together hand over their work, and the others keep running.
 func TestNodesLeaveTogether(t *testing.T) {
 	simtest.Run(t, short.Count(10), func(w *simtest.World) {
 		nodes := fleet(w, 5, simtest.Clustered{})
@@ -196,7 +196,7 @@ func TestClustersSurviveChaos(t *testing.T) {
 	})
 }
 
-// F-26: a leader dies, or is cut off from some members, while it admits other nodes. No living member
+// A leader dies, or is cut off from some members, while it admits other nodes. No living member
 // ever sees the same up-number given twice.
 func TestALeaderThatDiesWhileItDecides(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
-// maxFailover is the bound of F-01 to F-03 for a default configuration: the
-// failure detector, the stable time, the removal margin, and two seconds.
+// maxFailover bounds the gap after a crash or a partition with the default configuration. It adds
+// up the time to detect the failure, the stable time, the removal margin, and two spare seconds.
 const maxFailover = 16200 * time.Millisecond
 
 // calmService is a service on five nodes that is up and has load.
@@ -60,7 +60,7 @@ func (s *service) end() {
 	s.audit()
 }
 
-// F-01, F-02: whichever node dies, even the oldest with the clerk and the coordinator, every
+// Whichever node dies, even the oldest with the clerk and the coordinator, every
 // id takes commands again within the bound.
 func TestEverythingIsBackSoonAfterACrash(t *testing.T) {
 	short.Skip(t, "it is a long simulation")
@@ -106,7 +106,7 @@ func TestAVerdictWithoutARemovalMovesNothing(t *testing.T) {
 	})
 }
 
-// F-12: a process that is declared dead during a pause can't change anything when it wakes. It
+// A process that is declared dead during a pause can't change anything when it wakes. It
 // ends, and comes back as another incarnation.
 func TestAPausedOwnerWakesUpWithoutEffect(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
@@ -124,7 +124,7 @@ func TestAPausedOwnerWakesUpWithoutEffect(t *testing.T) {
 	})
 }
 
-// F-09: the nodes leave gracefully and come back, one after another. Clients always get
+// The nodes leave gracefully and come back, one after another. Clients always get
 // answers, and there are never two instances of anything.
 func TestARollingRestartUnderLoad(t *testing.T) {
 	short.Skip(t, "it is a long simulation")

@@ -60,7 +60,7 @@ func TestTheLeaseDecides(t *testing.T) {
 	})
 }
 
-// F-15: when the majority dies at once, the other nodes take the lease and keep running.
+// When the majority dies at once, the other nodes take the lease and keep running.
 func TestAMinorityGoesOnWithTheLease(t *testing.T) {
 	simtest.Run(t, 6, func(w *simtest.World) {
 		nodes := fleet(w, 5, leased())

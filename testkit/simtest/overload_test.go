@@ -79,7 +79,7 @@ func (c *consumer) open(failf func(string, ...any)) func(*simtest.Node, *cluster
 	}
 }
 
-// F-22: for several minutes, the other nodes send a consumer ten times as much as it can handle. That
+// For several minutes, the other nodes send a consumer ten times as much as it can handle. That
 // doesn't delay heartbeats: no node is considered unreachable, and other actors on the consumer's node
 // answer at once. Every dropped crate is counted, and the consumer is idle again soon after the load
 // stops.

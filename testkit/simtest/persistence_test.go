@@ -70,8 +70,7 @@ func TestEventsSurviveCrashesAndDoubt(t *testing.T) {
 	})
 }
 
-// When an owner was replaced and doesn't know it, its next write is refused and it stops (F-12
-// on a small scale).
+// When an owner was replaced and doesn't know it, its next write is refused and it stops.
 func TestAReplacedOwnerStops(t *testing.T) {
 	simtest.Run(t, 40, func(w *simtest.World) {
 		l := newLedger(w)

@@ -189,7 +189,7 @@ func (f *flood) reserved() string {
 
 // The link carries only a fraction of what is sent, and all ordinary queues and the large queue are
 // full. Each control message must still arrive within 50 ms. The queues stay within their bounds even
-// under faults, and are empty soon after the flood (F-22). Memory reserved for large messages is
+// under faults, and are empty soon after the flood. Memory reserved for large messages is
 // released, whatever happened to them.
 func TestControlPassesAFlood(t *testing.T) {
 	short.Skip(t, "it is a stress test")
@@ -211,7 +211,7 @@ func TestControlPassesAFlood(t *testing.T) {
 		require.NotZero(w.T(), f.arrived[1])
 
 		f.on = false
-		w.Until("the queues are empty (F-22)", 10*time.Second, f.drained)
+		w.Until("the queues are empty", 10*time.Second, f.drained)
 
 		storm := simtest.DrawSwarm(w.Rand("swarm"))
 		storm.Rate = calm.Rate

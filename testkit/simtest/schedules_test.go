@@ -65,7 +65,7 @@ func formed(w *simtest.World, size int) []*simtest.Node {
 	return nodes
 }
 
-// F-01, FD-1, SB-3: all members know of a crash within the bound, and decide about it a little more
+// FD-1, SB-3: all members know of a crash within the bound, and decide about it a little more
 // than five seconds later.
 func TestACrashIsKnownAndDecidedInTime(t *testing.T) {
 	simtest.Run(t, 6, func(w *simtest.World) {
@@ -88,7 +88,7 @@ func TestACrashIsKnownAndDecidedInTime(t *testing.T) {
 	})
 }
 
-// F-04: of two halves, the one with the lowest address survives. If no side has a majority, all nodes
+// Of two halves, the one with the lowest address survives. If no side has a majority, all nodes
 // restart.
 func TestHalvesAndThirds(t *testing.T) {
 	t.Run("{a _ _ _} in halves", func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestHalvesAndThirds(t *testing.T) {
 	})
 }
 
-// F-06, SB-3: if a cut ends while the members still wait for a stable view, no member is downed,
+// SB-3: if a cut ends while the members still wait for a stable view, no member is downed,
 // however often that happens.
 func TestACutThatIsMendedInTimeDownsNobody(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
@@ -157,7 +157,7 @@ func waves(w *simtest.World, d time.Duration, nodes []*simtest.Node) (n int) {
 	return n
 }
 
-// F-07, F-08, SB-1, SB-4: however the links between a majority and a minority fail, the two sides never
+// SB-1, SB-4: however the links between a majority and a minority fail, the two sides never
 // both survive, and the majority survives in 99 of 100 worlds. The links may fail so gradually that
 // there are two decisions. If the first removes members of the majority, the second counts only the
 // remaining members, and either side may then have the majority.
@@ -207,7 +207,7 @@ func TestWhoSurvivesACut(t *testing.T) {
 	}
 }
 
-// F-10: the only node that reaches both sides stays with the larger side.
+// The only node that reaches both sides stays with the larger side.
 func TestABridge(t *testing.T) {
 	simtest.Run(t, 4, func(w *simtest.World) {
 		all := formed(w, 5)
@@ -227,7 +227,7 @@ func TestABridge(t *testing.T) {
 	})
 }
 
-// F-11, FD-2, FD-3: pauses shorter than the tolerated silence do no harm.
+// FD-2, FD-3: pauses shorter than the tolerated silence do no harm.
 func TestShortPausesHarmNobody(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		nodes := formed(w, 5)
@@ -241,7 +241,7 @@ func TestShortPausesHarmNobody(t *testing.T) {
 	})
 }
 
-// F-12, MB-10: a node that was paused during its removal stops when it wakes up.
+// MB-10: a node that was paused during its removal stops when it wakes up.
 func TestALongPauseOfTheOldest(t *testing.T) {
 	simtest.Run(t, 4, func(w *simtest.World) {
 		nodes := formed(w, 5)
@@ -254,7 +254,7 @@ func TestALongPauseOfTheOldest(t *testing.T) {
 	})
 }
 
-// F-12, MB-3: while one or two nodes are paused, the others keep running, admit new members, and
+// MB-3: while one or two nodes are paused, the others keep running, admit new members, and
 // restart. When the paused nodes wake up, they must not continue from their old view, or they would
 // assign the new members' up-numbers again.
 func TestASleeperDoesNotGoOnFromThePast(t *testing.T) {
@@ -294,7 +294,7 @@ func TestASleeperDoesNotGoOnFromThePast(t *testing.T) {
 	})
 }
 
-// F-14, F-15: if two of five nodes die at once, the others keep running. If three die, the others
+// If two of five nodes die at once, the others keep running. If three die, the others
 // restart.
 func TestSeveralDieAtOnce(t *testing.T) {
 	short.Skip(t, "it is a long simulation")
@@ -325,7 +325,7 @@ func TestSeveralDieAtOnce(t *testing.T) {
 	}
 }
 
-// F-17: a link that fails and recovers for minutes leads at most to the downing of one of
+// A link that fails and recovers for minutes leads at most to the downing of one of
 // its two nodes, never to two clusters.
 func TestAFlappingLink(t *testing.T) {
 	short.Skip(t, "it is a long simulation")
@@ -343,7 +343,7 @@ func TestAFlappingLink(t *testing.T) {
 	})
 }
 
-// F-23: without its seeds a node waits as long as necessary, and never forms a cluster.
+// Without its seeds a node waits as long as necessary, and never forms a cluster.
 func TestNodesWaitForTheirSeeds(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		program := simtest.Clustered{Seeds: []string{"a", "b"}}
@@ -359,7 +359,7 @@ func TestNodesWaitForTheirSeeds(t *testing.T) {
 	})
 }
 
-// F-24: many nodes join at once; benchmarks/cluster measures this with a hundred.
+// Many nodes join at once; benchmarks/cluster measures this with a hundred.
 func TestManyJoinAtOnce(t *testing.T) {
 	short.Skip(t, "it is a long simulation")
 	simtest.Run(t, 1, func(w *simtest.World) {
@@ -368,7 +368,7 @@ func TestManyJoinAtOnce(t *testing.T) {
 	})
 }
 
-// F-25: a third of the nodes is lost at once.
+// A third of the nodes is lost at once.
 func TestAZoneIsLost(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		all := formed(w, 9)
@@ -385,7 +385,7 @@ func TestAZoneIsLost(t *testing.T) {
 	})
 }
 
-// F-27, MB-9: two nodes that both believe they are the first seed form one cluster.
+// MB-9: two nodes that both believe they are the first seed form one cluster.
 func TestTwoFirstSeeds(t *testing.T) {
 	simtest.Run(t, 6, func(w *simtest.World) {
 		a := w.Node("a", simtest.Clustered{Seeds: []string{"a", "b"}})

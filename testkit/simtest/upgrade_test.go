@@ -94,7 +94,7 @@ func (o *rollout) replace(n *simtest.Node, by string) {
 	o.w.Run(time.Duration(o.r.IntN(12_000)) * time.Millisecond)
 }
 
-// F-16: all nodes are replaced, one at a time, by another release of the application, in
+// All nodes are replaced, one at a time, by another release of the application, in
 // any order, and one of them back and forth. All nodes understand each other, none is
 // considered unreachable, and nothing is out of service for longer than two seconds.
 func TestARollingUpgrade(t *testing.T) {

@@ -50,7 +50,7 @@ func hand(w *simtest.World, r *rand.Rand, nodes []*simtest.Node) {
 	}
 }
 
-// F-21: an operator keeps changing wall clocks. No node is considered unreachable, timers
+// An operator keeps changing wall clocks. No node is considered unreachable, timers
 // don't fire more often, and a node that dies meanwhile is detected as fast as usual.
 func TestTheClocksOnTheWallsAreSet(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
@@ -109,7 +109,7 @@ func TestTheClocksOnTheWallsAreSet(t *testing.T) {
 	})
 }
 
-// F-21: a lease is timed by monotonic clocks. Its holder keeps it whatever the wall clocks show, and
+// A lease is timed by monotonic clocks. Its holder keeps it whatever the wall clocks show, and
 // the successor of a dead holder waits for the agreed time.
 func TestALeaseDoesNotLookAtTheWall(t *testing.T) {
 	const ttl = 30 * time.Second
