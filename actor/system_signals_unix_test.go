@@ -34,7 +34,7 @@ func TestStopOnSignal(t *testing.T) {
 			cancelled()
 			self, err := os.FindProcess(os.Getpid())
 			require.NoError(t, err)
-			again := func(context.Context) error { return self.Signal(c.send) } // as the command timeout does
+			again := func(context.Context) error { return self.Signal(c.send) } // timeout(1) also sends its signal twice
 			require.NoError(t, s.OnStop(PhaseBeforeServiceUnbind, "the same signal again", again))
 			require.NoError(t, self.Signal(c.send))
 			<-s.Stopped().Done()

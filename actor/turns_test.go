@@ -138,7 +138,7 @@ func TestTurnMax(t *testing.T) {
 	for _, c := range []struct {
 		title          string
 		max            int
-		before, behind int // messages that the slow actor has handled when the fast one runs
+		before, behind int // messages that the slow actor has handled when the fast one runs, and at the end
 	}{
 		{"a turn is long enough for all", 101, 100, 100},
 		{"a turn is shorter", 10, 10, 100},

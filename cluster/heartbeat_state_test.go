@@ -356,7 +356,7 @@ func TestTargetsOfHeartbeats(t *testing.T) {
 	lingered := 0
 	for range 20_000 {
 		switch r.IntN(4) {
-		case 0: // members come and go, and some are accused by other members
+		case 0: // members come and go, and this node reports some of them as unreachable
 			members := "a"
 			var records []string
 			for _, m := range "bcdefg" {

@@ -115,7 +115,7 @@ func TestLeave(t *testing.T) {
 			require.ErrorContains(t, nodes[1].Err(), "did not agree on its removal")
 		})
 	})
-	t.Run("messages sent before the end arrive before Terminated", func(t *testing.T) {
+	t.Run("a watcher on another node is notified once", func(t *testing.T) {
 		inCluster(t, func(t *testing.T, w *clustertest.World) {
 			nodes := w.Start("a:1", "b:1")
 			got := watch(t, nodes[0], echo(t, nodes[1], "x", nodes[0]))

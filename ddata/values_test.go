@@ -60,7 +60,8 @@ func TestValues(t *testing.T) {
 	require.Equal(t, 1, rooms.RemoveKey("red").Len())
 }
 
-// An ORMap has what a map of ordinary maps has after the same changes, whatever the keys look like.
+// After the same changes, a nested ORMap holds the same entries as nested Go maps, even with empty,
+// long or binary keys.
 func TestORMap(t *testing.T) {
 	type inner = ddata.ORMap[string, ddata.ORSet[string]]
 	random := rand.New(rand.NewPCG(1, 7))

@@ -46,7 +46,7 @@ func TestProfiles(t *testing.T) {
 	})
 }
 
-// These tests need real time, because Go's own readers of recordings do.
+// This test runs outside synctest, because Go's CPU profiler and execution tracer need real time.
 func TestRecordings(t *testing.T) {
 	c := start(t, management.Config{Token: token})
 	for kind, begin := range map[string]string{"cpu": "\x1f\x8b", "trace": "go 1."} {

@@ -49,7 +49,8 @@ func snapshotting(p *testkit.Probe) wallet {
 	}}
 }
 
-// The actor stores 20 events, takes a snapshot after every third, and keeps two snapshots.
+// The actor stores 20 events, takes a snapshot after every third, and keeps two snapshots,
+// or three with DeleteEvents.
 func TestRetention(t *testing.T) {
 	for _, c := range []struct {
 		name         string

@@ -197,7 +197,7 @@ func TestThousandsOfSubscriptions(t *testing.T) {
 	})
 }
 
-// A subscription causes the same network traffic, however many topics there are.
+// With 3000 more topics, a subscription causes less than twice as much network traffic.
 func TestTypedTopicsScale(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*cluster.Cluster) {
 		topics := 0

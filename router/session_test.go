@@ -110,7 +110,7 @@ func TestTailChopping(t *testing.T) {
 		{"no routees", nil, []time.Duration{0}, []int{0}, ErrNoRoutee},
 	} {
 		t.Run(test.title, func(t *testing.T) {
-			for seed := range uint64(4) { // either may come first
+			for seed := range uint64(4) { // the seed decides which routee is asked first
 				synctest.Test(t, func(t *testing.T) {
 					sys := testkit.New(t, actor.Config{Seed: seed + 1})
 					refs := slow(sys, test.routees...)

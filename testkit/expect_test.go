@@ -22,16 +22,16 @@ func TestExpectations(t *testing.T) {
 		f    func(p *testkit.Probe)
 		want string // expected text of the failure; empty if the expectation must hold
 	}{
-		"any of":           {[]any{2}, func(p *testkit.Probe) { require.Equal(t, 2, p.ExpectAnyOf(1, 2)) }, ""},
-		"none of":          {[]any{3}, func(p *testkit.Probe) { p.ExpectAnyOf(1, 2) }, "got int 3, want any of int 1, int 2"},
-		"all of":           {[]any{2, 1, 2}, func(p *testkit.Probe) { p.ExpectAllOf(1, 2, 2) }, ""},
-		"all of but one":   {[]any{2, 1, 1}, func(p *testkit.Probe) { p.ExpectAllOf(1, 2, 2) }, "got int 1, want any of int 2"},
-		"so many":          {[]any{1, "b", 3}, func(p *testkit.Probe) { require.Equal(t, []any{1, "b"}, p.NextN(2)) }, ""},
-		"too few":          {[]any{1}, func(p *testkit.Probe) { p.NextN(2) }, "no message came; before: int 1"},
-		"as another type":  {[]any{1}, func(p *testkit.Probe) { testkit.ExpectAs[string](p) }, "got int 1, want a string"},
-		"nothing":          {nil, func(p *testkit.Probe) { p.ExpectNoMessage(time.Second) }, ""},
-		"not nothing":      {[]any{1}, func(p *testkit.Probe) { p.ExpectNoMessage(time.Second) }, "got int 1, want nothing"},
-		"the end of alien": {[]any{1}, func(p *testkit.Probe) { p.ExpectTerminated(p.PID()) }, "got int 1, want a actor.Terminated"},
+		"any of":                                {[]any{2}, func(p *testkit.Probe) { require.Equal(t, 2, p.ExpectAnyOf(1, 2)) }, ""},
+		"none of":                               {[]any{3}, func(p *testkit.Probe) { p.ExpectAnyOf(1, 2) }, "got int 3, want any of int 1, int 2"},
+		"all of":                                {[]any{2, 1, 2}, func(p *testkit.Probe) { p.ExpectAllOf(1, 2, 2) }, ""},
+		"all of but one":                        {[]any{2, 1, 1}, func(p *testkit.Probe) { p.ExpectAllOf(1, 2, 2) }, "got int 1, want any of int 2"},
+		"so many":                               {[]any{1, "b", 3}, func(p *testkit.Probe) { require.Equal(t, []any{1, "b"}, p.NextN(2)) }, ""},
+		"too few":                               {[]any{1}, func(p *testkit.Probe) { p.NextN(2) }, "no message came; before: int 1"},
+		"as another type":                       {[]any{1}, func(p *testkit.Probe) { testkit.ExpectAs[string](p) }, "got int 1, want a string"},
+		"nothing":                               {nil, func(p *testkit.Probe) { p.ExpectNoMessage(time.Second) }, ""},
+		"not nothing":                           {[]any{1}, func(p *testkit.Probe) { p.ExpectNoMessage(time.Second) }, "got int 1, want nothing"},
+		"another message instead of Terminated": {[]any{1}, func(p *testkit.Probe) { p.ExpectTerminated(p.PID()) }, "got int 1, want a actor.Terminated"},
 		"while": {[]any{1, 2, "x", 3}, func(p *testkit.Probe) {
 			require.Equal(t, []int{1, 2}, testkit.NextWhile[int](p, time.Minute, time.Second, nil))
 			p.Expect("x") // the message that ended NextWhile is still there

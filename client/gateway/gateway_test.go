@@ -109,8 +109,7 @@ func TestAClientThatBreaksTheProtocolIsDisconnected(t *testing.T) {
 	}
 }
 
-// The test sends a truncated frame, and one that claims to be larger than allowed, over the bare
-// connection.
+// The test sends only a length prefix, which announces a frame larger than allowed.
 func TestLengthsAreChecked(t *testing.T) {
 	inBubble(t, gateway.Config{}, func(*actor.Context) {}, func(t *testing.T, net *memnet.Network, _ *gateway.Gateway) {
 		closed := make(chan error, 1)

@@ -78,7 +78,7 @@ func TestConvergence(t *testing.T) {
 		{"a:up* b:up* e:down|a-e", "a", "", true},
 		{"a:up* b:up* e:exiting|a-e", "a", "", true},
 		{"a:up* b:up* e:exiting|e-b", "a", "", false},
-		{"a:up* b:up* e:exiting|e-b a-e", "a", "", true}, // e will never take it back
+		{"a:up* b:up* e:exiting|e-b a-e", "a", "", true}, // e is exiting and unreachable, so it will never withdraw its report about b
 		{"a:up* b:up* e:leaving*|e-b a-e", "a", "", false},
 		{"a:up* b:up* e:joining|a-e", "a", "", false},
 		{"a:joining* b:joining", "a", "", false}, // no member is working yet

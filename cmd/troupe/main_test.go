@@ -178,7 +178,7 @@ func TestEvents(t *testing.T) {
 	require.Contains(t, enter(handlers{}, "troupe cluster events"), "connection refused\nexit status 4\n")
 }
 
-// Following the log or the dead letters continues until the node stops answering.
+// Following the log or the dead letters continues until the node closes the stream or refuses a request.
 func TestFollowing(t *testing.T) {
 	asked := 0
 	h := handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -286,7 +286,7 @@ func TestEachRuleFindsItsFault(t *testing.T) {
 	require.False(t, Known("no-such-rule"))
 }
 
-// An actor is blocked as long as it is in the same turn.
+// An actor counts as blocked once a single turn has lasted too long, and until that turn ends.
 func TestBlockedActors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := testkit.Logger(t)

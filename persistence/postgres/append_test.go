@@ -318,7 +318,7 @@ func TestOwnersTakeOver(t *testing.T) {
 	group.Wait()
 }
 
-// Tables of every earlier version are upgraded with what they contain.
+// Tables of schema version 1 are upgraded, and appends continue after the stored sequence number.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()

@@ -156,7 +156,7 @@ func connectionReset() error {
 }
 
 func TestBreaking(t *testing.T) {
-	t.Run("reset => both ends learn of it at once", func(t *testing.T) {
+	t.Run("reset => the dialer's next read fails", func(t *testing.T) {
 		p := start(t, echo(t))
 		c := dial(t, p)
 		there(t, c, []byte("one"))

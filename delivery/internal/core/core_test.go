@@ -225,8 +225,8 @@ func TestTheProducerRestarts(t *testing.T) {
 	}
 }
 
-// Consumers come and go. Nothing is lost, and each consumer sees a subset of the messages in ascending
-// order.
+// Consumers come and go. Nothing is lost, and no consumer sees a message twice.
+// Without work pulling, each consumer sees its messages in ascending order.
 func TestConsumersEnd(t *testing.T) {
 	for _, workPulling := range []bool{false, true} {
 		for seed := range uint64(short.Count(200)) {
@@ -347,8 +347,8 @@ func ids(msg any) (all []uint64) {
 	return all
 }
 
-// The window grows while the consumer waits for messages that only its last report has allowed,
-// as long as they are small.
+// The window grows if the producer has to wait for the consumer's next report. Large messages and
+// work pulling limit the growth.
 func TestTheWindowGrows(t *testing.T) {
 	for _, c := range []struct {
 		title  string
@@ -401,7 +401,7 @@ func TestConsumersStandBy(t *testing.T) {
 	require.Equal(t, []uint64{1, 2}, ids(sends[0].Msg))
 }
 
-// The worker with the most free capacity receives the next message.
+// Workers with equal windows receive equal shares of the messages.
 func TestWorkIsShared(t *testing.T) {
 	p := core.NewProducer[int](core.Settings{ID: 7, Type: "job", WorkPulling: true})
 	for peer := range 3 {

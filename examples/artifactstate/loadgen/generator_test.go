@@ -241,7 +241,8 @@ func (f entitiesFunc) Ask(ctx context.Context, p artifact.Pair, c artifact.Comma
 }
 
 func TestArrivalsDontWait(t *testing.T) {
-	// Nothing is answered until all have arrived, which only happens with an open loop.
+	// The service answers nothing until 150 requests are outstanding. That only happens if the
+	// generator sends without waiting for answers.
 	open := make(chan struct{})
 	var asked atomic.Int64
 	s := &service{before: func(int64, artifact.Command) error { asked.Add(1); <-open; return nil }}
