@@ -346,11 +346,11 @@ func TestBroadcastPoisonDrains(t *testing.T) {
 	pool.Tell(Broadcast{actor.PoisonPill{}})
 	p.Watch(pool)
 	got := map[any]bool{}
-	for range 31 {
+	for range 30 {
 		got[p.Next()] = true
 	}
-	require.Len(t, got, 31)
-	require.True(t, got[actor.Terminated{Ref: pool}])
+	require.Len(t, got, 30)
+	p.Expect(actor.Terminated{Ref: pool})
 }
 
 // A PoisonPill ends the router after the earlier messages.

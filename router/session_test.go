@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +25,19 @@ func after(d time.Duration) func() actor.Actor {
 					ctx.After(d, due{ctx.Sender()})
 				}
 			}
+		})
+	}
+}
+
+// countRequests wraps routees so that they add each request to count.
+func countRequests(count *atomic.Int64, newRoutee func() actor.Actor) func() actor.Actor {
+	return func() actor.Actor {
+		routee := newRoutee()
+		return actor.Func(func(ctx *actor.Context) {
+			if _, isRequest := ctx.Message().(string); isRequest {
+				count.Add(1)
+			}
+			routee.Receive(ctx)
 		})
 	}
 }
@@ -113,7 +127,11 @@ func TestTailChopping(t *testing.T) {
 			for seed := range uint64(4) { // the seed decides which routee is asked first
 				synctest.Test(t, func(t *testing.T) {
 					sys := testkit.New(t, actor.Config{Seed: seed + 1})
-					refs := slow(sys, test.routees...)
+					var asked atomic.Int64
+					var refs []actor.PID
+					for _, d := range test.routees {
+						refs = append(refs, testkit.Must(sys.Spawn("", countRequests(&asked, after(d)))))
+					}
 					group, f := spawned(t, sys, config{source: Refs(refs), logic: TailChopping{Within: time.Second}})
 					synctest.Wait()
 					_, took, err := ask(sys, group)
@@ -121,6 +139,7 @@ func TestTailChopping(t *testing.T) {
 					require.Contains(t, test.after, took)
 					time.Sleep(2 * time.Second)
 					synctest.Wait()
+					require.Contains(t, test.asked, int(asked.Load()))
 					require.Zero(t, f.sessions.Load())
 				})
 			}

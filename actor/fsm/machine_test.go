@@ -114,6 +114,7 @@ func TestFSM(t *testing.T) {
 		"stopped from outside":                    {[]any{'4', actor.PoisonPill{}}, []any{`ended in locked, "4": stopped`}},
 		"a state that isn't there":                {[]any{lockGoto{"gone"}}, []any{`ended in locked, "": state machine: state gone is not among its states`}},
 		"a restart starts over and is no end":     {[]any{'4', lockFail{}, '2', '4', '2'}, nil},
+		"a restarted machine handles messages":    {[]any{'4', lockFail{}, '4', '2'}, []any{`locked to open, "4" to "", still locked`}},
 		"no timeout of the run before a restart":  {[]any{'4', '2', lockFail{}, time.Hour}, []any{`locked to open, "4" to "", still locked`}},
 	} {
 		t.Run(title, func(t *testing.T) {

@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -141,7 +140,8 @@ func TestCompatibility(t *testing.T) {
 		})
 	}
 	require.NoError(t, MustMatch("", ""))
-	require.Error(t, errors.Join(MustMatch("a", ""), MustMatch("", "a")))
+	require.Error(t, MustMatch("a", ""))
+	require.Error(t, MustMatch("", "a"))
 }
 
 // A node joins and then gets no gossip, for instance because it doesn't accept messages as large

@@ -148,7 +148,9 @@ func TestSkipAfter(t *testing.T) {
 	tries := 0
 	s.fail = func(events []projection.Event) error {
 		if events[0].Seq == 2 || len(events) > 1 && events[1].Seq == 2 {
-			tries++
+			if len(events) == 1 { // a failed batch isn't a try, because any of its events may be the cause
+				tries++
+			}
 			return errors.New("never")
 		}
 		return nil
@@ -162,6 +164,7 @@ func TestSkipAfter(t *testing.T) {
 	skipped := testkit.ExpectAs[projection.Skipped](probe)
 	require.EqualValues(t, 2, skipped.Event.Seq)
 	require.ErrorContains(t, skipped.Err, "never")
+	require.Equal(t, 3, tries)
 }
 
 // lost is a journal that can be down, or whose connection breaks a few times after the first event.

@@ -244,8 +244,7 @@ func TestArrivalsDontWait(t *testing.T) {
 	// The service answers nothing until 150 requests are outstanding. That only happens if the
 	// generator sends without waiting for answers.
 	open := make(chan struct{})
-	var asked atomic.Int64
-	s := &service{before: func(int64, artifact.Command) error { asked.Add(1); <-open; return nil }}
+	s := &service{before: func(int64, artifact.Command) error { <-open; return nil }}
 	c := config(endpoints(t, s))
 	c.OutstandingMax = 150
 	g, err := New(c)

@@ -51,7 +51,8 @@ func TestDecisions(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		cfg     core.Config
-		listed  []string // if nil, lookups fail
+		listed  []string // contact points that each lookup returns
+		failure string   // if set, each lookup fails with this text instead
 		answers map[string]core.Answer
 		seconds int
 		action  core.Action
@@ -81,7 +82,7 @@ func TestDecisions(t *testing.T) {
 		{name: "a cluster", answers: map[string]core.Answer{point(0): idle(0), point(2): member(2, "n2:1", "n3:1")}, action: core.Join, seeds: []string{"n2:1", "n3:1"}},
 		{name: "a cluster, not yet asked again", answers: map[string]core.Answer{point(2): member(2, "n2:1")}, seconds: 9, why: "is joining"},
 		{name: "a cluster that didn't admit this node", answers: map[string]core.Answer{point(2): member(2, "n2:1")}, seconds: 10, action: core.Join, seeds: []string{"n2:1"}},
-		{name: "a cluster, but lookups fail", cfg: config(nil), listed: []string{}, answers: map[string]core.Answer{point(2): member(2, "n2:1")}, action: core.Join, seeds: []string{"n2:1"}},
+		{name: "a cluster, but lookups fail", failure: "no such host", answers: map[string]core.Answer{point(2): member(2, "n2:1")}, action: core.Join, seeds: []string{"n2:1"}},
 		{name: "a cluster that remembers this address", answers: map[string]core.Answer{point(2): member(2, "n1:1", "n2:1")}, action: core.Join, seeds: []string{"n2:1"}},
 		{name: "a cluster that is leaving", answers: map[string]core.Answer{point(1): idle(1), point(2): member(2)}, seconds: 60, why: "about to end"},
 		{name: "another cluster", answers: map[string]core.Answer{point(1): idle(1), point(0): otherCluster, point(2): idle(2)}, seconds: 6, action: core.Form},
@@ -98,7 +99,11 @@ func TestDecisions(t *testing.T) {
 			c, now := core.New(test.cfg), time.Unix(1000, 0)
 			var d core.Decision
 			for range test.seconds + 1 {
-				c.Listed(now, test.listed)
+				if test.failure != "" {
+					c.LookupFailed(test.failure)
+				} else {
+					c.Listed(now, test.listed)
+				}
 				for addr, a := range test.answers {
 					c.Answered(now, now, addr, a)
 				}
