@@ -119,7 +119,7 @@ func TestAMissingRegistrationFailsOnOneNode(t *testing.T) {
 	})
 }
 
-func TestStatuses(t *testing.T) {
+func TestStatusesMapErrorsToHTTPCodesWithoutLeakingNodeAddresses(t *testing.T) {
 	errGone := errors.New("gone")
 	statuses := troupe.Statuses{errOverdrawn: http.StatusConflict, errGone: http.StatusGone, actor.ErrKilled: 7}
 	for _, c := range []struct {

@@ -273,7 +273,7 @@ func TestAWrongCommandLineIsExplained(t *testing.T) {
 	require.NotContains(t, err.Error(), "hunter2")
 }
 
-func TestFlagsAreAPI(t *testing.T) {
+func TestFlagNamesMatchTheFrozenAPIList(t *testing.T) {
 	var flags *flag.FlagSet
 	require.ErrorIs(t, load(t, troupe.Options{Flags: func(f *flag.FlagSet) { flags = f }}), errSeen)
 	var lines []string

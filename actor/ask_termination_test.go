@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-func TestGracefulStop(t *testing.T) {
+func TestGracefulStopHandlesEarlierMessagesAndIsIdempotent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		r, pid := spawnRecorder(t, sys, "r")

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-func TestTraitsOf(t *testing.T) {
+func TestTraitsOfReturnsTheDeclaredTraitsOrZero(t *testing.T) {
 	require.True(t, actor.TraitsOf(GetProgress{}).ReadOnly)
 	require.True(t, actor.TraitsOf(actor.WithTrace(GetProgress{}, "trace")).ReadOnly)
 	require.Zero(t, actor.TraitsOf("undeclared"))

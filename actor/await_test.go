@@ -113,7 +113,7 @@ func TestAwaitDoesNotHoldUpAStopOrARestart(t *testing.T) {
 	require.NotContains(t, r.next(t, 0), "awaited")
 }
 
-func TestAwaitCall(t *testing.T) {
+func TestAwaitCallDeliversOneResultBeforeTheNextMessage(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
 	begun := make(chan func(string, error), 1)

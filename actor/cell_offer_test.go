@@ -12,7 +12,7 @@ import (
 
 // An offer to a full mailbox that makes senders wait is refused at once. One for which there is
 // room arrives.
-func TestOffer(t *testing.T) {
+func TestOfferToAFullMailboxFailsWithoutBlocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		r, pid, release := held(t, sys, actor.Mailbox{Max: 1, Overflow: actor.BlockSender, Wait: time.Hour})

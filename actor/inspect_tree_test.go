@@ -28,7 +28,7 @@ func configured(t *testing.T, cfg actor.Config) *actor.System {
 	return sys
 }
 
-func TestTree(t *testing.T) {
+func TestTreeListsEveryActorWithItsDepthAndCounters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := configured(t, actor.Config{MessageAges: true})
 		release := make(chan struct{})
@@ -95,7 +95,7 @@ func (s *showing) Inspect() any {
 	return s.seen
 }
 
-func TestInspect(t *testing.T) {
+func TestInspectReturnsAnActorsStateOrWhyItIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		other := spawn(t, sys, "other", func(*actor.Context) {})
@@ -148,7 +148,7 @@ func TestAnActorCanInspectItself(t *testing.T) {
 	require.Equal(t, "/user/x", path)
 }
 
-func TestProfileLabels(t *testing.T) {
+func TestProfileLabelsNameTheActorTypeOnlyWhenEnabled(t *testing.T) {
 	for title, on := range map[string]bool{"on": true, "off": false} {
 		t.Run(title, func(t *testing.T) {
 			sys := configured(t, actor.Config{ProfileLabels: on})
@@ -171,7 +171,7 @@ type bulky struct{ n int }
 
 func (b bulky) MessageSize() int { return b.n }
 
-func TestMailboxBytes(t *testing.T) {
+func TestMailboxBytesCountsQueuedMessagesAndRefusesThoseOverBudget(t *testing.T) {
 	sys := configured(t, actor.Config{MailboxBytes: 20_000})
 	release := make(chan struct{})
 	begun := make(chan struct{}, 1)

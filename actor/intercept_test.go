@@ -72,7 +72,7 @@ func (h *hooks) PreRestart(_ *actor.Context, cause error) { h.hooked.add("restar
 // parcel is a message of another protocol than the actor's own.
 type parcel struct{ weight int }
 
-func TestAdapt(t *testing.T) {
+func TestAnAdapterConvertsMessagesSurvivesRestartsAndStopsWithItsOwner(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
 	refs := make(chan actor.Ref[parcel], 2)
@@ -137,7 +137,7 @@ func TestAnAdapterConvertsMessagesFromAnotherNode(t *testing.T) {
 	require.Equal(t, "no number", events.next(t, 1)[0].(actor.Unhandled).Message)
 }
 
-func TestSpawnTemporary(t *testing.T) {
+func TestATemporaryChildStopsOnFailureOrWhenItsLifetimeExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		r := newRecorder()

@@ -35,7 +35,7 @@ func held(t *testing.T, sys *actor.System, m actor.Mailbox) (r *recorder, pid ac
 	return r, pid, release
 }
 
-func TestMailboxes(t *testing.T) {
+func TestMailboxesOrderByPriorityAndDropByOverflowPolicy(t *testing.T) {
 	for _, c := range []struct {
 		title   string
 		mailbox actor.Mailbox

@@ -24,7 +24,7 @@ func (diligent) Receive(ctx *actor.Context, m work) {
 func (idler) Receive(ctx *actor.Context, m work) { actor.Reply(ctx, m, 1) }
 
 // The figures are estimates, so the test checks only lower bounds and that the histogram adds up.
-func TestTypeStats(t *testing.T) {
+func TestTypeStatsReportMessagesAndBusyTimePerActorType(t *testing.T) {
 	sys := newSystem(t)
 	for _, s := range sys.TypeStats() {
 		require.Empty(t, s.Times, "nothing was measured before the first call")

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestDispatchers(t *testing.T) {
+func TestDispatchersReportWaitingActorsAndBusyTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys, err := NewSystem("test", Config{})
 		require.NoError(t, err)

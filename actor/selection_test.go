@@ -57,7 +57,7 @@ func paths(pids []actor.PID) (all []string) {
 	return all
 }
 
-func TestSelectionMatches(t *testing.T) {
+func TestASelectionMatchesPathsWithWildcardsAndDotSegments(t *testing.T) {
 	sys, _ := grove(t)
 	for pattern, want := range map[string][]string{
 		"/user/top":              {"/user/top"},
@@ -110,7 +110,7 @@ func TestSelectionRefusesBadPatterns(t *testing.T) {
 	}
 }
 
-func TestSelectionResolves(t *testing.T) {
+func TestASelectionResolvesToTheActorCurrentlyAtItsPath(t *testing.T) {
 	sys, top := grove(t)
 	sel, err := sys.Select("/user/top/b")
 	require.NoError(t, err)

@@ -89,7 +89,7 @@ func TestUnstashingGoesOnWhenResumed(t *testing.T) {
 
 // Unstashing returns the messages that are in the stash at that moment. Messages that are stashed
 // afterwards stay in the stash.
-func TestStash(t *testing.T) {
+func TestTheStashKeepsOrderAndReportsOverflowAndDiscardsAsDeadLetters(t *testing.T) {
 	sys := newSystem(t)
 	r, letters := newRecorder(), newRecorder()
 	office, err := sys.Spawn("office", func() actor.Actor { return letters })

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 )
 
-func TestDecide(t *testing.T) {
+func TestDecideChoosesDirectiveAndDelayFromPolicyErrorAndHistory(t *testing.T) {
 	boom := errors.New("boom")
 	start := &StartError{Err: boom}
 	now := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -72,7 +72,7 @@ func TestDecideDoesNotChangeItsInput(t *testing.T) {
 }
 
 // Each case is a list of failures, given by the time since the previous one.
-func TestBudgets(t *testing.T) {
+func TestAFailureBeyondTheRestartBudgetStopsTheActor(t *testing.T) {
 	second := time.Second
 	for _, c := range []struct {
 		title string

@@ -14,7 +14,7 @@ import (
 )
 
 // A killed actor stops by default, and restarts if its supervision says so.
-func TestKill(t *testing.T) {
+func TestKillStopsAnActorUnlessItsSupervisionRestartsIt(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
 	always := actor.Supervise{Decide: func(error) actor.Directive { return actor.Restart }}

@@ -38,7 +38,9 @@ func (clerk) Receive(ctx *actor.Context) {
 }
 
 // The test runs in virtual time, because an ask whose deadline passes before it starts isn't counted.
-func TestCounts(t *testing.T) { synctest.Test(t, checkCounts) }
+func TestCountsTrackStashedAndUnhandledMessagesRestartsLogsAndTimeouts(t *testing.T) {
+	synctest.Test(t, checkCounts)
+}
 
 func checkCounts(t *testing.T) {
 	log := zerolog.New(io.Discard).Level(zerolog.InfoLevel)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPhaseOrder(t *testing.T) {
+func TestPhasesAreOrderedByDependencyAndInvalidOnesAreRejected(t *testing.T) {
 	const mine, other = Phase("mine"), Phase("other")
 	for title, c := range map[string]struct {
 		cfg    map[Phase]PhaseConfig
@@ -117,7 +117,7 @@ func TestBeginStopAtSkipsEarlierPhases(t *testing.T) {
 	require.Equal(t, []string{"leave"}, notes)
 }
 
-func TestShutdownWithFailures(t *testing.T) {
+func TestShutdownContinuesAfterAFailedTaskUnlessThePhaseIsStrict(t *testing.T) {
 	boom := errors.New("boom")
 	slow := func(ctx context.Context) error { <-ctx.Done(); time.Sleep(time.Second); return nil }
 	for title, c := range map[string]struct {
@@ -145,7 +145,7 @@ func TestShutdownWithFailures(t *testing.T) {
 	}
 }
 
-func TestHoldStop(t *testing.T) {
+func TestHoldStopDelaysLaterPhasesAndStopReportsTheReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		quiet := zerolog.Nop()
 		s, err := NewSystem("test", Config{Logger: &quiet})

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestStopOnSignal(t *testing.T) {
+func TestASignalStopsTheSystemAndBecomesTheStopReason(t *testing.T) {
 	quiet := zerolog.Nop()
 	for title, c := range map[string]struct {
 		signals []os.Signal

@@ -133,7 +133,7 @@ func TestDeadLettersAreLoggedUntilTheSystemHasStopped(t *testing.T) {
 }
 
 // The test checks Stopping and Stopped before and after the system stops.
-func TestStopped(t *testing.T) {
+func TestStoppedOpensOnStopAndRunsEarlyAndLateCallbacks(t *testing.T) {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
 	require.NoError(t, err)

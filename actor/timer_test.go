@@ -163,7 +163,7 @@ type heartbeat struct{}
 
 func (heartbeat) BackgroundMessage() {}
 
-func TestReceiveTimeout(t *testing.T) {
+func TestReceiveTimeoutFiresOnlyAfterTheConfiguredIdleTime(t *testing.T) {
 	second := time.Second
 	for title, c := range map[string]struct {
 		drive func(tell func(any))

@@ -15,7 +15,7 @@ import (
 
 // Turns never overlap, however many senders there are. Plain fields are never
 // stale, and every message is handled.
-func TestOneTurnAtATime(t *testing.T) {
+func TestTurnsOfAnActorNeverOverlap(t *testing.T) {
 	const senders, each = 8, 2_000
 	sys := newSystem(t)
 	for title, opts := range map[string][]actor.SpawnOption{
@@ -134,7 +134,7 @@ func (l *line) step() bool {
 }
 
 // TurnMax is how many messages an actor handles before others get to run.
-func TestTurnMax(t *testing.T) {
+func TestAnActorYieldsToOthersAfterTurnMaxMessages(t *testing.T) {
 	for _, c := range []struct {
 		title          string
 		max            int

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-func TestWait(t *testing.T) {
+func TestWaitReturnsWhenTheLatchOpensOrTheContextIsDone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := NewSystem("test", Config{})
 		require.NoError(t, err)

@@ -279,7 +279,7 @@ func TestWatchingAnUnwatchableRefGivesTerminatedAtOnce(t *testing.T) {
 
 // A watch begins when the client is connected. It ends with the actor, with the connection, or
 // with the client.
-func TestWatch(t *testing.T) {
+func TestWatchersReceiveTerminatedWhenTheActorConnectionOrClientStops(t *testing.T) {
 	for name, end := range map[string]func(t *testing.T, p pair, c *client.Client){
 		"the actor stops": func(_ *testing.T, p pair, _ *client.Client) { p.inside.StopActor(p.inside.RefAt("", "/user/api")) },
 		"the line breaks": func(_ *testing.T, p pair, _ *client.Client) { p.net.Break(home, "gate:1") },
@@ -304,7 +304,7 @@ func TestWatch(t *testing.T) {
 }
 
 // The gateway forgets a watch when the last watcher has unwatched.
-func TestUnwatch(t *testing.T) {
+func TestTheGatewayDropsAWatchWhenTheLastWatcherUnwatches(t *testing.T) {
 	inBubble(t, func(t *testing.T, p pair) {
 		p.spawn(t, "api", func(*actor.Context) {})
 		p.serve(t, gateway.Config{Allow: []gateway.Target{gateway.Actor("/user/api")}})
@@ -444,7 +444,7 @@ func TestAClientGivesUp(t *testing.T) {
 	})
 }
 
-func TestConfig(t *testing.T) {
+func TestStartRejectsAnInvalidConfig(t *testing.T) {
 	for want, cfg := range map[string]client.Config{
 		"Contacts is empty":  {},
 		"write host:port":    {Contacts: []string{"gate"}},

@@ -164,7 +164,7 @@ func TestTopicsReachClients(t *testing.T) {
 }
 
 // Whatever happens to a client's gateway, the client continues with another one within 3 s.
-func TestFailover(t *testing.T) {
+func TestAClientFailsOverToAnotherGatewayWithinThreeSeconds(t *testing.T) {
 	for name, kill := range map[string]func(*memnet.Network, *member){
 		"the connection breaks": func(net *memnet.Network, n *member) { net.Cut(home, n.contact) },
 		"the line is silent":    func(net *memnet.Network, n *member) { net.Stall(home, n.contact) },

@@ -20,7 +20,7 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-func TestAdministration(t *testing.T) {
+func TestANodeReportsItsStatusMembersLeadersAndUnreachablePeers(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) { c.Downing = downing.Off{} }
 		a := w.Start("a:1")[0]
@@ -127,7 +127,7 @@ func TestInitialEventsDescribeTheCurrentMembers(t *testing.T) {
 	})
 }
 
-func TestCallbacks(t *testing.T) {
+func TestMemberUpAndRemovedCallbacksRunOnceEvenIfRegisteredLate(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		var said []string
 		note := func(word string) func() { return func() { said = append(said, word) } }
@@ -150,7 +150,7 @@ func TestCallbacks(t *testing.T) {
 	})
 }
 
-func TestVersionLater(t *testing.T) {
+func TestAnAppVersionSetBeforeJoiningReachesTheOtherMember(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		a := w.Start("a:1")[0]
 		b := w.Open("b:1", func(c *clustertest.Config) { c.JoinLater = true })
@@ -186,7 +186,7 @@ func TestASystemCanOpenOnlyOneCluster(t *testing.T) {
 	})
 }
 
-func TestExitCodes(t *testing.T) {
+func TestExitCodeMapsWrappedClusterErrorsToTheirCodes(t *testing.T) {
 	for err, want := range map[error]int{
 		nil: 0, cluster.ErrLeft: 0, cluster.ErrDowned: 3, cluster.ErrEvicted: 3, cluster.ErrIncompatible: 4,
 		cluster.ErrNotJoined: 5, cluster.ErrFailed: 1, errors.New("another"): 1,
@@ -238,7 +238,7 @@ func TestTheMinorityGoesTogether(t *testing.T) {
 	})
 }
 
-func TestRunner(t *testing.T) {
+func TestRunnerRestartsADownedNodeWithANewUID(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1")
 		quiet := zerolog.Nop()

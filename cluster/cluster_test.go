@@ -163,7 +163,7 @@ func listen(t *testing.T, n *cluster.Cluster, name string) (actor.PID, chan clus
 	return pid, got
 }
 
-func TestSubscriber(t *testing.T) {
+func TestASubscriberReceivesASnapshotThenEventsUntilItUnsubscribes(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1")
 		a := nodes[0]

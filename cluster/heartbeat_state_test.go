@@ -350,7 +350,7 @@ func TestARemovedNodeGetsNoAnswer(t *testing.T) {
 // Whatever happens, heartbeats go to the members in the ring, to those that were silent
 // when they left it and to those that this node accuses, and the detector knows no other
 // nodes.
-func TestTargetsOfHeartbeats(t *testing.T) {
+func TestHeartbeatsGoOnlyToRingNeighboursAndSilentOrUnreachableMembers(t *testing.T) {
 	r := rand.New(rand.NewPCG(8, 5))
 	s := newSimulation(Heartbeat{MonitoredBy: 2}, viewOf("abcdefg"))
 	lingered := 0
@@ -407,7 +407,7 @@ func TestTargetsOfHeartbeats(t *testing.T) {
 	require.Greater(t, lingered, 100)
 }
 
-func TestHeartbeatsOnTheWire(t *testing.T) {
+func TestHeartbeatsKeepTheirNamesAndBytesOnTheWire(t *testing.T) {
 	reg := codec.NewRegistry()
 	require.NoError(t, register(reg, false))
 	for name, m := range map[string]any{"troupe.cluster.Heartbeat.v1": heartbeat{nodeNamed("a"), 7}, "troupe.cluster.HeartbeatAck.v1": heartbeatAck{nodeNamed("b"), 8}} {
@@ -478,7 +478,7 @@ func TestReaderThatIsTooSlowGetsAnotherSnapshot(t *testing.T) {
 	require.Empty(t, c.eventQueues)
 }
 
-func TestFixedDetector(t *testing.T) {
+func TestTheFixedDetectorReportsANodeAfterAFixedPeriodOfSilence(t *testing.T) {
 	cfg := Heartbeat{Fixed: true}.withDefaults()
 	v := viewOf("ab")
 	p := newHeartbeatState(cfg, v.Self)

@@ -133,7 +133,7 @@ func TestLeaseMajority(t *testing.T) {
 
 // Two nodes that use real sockets and share a folder can no longer reach each other. The lease decides
 // which of them survives.
-func TestLeaseMajorityOverTCPAndFiles(t *testing.T) {
+func TestLeaseMajorityOverTCPAndFilesLeavesANodeAloneOrDowned(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	quiet := zerolog.Nop()

@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
-func TestLeave(t *testing.T) {
+func TestANodeLeavesTheClusterGracefullyAndInBoundedTime(t *testing.T) {
 	t.Run("one after the other", func(t *testing.T) {
 		inCluster(t, func(t *testing.T, w *clustertest.World) {
 			nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1")

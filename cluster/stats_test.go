@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
-func TestStats(t *testing.T) {
+func TestStatsReportGossipConvergenceSuspicionsAndDowning(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1")
 		<-time.After(5 * time.Second)

@@ -16,7 +16,7 @@ import (
 )
 
 // The test covers versions, commands and the shutdown of a whole cluster, over real sockets.
-func TestALifeOverTCP(t *testing.T) {
+func TestAClusterOverTCPFormsObeysAdminCommandsAndShutsDown(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	quiet := zerolog.Nop()

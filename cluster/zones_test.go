@@ -21,7 +21,7 @@ func inZone(zone string, others []string, seeds ...string) func(*clustertest.Con
 	return func(c *clustertest.Config) { c.Zone, c.OtherZones, c.Seeds = zone, others, seeds }
 }
 
-func TestTwoZones(t *testing.T) {
+func TestTwoZonesTrackEachOtherAndSurviveALongPartition(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a := w.Open("a:1", inZone("eu", []string{"c:1"}, "a:1"))
 		b := w.Open("b:1", inZone("eu", []string{"c:1"}, "a:1"))

@@ -281,7 +281,7 @@ func TestAMethodWritesOneValue(t *testing.T) {
 	require.ErrorContains(t, err, "more than one value")
 }
 
-func TestErrorsSayWhere(t *testing.T) {
+func TestAnEncodingErrorNamesThePathToTheField(t *testing.T) {
 	type part struct{ N any }
 	type whole struct{ Parts map[string][]part }
 	reg := NewRegistry()

@@ -139,7 +139,7 @@ func registry(t testing.TB) *Registry {
 	return reg
 }
 
-func TestRoundTrip(t *testing.T) {
+func TestMessagesAreEqualAfterARoundTrip(t *testing.T) {
 	at := time.Unix(1700000000, 5).UTC()
 	full := plain{ID: -7, Name: "ada", Tags: []string{"a"}, Attrs: map[string]any{"k": "v", "n": int64(3)}, At: at}
 	for _, msg := range []any{
@@ -206,7 +206,7 @@ func TestScopeReachesMsgpackTypes(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestRegisterRefuses(t *testing.T) {
+func TestRegisterRefusesBadTypesNamesAndOptionsWithAReason(t *testing.T) {
 	type fn struct{ F func() }
 	type deepFn struct{ M map[string][]fn }
 	type tagged struct {
@@ -268,7 +268,7 @@ func TestUnregisteredNamesTypeAndCure(t *testing.T) {
 	require.ErrorIs(t, err, ErrUnregistered)
 }
 
-func TestBoundsOfEncoding(t *testing.T) {
+func TestOversizedTooDeepNilOrPanickingMessagesReturnErrors(t *testing.T) {
 	reg := NewRegistry()
 	require.NoError(t, Register[plain](reg, "plain", MaxSize(100)))
 	require.NoError(t, Register[chain](reg, "chain"))
@@ -417,7 +417,7 @@ func TestFingerprintIsOfTheNames(t *testing.T) {
 	require.NotEqual(t, a.Fingerprint(), b.Fingerprint())
 }
 
-func TestPropertiesOfTypes(t *testing.T) {
+func TestARegisteredTypeReportsItsEncodingLanePriorityAndSizeLimit(t *testing.T) {
 	reg := registry(t)
 	for name, how := range map[string]string{"plain": "msgpack", "hand": "wire", "std": "binary", "string": "basic"} {
 		typ, err := reg.Named(name)
@@ -432,7 +432,7 @@ func TestPropertiesOfTypes(t *testing.T) {
 	}
 }
 
-func TestConcurrentUse(t *testing.T) {
+func TestARegistryCanEncodeDecodeAndRegisterConcurrently(t *testing.T) {
 	reg := registry(t)
 	var wg sync.WaitGroup
 	for range 4 {

@@ -16,7 +16,7 @@ type lists []error
 
 func (lists) Error() string { return "many" }
 
-func TestErrorNames(t *testing.T) {
+func TestRegisteredErrorsAndTheirNamesMapOneToOne(t *testing.T) {
 	reg := codec.NewRegistry()
 	one, two := errors.New("one"), errors.New("two")
 	require.NoError(t, codec.RegisterError(reg, "a.one", one))

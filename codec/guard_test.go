@@ -112,7 +112,7 @@ func TestGuardAgreesWithTwinAndLibrary(t *testing.T) {
 	}
 }
 
-func TestGuardRefuses(t *testing.T) {
+func TestTheGuardRefusesMalformedOrTooDeeplyNestedMsgpack(t *testing.T) {
 	deep := func(n int) string { return hex.EncodeToString(bytes.Repeat([]byte{0x91}, n)) + "c0" }
 	for title, c := range map[string]struct {
 		hex string

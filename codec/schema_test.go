@@ -109,7 +109,7 @@ func TestSchemaMatchesTheWire(t *testing.T) {
 	require.Len(t, m, len(names))
 }
 
-func TestChanges(t *testing.T) {
+func TestChangesDescribesAndClassifiesEachSchemaDifference(t *testing.T) {
 	const head = "troupe schema 1\n"
 	for _, c := range []struct{ title, before, after, want string }{
 		{"a new type", "", "a msgpack\n", "+ a: new: older nodes drop it; upgrade all nodes before one sends it"},
@@ -176,7 +176,7 @@ func fieldsIn[T any](t *testing.T, opts ...Option) string {
 	return strings.Join(strings.Split(strings.TrimSpace(reg.Schema()), "\n\t")[1:], ", ")
 }
 
-func TestSchemaOfRecursiveTypes(t *testing.T) {
+func TestTheSchemaOfARecursiveTypeRefersBackToTheRepeatedPart(t *testing.T) {
 	for _, encoding := range [][]Option{nil, {WithSerializer(JSON{})}} {
 		require.Equal(t, ". map of string, .{} as .", fieldsIn[treeMap](t, encoding...))
 		require.Equal(t, ". slice, .[] as .", fieldsIn[treeList](t, encoding...))
@@ -195,7 +195,7 @@ func TestSchemaOfRecursiveTypes(t *testing.T) {
 		fieldsIn[struct{ A embedsSelfEmbedding }](t, WithSerializer(JSON{}), DialectLegacy))
 }
 
-func TestChangesOfRecursiveTypes(t *testing.T) {
+func TestReplacingARecursiveTypeWithIntIsABreakingChange(t *testing.T) {
 	before, after := NewRegistry(), NewRegistry()
 	require.NoError(t, Register[struct{ A treeMap }](before, "t"))
 	require.NoError(t, Register[struct{ A map[string]int }](after, "t"))

@@ -152,7 +152,7 @@ type document struct {
 	Sub  *document      `json:"sub,omitempty"`
 }
 
-func TestJSON(t *testing.T) {
+func TestJSONRoundTripsValuesAndRefusesMalformedOrTooDeepInput(t *testing.T) {
 	reg := NewRegistry()
 	require.NoError(t, Register[document](reg, "doc", WithSerializer(JSON{})))
 	require.NoError(t, Register[*document](reg, "doc.pointer", WithSerializer(JSON{})))
@@ -189,7 +189,7 @@ type (
 	line string
 )
 
-func TestRaw(t *testing.T) {
+func TestRawCopiesBytesAndStringsUnchangedAndRefusesOtherTypes(t *testing.T) {
 	reg := NewRegistry()
 	require.NoError(t, Register[blob](reg, "blob", WithSerializer(Raw{})))
 	require.NoError(t, Register[line](reg, "line", WithSerializer(Raw{})))
@@ -206,7 +206,7 @@ func TestRaw(t *testing.T) {
 	require.Error(t, Register[[]int](NewRegistry(), "n", WithSerializer(Raw{})))
 }
 
-func TestSimpleTypesAtTheirExtremes(t *testing.T) {
+func TestExtremeValuesOfSimpleTypesSurviveARoundTrip(t *testing.T) {
 	reg := NewRegistry()
 	for _, v := range []any{
 		math.MinInt, math.MaxInt, 0, int8(math.MinInt8), int16(math.MaxInt16), int32(math.MinInt32), int64(math.MaxInt64), int64(math.MinInt64),

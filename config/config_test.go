@@ -133,7 +133,7 @@ management: {listen: "127.0.0.1:1"}
 
 }
 
-func TestOr(t *testing.T) {
+func TestOrFillsTheUnsetFieldsOfOneConfigFromAnother(t *testing.T) {
 	account := Or(sharding.Config[string]{Name: "account", Shards: 64}, sharding.Config[any]{Shards: 256, BufferMax: 7})
 	require.Equal(t, sharding.Config[string]{Name: "account", Shards: 64, BufferMax: 7}, account)
 

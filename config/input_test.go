@@ -76,7 +76,7 @@ func TestAValueMeansTheSameEverywhere(t *testing.T) {
 	}
 }
 
-func TestReferencesToVariables(t *testing.T) {
+func TestEnvironmentVariablesAreExpandedInValuesAndMapKeys(t *testing.T) {
 	setenv(t, "NAME=shop|EMPTY=|WITH-DASH=dash")
 	for written, want := range map[string]string{
 		"${NAME:?set it}": "shop", "${UNSET:-${UNSET:-${NAME}}}-1": "shop-1", "${EMPTY:-x}": "x", "a${EMPTY-x}": "a", "${UNSET-x}": "x",
@@ -89,7 +89,7 @@ func TestReferencesToVariables(t *testing.T) {
 		loaded(t, `system: {logLevels: {/: , "/user/${NAME}": off, /user/b: WARNING}}`).System.LogLevels)
 }
 
-func TestAnchorsAndMergeKeys(t *testing.T) {
+func TestAnchorsAndMergeKeysResolveAndCanBeOverridden(t *testing.T) {
 	t.Setenv("TROUPE_CLUSTER_HEARTBEAT_EVERY", "2s")
 	t.Setenv("TROUPE_CLUSTER_SEEDS_1", "c:3")
 	h := loaded(t, `

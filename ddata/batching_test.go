@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBatching(t *testing.T) {
+func TestBatchingDefersLocalWritesAndRequestsBehindOneInFlight(t *testing.T) {
 	type call struct {
 		by              driver
 		unsent, awaited bool

@@ -105,7 +105,7 @@ func TestAPartitionMergesWhenItHeals(t *testing.T) {
 	})
 }
 
-func TestChangesAndSubscriptions(t *testing.T) {
+func TestChangesAndSubscriptionsFollowAKeyUntilItIsDeleted(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		ctx, cancel := context.WithCancel(context.Background())
 		nodes := start(t, w, "a:1", "b:1")
@@ -141,7 +141,7 @@ func TestChangesAndSubscriptions(t *testing.T) {
 	})
 }
 
-func TestMistakesAreTold(t *testing.T) {
+func TestBadTypesKeysLevelsAndSettingsReturnErrors(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		ctx := context.Background()
 		n := start(t, w, "a:1")[0]

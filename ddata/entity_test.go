@@ -160,7 +160,7 @@ func TestReplicasOfDataMerge(t *testing.T) {
 }
 
 // Values of every type can be sent and stored.
-func TestValuesTravel(t *testing.T) {
+func TestValuesKeepTheirContentThroughEncodingAndDecoding(t *testing.T) {
 	reg := codec.NewRegistry()
 	travel(t, reg, ddata.ORSet[string]{}.Add("a", "b").Remove("a"), func(s ddata.ORSet[string]) any { return slices.Collect(s.All()) })
 	travel(t, reg, ddata.GSet[int]{}.Add(1, 2), func(s ddata.GSet[int]) any { return slices.Collect(s.All()) })

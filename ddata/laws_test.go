@@ -28,7 +28,7 @@ func lawful[T ddata.Type[T]](t *testing.T, change func(random *rand.Rand, replic
 	})
 }
 
-func TestTypesAreLawful(t *testing.T) {
+func TestBuiltInTypesObeyTheMergeLaws(t *testing.T) {
 	short.Skip(t, "it searches many cases")
 	word := func(random *rand.Rand) string { return fmt.Sprint(random.IntN(6)) }
 	lawful(t, func(random *rand.Rand, _ int, c ddata.PNCounter) ddata.PNCounter { return c.Add(random.Int64N(9) - 4) })
@@ -81,7 +81,7 @@ type version = ddata.Custom[ddata.VersionVector]
 
 func next(v version, replica int) version { return v.Merge(v.Value().Next(fmt.Sprint(replica))) }
 
-func TestBids(t *testing.T) {
+func TestBidsObeyTheMergeLaws(t *testing.T) {
 	reg := codec.NewRegistry()
 	require.NoError(t, codec.Register[bid](reg, "auction.Bid.v1"))
 	ddatatest.Laws(t, reg, func(random *rand.Rand, _ int, b bid) (next, delta bid) {
@@ -90,7 +90,7 @@ func TestBids(t *testing.T) {
 	})
 }
 
-func TestVersionVectors(t *testing.T) {
+func TestVersionVectorsObeyTheMergeLawsAndTrackCausalOrder(t *testing.T) {
 	reg := codec.NewRegistry()
 	require.NoError(t, ddata.Register(reg))
 	ddatatest.Laws(t, reg, func(_ *rand.Rand, replica int, v ddata.VersionVector) (next, delta ddata.VersionVector) {

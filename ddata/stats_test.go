@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
-func TestStats(t *testing.T) {
+func TestStatsCountReadsUpdatesAndFailuresOnTheCallingNode(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		nodes := start(t, w, "a:1", "b:1")
 		a, b := nodes[0], nodes[1]

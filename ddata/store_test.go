@@ -20,7 +20,7 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-func TestMemory(t *testing.T) {
+func TestMemoryPassesTheStoreConformanceSuite(t *testing.T) {
 	var m ddata.Memory
 	ddatatest.Store(t, func(*testing.T) ddata.Store { return &m })
 }

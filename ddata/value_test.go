@@ -17,7 +17,7 @@ func put[T ddata.Type[T]](t *testing.T, n *node, name string, change func(T) T) 
 	require.NoError(t, err)
 }
 
-func TestValuesForPeople(t *testing.T) {
+func TestValueReturnsAKeysContentInAFormThatMarshalsToJSON(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		nodes := start(t, w, "a:1", "b:1")
 		n := nodes[0]

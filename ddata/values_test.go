@@ -14,7 +14,7 @@ import (
 )
 
 // The types can be used without a cluster, to test functions that change them.
-func TestValues(t *testing.T) {
+func TestValuesCanBeChangedAndReadWithoutACluster(t *testing.T) {
 	var set ddata.ORSet[string]
 	more := set.Add("b", "a", "b").Remove("c")
 	require.Equal(t, []string{"a", "b"}, slices.Collect(more.All()))
@@ -62,7 +62,7 @@ func TestValues(t *testing.T) {
 
 // After the same changes, a nested ORMap holds the same entries as nested Go maps, even with empty,
 // long or binary keys.
-func TestORMap(t *testing.T) {
+func TestANestedORMapMatchesPlainMapsAfterTheSameChanges(t *testing.T) {
 	type inner = ddata.ORMap[string, ddata.ORSet[string]]
 	random := rand.New(rand.NewPCG(1, 7))
 	words := []string{"", "a", "ab", "\xff", "\xff\xff", "\x00", strings.Repeat("\xff", 255), strings.Repeat("x", 300)}

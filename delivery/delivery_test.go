@@ -271,7 +271,7 @@ func local(t *testing.T, f func(t *testing.T, sys *actor.System)) {
 }
 
 // An actor sends as much as there is demand for, and is notified when it can continue.
-func TestAnActorProduces(t *testing.T) {
+func TestAnActorSendsOnDemandAndReceivesConfirmationsInOrder(t *testing.T) {
 	local(t, func(t *testing.T, sys *actor.System) {
 		p, r := newProducer(t, sys, delivery.ProducerConfig{}), &record{}
 		require.ErrorIs(t, p.TrySend(0), delivery.ErrNoDemand)
@@ -308,7 +308,7 @@ func TestAnActorProduces(t *testing.T) {
 }
 
 // A worker that fails gets the message again after its restart.
-func TestAWorkerRestarts(t *testing.T) {
+func TestARestartedWorkerReceivesTheFailedMessageAgain(t *testing.T) {
 	local(t, func(t *testing.T, sys *actor.System) {
 		p, r, failed := newProducer(t, sys, delivery.ProducerConfig{}), &record{}, false
 		w := &worker{name: "w", producer: p.PID(), record: r, fails: func(n int) bool {

@@ -155,7 +155,7 @@ func TestALostConfirmationFailsCloseAndRepeatsTheMessage(t *testing.T) {
 }
 
 // A new producer of a queue continues the numbers of the last one.
-func TestNumbersGoOn(t *testing.T) {
+func TestANewProducerContinuesTheMessageIDsOfADurableQueue(t *testing.T) {
 	local(t, func(t *testing.T, sys *actor.System) {
 		ctx, seen := context.Background(), []uint64(nil)
 		cfg := delivery.ProducerConfig{Durable: delivery.Durable{ID: "numbers", Store: persistence.NewMemory()}}

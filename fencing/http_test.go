@@ -34,7 +34,7 @@ func service(m *fencing.Memory, d time.Duration) http.Handler {
 	}))
 }
 
-func TestHandlerAnswers(t *testing.T) {
+func TestTheHandlerRefusesMissingStaleAndMalformedEpochs(t *testing.T) {
 	var m fencing.Memory
 	handler := service(&m, 0)
 	require.NoError(t, m.Claim(context.Background(), "/a", epoch(2)))

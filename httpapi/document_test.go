@@ -166,7 +166,7 @@ func TestTheDocumentShowsWhichCredentialsARouteNeeds(t *testing.T) {
 	}
 }
 
-func TestSchemasOfTypesThatContainThemselves(t *testing.T) {
+func TestTypesThatContainThemselvesGetAFiniteSchemaOrAnError(t *testing.T) {
 	type (
 		outline     []outline
 		listPointer *[]listPointer

@@ -102,7 +102,7 @@ func TestUniqueItemsComparesWhatTheTargetReceives(t *testing.T) {
 	})
 }
 
-func TestConstraintsOfMapsAndQuotedNumbers(t *testing.T) {
+func TestConstraintsOfMapsAndQuotedNumbersAreEnforced(t *testing.T) {
 	type constrained struct {
 		Labels []map[string]int `minProperties:"2" maxProperties:"3" maxItems:"2"`
 		Ptrs   *[]*map[int]bool `maxProperties:"1"`
@@ -284,7 +284,7 @@ func TestACompressedBodyGets415(t *testing.T) {
 	requireProblem(t, node.WithHeader("Content-Encoding", "identity").Request("POST", "/x", "x"), 400, "malformed")
 }
 
-func TestRefuseNUL(t *testing.T) {
+func TestANULInRequestTextReturns422OnlyIfRefuseNULIsSet(t *testing.T) {
 	type texts struct {
 		Text   string
 		Quoted string `json:",string"`

@@ -9,7 +9,7 @@ import (
 
 const goldenOrigin = "v2 payments:0a1b2c3d:4:2=20@0:3=7@-1 refunds::0"
 
-func TestTheFormatOfAnOrigin(t *testing.T) {
+func TestAnOriginKeepsItsFormatAndForeignTextDecodesToNil(t *testing.T) {
 	want := origin{
 		"payments": {id: "0a1b2c3d", partitions: 4, pending: map[int32]kgo.EpochOffset{2: {Offset: 20}, 3: {Epoch: -1, Offset: 7}}},
 		"refunds":  {pending: map[int32]kgo.EpochOffset{}},

@@ -45,7 +45,7 @@ func (h *hosts) status(t *testing.T, method, url string) int {
 }
 
 // Two nodes find each other through their management servers, although those require a token.
-func TestBootstrap(t *testing.T) {
+func TestNodesBootstrapThroughManagementServersThatRequireAToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net, web, ctx := memnet.New(), &hosts{}, context.Background()
 		find := bootstrap.Config{Discovery: bootstrap.Static{"a:8558", "b:8558"}, Transport: web}

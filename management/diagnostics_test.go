@@ -32,7 +32,7 @@ func unzip(t *testing.T, archive *zip.Reader) map[string]string {
 	return files
 }
 
-func TestDiagnosticsOfAllMembers(t *testing.T) {
+func TestDiagnosticsCoverAllMembersAndContainNoSecrets(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		nodes[0].withThird(management.Config{}, func() {
 			body := nodes[0].answer("GET", "/api/v1/diagnostics", nil).Body.Bytes()
@@ -99,7 +99,7 @@ func TestTheLastEventsAreRecordedWhenTheMembershipEnds(t *testing.T) {
 	})
 }
 
-func TestSlowTurns(t *testing.T) {
+func TestSlowTurnsAreListedWithTheirStacksUpToALimitOf100(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		n := nodes[0]
 		for range 101 {

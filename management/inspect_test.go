@@ -194,7 +194,7 @@ func (n *node) spawn(name string, p parent) actor.PID {
 	return pid
 }
 
-func TestPagesOfTheTree(t *testing.T) {
+func TestTheActorTreeIsFilteredAndPagedByTheQuery(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		n := nodes[0]
 		n.spawn("shop", parent{children: []string{"a", "b", "c%2Fd"}})
@@ -241,7 +241,7 @@ func TestActorsCanBeSortedByTheirBacklog(t *testing.T) {
 	})
 }
 
-func TestOneActor(t *testing.T) {
+func TestInspectingAnActorReturnsItsStateOrWhyItCannotBeShown(t *testing.T) {
 	type inspection struct {
 		actorBody
 		Type                                            string
@@ -269,7 +269,7 @@ func TestOneActor(t *testing.T) {
 	})
 }
 
-func TestDeadLetters(t *testing.T) {
+func TestDeadLettersAreListedNewestFirstAndAFloodIsRateLimited(t *testing.T) {
 	type body struct {
 		Counts  map[string]uint64
 		Letters []struct {
@@ -315,7 +315,7 @@ func TestDeadLetters(t *testing.T) {
 	})
 }
 
-func TestShards(t *testing.T) {
+func TestShardEndpointsAgreeOnEntityCountsAndLocateAnEntity(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		for i := range 20 {
 			_, err := actor.Ask(t.Context(), nodes[0].carts.Ref(fmt.Sprint("c/", i)), add{})
@@ -375,7 +375,7 @@ func TestShards(t *testing.T) {
 	})
 }
 
-func TestAssociations(t *testing.T) {
+func TestAssociationsListThePeerWithItsUIDAndSentCount(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		nodes[0].sys.RefAt("b:1", "/user/nobody").Tell(add{})
 		synctest.Wait()

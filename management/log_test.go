@@ -66,7 +66,7 @@ func (teller) Receive(ctx *actor.Context, m say) {
 
 // Earlier warnings are available when a client starts to read the log. Lower levels are recorded only
 // while a client is reading.
-func TestLog(t *testing.T) {
+func TestTheLogKeepsWarningsAlwaysAndLowerLevelsOnlyWhileItIsRead(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		log, n := nodes[0].till(), nodes[1]
 		const own = "/api/v1/log?node=a:1&logger=/user&level=DEBUG"
@@ -117,7 +117,7 @@ func TestAFloodOfLogLinesDisplacesNoWarnings(t *testing.T) {
 	})
 }
 
-func TestLiveLog(t *testing.T) {
+func TestTheLiveLogStreamsTheLinesOfOneNodeOrOfAllNodes(t *testing.T) {
 	for of, want := range map[string][]string{
 		"":    {"a:1 little change", "b:1 sold a pen", "a:1 no change"},
 		"a:1": {"a:1 little change", "a:1 no change"},
@@ -190,7 +190,7 @@ func (p piped) Write(b []byte) (int, error) { return p.out.Write(b) }
 func (p piped) Flush()                      {}
 
 // Without a token nobody could read the log, so it isn't recorded and costs nothing.
-func TestNoTokenNoLog(t *testing.T) {
+func TestANodeWithoutATokenRefusesToServeItsLog(t *testing.T) {
 	inClusterWith(t, management.Config{}, func(t *testing.T, nodes []*node) {
 		nodes[0].refuses(403, "token", "/api/v1/log")
 	})

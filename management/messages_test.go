@@ -19,7 +19,7 @@ type answerBody struct {
 	Answer json.RawMessage
 }
 
-func TestMessagesOfClients(t *testing.T) {
+func TestClientsCanAskActorsAndEntitiesAndPublishToTopics(t *testing.T) {
 	inClusterWith(t, withWrites, func(t *testing.T, nodes []*node) {
 		a, b := nodes[0], nodes[1]
 		for _, n := range nodes {
@@ -98,7 +98,7 @@ func TestAShardIsMoved(t *testing.T) {
 	})
 }
 
-func TestValuesOfDistributedData(t *testing.T) {
+func TestValuesOfDistributedDataAreShownOnlyIfEnabled(t *testing.T) {
 	for shown, status := range map[bool]int{true: 200, false: 404} {
 		inClusterWith(t, management.Config{Token: token, Values: shown}, func(t *testing.T, nodes []*node) {
 			data, err := ddata.Start(nodes[0].cl, ddata.Config{Name: "stock"})

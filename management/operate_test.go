@@ -39,7 +39,7 @@ func (n *node) refusesPut(status int, text, path string) {
 	require.Contains(n.t, w.Body.String(), text)
 }
 
-func TestSingletons(t *testing.T) {
+func TestSingletonsAreListedWithTheirRoleNodeAndEpoch(t *testing.T) {
 	type body struct {
 		Singletons []struct{ Name, Role, Node, Epoch string }
 	}
@@ -64,7 +64,7 @@ func TestSingletons(t *testing.T) {
 	})
 }
 
-func TestLogLevels(t *testing.T) {
+func TestLogLevelsCanBeSetAndReadPerNodeAndActorPath(t *testing.T) {
 	type body struct {
 		Level  string
 		Paths  map[string]string
@@ -107,7 +107,7 @@ func TestANodeWithoutWritesChangesNothingForOthers(t *testing.T) {
 	})
 }
 
-func TestKeysOfDistributedData(t *testing.T) {
+func TestKeysOfDistributedDataAreListedInPagesWithoutDeletedOnes(t *testing.T) {
 	type key struct {
 		Key, Type string
 		Bytes     int
@@ -203,7 +203,7 @@ func (n *node) project(journal persistence.ReadJournal, name string, handle func
 	require.NoError(n.t, err)
 }
 
-func TestProjections(t *testing.T) {
+func TestClientsCanListPauseRewindAndResumeProjectionsAndSkipEvents(t *testing.T) {
 	inClusterWith(t, withWrites, func(t *testing.T, nodes []*node) {
 		a, b, journal := nodes[0], nodes[1], persistence.NewMemory()
 		sell(t, b, journal, 1)

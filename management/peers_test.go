@@ -53,7 +53,7 @@ func TestOneNodeAnswersForTheOthers(t *testing.T) {
 	})
 }
 
-func TestFiguresOfAllNodes(t *testing.T) {
+func TestAnyNodeListsTheFiguresOfAllNodesInPages(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		all := get[nodesBody](nodes[1], "/api/v1/nodes")
 		require.Equal(t, 2, all.Total)
@@ -100,7 +100,7 @@ func TestAnUnreachableNodeDelaysNothing(t *testing.T) {
 	})
 }
 
-func TestPastEvents(t *testing.T) {
+func TestPastClusterEventsAreListedNewestFirst(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		type body struct {
 			Events []struct {

@@ -51,7 +51,7 @@ func change(t *testing.T, lamps *sharding.Sharding[add], journal persistence.Jou
 	require.Fail(t, "the node doesn't host the entity")
 }
 
-func TestTheStoreOfRememberedEntities(t *testing.T) {
+func TestADamagedStoreOfRememberedEntitiesIsReportedAndRebuilt(t *testing.T) {
 	inClusterWith(t, withWrites, func(t *testing.T, nodes []*node) {
 		a, b, journal := nodes[0], nodes[1], persistence.NewMemory()
 		there := b.lamps(journal) // before the coordinator's node, so that both get shards

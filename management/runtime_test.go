@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/management"
 )
 
-func TestRuntime(t *testing.T) {
+func TestTheRuntimeEndpointReportsTheGoVersionAndRuntimeStatistics(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		body := get[map[string]any](nodes[0], "/api/v1/runtime?node=b:1")
 		require.Equal(t, runtime.Version(), body["version"])
@@ -26,7 +26,7 @@ func TestRuntime(t *testing.T) {
 	})
 }
 
-func TestProfiles(t *testing.T) {
+func TestProfilesOfLocalAndRemoteNodesAreServedGzipped(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		for kind, during := range map[string]time.Duration{"mutex": 30 * time.Second, "block": 30 * time.Second, "heap": 0, "goroutine": 0} {
 			for _, node := range []string{"a:1", "b:1"} {
@@ -47,7 +47,7 @@ func TestProfiles(t *testing.T) {
 }
 
 // This test runs outside synctest, because Go's CPU profiler and execution tracer need real time.
-func TestRecordings(t *testing.T) {
+func TestCPUProfilesAndTracesAreServedInTheirGoFormats(t *testing.T) {
 	c := start(t, management.Config{Token: token})
 	for kind, begin := range map[string]string{"cpu": "\x1f\x8b", "trace": "go 1."} {
 		status, body := c.send("GET", "/api/v1/profiles/"+kind+"?seconds=1", nil)
@@ -56,7 +56,7 @@ func TestRecordings(t *testing.T) {
 	}
 }
 
-func TestOneProfileAtATime(t *testing.T) {
+func TestASecondProfileIsRefusedWhileOneIsRunning(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		first := make(chan *httptest.ResponseRecorder)
 		go func() { first <- nodes[0].answer("GET", "/api/v1/profiles/mutex?seconds=30", nil) }()

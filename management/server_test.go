@@ -70,7 +70,7 @@ func (c client) send(method, path string, change func(r *http.Request)) (status 
 	return answer.StatusCode, string(text)
 }
 
-func TestMembers(t *testing.T) {
+func TestMembersAreListedAndFoundByEachFormOfTheirAddress(t *testing.T) {
 	c := start(t, management.Config{Token: token})
 	self := c.cl.Self().Addr
 	for _, path := range []string{"/cluster/members", "/cluster/members/"} {
@@ -137,7 +137,7 @@ func TestHealthAndMetricsAreOpen(t *testing.T) {
 }
 
 // Behind a proxy, clients use another address than the one on which the node listens.
-func TestAdvertisedAddress(t *testing.T) {
+func TestTheAdvertisedAddressIsReportedAndAcceptedAsHostHeader(t *testing.T) {
 	c := start(t, management.Config{Token: token, Advertise: "shop.example:443"})
 	for host, want := range map[string]int{"shop.example": 200, "shop.example:443": 200, "other.example": 421} {
 		status, _ := c.send("GET", "/cluster/members", func(r *http.Request) { r.Host = host })
@@ -154,7 +154,7 @@ func TestAdvertisedAddress(t *testing.T) {
 	require.ErrorContains(t, err, "Advertise")
 }
 
-func TestMetricsOfTheLoad(t *testing.T) {
+func TestLoadMetricsAppearOnceClusterMetricsHaveStarted(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		n := nodes[0]
 		require.NotContains(t, n.answer("GET", "/metrics", nil).Body.String(), "troupe_load_")
@@ -256,7 +256,7 @@ func TestAMemberLeaves(t *testing.T) {
 	<-c.cl.Done()
 }
 
-func TestEvents(t *testing.T) {
+func TestClusterEventsAreStreamedToAtMostEventsMaxClients(t *testing.T) {
 	c := start(t, management.Config{Token: token, Writes: true, EventsMax: 1})
 	conn, err := net.Dial("tcp", c.addr)
 	require.NoError(t, err)

@@ -34,7 +34,7 @@ func through(t *testing.T, socket, method, path string) (status int, body string
 	return answer.StatusCode, string(text)
 }
 
-func TestSocket(t *testing.T) {
+func TestTheUnixSocketIsOwnerOnlyNeedsNoTokenAndIsRemovedOnStop(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Config.Socket isn't supported on Windows")
 	}

@@ -115,7 +115,7 @@ func (s storedEvents) numbers() (all []uint64) {
 	return all
 }
 
-func TestStoredEvents(t *testing.T) {
+func TestStoredEventsAreServedInPagesAndUnreadableOnesAreReported(t *testing.T) {
 	journal := persistence.NewMemory()
 	inClusterWith(t, management.Config{Token: token, Journal: journal}, func(t *testing.T, nodes []*node) {
 		n := nodes[0]
@@ -186,7 +186,7 @@ func TestWithoutJournalNoEventsAreShown(t *testing.T) {
 	})
 }
 
-func TestLeases(t *testing.T) {
+func TestLeasesAreListedWithTheirOwnerTokenAndExpiry(t *testing.T) {
 	type body struct {
 		Leases []struct {
 			Name, Token, HeldBy string
@@ -213,7 +213,7 @@ func TestLeases(t *testing.T) {
 	})
 }
 
-func TestAskCycles(t *testing.T) {
+func TestAnActorThatAsksItselfIsListedAsAnAskCycle(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		sys := nodes[0].sys
 		narcissus, err := sys.Spawn("narcissus", func() actor.Actor {

@@ -52,7 +52,7 @@ func TestChecksumCoversEveryField(t *testing.T) {
 	require.Equal(t, summed().Checksum(), zoned.Checksum(), "the zone is not stored")
 }
 
-func TestHead(t *testing.T) {
+func TestHeadRejectsOlderEpochsAndOutOfSequenceAppends(t *testing.T) {
 	old, now := actor.Epoch{Cluster: 1, Count: 1}, actor.Epoch{Cluster: 1, Count: 2}
 	at5 := Head{Highest: 5, DeletedTo: 2, Fence: now}
 	events := func(first, last uint64) (events []Event) {

@@ -8,11 +8,11 @@ import (
 	"github.com/troupe-go/troupe/persistence/repair"
 )
 
-func TestMemoryJournal(t *testing.T) {
+func TestMemoryPassesTheJournalSuite(t *testing.T) {
 	persistencetest.Journal(t, func(testing.TB) persistence.Journal { return persistence.NewMemory() })
 }
 
-func TestMemorySnapshots(t *testing.T) {
+func TestMemoryPassesTheSnapshotsSuite(t *testing.T) {
 	persistencetest.Snapshots(t, func(testing.TB) persistence.SnapshotStore { return persistence.NewMemory() })
 }
 

@@ -33,7 +33,7 @@ func (c storingCounter) Decide(_ int, command tick) Effect[int, tick] {
 	return c.Persist(command).Then(c.stored)
 }
 
-func TestAllocationsOfAStoredCommand(t *testing.T) {
+func TestAStoredCommandStaysWithinItsAllocationBudget(t *testing.T) {
 	sys, err := actor.NewSystem("test", actor.Config{Logger: new(zerolog.Nop())}) // the checks of package testkit allocate
 	require.NoError(t, err)
 	defer func() { require.NoError(t, sys.Stop(t.Context())) }()

@@ -51,7 +51,7 @@ func snapshotting(p *testkit.Probe) wallet {
 
 // The actor stores 20 events, takes a snapshot after every third, and keeps two snapshots,
 // or three with DeleteEvents.
-func TestRetention(t *testing.T) {
+func TestRetentionDeletesOldSnapshotsAndOptionallyOldEvents(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		deleteEvents bool

@@ -21,7 +21,7 @@ func (w tagged) Decide(s purse, c command) persistence.Effect[purse, event] {
 }
 
 // Tags may depend on the event, and on the state.
-func TestTags(t *testing.T) {
+func TestStoredTagsDependOnTheEventAndTheStateBeforeTheCommand(t *testing.T) {
 	rich := depositAll{Amounts: []int{60, 40}}
 	for _, c := range []struct {
 		name     string

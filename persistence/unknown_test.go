@@ -345,7 +345,7 @@ func TestAFieldOfUnmarkedEventsReturnsAsFarAsTheEventsRemain(t *testing.T) {
 	})
 }
 
-func TestTheStoredListOfObsoleteFields(t *testing.T) {
+func TestTheListOfObsoleteFieldsKeepsItsStoredForm(t *testing.T) {
 	// Commit a0c136a5 first wrote this form.
 	const name = "troupe.persistence.Remembering.v1"
 	const payload = "\x01\x00\x02\x01\x12bill.Billed.v1\x00Tip\x00\x0bbill.Sum.v1\xdf\x00\x00\x00\x01\xa5Cents\x02"

@@ -36,7 +36,7 @@ func inCluster(t *testing.T, f func(t *testing.T, nodes []*cluster.Cluster)) {
 func settled() { time.Sleep(100 * time.Millisecond) }
 
 // The count of nodes follows the subscriptions, and a publication reaches no other topic.
-func TestSubscriptionsOfThreeNodes(t *testing.T) {
+func TestDeliveryAndTheNodeCountFollowTheSubscriptions(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*cluster.Cluster) {
 		var refs []actor.Ref[string]
 		var heard []func() int
@@ -116,7 +116,7 @@ func TestOneOfEachGroupHearsAMessage(t *testing.T) {
 }
 
 // An actor can be subscribed and unsubscribed from any node. It gets each message once.
-func TestSubscribingFromAnotherNode(t *testing.T) {
+func TestAnActorSubscribedFromTwoNodesHasOneSubscription(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*cluster.Cluster) {
 		ref, heard := listener(t, nodes[0].System())
 		far := actor.Narrow[string](nodes[1].System().RefOf(ref.Location()))
@@ -169,7 +169,7 @@ func TestTopicsReachAllNodes(t *testing.T) {
 
 // Many actors subscribe to many topics as soon as the last node is Up, while some of the other nodes
 // don't know that yet.
-func TestThousandsOfSubscriptions(t *testing.T) {
+func TestThousandsOfSubscribersInANewClusterReceiveTheirMessages(t *testing.T) {
 	const topics, nodes = 200, 5
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		ctx, heard := context.Background(), new(atomic.Int64)
@@ -198,7 +198,7 @@ func TestThousandsOfSubscriptions(t *testing.T) {
 }
 
 // With 3000 more topics, a subscription causes less than twice as much network traffic.
-func TestTypedTopicsScale(t *testing.T) {
+func TestTheTrafficOfASubscriptionStaysLowWithThousandsOfTopics(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*cluster.Cluster) {
 		topics := 0
 		subscribe := func(many int) {

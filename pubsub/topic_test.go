@@ -47,7 +47,7 @@ func countTopics(t *testing.T, sys *actor.System) int {
 	return n
 }
 
-func TestTopic(t *testing.T) {
+func TestATopicDeliversOnlyToItsCurrentSubscribers(t *testing.T) {
 	sys := testkit.New(t)
 	dead := testkit.NewEventProbe[actor.DeadLetter](t, sys)
 	require.NoError(t, news.Publish(sys, "nobody listens"))
@@ -67,13 +67,13 @@ func TestTopic(t *testing.T) {
 	require.Equal(t, []any{"one", "two", "four"}, b.NextN(3))
 }
 
-func TestNobodyCannotSubscribe(t *testing.T) {
+func TestSubscribingAZeroRefReturnsErrNoRecipient(t *testing.T) {
 	sys := testkit.New(t)
 	require.ErrorIs(t, news.Subscribe(sys, actor.Ref[string]{}), actor.ErrNoRecipient)
 	require.ErrorIs(t, news.SubscribeGroup(sys, "mail", actor.Ref[string]{}), actor.ErrNoRecipient)
 }
 
-func TestGroupsOfATopic(t *testing.T) {
+func TestTheMembersOfAGroupShareTheMessagesOfATopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys, ctx := testkit.New(t), t.Context()
 		everybody, all := listener(t, sys)
@@ -106,7 +106,7 @@ func TestGroupsOfATopic(t *testing.T) {
 
 // Operators can inspect topics and publish before anything has subscribed. That doesn't start a
 // receptionist, so the program can still choose one.
-func TestTopicsForOperators(t *testing.T) {
+func TestOperatorsListTopicsAndPublishWithoutStartingAReceptionist(t *testing.T) {
 	sys, ctx := testkit.New(t), t.Context()
 	topics := func(after string, limit int) []receptionist.Registration {
 		page, err := pubsub.Topics(ctx, sys, after, limit)

@@ -82,7 +82,7 @@ func TestAServiceMessageReachesOneActorOrAll(t *testing.T) {
 
 // An actor can be registered and deregistered from any node. Its own node decides, so an older
 // registration never reappears.
-func TestDeregistrationFromAnotherNode(t *testing.T) {
+func TestDeregistrationFromAnotherNodeRemovesTheActorEverywhere(t *testing.T) {
 	inCluster(t, func(t *testing.T, _ *clustertest.World, nodes []*cluster.Cluster) {
 		ref, _ := counter(t, nodes[0])
 		require.NoError(t, printers.Register(nodes[0].System(), ref))

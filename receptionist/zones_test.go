@@ -41,7 +41,7 @@ func nodeOf(addr string, here *cluster.Cluster) string {
 }
 
 // Services in the caller's own zone are preferred. Topics reach all zones that aren't cut off.
-func TestServicesAndTopicsOfSeveralZones(t *testing.T) {
+func TestServicesPreferTheCallersZoneAndTopicsReachAllZones(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		open := func(addr, zone, seed string) *cluster.Cluster {
 			n := w.Open(addr, func(c *clustertest.Config) {

@@ -98,7 +98,7 @@ func TestPathsThatAreNotCanonicalAreInternal(t *testing.T) {
 	}
 }
 
-func TestClassOf(t *testing.T) {
+func TestAPeersClassComesFromItsCertificateItsSecretOrTheDefault(t *testing.T) {
 	cert := func(name string) *x509.Certificate { return &x509.Certificate{DNSNames: []string{name}} }
 	rules := Access{Default: Observer, Certificates: []CertificateClass{{"*.nodes", Member}, {"*.clients", Client}, {"c.nodes", Client}}}
 	for _, c := range []struct {
@@ -126,7 +126,7 @@ func TestClassOf(t *testing.T) {
 	}
 }
 
-func TestRightsOfClasses(t *testing.T) {
+func TestStopSelectAndSpawnAreDeniedUnlessGrantedToTheClass(t *testing.T) {
 	const granted = codec.PermissionStop | codec.PermissionSelect | codec.PermissionSpawn
 	for class := range Class(classCount) {
 		member := codec.Permission(0)
@@ -140,7 +140,7 @@ func TestRightsOfClasses(t *testing.T) {
 	}
 }
 
-func TestAccessIsChecked(t *testing.T) {
+func TestValidateRejectsInvalidAccessSettings(t *testing.T) {
 	s := testSecret(t, canary)
 	for want, a := range map[string]Access{
 		"Default":                {Default: 3},

@@ -19,7 +19,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-func TestGate(t *testing.T) {
+func TestTheGateLimitsTheConnectionRatePerHostAndInTotal(t *testing.T) {
 	at := time.Unix(1000, 0)
 	storm := func(g *gate, host string, n int) (taken int) {
 		for range n {
@@ -169,7 +169,7 @@ func TestBegunFramesMustEnd(t *testing.T) {
 	})
 }
 
-func TestHandshakesMustEnd(t *testing.T) {
+func TestASlowHandshakeIsClosedAfterFiveSeconds(t *testing.T) {
 	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		c := crudely(t, net, "x:1", r)
 		hello := proto.AppendHello(nil, guest(r))
@@ -185,7 +185,7 @@ func TestHandshakesMustEnd(t *testing.T) {
 	})
 }
 
-func TestNothingLargeBeforeTheHandshake(t *testing.T) {
+func TestALargeFrameBeforeTheHandshakeClosesTheConnection(t *testing.T) {
 	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		for _, n := range []uint32{0, proto.SmallFrameMax + 1, 1 << 20, 1<<31 - 1, 1<<32 - 1} {
 			c := crudely(t, net, "x:1", r)

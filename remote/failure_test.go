@@ -118,7 +118,7 @@ func TestSilentDeathIsFound(t *testing.T) {
 	})
 }
 
-func TestQuarantine(t *testing.T) {
+func TestQuarantineCutsOffAnIncarnationButNotItsSuccessor(t *testing.T) {
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	watcher, there := a.inbox("watcher"), b.inbox("there")

@@ -273,7 +273,7 @@ func TestTheEndOfAnActorComesAfterItsLargeMessages(t *testing.T) {
 	})
 }
 
-func TestSizesAreChecked(t *testing.T) {
+func TestValidateRejectsInvalidConnectionAndLargeMessageSettings(t *testing.T) {
 	require.ErrorContains(t, remote.Config{Connections: 17}.Validate(), "from 1 to 16")
 	require.ErrorContains(t, remote.Config{LargeMax: 2 << 30}.Validate(), "LargeMax")
 	require.ErrorContains(t, remote.Config{LargeTo: []string{"x"}}.Validate(), "LargeTo")

@@ -167,7 +167,7 @@ func (m *monitor) survives(what string, event func()) {
 	require.Empty(m.t, m.ended.ch, what)
 }
 
-func TestKillIsProof(t *testing.T) {
+func TestADirectLifelineReportsAKilledPeerAsEnded(t *testing.T) {
 	withMonitor(t, false, func(t *testing.T, m *monitor, _ *netfault.Proxy) {
 		m.awaitState(lifeline.Direct)
 		m.child.kill()

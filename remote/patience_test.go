@@ -67,7 +67,7 @@ func TestSendersStopWaitingForAStuckPeer(t *testing.T) {
 
 // Messages between many pairs of actors reach the right receivers in order, although each new
 // connection starts without the name tables of the previous one.
-func TestTablesSurviveBreaks(t *testing.T) {
+func TestMessagesReachTheRightActorsInOrderAcrossReconnects(t *testing.T) {
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	const pairs, count = 5, 4000

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPathPatterns(t *testing.T) {
+func TestAStarMatchesOnePathSegmentAndTwoStarsMatchAllDescendants(t *testing.T) {
 	for pattern, c := range map[string]struct{ yes, no []string }{
 		"/user/a":    {[]string{"/user/a"}, []string{"/user", "/user/a/b", "/user/b", ""}},
 		"/user/*":    {[]string{"/user/a", "/user/b"}, []string{"/user", "/user/a/b", "/user/"}},

@@ -24,7 +24,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-func TestRenewLosesNothing(t *testing.T) {
+func TestRotatingConnectionsNeitherLosesNorReordersMessages(t *testing.T) {
 	net := memnet.New()
 	cfg := memConfig(net, "a:1")
 	cfg.Heartbeat = time.Millisecond // so that other pings are on their way as well

@@ -351,7 +351,7 @@ func (w *wireEnd) welcome(h proto.Hello, proof []byte) {
 	w.write(b)
 }
 
-func TestBindPolicy(t *testing.T) {
+func TestBindingBeyondLoopbackNeedsTLSOrASecretWithPlaintextSet(t *testing.T) {
 	s := []Secret{testSecret(t, canary)}
 	for title, c := range map[string]struct {
 		cfg    Config

@@ -219,7 +219,7 @@ func pairOf(t *testing.T, base remote.Config, test func(t *testing.T, net *memne
 	})
 }
 
-func TestTellAndReply(t *testing.T) {
+func TestARemoteActorReceivesATellAndCanReplyToItsSender(t *testing.T) {
 	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		there, here := b.inbox("there"), a.inbox("here")
 		ref := a.sys.RefAt(b.rem.Addr(), "/user/there")
@@ -250,7 +250,7 @@ func TestRefInsideMessageWorksWhereItArrives(t *testing.T) {
 	})
 }
 
-func TestAskAcrossNodes(t *testing.T) {
+func TestAskAcrossNodesReturnsTheReplyOrTheRemoteError(t *testing.T) {
 	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		_, err := b.sys.Spawn("echo", func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
@@ -356,7 +356,7 @@ func TestARemoteWatcherLearnsOfAStopButNotOfARestart(t *testing.T) {
 	})
 }
 
-func TestUnwatchEndsIt(t *testing.T) {
+func TestNoTerminatedArrivesAfterUnwatchingARemoteActor(t *testing.T) {
 	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		watcher, there := a.inbox("watcher"), b.inbox("there")
 		ref := a.sys.RefOf(there.pid.Location())

@@ -248,7 +248,7 @@ func (a authority) write(t *testing.T, dir testca.Dir, cert *tls.Certificate) (c
 	return dir.Files()
 }
 
-func TestKeysRotate(t *testing.T) {
+func TestReloadAcceptsNewKeysAndRejectsAnExpiredCertificate(t *testing.T) {
 	ca, dir := newAuthority(), testca.Dir(t.TempDir())
 	keys, err := transport.LoadKeys(ca.write(t, dir, ca.Issue()))
 	require.NoError(t, err)

@@ -27,7 +27,7 @@ func tracer(n *node, name string, next actor.PID) (*inbox, actor.PID) {
 	return traces, pid
 }
 
-func TestTracesTravel(t *testing.T) {
+func TestATraceFollowsItsMessageAcrossNodes(t *testing.T) {
 	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		atA, end := tracer(a, "end", actor.PID{})
 		atB, there := tracer(b, "there", b.sys.RefOf(end.Location()))

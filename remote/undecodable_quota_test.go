@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-func TestGarbageQuota(t *testing.T) {
+func TestTooManyUndecodableMessagesThrottleAPeerForLongerEachTime(t *testing.T) {
 	type deed struct {
 		after time.Duration
 		uid   uint64

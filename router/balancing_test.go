@@ -236,7 +236,7 @@ func TestBalancingContinuesUntilItsLastWorkerStops(t *testing.T) {
 }
 
 // With a shared queue, all waiting messages are handled before the pool ends.
-func TestBalancingPoisonDrains(t *testing.T) {
+func TestABalancingPoolDrainsItsQueueOnABroadcastPoisonPill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		pool, done := labour(sys, 3, Balancing{})

@@ -23,7 +23,7 @@ func echoes(sys *actor.System, names ...string) []actor.PID {
 }
 
 // A group routes to existing actors, by ref or by path.
-func TestGroupsRoute(t *testing.T) {
+func TestAGroupRoutesToExistingActorsByRefOrByPath(t *testing.T) {
 	sys := testkit.New(t)
 	refs := echoes(sys, "a", "b", "c")
 	for title, source := range map[string]Source{

@@ -58,7 +58,7 @@ func TestRoundRobinWraps(t *testing.T) {
 }
 
 // Random reaches all routees about equally often.
-func TestRandomSpreads(t *testing.T) {
+func TestRandomPicksAllRouteesAboutEquallyOften(t *testing.T) {
 	sys := testkit.New(t, actor.Config{Seed: 7})
 	refs, _ := countingRefs(sys, 10)
 	p := Random{}.newPicker(refs, nil, newRandom(sys, "test"))
@@ -81,7 +81,7 @@ func TestTheSeedDecidesRandomChoices(t *testing.T) {
 	require.NotEqual(t, draw(1, "a"), draw(1, "b"))
 }
 
-func TestSmallestMailboxPicks(t *testing.T) {
+func TestSmallestMailboxPicksTheRouteeWithTheLowestKnownLoad(t *testing.T) {
 	idle, hidden := Load{Known: true}, Load{}
 	works := func(n int) Load { return Load{Waiting: n, Busy: true, Known: true} }
 	for _, test := range []struct {
@@ -142,7 +142,7 @@ type pickerFunc func(msg any) int
 
 func (f pickerFunc) Pick(msg any) int { return f(msg) }
 
-func TestCustomLogic(t *testing.T) {
+func TestCustomLogicPicksARouteeUnlessItsPickerIsNilOrPanics(t *testing.T) {
 	for _, test := range []struct {
 		title string
 		logic Custom

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-func TestMessagesTravel(t *testing.T) {
+func TestRouterMessagesSurviveACodecRoundTrip(t *testing.T) {
 	sys := testkit.New(t)
 	require.NoError(t, Register(sys.Registry()))
 	require.NoError(t, Register(sys.Registry()), "registering twice is allowed")

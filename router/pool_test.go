@@ -23,7 +23,7 @@ func stopped(sys *actor.System, refs ...actor.PID) {
 }
 
 // In ten rounds each of ten routees gets ten messages, and a Broadcast reaches all.
-func TestRoundRobinPool(t *testing.T) {
+func TestARoundRobinPoolSpreadsMessagesEvenlyAndBroadcastsToAll(t *testing.T) {
 	sys := testkit.New(t)
 	pool := testkit.Must(Pool(sys, "pool", 10, newEcho, RoundRobin{}))
 	counts := map[string]int{}
@@ -310,7 +310,7 @@ func TestAPoolFollowsItsLoad(t *testing.T) {
 }
 
 // AdaptiveResizer starts at the lower bound and checks the size at each interval.
-func TestAPoolExplores(t *testing.T) {
+func TestAnOverloadedAdaptivePoolGrowsFromItsLowerToItsUpperBound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		pool := testkit.Must(Pool(sys, "pool", 9, func() actor.Actor {
@@ -336,7 +336,7 @@ func TestAPoolExplores(t *testing.T) {
 
 // After Broadcast{PoisonPill{}}, all routees handle their mailboxes, and then the router
 // ends.
-func TestBroadcastPoisonDrains(t *testing.T) {
+func TestABroadcastPoisonPillDrainsTheRouteesAndStopsThePool(t *testing.T) {
 	sys := testkit.New(t)
 	p := testkit.NewProbe(t, sys)
 	pool := testkit.Must(Pool(sys, "pool", 3, newEcho, RoundRobin{}))
@@ -377,7 +377,7 @@ func TestPoisonEndsTheRouter(t *testing.T) {
 }
 
 // SmallestMailbox skips busy routees.
-func TestSmallestMailboxPool(t *testing.T) {
+func TestASmallestMailboxPoolSkipsBusyRoutees(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		b := block{begun: make(chan struct{}), release: make(chan struct{})}
@@ -396,7 +396,7 @@ func TestSmallestMailboxPool(t *testing.T) {
 }
 
 // Messages for which BroadcastIf returns true go to all routees.
-func TestBroadcastIf(t *testing.T) {
+func TestBroadcastIfSendsMatchingMessagesToAllRoutees(t *testing.T) {
 	sys := testkit.New(t)
 	for title, logic := range map[string]Logic{"picking": RoundRobin{}, "asking": ScatterGather{}, "queued": Balancing{}} {
 		t.Run(title, func(t *testing.T) {
@@ -429,7 +429,7 @@ func TestIdentifyIsAnsweredByTheHead(t *testing.T) {
 	require.NotZero(t, identity.Ref.Location().ID)
 }
 
-func TestTypedPool(t *testing.T) {
+func TestATypedPoolSpreadsAsksOverAllItsRoutees(t *testing.T) {
 	sys := testkit.New(t)
 	pool := testkit.Must(PoolTyped(sys, "pool", 3, func() actor.Receiver[who] { return typedEcho{} }, RoundRobin{}))
 	seen := map[string]bool{}

@@ -35,7 +35,7 @@ func loads(s string) []Load {
 }
 
 // The test checks how Resize measures the load, and how it grows and shrinks the pool.
-func TestResizeDecides(t *testing.T) {
+func TestResizeGrowsABusyPoolAndShrinksAnIdleOneWithinItsBounds(t *testing.T) {
 	for _, test := range []struct {
 		pool   string
 		resize Resize
@@ -105,7 +105,7 @@ func TestSettingsOfResizersAreChecked(t *testing.T) {
 var start = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // AdaptiveResizer measures only between two samples at which all routees were busy.
-func TestExploreMeasures(t *testing.T) {
+func TestAdaptiveResizerMeasuresOnlyWhileAllRouteesAreBusy(t *testing.T) {
 	type loadSample struct {
 		after    time.Duration // since the start
 		pool     string
@@ -142,7 +142,7 @@ func TestExploreMeasures(t *testing.T) {
 }
 
 // The test checks how idle periods start, continue, record their highest load, and end.
-func TestExploreNotesIdleness(t *testing.T) {
+func TestAdaptiveResizerRecordsTheStartAndPeakLoadOfAnIdlePeriod(t *testing.T) {
 	e := AdaptiveResizer{}.start().(*explorer)
 	at := func(d time.Duration, pool string) *idleStreak {
 		e.sampleLoad(start.Add(d), loads(pool), 0)
@@ -156,7 +156,7 @@ func TestExploreNotesIdleness(t *testing.T) {
 }
 
 // The test checks which change of size AdaptiveResizer requests in each state.
-func TestExploreChanges(t *testing.T) {
+func TestAdaptiveResizerExploresApproachesTheBestSizeOrShrinksIfIdle(t *testing.T) {
 	known := func(ms ...int) map[int]time.Duration { // size, time, size, time, …
 		m := map[int]time.Duration{}
 		for i := 0; i < len(ms); i += 2 {

@@ -29,7 +29,7 @@ func TestAGroupFollowsTheRegistrationsOfAService(t *testing.T) {
 }
 
 // The test replaces the receptionist with a fake that knows several zones.
-func TestAGroupOfAllZones(t *testing.T) {
+func TestAGroupWithAllZonesIncludesRouteesOfOtherZones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		refs := echoes(sys, "near", "far")

@@ -65,7 +65,7 @@ func ask(sys *actor.System, router actor.PID) (string, time.Duration, error) {
 
 // The fastest answer wins, even if a routee has stopped. Without routees the ask fails at
 // once, and without an answer it times out.
-func TestScatterGather(t *testing.T) {
+func TestScatterGatherReturnsTheFastestAnswerOrFailsWithoutOne(t *testing.T) {
 	for _, test := range []struct {
 		title   string
 		routees []time.Duration
@@ -109,7 +109,7 @@ func TestScatterGather(t *testing.T) {
 
 // Another routee is asked only after the interval, and the first answer is passed on at
 // once.
-func TestTailChopping(t *testing.T) {
+func TestTailChoppingReturnsAtTheFirstAnswerOrFailsWithoutOne(t *testing.T) {
 	for _, test := range []struct {
 		title   string
 		routees []time.Duration

@@ -60,7 +60,7 @@ func (w *walk) finish(special map[string][]event) (calls []string) {
 	return calls
 }
 
-func TestPathsOfBranchingSagas(t *testing.T) {
+func TestABranchingSagaRunsAndCompensatesOnlyTheStepsOnItsPath(t *testing.T) {
 	type steps = []planned
 	a, b, c := planned{Name: "a", Compensates: true}, planned{Name: "b", Compensates: true}, planned{Name: "c", Compensates: true}
 	maybe := planned{Name: "maybe", Compensates: true, Conditional: true, Next: "c"}

@@ -120,7 +120,7 @@ func TestSleepingSagaIsNotInMemoryAndWakesOnTime(t *testing.T) {
 	})
 }
 
-func TestSignals(t *testing.T) {
+func TestASagaUsesTheFirstSignalAndCompensatesIfNoneArrivesInTime(t *testing.T) {
 	run(t, func(t *testing.T, w *world) {
 		s, ctx := w.alone(w.action("flight"), saga.Sleep[trip]("nap", 5*time.Second), awaitVisa(time.Minute)), t.Context()
 		require.ErrorIs(t, saga.Send(ctx, s, "early", visa, "x"), saga.ErrNotFound)

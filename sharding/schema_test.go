@@ -24,7 +24,7 @@ var harmless = map[string]bool{
 	"troupe.router.Broadcast.v1": true, "troupe.router.Keyed.v1": true,
 }
 
-func TestSchemaAndRightsOfOwnMessages(t *testing.T) {
+func TestOwnMessagesKeepTheirSchemaAndNeedPermissionsUnlessHarmless(t *testing.T) {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
 	require.NoError(t, err)

@@ -451,7 +451,7 @@ func (s stuck) Receive(ctx *actor.Context, msg any) {
 	s.clerk.Receive(ctx, msg)
 }
 
-func TestInstances(t *testing.T) {
+func TestInstancesReportsTheCurrentHostAndANewerEpochAfterAMove(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1")
 		a, b := nodes[0], nodes[1]

@@ -363,7 +363,7 @@ func timeline[T any](t *testing.T, flow stream.Flow[T], busy time.Duration) (all
 	return all
 }
 
-func TestBatch(t *testing.T) {
+func TestBatchGroupsElementsBySizeTimeOrWeight(t *testing.T) {
 	type config = stream.BatchConfig[int]
 	for _, c := range []struct {
 		title string
@@ -402,7 +402,7 @@ func TestBatch(t *testing.T) {
 	})
 }
 
-func TestThrottle(t *testing.T) {
+func TestThrottleLimitsElementsToItsRateAndBurst(t *testing.T) {
 	for _, c := range []struct {
 		title string
 		in    stream.Flow[int]
@@ -452,7 +452,7 @@ func TestMerge(t *testing.T) {
 	})
 }
 
-func TestFlowsFromSequencesAndChannels(t *testing.T) {
+func TestFlowsFromSequencesAndChannelsEndWithTheirSourceOrContext(t *testing.T) {
 	operatorTest(t, "end with their source", func(t *testing.T, _ *actor.System) {
 		c := make(chan int, 1)
 		c <- 7

@@ -16,7 +16,7 @@ import (
 )
 
 // The test checks each expectation of a probe, and its failure message.
-func TestExpectations(t *testing.T) {
+func TestProbeExpectationsPassOnAMatchAndExplainAMismatch(t *testing.T) {
 	cases := map[string]struct {
 		send []any
 		f    func(p *testkit.Probe)
@@ -92,7 +92,7 @@ func TestExpectations(t *testing.T) {
 }
 
 // ExpectTerminated works for actors that have stopped before, and for those that stop later.
-func TestExpectTerminated(t *testing.T) {
+func TestExpectTerminatedSeesActorsThatStopBeforeOrAfterTheWatch(t *testing.T) {
 	sys := testkit.New(t)
 	p := testkit.NewProbe(t, sys)
 	before := testkit.Must(sys.Spawn("", func() actor.Actor { return actor.Func(echo) }))
@@ -110,7 +110,7 @@ func TestExpectTerminated(t *testing.T) {
 	require.ErrorIs(t, err, actor.ErrStopped)
 }
 
-func TestAutopilot(t *testing.T) {
+func TestAnAutopilotRepliesWhileTheProbeStillReceivesEachMessage(t *testing.T) {
 	sys := testkit.New(t)
 	p, asker := testkit.NewProbe(t, sys), testkit.NewProbe(t, sys)
 	var second testkit.Autopilot = func(ctx *actor.Context) testkit.Autopilot { ctx.Reply("second"); return nil }
@@ -127,7 +127,7 @@ func TestAutopilot(t *testing.T) {
 	asker.Expect("third")
 }
 
-func TestListen(t *testing.T) {
+func TestAnEventProbeReceivesPublishedDeadLetters(t *testing.T) {
 	sys := testkit.New(t)
 	events := testkit.NewEventProbe[actor.DeadLetter](t, sys)
 	p := testkit.NewProbe(t, sys)
@@ -139,7 +139,7 @@ func TestListen(t *testing.T) {
 }
 
 // Expect demands an exact number of matching log lines.
-func TestLogs(t *testing.T) {
+func TestLogsExpectRequiresAnExactNumberOfMatchingLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &failing{TB: t}
 		logs := testkit.NewLogs(w)
@@ -169,7 +169,7 @@ func TestLogs(t *testing.T) {
 	})
 }
 
-func TestAwaitAndHold(t *testing.T) {
+func TestEventuallyWaitsForSuccessAndConsistentlyFailsOnAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &failing{TB: t}
 		began := time.Now()
@@ -198,7 +198,7 @@ func TestAwaitAndHold(t *testing.T) {
 	})
 }
 
-func TestNoLeaks(t *testing.T) {
+func TestNoLeaksFailsATestOnlyIfAGoroutineIsLeft(t *testing.T) {
 	w := &witness{TB: t}
 	testkit.NoLeaks(w)
 	require.Empty(t, w.end())

@@ -44,7 +44,7 @@ func newPuppet(t testing.TB, opts ...actor.SpawnOption) (*testkit.Harness, *pupp
 }
 
 // The harness returns every kind of effect, in order.
-func TestHarnessEffects(t *testing.T) {
+func TestTheHarnessReturnsAnActorsEffectsInOrder(t *testing.T) {
 	boom := errors.New("boom")
 	for title, c := range map[string]struct {
 		do   func(ctx *actor.Context, friend actor.PID)
@@ -168,7 +168,7 @@ func TestHarnessStepsOneMessageAtATime(t *testing.T) {
 	require.Empty(t, s.Step(), "nothing is left")
 }
 
-func TestHarnessChildren(t *testing.T) {
+func TestAHarnessChildIsRestartedUpToItsLimitAndThenTerminated(t *testing.T) {
 	s, p := newPuppet(t)
 	s.Run(do(func(ctx *actor.Context) {
 		child, _ := ctx.Spawn("c", actor.Of[courier], actor.Supervise{MaxRestarts: 1})
@@ -190,7 +190,7 @@ func TestHarnessChildren(t *testing.T) {
 	require.False(t, s.Alive())
 }
 
-func TestHarnessSupervisionAndTime(t *testing.T) {
+func TestAdvancingAHarnessFiresTimersAndRestartsAFailedActor(t *testing.T) {
 	starts := 0
 	s := testkit.NewHarness(t, func() actor.Actor {
 		return &puppet{onStart: func(ctx *actor.Context) {
@@ -208,7 +208,7 @@ func TestHarnessSupervisionAndTime(t *testing.T) {
 	require.Equal(t, 1, s.Inspect().Timers)
 }
 
-func TestTypedHarness(t *testing.T) {
+func TestATypedHarnessAnswersAsksAndReportsOtherTypesAsUnhandled(t *testing.T) {
 	var notes []string
 	s := testkit.NewTypedHarness(t, func() actor.Receiver[string] { return &typedDoor{&notes} })
 	got, err := s.Ask("knock")
@@ -217,7 +217,7 @@ func TestTypedHarness(t *testing.T) {
 	testkit.ExpectEffects(t, s.Run(7), testkit.Replied{Message: "knock"}, testkit.Unhandled{Message: 7})
 }
 
-func TestHarnessFailures(t *testing.T) {
+func TestTheHarnessExplainsMisuseAndUnmetExpectations(t *testing.T) {
 	for title, c := range map[string]struct {
 		f    func(s *testkit.Harness)
 		want string

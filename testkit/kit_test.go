@@ -67,7 +67,7 @@ func registry(t *testing.T) *codec.Registry {
 	return reg
 }
 
-func TestRoundTrip(t *testing.T) {
+func TestRoundTripSerializesMessagesAndReportsAnUnregisteredTypeOnce(t *testing.T) {
 	w := &witness{TB: t}
 	sys := testkit.Start(w, testkit.Config{System: actor.Config{Registry: registry(t)}, RoundTrip: true, Local: []any{private{}}})
 	p := testkit.NewProbe(t, sys)
@@ -91,7 +91,7 @@ func TestRoundTrip(t *testing.T) {
 	require.NotContains(t, said, "private")
 }
 
-func TestRoundTripOfOneMessage(t *testing.T) {
+func TestRoundTripReturnsTheMessageOrFailsWithTheReason(t *testing.T) {
 	sys := testkit.New(t, actor.Config{Registry: registry(t)})
 	require.Equal(t, known{"a"}, testkit.RoundTrip(t, sys, known{"a"}))
 	w := &witness{TB: t}
@@ -102,7 +102,7 @@ func TestRoundTripOfOneMessage(t *testing.T) {
 	require.Contains(t, w.end(), "codec.Register")
 }
 
-func TestStrict(t *testing.T) {
+func TestStrictReportsUnhandledMessagesAndDeadLetters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &witness{TB: t}
 		sys := testkit.Start(w, testkit.Config{Strict: true})
@@ -186,7 +186,7 @@ func TestMessageChecker(t *testing.T) {
 	}
 }
 
-func TestCombineObservers(t *testing.T) {
+func TestCombinedObserversRunInOrderAndReturnASendError(t *testing.T) {
 	require.Nil(t, testkit.CombineObservers(nil, nil))
 	var acts []string
 	note := func(name string) *actor.Observer {

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/short"
 )
 
-func TestStages(t *testing.T) {
+func TestLifecycleStagesRejectCallsThatAreOutOfOrder(t *testing.T) {
 	for title, c := range map[string]struct {
 		moments []moment
 		stage   stage

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-func TestBreakerCore(t *testing.T) {
+func TestBreakerOpensOnConsecutiveFailuresAndClosesOnASuccessfulTrial(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	type step struct {
 		after     time.Duration // time since the previous step
@@ -124,7 +124,7 @@ func quietSystem(t *testing.T) *actor.System {
 	return sys
 }
 
-func TestGuard(t *testing.T) {
+func TestCallCountsPanicsAndTimeoutsAsFailuresAndIsRefusedWhileOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := quietSystem(t)
 		var mu sync.Mutex
@@ -190,7 +190,7 @@ func TestGuardEndsWithItsCaller(t *testing.T) {
 	})
 }
 
-func TestRetry(t *testing.T) {
+func TestRetryRepeatsACallAsOftenAsItsPolicyAllows(t *testing.T) {
 	boom := errors.New("boom")
 	for title, c := range map[string]struct {
 		attempts RetryPolicy

@@ -90,7 +90,7 @@ func newLock(r *actortest.Recorder) fsm.Definition[lockState, lockData] {
 	}
 }
 
-func TestFSM(t *testing.T) {
+func TestMachineChangesStateOnMessagesAndTimeoutsAndReportsItsStop(t *testing.T) {
 	second := time.Second
 	for title, c := range map[string]struct {
 		inputs []any // messages, and durations to let pass

@@ -23,7 +23,7 @@ func refs(n ...actor.PID) (all []actor.Ref[int]) {
 	return all
 }
 
-func TestReceptionist(t *testing.T) {
+func TestFindReturnsTheRefsOfAKeyInRegistrationOrder(t *testing.T) {
 	sys := actortest.NewSystem(t)
 	_, pid1 := actortest.SpawnRecorder(t, sys, "1")
 	_, pid2 := actortest.SpawnRecorder(t, sys, "2")
@@ -126,7 +126,7 @@ func TestKeysAreListed(t *testing.T) {
 	require.Equal(t, []string{"b int"}, services("a int", 1))
 }
 
-func TestSendingToAService(t *testing.T) {
+func TestSendReachesOneActorOfAServiceAndSendToAllReachesEach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := actortest.NewSystem(t)
 		a, aPID := actortest.SpawnRecorder(t, sys, "a")

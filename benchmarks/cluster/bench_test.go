@@ -47,7 +47,7 @@ func TestFiguresOfTheSimulation(t *testing.T) {
 	})
 }
 
-func TestPercentile(t *testing.T) {
+func TestPercentileReturnsTheSampleAtThatRankOrZeroIfEmpty(t *testing.T) {
 	require.Zero(t, percentile(nil, 0.5))
 	all := []time.Duration{4, 1, 3, 2}
 	require.Equal(t, time.Duration(3), percentile(all, 0.5))

@@ -26,7 +26,7 @@ func TestEveryWorkloadRuns(t *testing.T) {
 	}
 }
 
-func TestWorkloadsHaveNames(t *testing.T) {
+func TestWorkloadIDsAndContendersAreUniqueAndContainNoCommas(t *testing.T) {
 	ids := map[string]bool{}
 	for _, w := range workloads(1) {
 		require.False(t, ids[w.ID], w.ID)

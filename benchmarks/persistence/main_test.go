@@ -44,7 +44,7 @@ func TestEveryWorkloadRuns(t *testing.T) {
 	}
 }
 
-func TestWants(t *testing.T) {
+func TestTheOnlyFlagFiltersTheWorkloads(t *testing.T) {
 	count := func(only string) (n int) {
 		for _, w := range workloads(1) {
 			if (options{Flags: compare.Flags{Only: only}}).wants(w) {

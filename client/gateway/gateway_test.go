@@ -110,7 +110,7 @@ func TestAClientThatBreaksTheProtocolIsDisconnected(t *testing.T) {
 }
 
 // The test sends only a length prefix, which announces a frame larger than allowed.
-func TestLengthsAreChecked(t *testing.T) {
+func TestAnOversizedFrameLengthClosesTheConnection(t *testing.T) {
 	inBubble(t, gateway.Config{}, func(*actor.Context) {}, func(t *testing.T, net *memnet.Network, _ *gateway.Gateway) {
 		closed := make(chan error, 1)
 		net.Node("home:1").Dial("gate:1", func(c transport.Conn, err error) {
@@ -234,7 +234,7 @@ type bad struct{}
 
 func (bad) Deliver(any, actor.PID) error { panic("no such shard") }
 
-func TestConfig(t *testing.T) {
+func TestStartRejectsAnInvalidConfig(t *testing.T) {
 	api, news := gateway.Actor("/user/api"), pubsub.Topic[string]("news")
 	for want, cfg := range map[string]gateway.Config{
 		"Listen: ":                    {Listen: "gate"},

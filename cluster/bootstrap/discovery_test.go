@@ -15,12 +15,12 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
-func TestParseStatic(t *testing.T) {
+func TestParseStaticSplitsAtCommasAndIgnoresWhitespace(t *testing.T) {
 	require.Equal(t, bootstrap.Static{"a:1", "b:2", "[::1]:3"}, bootstrap.ParseStatic(" a:1,b:2,\n\t[::1]:3 , "))
 	require.Empty(t, bootstrap.ParseStatic(""))
 }
 
-func TestFirstOf(t *testing.T) {
+func TestFirstOfReturnsTheFirstNonEmptyResultOrAllErrors(t *testing.T) {
 	fails := func(why string) bootstrap.Discovery {
 		return bootstrap.DiscoveryFunc(func(context.Context) ([]string, error) { return nil, errors.New(why) })
 	}

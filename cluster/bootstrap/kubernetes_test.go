@@ -43,7 +43,7 @@ func answer(t *testing.T, name string) []byte {
 	return text
 }
 
-func TestKubernetes(t *testing.T) {
+func TestKubernetesListsPodsAcrossPagesAndRereadsItsToken(t *testing.T) {
 	token, first, last := "first", answer(t, "pods-first"), answer(t, "pods-last")
 	api := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
@@ -99,7 +99,7 @@ func TestKubernetes(t *testing.T) {
 }
 
 // The service is in a dual-stack network, with both IPv4 and IPv6 addresses.
-func TestKubernetesService(t *testing.T) {
+func TestKubernetesServiceDiscoveryListsEachPodOnceReadyOrNot(t *testing.T) {
 	slices := answer(t, "endpointslices")
 	api := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/apis/discovery.k8s.io/v1/namespaces/market/endpointslices" || r.URL.Query().Get("labelSelector") != "kubernetes.io/service-name=shop" {

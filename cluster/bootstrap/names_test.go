@@ -129,7 +129,7 @@ func (n *names) answer(q []byte) []byte {
 	return answer
 }
 
-func TestDNS(t *testing.T) {
+func TestDNSResolvesAddressAndSRVRecordsAndReportsServerFailures(t *testing.T) {
 	n, ctx := startNames(t), context.Background()
 	n.add("shop.test.", address("10.0.0.1"), address("10.0.0.2"), address("fd00::1"))
 	n.add("_bootstrap._tcp.shop.test.", srv("a.shop.test.", 8558), srv("b.shop.test.", 8559), srv("gone.shop.test.", 1))

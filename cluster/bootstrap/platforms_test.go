@@ -31,7 +31,7 @@ const instances = `[
 	 "Checks":[{"Node":"a","CheckID":"service:shop-1","Name":"Service check","Status":"critical","ServiceID":"shop-1","ServiceName":"shop"}]},
 	{"Node":{"Node":"b","Address":"10.1.10.13"},"Service":{"ID":"shop-2","Service":"shop","Address":"fd00::2","Port":8559},"Checks":[]}]`
 
-func TestConsul(t *testing.T) {
+func TestConsulListsInstancesHealthyOrNotAndReportsACLErrors(t *testing.T) {
 	body, filtered := instances, ""
 	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -102,7 +102,7 @@ func TestConsulThatHidesInstancesIsNoEmptyList(t *testing.T) {
 	}
 }
 
-func TestEtcd(t *testing.T) {
+func TestEtcdListsTheAddressesUnderItsPrefixAndRejectsInvalidOnes(t *testing.T) {
 	value := "MTAuMC4wLjQ6ODU1OA==" // 10.0.0.4:8558
 	member := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)

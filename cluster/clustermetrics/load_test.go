@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-func TestAverages(t *testing.T) {
+func TestLoadAveragesDecayByHalfInEachHalfLife(t *testing.T) {
 	for title, c := range map[string]struct {
 		halfLife, every time.Duration
 		samples         []float64
@@ -45,7 +45,7 @@ func TestFiguresOutOfRangeAreClamped(t *testing.T) {
 	require.Equal(t, Load{}, Load{CPU: -1, Memory: math.Inf(-1), Delay: -1}.clamped())
 }
 
-func TestRoom(t *testing.T) {
+func TestRoomShrinksAsCPUMemoryAndDelayGrow(t *testing.T) {
 	for title, c := range map[string]struct {
 		load Load
 		want float64
@@ -63,7 +63,7 @@ func TestRoom(t *testing.T) {
 	}
 }
 
-func TestSingleFigures(t *testing.T) {
+func TestFreeCPUFreeMemoryAndResponsivenessFallWithLoadButNotToZero(t *testing.T) {
 	half := Load{CPU: 0.7, Memory: 0.4, Delay: 100 * time.Millisecond}
 	full := Load{CPU: 1, Memory: 1, Delay: time.Second}
 	for title, c := range map[string]struct {

@@ -166,7 +166,7 @@ func TestOnlyNodesOfTheRoleExchangeLoads(t *testing.T) {
 	})
 }
 
-func TestSubscriptions(t *testing.T) {
+func TestASubscriberReceivesAveragedLoadsUntilItUnsubscribes(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a := open(t, w, "a:1").start(t, Config{Every: time.Second, HalfLife: time.Second})
 		probe := testkit.NewProbe(t, a.System())
@@ -198,7 +198,7 @@ func TestLateChecksCountTowardsTheDelay(t *testing.T) {
 	})
 }
 
-func TestRunQueue(t *testing.T) {
+func TestQueueIsTheDefaultDispatchersWaitingActorsPerGoroutine(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a, b := open(t, w, "a:1").start(t, Config{}), open(t, w, "b:1").start(t, Config{})
 		a.metrics.dispatchers = func() []actor.DispatcherStats {
@@ -245,7 +245,7 @@ func TestANodeWithoutAnySampleDoesNotLookIdle(t *testing.T) {
 	})
 }
 
-func TestASampleThatNeverReturns(t *testing.T) {
+func TestASampleThatNeverReturnsLogsOneWarning(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		logs := testkit.NewLogs(t)
 		n := open(t, w, "a:1", func(c *clustertest.Config) { c.System.Logger = logs.Logger() })

@@ -16,7 +16,7 @@ const (
 	self = "77 (a (b) c) S 1 77 77 0 -1 4194304 99 0 0 0 250 50 0 0 20 0 1 0 169650 3133440 387\n"
 )
 
-func TestReadingUsage(t *testing.T) {
+func TestCPUUsageIsParsedFromProcAndCgroupFilesOrIsZero(t *testing.T) {
 	for title, c := range map[string]struct{ got, want usage }{
 		"machine":                   {machineUsage(stat), usage{3160 * time.Millisecond, 2}},
 		"machine without a file":    {machineUsage(""), usage{}},
@@ -34,7 +34,7 @@ func TestReadingUsage(t *testing.T) {
 	}
 }
 
-func TestShares(t *testing.T) {
+func TestCPUShareIsTheUsedFractionOfTheAvailableProcessorTime(t *testing.T) {
 	second := func(n float64, processors float64) usage {
 		return usage{time.Duration(n * float64(time.Second)), processors}
 	}
@@ -52,7 +52,7 @@ func TestShares(t *testing.T) {
 	require.Zero(t, share(second(1, 1), second(2, 1), 0))
 }
 
-func TestReadingLimits(t *testing.T) {
+func TestTheMemoryLimitIsTheLowerOfTheCgroupsAndTheMachines(t *testing.T) {
 	const meminfo = "MemTotal:       2048 kB\nMemFree:        1024 kB\n"
 	for title, c := range map[string]struct {
 		limit, meminfo string
@@ -75,7 +75,7 @@ func (m memory) Limit() int64 { return m.limit }
 func (m memory) Live() int64  { return m.live }
 func (m memory) Collect()     {}
 
-func TestMachine(t *testing.T) {
+func TestAMachineSampleUsesTheTightestLimitAndReportsMissingFigures(t *testing.T) {
 	clock := testkit.NewClock()
 	files := map[string]string{}
 	read := func(path string) ([]byte, error) {

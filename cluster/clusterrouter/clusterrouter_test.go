@@ -155,7 +155,7 @@ func TestGroupsOnAllNodesSendAKeyToTheSameRoutee(t *testing.T) {
 	})
 }
 
-func TestAGroupOfSeveralPaths(t *testing.T) {
+func TestAGroupOfSeveralPathsSpreadsItsRouteesOverEligibleNodes(t *testing.T) {
 	inCluster(t, func(w *world) {
 		a := w.open("a:1")
 		w.open("b:1", "x", "y")

@@ -125,7 +125,7 @@ func survivors(t *testing.T, s Strategy, text, seen, broken string) string {
 	return "{" + strings.Join(left, " ") + "}"
 }
 
-func TestStrategies(t *testing.T) {
+func TestEachStrategyKeepsOnlyTheNodesThatItsRuleSelects(t *testing.T) {
 	majority, oldest := KeepMajority{}, KeepOldest{}
 	for _, c := range []struct {
 		strategy Strategy
@@ -320,7 +320,7 @@ func TestSearchWithoutEndDownsAll(t *testing.T) {
 	require.Contains(t, d.Why, "too many broken links")
 }
 
-func TestTimingBySize(t *testing.T) {
+func TestTheDefaultStableAfterGrowsWithTheClusterSize(t *testing.T) {
 	for n, want := range map[int]time.Duration{3: 5 * time.Second, 10: 5 * time.Second, 11: 7 * time.Second, 51: 10 * time.Second, 101: 15 * time.Second} {
 		require.Equal(t, want, Timing{}.stableAfter(n), "%d members", n)
 	}
@@ -541,7 +541,7 @@ func TestAJoiningMemberDoesNotOutliveAllThatCount(t *testing.T) { // SB-5
 	}
 }
 
-func TestVerdictNames(t *testing.T) {
+func TestAVerdictPrintsItsNameOrItsNumberIfUnknown(t *testing.T) {
 	for v, want := range map[Verdict]string{Nothing: "nothing", DownOthers: "down the others", DownOwn: "down the own side", DownAll: "down all", 9: "verdict 9"} {
 		require.Equal(t, want, v.String())
 	}

@@ -20,7 +20,7 @@ func addrs(nodes []membership.Node) string {
 	return out
 }
 
-func TestLeaseMajority(t *testing.T) {
+func TestEverySideAsksForTheLeaseButAMinorityWaitsFirst(t *testing.T) {
 	for _, c := range []struct {
 		cut       string
 		own       int
@@ -171,7 +171,7 @@ func TestASideThatDoesNotCountDoesNotAsk(t *testing.T) {
 }
 
 // Whatever the partition: if only one side gets the lease, at most one side survives.
-func TestOneLeaseOneSide(t *testing.T) { // SB-1
+func TestOnlyTheSideThatGetsTheLeaseSurvives(t *testing.T) { // SB-1
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 8))
 		parts := make([]string, 2+r.IntN(2))
@@ -212,7 +212,7 @@ func TestOneLeaseOneSide(t *testing.T) { // SB-1
 
 // The partitions in docs/concepts/split-brain.md: which side survives if the first to ask
 // gets the lease.
-func TestLeaseByShape(t *testing.T) {
+func TestExactlyOneSideOfAPartitionAsksForTheLeaseWithoutDelay(t *testing.T) {
 	for _, c := range []struct{ cut, broken, want string }{
 		{"{a c e} | {b d}", "", "ace"},
 		{"{a b} | {c d e}", "", "cde"},

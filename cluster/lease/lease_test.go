@@ -22,13 +22,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestMemory(t *testing.T) {
+func TestTheMemoryStorePassesTheConformanceSuite(t *testing.T) {
 	leasetest.RunVirtual(t, func(*testing.T) lease.Store { return lease.NewMemory() })
 	one := lease.NewMemory()
 	leasetest.Shared(t, one, one)
 }
 
-func TestFiles(t *testing.T) {
+func TestTheFileStorePassesTheConformanceSuiteAndRemovesOldVersions(t *testing.T) {
 	open := func(t *testing.T, dir string) lease.Store {
 		s, err := lease.NewFiles(dir)
 		require.NoError(t, err)
@@ -284,7 +284,7 @@ func TestALeaseThatWasTakenIsLost(t *testing.T) {
 	})
 }
 
-func TestSettings(t *testing.T) {
+func TestNewRejectsInvalidSettingsAndAMissingStore(t *testing.T) {
 	for want, s := range map[string]lease.Settings{
 		"letters, digits":     {Name: "a b", Owner: "o"},
 		"want 1 to 300 bytes": {Name: "a"},

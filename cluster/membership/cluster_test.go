@@ -184,7 +184,7 @@ func TestUnreachableMemberBlocksUntilItIsDowned(t *testing.T) {
 	})
 }
 
-func TestWeaklyUp(t *testing.T) {
+func TestANodeThatJoinsDuringAPartitionIsWeaklyUpUntilItHeals(t *testing.T) {
 	w := newWorld(t, 7)
 	w.form("a", "b", "c")
 	w.cut(true, []string{"a", "b"}, []string{"c"})
@@ -197,7 +197,7 @@ func TestWeaklyUp(t *testing.T) {
 	w.until("all up", 10*time.Second, w.allUp("a", "b", "c", "d"))
 }
 
-func TestMinimum(t *testing.T) {
+func TestANodeStaysJoiningUntilTheMinimumMemberCountIsReached(t *testing.T) {
 	w := newWorld(t, 7)
 	w.config = func(c *Config) { c.Minimum = Minimum{Members: 3, Roles: map[string]int{"": 3}} }
 	a := w.start("a", "a", "b")
@@ -208,7 +208,7 @@ func TestMinimum(t *testing.T) {
 	w.until("all up", 5*time.Second, w.allUp("a", "b", "c"))
 }
 
-func TestLeaving(t *testing.T) {
+func TestLeavingNodesStopWithReasonLeftAndTheOthersStayUp(t *testing.T) {
 	t.Run("each node in turn", func(t *testing.T) {
 		seeds(t, 30, func(w *world) {
 			all := names(5)
@@ -376,7 +376,7 @@ func TestDowning(t *testing.T) {
 	})
 }
 
-func TestPartitionHeals(t *testing.T) { // MB-8
+func TestAllMembersAreUpAfterAPartitionHeals(t *testing.T) { // MB-8
 	seeds(t, 50, func(w *world) {
 		w.form(names(5)...)
 		w.cut(true, names(2), names(5)[2:])

@@ -47,7 +47,7 @@ func TestADeltaLeadsToTheValueItNames(t *testing.T) {
 	}
 }
 
-func TestBits(t *testing.T) {
+func TestTheSeenSetRoundTripsAsBitsAndAWrongLengthIsIgnored(t *testing.T) {
 	var s State
 	for i := range 17 {
 		s = s.with(Member{Node: Node{"a:" + string(rune('1'+i%9)) + string(rune('0'+i%10)), uint64(i + 1)}})
@@ -61,7 +61,7 @@ func TestBits(t *testing.T) {
 	require.Len(t, blank.withBits([]byte{255, 255, 255}).seen, 17)
 }
 
-func TestTrail(t *testing.T) {
+func TestTheTrailDropsItsOldestStatesAndFindsTheLatestThatANodeHeld(t *testing.T) {
 	a := Node{"a:1", 1}
 	s := formed(Member{Node: a}, 7)
 	s.seen = nil

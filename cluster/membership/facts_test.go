@@ -54,7 +54,7 @@ func nodeNames(nodes []Node) string {
 	return strings.Join(out, "")
 }
 
-func TestConvergence(t *testing.T) {
+func TestAViewConvergesWhenActiveMembersAreReachableAndHaveSeenIt(t *testing.T) {
 	for _, c := range []struct {
 		state     string
 		self      string
@@ -95,7 +95,7 @@ func TestConvergence(t *testing.T) {
 	}
 }
 
-func TestLeader(t *testing.T) {
+func TestTheLeaderIsChosenAmongReachableMembersByStatusThenAddress(t *testing.T) {
 	for _, c := range []struct{ state, self, want string }{
 		{"c:up e:up", "c", "c"},
 		{"c:exiting e:up", "c", "e"},
@@ -119,7 +119,7 @@ func TestLeader(t *testing.T) {
 	}
 }
 
-func TestLeaderActions(t *testing.T) {
+func TestOnlyTheLeaderOfAConvergedViewPromotesToUpOrRemovesMembers(t *testing.T) {
 	for _, c := range []struct{ state, self, confirmed, want string }{
 		{"a:up* b:joining*", "a", "", "b:2551#62: joining → up"},
 		{"a:up* b:joining", "a", "", ""},
@@ -227,7 +227,7 @@ func TestMergePicksTheLaterStatus(t *testing.T) {
 	}
 }
 
-func TestStatusTable(t *testing.T) {
+func TestAStatusOnlyAdvancesAndAnyMemberCanBeDownedOrRemoved(t *testing.T) {
 	all := []Status{Removed, Joining, WeaklyUp, Up, PreparingForShutdown, ReadyForShutdown, Leaving, Exiting, Down}
 	for _, from := range all {
 		for _, to := range all {
@@ -255,7 +255,7 @@ func TestSeenTableIgnoresDownedMembers(t *testing.T) {
 	require.Equal(t, []Node{node("a"), node("c")}, s.SeenBy())
 }
 
-func TestVClock(t *testing.T) {
+func TestVectorClocksCompareCausallyAndMergeToTheLargerCounts(t *testing.T) {
 	clock := func(text string) VClock {
 		var c VClock
 		for _, ch := range text {
@@ -289,7 +289,7 @@ func TestVClock(t *testing.T) {
 	require.Equal(t, Concurrent, pruned.Bump(node("b")).Compare(clock("ab")))
 }
 
-func TestReachability(t *testing.T) {
+func TestTheNewerReachabilityRecordWinsAndTerminatedIsFinal(t *testing.T) {
 	a, b, c := node("a"), node("b"), node("c")
 	var r Reachability
 	require.True(t, r.Change(a, b, Reachable).equal(r), "the healthy cluster needs no records")
@@ -310,7 +310,7 @@ func TestReachability(t *testing.T) {
 	require.Empty(t, r.Keep(func(n Node) bool { return n != c }).Records())
 }
 
-func TestHeartbeatRing(t *testing.T) {
+func TestTheHeartbeatRingExtendsPastUnreachableMembersAndCoversAll(t *testing.T) {
 	s := parse(t, "a:up b:up c:up d:up e:up f:up|b-a b-d b-e")
 	for self, want := range map[string]string{"a": "bcdf", "b": "cdef", "c": "bdef", "d": "abcef", "e": "abcf", "f": "abc"} {
 		require.Equal(t, want, nodeNames(HeartbeatTargets(ViewOf(s, node(self)), 3)), "from %s", self)
@@ -337,7 +337,7 @@ func TestHeartbeatRing(t *testing.T) {
 	})
 }
 
-func TestGossipTargets(t *testing.T) {
+func TestGossipPrefersReachableMembersThatHaveNotSeenTheState(t *testing.T) {
 	v := ViewOf(parse(t, "a:up* b:up* c:up d:up e:down|a-d b-c"), node("a"))
 	var all, unseen []Node
 	for _, m := range gossipTargets(v) {
@@ -362,7 +362,7 @@ func TestGossipTargets(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestDiff(t *testing.T) {
+func TestDiffReturnsAnEventForEachChangeBetweenTwoViews(t *testing.T) {
 	words := func(before, after State) []string {
 		var out []string
 		for _, e := range Diff(ViewOf(before, node("a")), ViewOf(after, node("a"))) {
@@ -402,7 +402,7 @@ func TestDiff(t *testing.T) {
 	})
 }
 
-func TestOrderOfNodes(t *testing.T) {
+func TestNodesSortByHostPortAndUIDAndInvalidAddressesAreRejected(t *testing.T) {
 	sorted := []string{"a:9", "a:10", "a.b:1", "b:1", "b:2"}
 	for i, x := range sorted {
 		for j, y := range sorted {
@@ -419,7 +419,7 @@ func TestOrderOfNodes(t *testing.T) {
 	}
 }
 
-func TestAge(t *testing.T) {
+func TestOrderingByAgePutsTheOldestFirstAndSkipsJoiningAndDownMembers(t *testing.T) {
 	s := parse(t, "b:up a:up c:joining d:down")
 	v := ViewOf(s, node("a"))
 	oldest, ok := v.Oldest("")

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestJoinByHand(t *testing.T) {
+func TestANodeJoinsThroughAddressesGivenAfterItHasStarted(t *testing.T) {
 	t.Run("through a node that isn't a member: no cluster is formed, and it goes on trying", func(t *testing.T) {
 		w := newWorld(t, 1)
 		x, y := w.start("x"), w.start("y")
@@ -47,7 +47,7 @@ func TestJoinByHand(t *testing.T) {
 	})
 }
 
-func TestGivingUp(t *testing.T) {
+func TestANodeThatCannotJoinInTimeGivesUpAndReportsWhy(t *testing.T) {
 	impatient := func(c *Config) { c.GiveUpAfter = 10 * time.Second }
 	t.Run("a node that finds no cluster reports the answer of each seed", func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -85,7 +85,7 @@ func TestGivingUp(t *testing.T) {
 	})
 }
 
-func TestCompatibility(t *testing.T) {
+func TestConflictingSettingsBlockAJoinUnlessChecksOrPolicyAllowThem(t *testing.T) {
 	majors := func(cluster, joining string) error {
 		if cluster[:1] != joining[:1] {
 			return fmt.Errorf("is %s in the cluster, %s on the joining node: the first number must be the same", cluster, joining)
@@ -164,7 +164,7 @@ func TestADeafNodeKeepsNobodyFromJoining(t *testing.T) {
 	})
 }
 
-func TestMinimumOfRoles(t *testing.T) {
+func TestMembersStayJoiningUntilTheMinimumOfARoleIsMet(t *testing.T) {
 	for _, weakly := range []time.Duration{-1, 3 * time.Second} {
 		w := newWorld(t, 1)
 		w.config = func(c *Config) {
@@ -194,7 +194,7 @@ func TestMinimumOfRoles(t *testing.T) {
 	}
 }
 
-func TestShutdownOfAll(t *testing.T) {
+func TestAfterPrepareShutdownNoNodeJoinsAndMembersCanLeave(t *testing.T) {
 	seeds(t, 30, func(w *world) {
 		w.form("a", "b", "c")
 		all := []*simNode{w.nodes[addrOf("a")], w.nodes[addrOf("b")], w.nodes[addrOf("c")]}

@@ -73,7 +73,7 @@ func history(r *rand.Rand, views, steps int) []State {
 	return states
 }
 
-func TestMergeLaws(t *testing.T) { // MB-5, MB-6
+func TestMergeIsCommutativeAssociativeAndIdempotent(t *testing.T) { // MB-5, MB-6
 	for seed := range uint64(short.Count(400)) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		s := append(history(r, 4, 60), State{})

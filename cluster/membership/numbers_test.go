@@ -307,7 +307,7 @@ func TestAMemberPromisesANumberOnlyInAViewThatAllHaveSeen(t *testing.T) {
 	}
 }
 
-func TestClaimsToAPromisedNumber(t *testing.T) {
+func TestAtMostOneJoiningNodeGetsANumberPromisedTwice(t *testing.T) {
 	claims := func(s State) string {
 		var out []string
 		v := ViewOf(s, node("a"))

@@ -46,7 +46,7 @@ func FuzzVersions(f *testing.F) {
 	})
 }
 
-func TestNewestVersion(t *testing.T) {
+func TestNewestVersionIsTheHighestAmongUpMembers(t *testing.T) {
 	for _, c := range []struct {
 		title  string
 		have   []string

@@ -420,7 +420,7 @@ func TestAZoneThatIsSilentIsSoughtAtAllItsMembers(t *testing.T) {
 	require.Len(t, asked, len(members))
 }
 
-func TestNamesOfZones(t *testing.T) {
+func TestZoneNamesWithBadCharactersOrOver63BytesAreRefused(t *testing.T) {
 	for _, good := range []string{"", "eu-west_1", strings.Repeat("z", 63)} {
 		require.NoError(t, ValidZone(good))
 	}

@@ -36,7 +36,7 @@ func shine(t *testing.T, args ...string) (addr string, stop func()) {
 
 // Two nodes find each other through a lighthouse. It leaves when it is interrupted, and joins them
 // again when it is restarted at its address.
-func TestLighthouse(t *testing.T) {
+func TestNodesJoinThroughALighthouseThatCanLeaveAndRejoin(t *testing.T) {
 	addr, stop := shine(t, "-listen", "127.0.0.1:0")
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()

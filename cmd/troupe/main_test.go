@@ -119,7 +119,7 @@ func TestThePageAboutSagasShowsWhatIsPrinted(t *testing.T) {
 	})
 }
 
-func TestMistakes(t *testing.T) {
+func TestCommandsPrintTheOutputAndErrorsInTheMistakesTranscript(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		play(t, "testdata/mistakes.md", s.managements, func(string) { synctest.Wait() })
 	})
@@ -162,7 +162,7 @@ func TestAnswersOfOtherServersAreExplained(t *testing.T) {
 	}
 }
 
-func TestEvents(t *testing.T) {
+func TestClusterEventsPrintsEventsUntilTheStreamEnds(t *testing.T) {
 	stream := ": listening\n\nevent: MemberUp\ndata: {\"type\":\"MemberUp\",\"text\":\"up a:1\"}\n\n:\n\n"
 	h := handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Get("type") != "MemberEvent" {
@@ -179,7 +179,7 @@ func TestEvents(t *testing.T) {
 }
 
 // Following the log or the dead letters continues until the node closes the stream or refuses a request.
-func TestFollowing(t *testing.T) {
+func TestFollowPrintsLogsAndDeadLettersUntilTheNodeStopsOrRefuses(t *testing.T) {
 	asked := 0
 	h := handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -205,7 +205,7 @@ func TestFollowing(t *testing.T) {
 		enter(h, "troupe deadletters -follow -every 1ms"))
 }
 
-func TestFormats(t *testing.T) {
+func TestTheOutputFlagSelectsNameYAMLTableOrJSONFormat(t *testing.T) {
 	h := handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte(`{"singletons":[{"name":"cashier","node":"10.0.0.1:2551","role":"true"},{"name":"clock","epoch":"1.2"}]}`))
 	})}
@@ -240,7 +240,7 @@ func TestAnyMemberAnswersForTheOthers(t *testing.T) {
 	})
 }
 
-func TestWideTables(t *testing.T) {
+func TestWideTablesShowExtraColumnsAndShardRanges(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		require.Regexp(t, `^NODE +SHARDS +ENTITIES +WHICH\n10.0.0.1:2551 +\d+ +\d+ +coordinator +\d[\d, -]*\n`, enter(s.managements, "troupe shard show cart -o wide"))
 		require.Regexp(t, `^NODE +SHARDS +WHY\n10.0.0.1:2551 +\d[\d, -]* +(placed|moved) `, enter(s.managements, "troupe shard why cart"))
@@ -283,7 +283,7 @@ func TestTheCheckReadsWhatANodeReads(t *testing.T) {
 	}
 }
 
-func TestCheckingAFile(t *testing.T) {
+func TestConfigCheckReportsEachMistakeWithItsFileAndLine(t *testing.T) {
 	good, bad := filepath.Join(t.TempDir(), "good.yaml"), filepath.Join(t.TempDir(), "bad.yaml")
 	require.NoError(t, os.WriteFile(good, []byte("cluster: {listen: ':1'}\n"), 0o600))
 	require.NoError(t, os.WriteFile(bad, []byte("cluster:\n  lisen: a:1\nmanagement: {writes: yes}\n"), 0o600))
@@ -310,7 +310,7 @@ func TestHealthReportsARefusedToken(t *testing.T) {
 	require.NotContains(t, got, "exit status")
 }
 
-func TestHealthOfASickNode(t *testing.T) {
+func TestHealthPrintsWhyANodeIsNotReadyAndExitsWith3(t *testing.T) {
 	h := handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/ready" {
 			http.Error(w, "not healthy: ink: none left", http.StatusInternalServerError)
@@ -330,7 +330,7 @@ func TestTheDoctorSeesAllNodes(t *testing.T) {
 	})
 }
 
-func TestDiagnostics(t *testing.T) {
+func TestDiagnosticsWritesAZipFileButDoesNotOverwriteOne(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "d.zip")
 	inShop(t, func(t *testing.T, s *shop) {
 		require.Empty(t, enter(s.managements, "troupe diagnostics "+file))
@@ -342,7 +342,7 @@ func TestDiagnostics(t *testing.T) {
 	require.Equal(t, "10.0.0.1_2551/doctor.json", archive.File[0].Name)
 }
 
-func TestFindingsOfSingleNodes(t *testing.T) {
+func TestTheDoctorPrintsEachFindingOnceWithItsNodes(t *testing.T) {
 	full := adminapi.Finding{Rule: "open-files", Problem: "few files", Cure: "allow more"}
 	twice := adminapi.Finding{Rule: "runs-twice", Critical: true, Problem: "two owners", Cure: "look"}
 	all := []examination{{"a:1", []adminapi.Finding{full}, ""}, {"b:1", []adminapi.Finding{full, twice}, ""}, {"c:1", nil, "c:1 can't be reached"}}
@@ -376,7 +376,7 @@ func TestTheTokenComesFromFlagsVariablesOrAFile(t *testing.T) {
 	}
 }
 
-func TestCompletion(t *testing.T) {
+func TestCompletionOffersMatchingCommandsAndFlags(t *testing.T) {
 	for typed, want := range map[string]string{
 		"":                              "cluster shard entity singleton ddata service pubsub persistence lease projection feed outbox saga actor top deadletters askcycles slowturns associations doctor diagnostics profile log config metrics health member-status leader unreachable is-singleton is-available lighthouse new vet version completion help",
 		"c":                             "cluster config completion",

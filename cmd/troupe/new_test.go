@@ -42,7 +42,7 @@ func TestANewServiceWorks(t *testing.T) {
 	}
 }
 
-func TestNew(t *testing.T) {
+func TestNewCreatesAProjectUnlessTheNameIsTakenOrInvalid(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.Contains(t, enter(nil, "troupe new example.com/shop"), "cd shop\n")
 	module, err := os.ReadFile("shop/go.mod")

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestProfile(t *testing.T) {
+func TestProfileWritesANewFileAndRefusesBadArguments(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "heap.pprof")
 	inShop(t, func(t *testing.T, s *shop) {
 		require.Empty(t, enter(s.managements, "troupe profile heap "+file))

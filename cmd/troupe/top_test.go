@@ -19,7 +19,7 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-func TestTopAsText(t *testing.T) {
+func TestTopPrintsTablesOfNodesEntityTypesAndActors(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		payment := s.nodes[0].System().RefAt("", "/user/checkout/payment")
 		time.AfterFunc(time.Second, func() {
@@ -88,7 +88,7 @@ func (term terminal) sees(want ...string) string {
 	}
 }
 
-func TestTopInATerminal(t *testing.T) {
+func TestTopFollowsKeysAndResizesAndRestoresTheTerminal(t *testing.T) {
 	servertest.Program(t, "tmux", "tmux")
 	log := testkit.Logger(t)
 	sys, err := runtime.NewSystem("shop", runtime.Config{Logger: &log})

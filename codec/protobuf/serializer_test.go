@@ -46,7 +46,7 @@ func registry(t *testing.T) *codec.Registry {
 	return reg
 }
 
-func TestMessagesTravel(t *testing.T) {
+func TestAProtobufMessageIsEqualAfterARoundTrip(t *testing.T) {
 	reg := registry(t)
 	s := codec.Scope{Registry: reg}
 	msg := &typepb.EnumValue{Name: "red", Number: 7}

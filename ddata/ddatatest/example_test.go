@@ -41,7 +41,7 @@ func registry(t testing.TB) *codec.Registry {
 	return reg
 }
 
-func TestReadings(t *testing.T) {
+func TestReadingsObeyTheMergeLaws(t *testing.T) {
 	ddatatest.Laws(t, registry(t), func(random *rand.Rand, _ int, r readings) (next, delta readings) {
 		return r.with([]string{"kitchen", "hall"}[random.IntN(2)], random.IntN(40)-10)
 	})

@@ -203,7 +203,7 @@ func (l trend) String() string {
 	return fmt.Sprintf("%.3g (%+.1f %% ± %.1f %% in ten minutes)", l.y/l.n, 100*slope*l.n/l.y, 200*doubt*l.n/l.y)
 }
 
-func TestTrend(t *testing.T) {
+func TestTrendDistinguishesSteadyGrowthFromNoise(t *testing.T) {
 	var flat, rising trend
 	for i := range 1000 {
 		x, noise := float64(i)/500, 10*float64(i%7-3)

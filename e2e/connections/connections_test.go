@@ -49,12 +49,12 @@ const (
 	poolerSize = 80
 )
 
-func TestTwentyNodesOnADefaultServer(t *testing.T) {
+func TestTwentyNodesStayWithinTheirConnectionBudgetOnADefaultServer(t *testing.T) {
 	s := startServer(t)
 	s.requireCarries(t, s.url, 20, 20*budget)
 }
 
-func TestFiftyNodesThroughAPooler(t *testing.T) {
+func TestFiftyNodesShareTheConnectionsOfOnePooler(t *testing.T) {
 	s := startServer(t)
 	s.requireCarries(t, pgtest.StartPoolerOfSize(t, s.url, poolerSize).URL(), 50, poolerSize)
 }

@@ -57,7 +57,7 @@ func (a answers) complete(since time.Time, hosts []int) bool {
 	return found == keysAsked
 }
 
-func TestAnswersOverlap(t *testing.T) {
+func TestOverlapMeasuresHowLongTwoInstancesAnsweredForOneKey(t *testing.T) {
 	at := func(ms int) time.Time { return time.Unix(0, 0).Add(time.Duration(ms) * time.Millisecond) }
 	a := answers{}
 	a.add("1", 0, "a", at(0))

@@ -130,7 +130,7 @@ func baseObjects(t *testing.T) []any {
 	return all
 }
 
-func TestDeployedPod(t *testing.T) {
+func TestTheDeployedPodsPortsSecretAndLimitsMatchItsOptions(t *testing.T) {
 	d := only[deployment](t, baseObjects(t))
 	p := d.Spec.Template.Spec
 	c := p.Containers[0]
@@ -154,7 +154,7 @@ func TestDeployedPod(t *testing.T) {
 	require.Equal(t, "AlwaysAllow", only[disruption](t, baseObjects(t)).Spec.Unhealthy)
 }
 
-func TestDeployedProbes(t *testing.T) {
+func TestOnlyTheReadinessProbeFailsWhileANodeIsNotReady(t *testing.T) {
 	c := only[deployment](t, baseObjects(t)).Spec.Template.Spec.Containers[0]
 	var trouble error
 	api := httpapi.New(httpapi.Config{Ready: func() error { return trouble }})
@@ -213,7 +213,7 @@ func TestDeployedPodsAreFound(t *testing.T) {
 }
 
 // The role permits exactly the requests that pods send to the Kubernetes API.
-func TestDeployedAccess(t *testing.T) {
+func TestTheDeployedRolePermitsExactlyTheRequestsThatPodsSend(t *testing.T) {
 	base := baseObjects(t)
 	p := only[deployment](t, base).Spec.Template.Spec
 	asked := make(chan rule, 10)
@@ -252,7 +252,7 @@ func TestDeployedAccess(t *testing.T) {
 
 // Each file belongs to a kustomization, and a cluster needs more than half of its nodes to
 // form.
-func TestKustomizations(t *testing.T) {
+func TestKustomizationsListEveryFileAndRequireAMajorityOfNodes(t *testing.T) {
 	base := only[deployment](t, baseObjects(t))
 	for _, name := range []string{"base", "dev", "production"} {
 		k := only[kustomization](t, readObjects(t, name+"/kustomization.yaml"))
@@ -285,7 +285,7 @@ func TestKustomizations(t *testing.T) {
 	}
 }
 
-func TestCompose(t *testing.T) {
+func TestComposePortsSeedsSecretsAndLimitsMatchTheNodesOptions(t *testing.T) {
 	t.Setenv(tokenVariable, "0123456789abcdef")
 	var c compose
 	decodeStrictly(t, "compose.yaml", readDeploy(t, "compose.yaml"), &c)
@@ -345,7 +345,7 @@ func checkMonitoring(t *testing.T, c compose, nodes []string) {
 	readDeploy(t, mounted("grafana", b.Providers[0].Options.Path+"/overview.json"))
 }
 
-func TestSystemdUnit(t *testing.T) {
+func TestTheSystemdUnitsSecretAndLimitsMatchItsOptions(t *testing.T) {
 	unit := map[string]string{}
 	for i, line := range strings.Split(readDeploy(t, "artifactstate.service"), "\n") {
 		if line == "" || line[0] == '#' || line[0] == '[' {
@@ -378,7 +378,7 @@ func TestSystemdUnit(t *testing.T) {
 }
 
 // The image is built with the right version of Go, by a command that builds this program.
-func TestDockerfile(t *testing.T) {
+func TestTheDockerfileNamesThisProgramItsGoVersionAndItsPorts(t *testing.T) {
 	text := readDeploy(t, "Dockerfile")
 	find := func(pattern string) string {
 		t.Helper()

@@ -84,7 +84,7 @@ type (
 	}
 )
 
-func TestNomadJob(t *testing.T) {
+func TestTheNomadJobsPortsDiscoveryAndLimitsMatchItsOptions(t *testing.T) {
 	const name = "artifactstate.nomad.hcl"
 	address := cty.StringVal("fd00::7")
 	var file nomadFile

@@ -26,7 +26,7 @@ func deployedSettings(t *testing.T) string {
 	return file
 }
 
-func TestDeployedSettings(t *testing.T) {
+func TestTheDeployedSettingsAreValidAndApplyEnvironmentVariables(t *testing.T) {
 	t.Setenv("ADDRESS", "fd00::2")
 	t.Setenv("TROUPE_CLUSTER_HEARTBEAT_ACCEPTABLE_PAUSE", "5s")
 	o, err := parseOptions([]string{"-node=entity", "-data=postgres://", "-config=" + deployedSettings(t)}, &bytes.Buffer{})

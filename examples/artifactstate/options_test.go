@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
 )
 
-func TestOptions(t *testing.T) {
+func TestFlagsAndDefaultsDetermineListenHTTPAndSeedAddresses(t *testing.T) {
 	for title, c := range map[string]struct {
 		args                []string
 		listen, http, seeds string

@@ -27,7 +27,7 @@ func expect(t *testing.T, node *troupetest.Node, user, method, path, body, want 
 	}
 }
 
-func TestASaleFromOpeningToSettlement(t *testing.T) {
+func TestASaleSettlesAtTheHighestFundedBidAcrossARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := troupetest.Start(t, setup, config)
 		expect(t, node, "ada", "POST", "/wallets/ada/deposits", `{"cents":100}`, "100")

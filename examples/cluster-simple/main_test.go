@@ -11,7 +11,7 @@ import (
 
 func TestMain(m *testing.M) { multinode.Main(m, main) }
 
-func TestFourProcesses(t *testing.T) {
+func TestAnInterruptedNodeLeavesAndAKilledNodeIsDowned(t *testing.T) {
 	nodes := multinode.New(t, multinode.Config{})
 	a := nodes.Start("a", multinode.Self())
 	seed := a.Line(`up: +(\S+) \(this node\)`)

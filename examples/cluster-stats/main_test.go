@@ -12,7 +12,7 @@ import (
 func TestMain(m *testing.M) { multinode.Main(m, main) }
 
 // Two nodes work for a client. When one leaves, the other continues.
-func TestStatistics(t *testing.T) {
+func TestTheClientStillReceivesStatisticsAfterANodeLeaves(t *testing.T) {
 	for _, form := range []string{"group", "pool", "master"} {
 		t.Run(form, func(t *testing.T) {
 			nodes := multinode.New(t, multinode.Config{})

@@ -21,7 +21,7 @@ func spawnDevice(t *testing.T, sys *actor.System, id string) actor.Ref[DeviceMes
 	return device
 }
 
-func TestDevice(t *testing.T) {
+func TestADeviceReportsTheLastRecordedTemperature(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		device := spawnDevice(t, testkit.New(t), "window")
 		testkit.ExpectReply(t, device, Read{}, Reading{Device: "window"})

@@ -37,7 +37,7 @@ func TestGroupTracksDevices(t *testing.T) {
 	})
 }
 
-func TestGroupRefuses(t *testing.T) {
+func TestAGroupRefusesDevicesOfOtherGroupsAndBadNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		group := spawnGroup(t, testkit.New(t))
 		_, err := actor.Ask(t.Context(), group, Track{Group: "attic", Device: "wine"})

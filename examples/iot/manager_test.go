@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-func TestManager(t *testing.T) {
+func TestTheManagerCreatesGroupsOnDemandAndForgetsStoppedOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		_, err := FindManager(t.Context(), sys)
@@ -48,7 +48,7 @@ func TestManager(t *testing.T) {
 	})
 }
 
-func TestTour(t *testing.T) {
+func TestTheTourPrintsReadingsBeforeAndAfterADeviceStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		require.NoError(t, tour(t.Context(), testkit.New(t), &out))
@@ -79,7 +79,7 @@ greenhouse
 	})
 }
 
-func TestInterruptedTour(t *testing.T) {
+func TestAnInterruptedTourStopsEarlyWithContextCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(200*time.Millisecond, cancel) // in the middle of the first query

@@ -47,7 +47,7 @@ func (q queryTest) answers(t *testing.T, after time.Duration, window, door Answe
 	require.NoError(t, actor.AwaitTermination(t.Context(), q.query), "a query ends when it has answered")
 }
 
-func TestQuery(t *testing.T) {
+func TestAQueryReportsEachDevicesFirstReadingOrWhyItHasNone(t *testing.T) {
 	known := func(id string, celsius float64) Reading { return Reading{Device: id, Celsius: celsius, Known: true} }
 	for _, c := range []struct {
 		title        string
@@ -94,7 +94,7 @@ func TestQuery(t *testing.T) {
 	}
 }
 
-func TestQueryOfNobody(t *testing.T) {
+func TestAQueryOfNoDevicesRepliesWithAnEmptyMapAndStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		asker := testkit.NewProbe(t, sys)

@@ -33,7 +33,7 @@ func TestAJournalIsCopied(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestSchemaCommands(t *testing.T) {
+func TestSchemaCommandsPrintSQLAndFinalizeAnExistingStore(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "journal.db")
 	output := func(line string) string {
 		t.Helper()

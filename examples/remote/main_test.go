@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) { multinode.Main(m, main) }
 
-func TestTwoTerminals(t *testing.T) {
+func TestTwoProcessesExchangeChatLinesWithAndWithoutTLS(t *testing.T) {
 	ca, dir := testca.New("127.0.0.1"), testca.Dir(t.TempDir())
 	require.NoError(t, dir.Trust(ca))
 	require.NoError(t, dir.Show(ca.Issue()))

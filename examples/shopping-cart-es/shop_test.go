@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(pgtest.Tests{M: m}.Run()) }
 
-func TestCartDecides(t *testing.T) {
+func TestAnOrderEmptiesTheCartAndEmptyOrdersOrAddsStoreNothing(t *testing.T) {
 	played := persistencetest.Play(t, Carts{}, []Command{Add{Article: "pen", Pieces: 2}, Order{}, Order{}, Add{Article: "ink"}}...)
 	require.Equal(t, []Event{Added{"pen", 2}, Ordered{Cart{"pen": 2}}}, played.Events)
 	require.Empty(t, played.State)

@@ -52,7 +52,7 @@ func TestGoneCountsFromTheFirstSightOfDown(t *testing.T) {
 	require.Empty(t, r.gone, "old entries are forgotten")
 }
 
-func TestSelfEnded(t *testing.T) {
+func TestSelfEndedIsTrueOnlyOnceTheNodeIsDownOrRemoved(t *testing.T) {
 	self := member("s", 1, membership.Up)
 	r := New("", self.Node)
 	require.False(t, r.SelfEnded(), "not yet joined")

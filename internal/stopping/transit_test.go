@@ -35,7 +35,7 @@ func stopWith(t *testing.T, cfg actor.Config, task func(*actor.System)) (took ti
 	return took, err
 }
 
-func TestAwait(t *testing.T) {
+func TestAwaitWaitsUntilATransferIsDoneStalledOrOutOfTime(t *testing.T) {
 	const never = time.Hour
 	shortPhase := actor.Config{Shutdown: map[actor.Phase]actor.PhaseConfig{phase: {Timeout: 4 * time.Second}}}
 	for name, c := range map[string]struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
-func TestWorld(t *testing.T) {
+func TestAWorldCanStallCutOffCrashAndRestartNodes(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) { c.Roles = []string{"work"} }
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1")

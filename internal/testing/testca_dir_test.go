@@ -37,7 +37,7 @@ func rootsIn(t *testing.T, authorities ...*testca.Authority) []*x509.Certificate
 	return roots
 }
 
-func TestTrust(t *testing.T) {
+func TestTrustWritesTheRootCertificateOfEachGivenAuthority(t *testing.T) {
 	old, next := testca.New(host), testca.New(host)
 	roots := rootsIn(t, old, next)
 	require.Len(t, roots, 2)

@@ -89,7 +89,7 @@ func TestInvalidCertificateNamesPanic(t *testing.T) {
 	}
 }
 
-func TestRevoke(t *testing.T) {
+func TestRevokeReturnsASignedCRLOfTheGivenCertificates(t *testing.T) {
 	ca, other := testca.New(host), testca.New(host)
 	one, two := ca.Issue().Leaf, ca.Issue().Leaf
 	for title, c := range map[string]struct {

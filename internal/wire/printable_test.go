@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-func TestPrintable(t *testing.T) {
+func TestPrintableEscapesControlCharactersAndTruncatesLongText(t *testing.T) {
 	require.Equal(t, `a\nb\x1b[31m"`, wire.Printable("a\nb\x1b[31m\""))
 	require.Equal(t, strings.Repeat("x", 128)+"…", wire.Printable(strings.Repeat("x", 5000)))
 }

@@ -55,7 +55,7 @@ func TestEachValueComesBack(t *testing.T) {
 }
 
 // Nodes of other versions read these bytes, so they must never change.
-func TestBytesOnTheWire(t *testing.T) {
+func TestValuesKeepTheirBytesOnTheWire(t *testing.T) {
 	golden := map[string]string{
 		"uvarint 0": "00", "uvarint max": "ffffffffffffffffff01", "varint min": "ffffffffffffffffff01", "varint -1": "01",
 		"uint64": "8000000000000005", "uint32": "80000005", "true": "01", "false": "00", "float": "bfe0000000000000",
@@ -143,7 +143,7 @@ func TestFirstErrorSticks(t *testing.T) {
 	require.Same(t, first, r.Done())
 }
 
-func TestCountFits(t *testing.T) {
+func TestCountAcceptsACountThatFitsTheRemainingBytes(t *testing.T) {
 	r := NewReader(append(AppendUvarint(nil, 2), 1, 2, 3, 4))
 	require.Equal(t, 2, r.Count(2))
 	require.Equal(t, 4, r.Len())

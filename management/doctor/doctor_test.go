@@ -236,7 +236,7 @@ func TestTheShippedMemoryLimitsLeaveHeadroom(t *testing.T) {
 	}
 }
 
-func TestCrashLoops(t *testing.T) {
+func TestOnlyFrequentRecentFailuresCountAsACrashLoop(t *testing.T) {
 	for name, c := range map[string]struct {
 		path     func(i int) string
 		count    int
@@ -287,7 +287,7 @@ func TestEachRuleFindsItsFault(t *testing.T) {
 }
 
 // An actor counts as blocked once a single turn has lasted too long, and until that turn ends.
-func TestBlockedActors(t *testing.T) {
+func TestAnActorCountsAsBlockedOnlyWhileALongTurnLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := testkit.Logger(t)
 		sys, err := actor.NewSystem("shop", actor.Config{Logger: &log})
@@ -330,7 +330,7 @@ func (m memory) Limit() int64 { return int64(m) }
 func (memory) Live() int64    { return 0 }
 func (memory) Collect()       {}
 
-func TestReadingTheLimitsOfTheProcess(t *testing.T) {
+func TestTheLimitsOfTheProcessAreReadFromCgroupAndProcFiles(t *testing.T) {
 	files := map[string]string{
 		"/proc/self/cgroup":              "0::/shop\n",
 		"/sys/fs/cgroup/shop/cpu.max":    "150000 100000\n",

@@ -20,7 +20,7 @@ func codesOf(all []persistence.Diagnosis) (codes []string) {
 	return codes
 }
 
-func TestDiagnosesOfAKeyspace(t *testing.T) {
+func TestRiskyReplicationSettingsOfAKeyspaceAreDiagnosed(t *testing.T) {
 	type factors = map[string]string
 	type servers = map[string]int
 	const simple, topology = "org.apache.cassandra.locator.SimpleStrategy", "org.apache.cassandra.locator.NetworkTopologyStrategy"

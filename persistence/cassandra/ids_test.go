@@ -79,7 +79,7 @@ func TestIDsAreListedInOrderFromBoundedPartitions(t *testing.T) {
 	}
 }
 
-func TestRepairerKit(t *testing.T) {
+func TestTheStorePassesTheRepairerSuite(t *testing.T) {
 	needServer(t)
 	persistencetest.Repairer(t, func(t testing.TB) repair.Store { return newJournal(t).open(cassandra.Config{Repair: true}) })
 }

@@ -8,22 +8,22 @@ import (
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 )
 
-func TestJournalKit(t *testing.T) {
+func TestTheStorePassesTheJournalSuite(t *testing.T) {
 	needServer(t)
 	persistencetest.Journal(t, func(t testing.TB) persistence.Journal { return openStore(t) })
 }
 
-func TestReadJournalKit(t *testing.T) {
+func TestTheStorePassesTheReadJournalSuite(t *testing.T) {
 	needServer(t)
 	persistencetest.ReadJournal(t, func(t testing.TB) persistencetest.ReadableJournal { return openStore(t) })
 }
 
-func TestSnapshotsKit(t *testing.T) {
+func TestTheStorePassesTheSnapshotsSuite(t *testing.T) {
 	needServer(t)
 	persistencetest.Snapshots(t, func(t testing.TB) persistence.SnapshotStore { return openStore(t) })
 }
 
-func TestReopenedKit(t *testing.T) {
+func TestAReopenedStoreKeepsItsData(t *testing.T) {
 	j := newJournal(t)
 	persistencetest.Reopened(t, func(testing.TB) persistencetest.Store { return j.open(cassandra.Config{}) })
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-func TestOffsetsKit(t *testing.T) {
+func TestTheStorePassesTheOffsetsSuite(t *testing.T) {
 	needServer(t)
 	persistencetest.Offsets(t, func(t testing.TB) projection.Offsets { return openStore(t).Offsets() })
 }
@@ -27,7 +27,7 @@ func TestOnlyTheOwnerChangesProgress(t *testing.T) {
 	require.True(t, persistence.IsOwned(err), "%v", err)
 }
 
-func TestLeasesKit(t *testing.T) {
+func TestTheStorePassesTheLeaseSuite(t *testing.T) {
 	t.Parallel()
 	needServer(t)
 	leasetest.Run(t, func(t *testing.T) lease.Store { return openStore(t).Leases() })

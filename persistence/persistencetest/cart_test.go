@@ -90,7 +90,7 @@ func (cartBehaviour) Evolve(c cart, e cartEvent) cart {
 	return c
 }
 
-func TestVersionsOfCarts(t *testing.T) {
+func TestAllStoredVersionsOfACartReplayToTheSameState(t *testing.T) {
 	reg := codec.NewRegistry()
 	adapters, err := registerCart(reg)
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 // These tests check the offset stores of package projection. They are here because this package
 // depends on projection, so Go would compile it a second time for the tests of that package.
 
-func TestMemory(t *testing.T) {
+func TestProjectionMemoryPassesTheOffsetsSuite(t *testing.T) {
 	persistencetest.Offsets(t, func(testing.TB) projection.Offsets { return &projection.Memory{} })
 }
 

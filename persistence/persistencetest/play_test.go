@@ -68,7 +68,7 @@ func (d door) Evolve(s doorState, e string) doorState {
 	return s
 }
 
-func TestPlay(t *testing.T) {
+func TestPlayRecordsStateEventsRepliesStashingAndStopping(t *testing.T) {
 	commands := []any{"ann", "shut", "bob", "cid", count{}, "open", "dan", count{}, lockUp{}, "eve"}
 	p := persistencetest.Play(t, door{}, commands...)
 	require.Equal(t, doorState{Shut: true, Passed: []string{"nobody", "ann", "bob", "cid", "dan"}}, p.State)
@@ -81,7 +81,7 @@ func TestPlay(t *testing.T) {
 	require.Equal(t, []any{"locked"}, p.Steps[10].Replies)
 }
 
-func TestPlayDeletes(t *testing.T) {
+func TestADeletionInPlayDiscardsEarlierEventsAndState(t *testing.T) {
 	p := persistencetest.Play(t, door{}, []any{"ann", "forget", "bob"}...)
 	require.Equal(t, doorState{Passed: []string{"nobody", "bob"}}, p.State)
 	require.Equal(t, []string{"bob"}, p.Events)

@@ -319,7 +319,7 @@ func TestOwnersTakeOver(t *testing.T) {
 }
 
 // Tables of schema version 1 are upgraded, and appends continue after the stored sequence number.
-func TestUpgrade(t *testing.T) {
+func TestTablesOfVersion1AreUpgradedAndKeepTheirSequenceNumbers(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	url := pgtest.Database(t)

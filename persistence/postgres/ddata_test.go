@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/ddata/ddatatest"
 )
 
-func TestDurableSharedData(t *testing.T) {
+func TestPostgresPassesTheDDataStoreSuite(t *testing.T) {
 	t.Parallel()
 	db := openView(t)
 	ddatatest.Store(t, func(*testing.T) ddata.Store { return &ddata.SQL{DB: db} })

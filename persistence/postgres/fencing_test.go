@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/postgres"
 )
 
-func TestFencing(t *testing.T) { fencingtest.Database(t, openView(t)) }
+func TestPostgresPassesTheFencingSuite(t *testing.T) { fencingtest.Database(t, openView(t)) }
 
 // A successor waits for every transaction of the previous owner, not only for the one that claimed the name.
 func TestEveryTransactionLocksItsGuardRow(t *testing.T) {
@@ -30,7 +30,7 @@ func TestEveryTransactionLocksItsGuardRow(t *testing.T) {
 }
 
 // An owner is frozen in the middle of a transaction, with the guard row locked.
-func TestFrozenOwnerOfAGuardRow(t *testing.T) {
+func TestAFrozenOwnerLosesItsGuardRowAndCannotCommit(t *testing.T) {
 	t.Parallel()
 	db := openView(t)
 	_, err := db.Exec("CREATE TABLE written (n BIGINT)")

@@ -21,7 +21,7 @@ func openView(t testing.TB) *sql.DB {
 	return db
 }
 
-func TestProjectionsInATransaction(t *testing.T) {
+func TestSQLOffsetsAndTransactionalProjectionsPassTheConformanceTests(t *testing.T) {
 	persistencetest.Offsets(t, func(t testing.TB) projection.Offsets { return &projection.SQLOffsets{DB: openView(t)} })
 	persistencetest.InTransaction(t, openView(t))
 }

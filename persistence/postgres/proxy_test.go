@@ -15,7 +15,7 @@ import (
 )
 
 // Behind a proxy, each transaction may run on a different server connection.
-func TestThroughAProxyThatPoolsTransactions(t *testing.T) {
+func TestTheJournalConformsThroughAProxyThatPoolsTransactions(t *testing.T) {
 	t.Parallel()
 	next := schemas(t, pgtest.Proxy(t, pgtest.Database(t)), postgres.Config{})
 	persistencetest.Journal(t, func(t testing.TB) persistence.Journal { return next(t) })

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/postgres"
 )
 
-func TestReadJournal(t *testing.T) {
+func TestTheStorePassesTheReadJournalSuite(t *testing.T) {
 	next := schemas(t, pgtest.Database(t), postgres.Config{})
 	persistencetest.ReadJournal(t, func(t testing.TB) persistencetest.ReadableJournal { return next(t) })
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder/remindertest"
 )
 
-func TestReminders(t *testing.T) {
+func TestReminderStoresStartConcurrentlyAndPassTheStoreSuite(t *testing.T) {
 	db := openView(t)
 	errs := make([]error, 4)
 	var group sync.WaitGroup

@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/repair"
 )
 
-func TestRepairer(t *testing.T) {
+func TestTheStorePassesTheRepairerSuite(t *testing.T) {
 	next := schemas(t, pgtest.Database(t), postgres.Config{Repair: true})
 	persistencetest.Repairer(t, func(t testing.TB) repair.Store { return next(t) })
 }

@@ -61,7 +61,7 @@ func TestManyOpenAnEmptyDatabaseAtOnce(t *testing.T) {
 }
 
 // A user who may not alter tables is given the SQL to run.
-func TestManualMigration(t *testing.T) {
+func TestWithManualMigrationOpenFailsUntilTheMigrationSQLHasRun(t *testing.T) {
 	ctx := context.Background()
 	url := pgtest.Database(t)
 	cfg := postgres.Config{Schema: "shop_journal", ManualMigration: true}
@@ -110,7 +110,7 @@ func TestAJournalHasOneOwner(t *testing.T) {
 	require.NoError(t, second.Append(ctx, "x", owner, persistencetest.Events("x", owner, 2, 2)))
 }
 
-func TestStamp(t *testing.T) {
+func TestStampReturnsTheHighestClusterNumberOfAnyClaimedEpoch(t *testing.T) {
 	ctx := context.Background()
 	s := open(t, pgtest.Database(t), postgres.Config{})
 	stamp, err := s.Stamp(ctx)

@@ -56,19 +56,19 @@ func variant(t *testing.T) {
 	t.Parallel()
 }
 
-func TestJournalOfSmallBatches(t *testing.T) {
+func TestAJournalWithSmallBatchesPassesTheConformanceTests(t *testing.T) {
 	variant(t)
 	next := schemas(t, pgtest.Database(t), postgres.Config{BatchMax: 2, QueueMax: 1, Readers: 1, Writers: 1})
 	persistencetest.Journal(t, func(t testing.TB) persistence.Journal { return next(t) })
 }
 
-func TestSnapshots(t *testing.T) {
+func TestTheStorePassesTheSnapshotsSuite(t *testing.T) {
 	t.Parallel()
 	next := schemas(t, pgtest.Database(t), postgres.Config{})
 	persistencetest.Snapshots(t, func(t testing.TB) persistence.SnapshotStore { return next(t) })
 }
 
-func TestReopened(t *testing.T) {
+func TestAReopenedStoreKeepsItsData(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Database(t)
 	persistencetest.Reopened(t, func(t testing.TB) persistencetest.Store { return open(t, url, postgres.Config{}) })
@@ -76,7 +76,7 @@ func TestReopened(t *testing.T) {
 
 // For the server, two stores on one database behave like two processes. The kit's calls alternate
 // between them.
-func TestTwoStoresOnOneDatabase(t *testing.T) {
+func TestTwoStoresOnOneDatabaseBehaveLikeOneJournal(t *testing.T) {
 	variant(t)
 	url := pgtest.Database(t)
 	next := schemas(t, url, postgres.Config{})
@@ -113,7 +113,7 @@ func (a *alternating) Replay(ctx context.Context, id string, from, to uint64) it
 	return a.next().Replay(ctx, id, from, to)
 }
 
-func TestLeases(t *testing.T) {
+func TestTheStorePassesTheLeaseSuites(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Database(t)
 	next := schemas(t, url, postgres.Config{})
@@ -123,7 +123,7 @@ func TestLeases(t *testing.T) {
 }
 
 // A configuration file can choose leases in PostgreSQL, if the program offers them.
-func TestLeasesOfAFile(t *testing.T) {
+func TestAConfigurationFileCanChoosePostgresForLeases(t *testing.T) {
 	t.Setenv("DATABASE_URL", pgtest.Database(t))
 	load := func(url string) (lease.Store, error) {
 		file := filepath.Join(t.TempDir(), "shop.yaml")

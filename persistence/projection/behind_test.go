@@ -30,7 +30,7 @@ func (s *silent) Claim(ctx context.Context, name string, epoch actor.Epoch) (pro
 
 // A projection's lag is the age of the oldest event that it hasn't handled, whatever the cause of the delay.
 // While the journal or the progress can't be read, it is the time since they were last readable.
-func TestBehind(t *testing.T) {
+func TestBehindIsTheAgeOfTheOldestUnhandledEventOrOfAnOutage(t *testing.T) {
 	type bench struct {
 		*shop
 		t       *testing.T

@@ -36,7 +36,7 @@ func (u *unsure) Save(ctx context.Context, name string, epoch actor.Epoch, from,
 	return err
 }
 
-func TestAtMostOnce(t *testing.T) {
+func TestAtMostOnceNeverRepeatsAnEventAndReportsLostOnesAsSkipped(t *testing.T) {
 	never := errors.New("the post office is closed")
 	for _, c := range []struct {
 		name     string

@@ -143,7 +143,7 @@ func TestAFailingEventHoldsUpWhatFollowsAndNothingElse(t *testing.T) {
 	require.Zero(t, status.Skipped)
 }
 
-func TestSkipAfter(t *testing.T) {
+func TestSkipAfterSkipsAndReportsAnEventThatKeepsFailing(t *testing.T) {
 	s := newShop(t)
 	tries := 0
 	s.fail = func(events []projection.Event) error {
@@ -205,7 +205,7 @@ func TestAFailureOfTheJournalSkipsNothing(t *testing.T) {
 type soldV1 struct{ Amounts []int }
 
 // A projection translates stored events with adapters, as entities do.
-func TestAdapters(t *testing.T) {
+func TestEventsThatAnAdapterSplitsAreHandledOrSkippedTogether(t *testing.T) {
 	s := newShop(t)
 	reg := s.sys.Registry()
 	require.NoError(t, codec.Register[soldV1](reg, "shop.SoldAll.v1"))
@@ -248,7 +248,7 @@ func TestAdapters(t *testing.T) {
 	}
 }
 
-func TestPauseRewindResume(t *testing.T) {
+func TestAPauseSurvivesARestartAndResumeReplaysAfterARewind(t *testing.T) {
 	s := newShop(t)
 	ctx := context.Background()
 	s.sell(t, "pen/1", 1, 2)
@@ -292,7 +292,7 @@ func TestWaitForRefusesAnEventThatDoesNotExist(t *testing.T) {
 	require.ErrorIs(t, err, persistence.ErrInvalid)
 }
 
-func TestRunning(t *testing.T) {
+func TestRunningListsProjectionsByNameAndOmitsTerminatedOnes(t *testing.T) {
 	s := newShop(t)
 	names := func() (all []string) {
 		for _, p := range projection.Running(s.sys) {

@@ -17,7 +17,7 @@ import (
 )
 
 // An event is skipped only after OnSkip has handled it successfully.
-func TestOnSkip(t *testing.T) {
+func TestAnEventIsSkippedOnlyAfterOnSkipSucceeds(t *testing.T) {
 	s := newShop(t)
 	s.fail = func(events []projection.Event) error {
 		for _, e := range events {

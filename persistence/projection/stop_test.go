@@ -17,7 +17,7 @@ import (
 )
 
 // A projection stops at an event after StopAfter tries, reports that, and continues when it is resumed.
-func TestStopAfter(t *testing.T) {
+func TestStopAfterHaltsAProjectionAtAFailingEventUntilItIsResumed(t *testing.T) {
 	s := newShop(t)
 	var tries atomic.Int32
 	broken := atomic.Bool{}

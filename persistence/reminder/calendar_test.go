@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
-func TestCalendar(t *testing.T) {
+func TestACalendarFindsTheNextTimeAcrossDSTChangesAndMonthEnds(t *testing.T) {
 	const layout = "2006-01-02 15:04 -0700"
 	for _, c := range []struct {
 		title, cron, zone string
@@ -98,7 +98,7 @@ func TestARecordWithAnUnknownZoneFailsAndStays(t *testing.T) {
 	require.ErrorContains(t, items[0].Err, "time/tzdata")
 }
 
-func TestEnvelopeFormat(t *testing.T) {
+func TestTheEnvelopeFormatIsPinnedAndFitsMaxPayloadPrefix(t *testing.T) {
 	r := envelope{replaced: "n", cron: "@daily", zone: "UTC"}.wrap(Record{Type: "t", Payload: []byte{0xff}})
 	require.Equal(t, "016e06406461696c79035554430174ff", hex.EncodeToString(r.Payload))
 	require.Equal(t, "troupe-replaced-1b16b1df538ba12dc3f97edbb85caa70", replacedKey(Key{Name: "n"}).Name)

@@ -142,7 +142,7 @@ func TestOccurrencesSurviveTheWorkerThatDeliversThem(t *testing.T) {
 	}
 }
 
-func TestCalendarReminders(t *testing.T) {
+func TestACalendarReminderFiresOnScheduleAndCountsMissedTimes(t *testing.T) {
 	inBubble(t, 1, 1, func(t *testing.T, w *world) {
 		ctx, service := context.Background(), w.nodes[0].reminders
 		// The bubble begins at 05:45 in Kathmandu.

@@ -7,4 +7,4 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder/remindertest"
 )
 
-func TestMemory(t *testing.T) { remindertest.Store(t, &reminder.Memory{}) }
+func TestMemoryPassesTheStoreSuite(t *testing.T) { remindertest.Store(t, &reminder.Memory{}) }

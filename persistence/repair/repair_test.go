@@ -48,7 +48,7 @@ func problems(t *testing.T, s repair.Store, types repair.Types) (all []repair.Pr
 	return all
 }
 
-func TestVerify(t *testing.T) {
+func TestVerifyReportsUnregisteredTypesAndUndecodableEvents(t *testing.T) {
 	s := filled(t)
 	require.Empty(t, problems(t, s, repair.Types{}))
 
@@ -100,7 +100,7 @@ func TestAJournalInUseIsVerified(t *testing.T) {
 	require.Empty(t, problems(t, busy{filled(t)}, repair.Types{}))
 }
 
-func TestTruncate(t *testing.T) {
+func TestTruncateDeletesLaterEventsUnlessThatPreventsRecovery(t *testing.T) {
 	s, ctx := filled(t), t.Context()
 	for _, apply := range []bool{false, true} {
 		events, err := repair.Truncate(ctx, s, "a/1", 7, apply)
@@ -123,7 +123,7 @@ func TestTruncate(t *testing.T) {
 	require.Empty(t, problems(t, s, repair.Types{}))
 }
 
-func TestCopy(t *testing.T) {
+func TestCopyTransfersNewEventsAndRejectsADivergedDestination(t *testing.T) {
 	from, to, ctx := filled(t), persistence.NewMemory(), t.Context()
 	want := repair.Copied{IDs: 3, Events: 26, Snapshots: 1}
 	for _, apply := range []bool{false, true} {
@@ -175,7 +175,7 @@ func stored(t *testing.T, s repair.Store, id string) (c content) {
 	return c
 }
 
-func TestCommands(t *testing.T) {
+func TestCommandsPrintTheirResultsAndRejectBadArguments(t *testing.T) {
 	stores := map[string]repair.Store{"old": filled(t), "new": persistence.NewMemory()}
 	run := func(line string) (string, error) {
 		var out strings.Builder

@@ -14,7 +14,7 @@ import (
 
 func entry(origin string, v Version) Entry { return Entry{Origin: origin, Version: v} }
 
-func TestMissing(t *testing.T) {
+func TestMissingReturnsUnseenEventsAndStopsAtACausalGap(t *testing.T) {
 	a1, a2 := entry("a", Version{"a": 1}), entry("a", Version{"a": 2})
 	b1 := entry("b", Version{"a": 1, "b": 1}) // caused by a1
 	for title, c := range map[string]struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/ddata/ddatatest"
 )
 
-func TestDurableSharedData(t *testing.T) {
+func TestSQLitePassesTheSharedDataStoreSuite(t *testing.T) {
 	db := openView(t)
 	_, err := db.Exec("PRAGMA journal_mode = WAL")
 	require.NoError(t, err)

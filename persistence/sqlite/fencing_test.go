@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-func TestFencing(t *testing.T) { fencingtest.Database(t, openView(t)) }
+func TestSQLitePassesTheFencingSuite(t *testing.T) { fencingtest.Database(t, openView(t)) }
 
 func TestRefusalsArePublished(t *testing.T) {
 	db, ctx := openView(t), context.Background()

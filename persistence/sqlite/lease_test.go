@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
 
-func TestLeases(t *testing.T) {
+func TestSQLitePassesTheLeaseSuites(t *testing.T) {
 	t.Parallel()
 	leasetest.Run(t, func(t *testing.T) lease.Store { return open(t, file(t), sqlite.Config{}).Leases() })
 	path := file(t)

@@ -117,7 +117,7 @@ func TestAPoolThatConnectsLaterLeavesAnOrphanedLog(t *testing.T) {
 	require.FileExists(t, path+"-wal")
 }
 
-func TestAnOrphanedLogAndSymbolicLinks(t *testing.T) {
+func TestAnOrphanedLogIsDetectedThroughSymbolicLinks(t *testing.T) {
 	movesOpenFiles(t)
 	killed := killedService(t, newFiles)
 	t.Run("the target is away", func(t *testing.T) {

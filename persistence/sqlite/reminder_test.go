@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-func TestReminders(t *testing.T) {
+func TestSQLitePassesTheReminderStoreSuite(t *testing.T) {
 	db := openView(t)
 	db.SetMaxOpenConns(1)
 	_, err := db.Exec("PRAGMA synchronous = OFF") // the test doesn't cut the power

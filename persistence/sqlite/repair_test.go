@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
 
-func TestRepairer(t *testing.T) {
+func TestSQLitePassesTheRepairerSuite(t *testing.T) {
 	persistencetest.Repairer(t, func(t testing.TB) repair.Store { return open(t, file(t), sqlite.Config{Repair: true}) })
 }
 

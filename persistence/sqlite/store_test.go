@@ -37,21 +37,21 @@ func TestJournal(t *testing.T) {
 	persistencetest.Journal(t, func(t testing.TB) persistence.Journal { return open(t, file(t), sqlite.Config{}) })
 }
 
-func TestJournalOfSmallBatches(t *testing.T) {
+func TestAJournalWithSmallBatchesPassesTheConformanceTests(t *testing.T) {
 	persistencetest.Journal(t, func(t testing.TB) persistence.Journal {
 		return open(t, file(t), sqlite.Config{Durability: sqlite.ProcessCrash, BatchMax: 2, QueueMax: 1, Readers: 1})
 	})
 }
 
-func TestSnapshots(t *testing.T) {
+func TestSQLitePassesTheSnapshotStoreSuite(t *testing.T) {
 	persistencetest.Snapshots(t, func(t testing.TB) persistence.SnapshotStore { return open(t, file(t), sqlite.Config{}) })
 }
 
-func TestReadJournal(t *testing.T) {
+func TestSQLitePassesTheReadJournalSuite(t *testing.T) {
 	persistencetest.ReadJournal(t, func(t testing.TB) persistencetest.ReadableJournal { return open(t, file(t), sqlite.Config{}) })
 }
 
-func TestReopened(t *testing.T) {
+func TestAReopenedStoreKeepsItsDataAtEitherDurability(t *testing.T) {
 	for _, durability := range []sqlite.Durability{sqlite.PowerLoss, sqlite.ProcessCrash} {
 		t.Run(durability.String(), func(t *testing.T) {
 			dir := t.TempDir()
@@ -63,7 +63,7 @@ func TestReopened(t *testing.T) {
 }
 
 // For SQLite, two stores on one file behave like two processes. The kit's calls alternate between them.
-func TestTwoStoresOnOneFile(t *testing.T) {
+func TestTwoStoresOnOneFileBehaveLikeOneJournal(t *testing.T) {
 	persistencetest.Journal(t, func(t testing.TB) persistence.Journal {
 		path := file(t)
 		return &alternating{stores: [2]*sqlite.Store{open(t, path, sqlite.Config{}), open(t, path, sqlite.Config{})}}

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/testca"
 )
 
-func TestValidatePattern(t *testing.T) {
+func TestValidatePatternRejectsCatchAllsAndMisplacedWildcards(t *testing.T) {
 	for pattern, want := range map[string]string{
 		"n1.shop.internal": "", "*.shop.internal": "", "10.0.0.1": "", "10.0.0.0/8": "", "::1": "", "spiffe://shop/node/1": "", "spiffe://shop/*": "",
 		"": "everybody", "*": "everybody", "spiffe://*": "everybody", "spiffe:///*": "everybody", "spiffe://": "everybody",
@@ -24,7 +24,7 @@ func TestValidatePattern(t *testing.T) {
 	}
 }
 
-func TestMatchesName(t *testing.T) {
+func TestACertificateMatchesByDNSNameIPOrURIButNotByCommonName(t *testing.T) {
 	cert := testca.New("127.0.0.1", "n1.shop.internal", "spiffe://shop/node/1").Issue().Leaf
 	for _, c := range []struct {
 		title, pattern string

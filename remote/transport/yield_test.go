@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestYieldSkip(t *testing.T) {
+func TestConsecutiveSlowYieldsDoubleTheSkippedYieldsUpToALimit(t *testing.T) {
 	var s yieldSkip
 	skipped := func() (n int) {
 		for s.skip() {

@@ -150,7 +150,7 @@ func hosts(shards map[string]int) (all []sharding.Host) {
 	return all
 }
 
-func TestMovedShards(t *testing.T) {
+func TestAMovedShardGetsANewHomeUnlessItsOldHostMayReturn(t *testing.T) {
 	known := homes{}.Put(0, "a").Put(1, "a").Put(2, "b").Put(3, "b")
 	for _, c := range []struct {
 		what   string
@@ -168,7 +168,7 @@ func TestMovedShards(t *testing.T) {
 	}
 }
 
-func TestStrangersGoFirst(t *testing.T) {
+func TestShardsAwayFromTheirHomeNodeAreMovedFirst(t *testing.T) {
 	known := homes{}.Put(0, "a").Put(1, "a").Put(2, "b").Put(3, "b").Put(4, "c")
 	all := hosts(map[string]int{"a": 4, "b": 0})
 	owners := []int{0, 0, 0, 0, 0}

@@ -25,7 +25,7 @@ import (
 	"github.com/troupe-go/troupe/sharding/remember/remembertest"
 )
 
-func TestOverSharedData(t *testing.T) {
+func TestSharedPassesTheEntityStoreSuite(t *testing.T) {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("shared", actor.Config{Logger: &quiet})
 	require.NoError(t, err)
@@ -44,7 +44,7 @@ func TestOverSharedData(t *testing.T) {
 
 func epochOf(n uint64) actor.Epoch { return actor.Epoch{Cluster: 1, Node: 1, Count: n} }
 
-func TestRollsAreLawful(t *testing.T) {
+func TestEntitySetsObeyTheCRDTMergeLaws(t *testing.T) {
 	reg := codec.NewRegistry()
 	require.NoError(t, codec.Register[entitySet](reg, "troupe.sharding.Roll.v1"))
 	epoch := uint64(0) // each epoch belongs to one host

@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestOverAJournalInMemory(t *testing.T) {
+func TestAStoreOverAnInMemoryJournalPassesTheConformanceTests(t *testing.T) {
 	journals := map[string]*persistence.Memory{}
 	remembertest.Test(t, func(_ *testing.T, name string) sharding.EntityStore {
 		if journals[name] == nil {

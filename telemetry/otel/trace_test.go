@@ -14,7 +14,7 @@ import (
 
 const parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
-func TestTraceStateTravels(t *testing.T) {
+func TestATraceKeepsTheTraceStateEntriesThatFitItsSizeLimit(t *testing.T) {
 	long := strings.Repeat("x", 150)
 	for title, c := range map[string]struct{ state, want string }{
 		"none":              {"", parent},
@@ -35,7 +35,7 @@ func TestTraceStateTravels(t *testing.T) {
 	require.Empty(t, Trace(context.Background()))
 }
 
-func TestSampled(t *testing.T) {
+func TestATraceIsSampledOnlyIfItsSampledFlagIsSet(t *testing.T) {
 	for text, want := range map[string]bool{
 		parent: true, parent + " a=1": true, parent[:53] + "03": true, parent[:53] + "0b": true,
 		parent[:53] + "00": false, parent[:53] + "02": false, parent[:54]: false, "": false,

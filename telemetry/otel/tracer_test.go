@@ -173,7 +173,7 @@ func TestUnsampledTracesStayUnsampled(t *testing.T) {
 	require.Empty(t, w.tree(t))
 }
 
-func TestOtherTracesPass(t *testing.T) {
+func TestNonW3CTracesArriveUnchangedAndCreateNoSpans(t *testing.T) {
 	w := newWorld(t)
 	got := make(chan actor.Trace, 1)
 	pid := w.spawn(t, "x", func(ctx *actor.Context) {

@@ -124,7 +124,7 @@ func TestADeadNodeRefusesConnections(t *testing.T) {
 	})
 }
 
-func TestDelayAndThrottle(t *testing.T) {
+func TestDelayAndThrottleSlowDownTheChosenLink(t *testing.T) {
 	onEachNetwork(t, func(t *testing.T, p peers) {
 		p.connect("a", "b")
 		p.connect("c", "b")

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
-func TestOutputAndExitCode(t *testing.T) {
+func TestAProcessReportsItsOutputAndExitCode(t *testing.T) {
 	t.Parallel()
 	c := multinode.New(t, multinode.Config{})
 	c.Setenv("COLOR", "red")

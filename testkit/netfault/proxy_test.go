@@ -69,7 +69,7 @@ func there(t *testing.T, c net.Conn, b []byte) []byte {
 	return got
 }
 
-func TestDirections(t *testing.T) {
+func TestTheProxyDelaysOrCorruptsDataAsItsFaultsSpecify(t *testing.T) {
 	long := bytes.Repeat([]byte("0123456789abcdef"), 20_000)
 	short := long[:2000]
 	for title, c := range map[string]struct {

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-func TestProcesses(t *testing.T) {
+func TestStartAndRunReturnAChildProcessOutputOrItsFailure(t *testing.T) {
 	where, stop, err := compare.Start([]string{"NUMBER=7"}, "serve")
 	require.NoError(t, err)
 	require.Equal(t, "here 7", where)
@@ -41,7 +41,7 @@ func TestProcesses(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestInTurn(t *testing.T) {
+func TestInTurnAlternatesContendersAndCollectsTheirSamples(t *testing.T) {
 	var order []string
 	got, err := compare.InTurn(2, []string{"a", "b"}, func(c string) (compare.Figures, error) {
 		order = append(order, c)
@@ -54,7 +54,7 @@ func TestInTurn(t *testing.T) {
 	require.EqualError(t, err, "lost")
 }
 
-func TestMedian(t *testing.T) {
+func TestMedianReturnsTheMiddleValueAndTheSpreadInPercent(t *testing.T) {
 	mid, spread := compare.Median([]float64{3, 1, 2})
 	require.Equal(t, 2.0, mid)
 	require.Equal(t, 100.0, spread)
@@ -71,7 +71,7 @@ func rows() []compare.Row {
 	}
 }
 
-func TestTable(t *testing.T) {
+func TestTablePrintsEachMeasurementWithItsRatioToTheBase(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, compare.Table(&b, rows()))
 	var lines []string

@@ -22,13 +22,13 @@ var full = core.Frame{
 
 // The bytes of a frame must never change: clients and gateways of different releases talk
 // to each other.
-func TestFramesOnTheWire(t *testing.T) {
+func TestFramesKeepTheirBytesOnTheWire(t *testing.T) {
 	require.Equal(t, "04ac0280a8d6b90703076163636f756e74023432026d6503776879010203", hex.EncodeToString(full.Append(nil)))
 	require.Equal(t, "0c00000000000000", hex.EncodeToString(core.Frame{Kind: core.Ping}.Append(nil)))
 }
 
 // Kinds are numbers on the wire, so a new one must come last.
-func TestKindsOnTheWire(t *testing.T) {
+func TestKindsKeepTheirNumbersOnTheWire(t *testing.T) {
 	for at, kind := range []core.Kind{
 		core.Hello, core.Welcome, core.Tell, core.Ask, core.Answer, core.Deliver, core.Subscribe, core.Unsubscribe,
 		core.Gateways, core.Goodbye, core.Refused, core.Ping, core.Watch, core.Unwatch, core.Ended,
@@ -77,7 +77,7 @@ func TestContactsTakeTurns(t *testing.T) {
 	require.Len(t, firsts, 3, "clients spread")
 }
 
-func TestAnnouncedContacts(t *testing.T) {
+func TestAnnouncedContactsSupplementTheConfiguredOnes(t *testing.T) {
 	c := core.NewContacts([]string{"a:1"}, 0)
 	require.Equal(t, "a:1", c.Next())
 	require.True(t, c.Announce([]string{"b:1", "a:1"}))

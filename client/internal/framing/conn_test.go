@@ -95,7 +95,7 @@ func TestAnErrorOfTheHandlerClosesTheLine(t *testing.T) {
 	})
 }
 
-func TestCloseWritten(t *testing.T) {
+func TestCloseAfterFlushDeliversQueuedFramesAndDropsLaterOnes(t *testing.T) {
 	connected(t, func(t *testing.T, net *memnet.Network, a, _ *framing.Conn, atA, atB *end) {
 		net.Stall("a:1", "b:1")
 		a.Send([]byte("last words"))

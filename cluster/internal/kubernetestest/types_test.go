@@ -53,7 +53,7 @@ func TestImitatedAnswersMatchTheKubernetesTypes(t *testing.T) {
 	}
 }
 
-func TestManifests(t *testing.T) {
+func TestManifestsDecodeStrictlyIntoTheKubernetesAPITypes(t *testing.T) {
 	types := map[string]func() any{
 		"Deployment":          func() any { return new(apps.Deployment) },
 		"NetworkPolicy":       func() any { return new(networking.NetworkPolicy) },
@@ -115,7 +115,7 @@ func (a *strictAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(encode(a.t, a.lease))
 }
 
-func TestRequests(t *testing.T) {
+func TestLeaseAndPodCostRequestsMatchTheKubernetesAPITypes(t *testing.T) {
 	api := &strictAPI{t: t, annotated: make(chan map[string]string, 10)}
 	server := httptest.NewTLSServer(api)
 	defer server.Close()

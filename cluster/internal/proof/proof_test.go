@@ -168,7 +168,7 @@ func TestOnlyAnAnswerAfterTheLastNoticeRevokesAProof(t *testing.T) {
 	}
 }
 
-func TestWireForm(t *testing.T) {
+func TestANoticeKeepsItsWireFormat(t *testing.T) {
 	numbered, err := Notice{From: node('a'), Subject: node('b'), Serial: 3}.AppendWire(codec.Scope{}, nil)
 	require.NoError(t, err)
 	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"0003", hex.EncodeToString(numbered))

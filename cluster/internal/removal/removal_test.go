@@ -376,7 +376,7 @@ func TestAMemberReportsToTheLeader(t *testing.T) {
 	require.Equal(t, []Send{{a, Report{From: b, Subject: x, Heard: true, Silence: 2 * sec, Stopping: true}}}, n.sent)
 }
 
-func TestWireForms(t *testing.T) {
+func TestQueryAndReportKeepTheirWireFormats(t *testing.T) {
 	query, err := Query{a, x}.AppendWire(codec.Scope{}, nil)
 	require.NoError(t, err)
 	require.Equal(t, "0c03613a310000000000000001"+"0c03783a310000000000000003", hex.EncodeToString(query))

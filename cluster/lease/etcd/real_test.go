@@ -31,7 +31,7 @@ func openReal(t *testing.T, cfg etcd.Config) *etcd.Store {
 	return s
 }
 
-func TestStoreInRealEtcd(t *testing.T) {
+func TestAStoreInRealEtcdConformsAndWarnsOfMissingCompaction(t *testing.T) {
 	t.Parallel()
 	url := servertest.Etcd(t)
 	var opened atomic.Int32
@@ -122,7 +122,7 @@ func TestALeaseSurvivesTheDeathOfEtcdsLeader(t *testing.T) {
 }
 
 // The user may write only the keys of the leases.
-func TestSigningInToRealEtcd(t *testing.T) {
+func TestAccessToRealEtcdNeedsTheRightPasswordAndPrefix(t *testing.T) {
 	t.Parallel()
 	url, ctx := servertest.Etcd(t), t.Context()
 	defer http.DefaultClient.CloseIdleConnections()

@@ -28,7 +28,7 @@ func TestStore(t *testing.T) {
 	leasetest.Shared(t, open(t, m, etcd.Config{}), open(t, m, etcd.Config{}))
 }
 
-func TestSigningIn(t *testing.T) {
+func TestTheStoreSignsInReusesItsTokenAndRenewsItOnExpiry(t *testing.T) {
 	m, ctx, file := newMember(), t.Context(), filepath.Join(t.TempDir(), "password")
 	m.password = "secret"
 	s := open(t, m, etcd.Config{User: "ann", PasswordFile: file})
@@ -59,7 +59,7 @@ func TestSigningIn(t *testing.T) {
 	require.ErrorContains(t, err, "user name is empty")
 }
 
-func TestErrors(t *testing.T) {
+func TestForeignValuesAndInvalidArgumentsReturnErrors(t *testing.T) {
 	m, ctx := newMember(), t.Context()
 	s := open(t, m, etcd.Config{Prefix: "p/"})
 	m.keys["p/theirs"] = keyValue{Key: []byte("p/theirs"), Version: 1, Value: []byte("10.0.0.1:80")}

@@ -90,7 +90,7 @@ func TestAWriteWhoseAnswerIsLostSucceeds(t *testing.T) {
 	}
 }
 
-func TestUsers(t *testing.T) {
+func TestStoresSignInByCertificateOrPasswordAndSurviveRotation(t *testing.T) {
 	t.Parallel()
 	certificateFile, keyFile, certificate := selfSigned(t)
 	url, secure := servertest.EtcdTLS(t, certificateFile, keyFile)
@@ -150,7 +150,7 @@ func TestAFullEtcdNamesTheFix(t *testing.T) {
 	}
 }
 
-func TestBadConfigurations(t *testing.T) {
+func TestOpenRejectsAnInvalidConfig(t *testing.T) {
 	for want, cfg := range map[string]etcdv3.Config{
 		"give both a user and a file": {User: "ann"},
 		"is negative":                 {Timeout: -1},

@@ -35,7 +35,7 @@ func TestStore(t *testing.T) {
 }
 
 // The files of a service account change while a store is in use.
-func TestOverTheNetwork(t *testing.T) {
+func TestTheStorePicksUpARotatedServiceAccountToken(t *testing.T) {
 	a, ctx, dir := newAPI(), t.Context(), t.TempDir()
 	server := httptest.NewTLSServer(a)
 	defer server.Close()
@@ -59,7 +59,7 @@ func TestOverTheNetwork(t *testing.T) {
 	require.Equal(t, first, got)
 }
 
-func TestChangesOfAnObjectByOthers(t *testing.T) {
+func TestTheStoreKeepsAddedLabelsAndRefusesDeletedOrForeignObjects(t *testing.T) {
 	a, ctx := newAPI(), t.Context()
 	s := open(t, a, "")
 	one := lease.Record{Version: 1, Owner: "ann", Token: 1, TTL: 1500 * time.Millisecond}
@@ -108,7 +108,7 @@ func (r everChanging) RoundTrip(q *http.Request) (*http.Response, error) {
 	return answer, err
 }
 
-func TestErrors(t *testing.T) {
+func TestEndlessConflictsInvalidArgumentsAndDeniedAccessReturnErrors(t *testing.T) {
 	a, dir := newAPI(), t.TempDir()
 	require.NoError(t, mount(dir, "first", nil))
 	s, err := kubernetes.New(kubernetes.Config{Account: dir}.Over(everChanging{a}))

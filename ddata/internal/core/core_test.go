@@ -278,7 +278,7 @@ func (m *mesh) await(n membership.Node, op uint64) (error, bool) {
 	return nil, false
 }
 
-func TestLevels(t *testing.T) {
+func TestALevelReportsHowManyNodesItNeedsAndDescribesItself(t *testing.T) {
 	for _, c := range []struct {
 		level   core.Level
 		nodes   int

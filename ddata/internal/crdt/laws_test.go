@@ -134,7 +134,7 @@ func TestReplicasConverge(t *testing.T) {
 }
 
 // Merge is commutative, associative and idempotent, for values and deltas in any mixture.
-func TestLawsOfMerge(t *testing.T) {
+func TestMergeIsCommutativeAssociativeAndIdempotent(t *testing.T) {
 	for name, typ := range types {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(short.Count(150)) {

@@ -85,7 +85,7 @@ func TestTheSameKeysGiveTheSameTree(t *testing.T) {
 	require.Equal(t, a, b)
 }
 
-func TestAllocations(t *testing.T) {
+func TestSetInAMapOf1000KeysAllocatesFewerThan30Times(t *testing.T) {
 	var m treap.Map[int]
 	for i := range 1000 {
 		m = m.Set(fmt.Sprint(i), i)
@@ -108,7 +108,7 @@ func Example() {
 }
 
 // A Builder produces the same tree as inserting the keys one by one, in any order.
-func TestBuilder(t *testing.T) {
+func TestABuilderProducesTheSameTreeAsSettingKeysOneByOne(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for n := range 200 {
 		var pairs []string

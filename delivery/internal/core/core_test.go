@@ -183,7 +183,7 @@ func (w *worker) ids(producer uint64) (ids []uint64) {
 }
 
 // While both ends live, each message is handled once and in order, whatever the network does.
-func TestOnceAndInOrder(t *testing.T) {
+func TestMessagesAreHandledOnceAndInOrderDespiteLoss(t *testing.T) {
 	for seed := range uint64(200) {
 		m := newMesh(t, seed, false)
 		m.loss = m.random.IntN(60)
@@ -199,7 +199,7 @@ func TestOnceAndInOrder(t *testing.T) {
 
 // A producer that restarts forgets its unconfirmed messages. The messages of its successor are handled
 // once and in order.
-func TestTheProducerRestarts(t *testing.T) {
+func TestMessagesSentAfterAProducerRestartAreHandledOnceInOrder(t *testing.T) {
 	for seed := range uint64(200) {
 		m := newMesh(t, seed, false)
 		m.loss = m.random.IntN(50)
@@ -227,7 +227,7 @@ func TestTheProducerRestarts(t *testing.T) {
 
 // Consumers come and go. Nothing is lost, and no consumer sees a message twice.
 // Without work pulling, each consumer sees its messages in ascending order.
-func TestConsumersEnd(t *testing.T) {
+func TestNoMessageIsLostWhenConsumersStopAndOthersJoin(t *testing.T) {
 	for _, workPulling := range []bool{false, true} {
 		for seed := range uint64(short.Count(200)) {
 			m := newMesh(t, seed, workPulling)
@@ -385,7 +385,7 @@ func TestTheWindowGrows(t *testing.T) {
 	}
 }
 
-func TestConsumersStandBy(t *testing.T) {
+func TestAStandbyConsumerTakesOverTheUnconfirmedMessages(t *testing.T) {
 	p := core.NewProducer[int](core.Settings{ID: 7, Type: "job"})
 	for peer := range 2 {
 		p.Join(peer, core.Join{Attempt: 1, Type: "job", Window: 5})
@@ -456,7 +456,7 @@ func TestALateAnswerToAJoinIsIgnored(t *testing.T) {
 }
 
 // The user confirms a message after its stream has ended, and then once more.
-func TestALateConfirmation(t *testing.T) {
+func TestALateConfirmationDoesNotConfirmTheNextStreamsMessage(t *testing.T) {
 	c := core.NewConsumer("job", 4, 0)
 	c.Tick()
 	first, second := core.Stream{Producer: 7, Attempt: 1}, core.Stream{Producer: 8, Attempt: 2}
@@ -486,7 +486,7 @@ func TestALateReportDoesNotReduceTheDemand(t *testing.T) {
 }
 
 // A message that can't be sent is skipped.
-func TestSkip(t *testing.T) {
+func TestASkippedMessageIsNotDeliveredAndDoesNotBlockTheNext(t *testing.T) {
 	p, c := core.NewProducer[int](core.Settings{ID: 7, Type: "job"}), core.NewConsumer("job", 20, 0)
 	exchange(p, c, c.Tick())
 	p.Send(core.Item{Msg: "bad"})

@@ -38,7 +38,7 @@ func TestSendRespectsTheLimitsPerEntityAndInTotal(t *testing.T) {
 
 // An entity is invited until it joins, at growing intervals. When it ends, it is invited
 // again; but not at once if it never confirms anything.
-func TestInvitations(t *testing.T) {
+func TestInvitationsToAnEntityBackOffUntilItConfirmsAMessage(t *testing.T) {
 	p := forEntities(5, 3)
 	p.Send(core.Item{Entity: "a", Msg: "job"})
 	require.Equal(t, []string{"a"}, invited(p))
@@ -114,7 +114,7 @@ func TestMessagesAreHeldBackUntilTheyAreStored(t *testing.T) {
 
 // Changes arrive in batches of any size, and some arrive twice. The backlog always holds the messages
 // that are sent but not confirmed.
-func TestBacklog(t *testing.T) {
+func TestTheBacklogHoldsExactlyTheUnconfirmedMessagesInOrder(t *testing.T) {
 	for seed := range uint64(100) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		b, open, last := core.NewBacklog(), map[uint64]bool{}, uint64(0)

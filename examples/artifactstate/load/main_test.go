@@ -38,7 +38,7 @@ func (s *service) Ask(_ context.Context, p artifact.Pair, c artifact.Command) (h
 	return httpapi.Answer{State: s.states[p]}, err
 }
 
-func TestExitCodes(t *testing.T) {
+func TestTheExitCodeIs0ForSuccess1ForFailureAnd2ForBadUsage(t *testing.T) {
 	serve := func(forgetful bool) string {
 		s := &service{forgetful: forgetful, states: map[artifact.Pair]artifact.State{}}
 		server := httptest.NewServer(httpapi.New(httpapi.Config{Entities: s}))

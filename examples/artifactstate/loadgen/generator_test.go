@@ -296,7 +296,7 @@ func TestArrivalsFollowTheRamp(t *testing.T) {
 	require.InDelta(t, 750, len(arrivals)-first, 140)
 }
 
-func TestRampingUsers(t *testing.T) {
+func TestUsersRampUpOverAQuarterOfTheRunUnlessRampIsNegative(t *testing.T) {
 	g, err := New(Config{Targets: []string{"http://127.0.0.1:1"}, Users: 100, Duration: 40 * time.Second})
 	require.NoError(t, err)
 	require.Equal(t, 1, g.usersAt(0))
@@ -323,7 +323,7 @@ func TestValidateNamesWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestProgressLines(t *testing.T) {
+func TestAProgressLineShowsElapsedTimeAndWrongAnswers(t *testing.T) {
 	g, err := New(Config{Targets: []string{"http://127.0.0.1:1"}, Duration: 40 * time.Second})
 	require.NoError(t, err)
 	line := g.progressLine(10 * time.Second)

@@ -22,7 +22,7 @@ func (m *owned) get(key string) *value {
 
 type owned struct{ WeakMap[string, value] }
 
-func TestOneValueForEachKey(t *testing.T) {
+func TestEachKeyKeepsItsOwnValueWhileTheValueIsReferenced(t *testing.T) {
 	var m owned
 	require.Nil(t, m.Get("a"))
 	a, b := m.get("a"), m.get("b")

@@ -12,7 +12,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestComplete(t *testing.T) {
+func TestCompleteLooksUpTheOwnAddressOnlyIfNoHostIsGiven(t *testing.T) {
 	for _, c := range []struct{ listen, advertise, found, bind, known string }{
 		{":2551", "", "10.0.0.1", "0.0.0.0:2551", "10.0.0.1:2551"},
 		{":2552", "", "fd00::1", "0.0.0.0:2552", "[fd00::1]:2552"},
@@ -41,7 +41,7 @@ func machine(addrs ...[]string) func() ([]Interface, error) {
 	return func() ([]Interface, error) { return all, nil }
 }
 
-func TestFind(t *testing.T) {
+func TestFindPrefersTheAddressThatReachesTheDatabase(t *testing.T) {
 	from := func(ip string) net.Addr { return &net.TCPAddr{IP: net.ParseIP(ip), Port: 40000} }
 	several := machine([]string{"10.0.0.1"}, []string{"172.17.0.1"})
 	for name, c := range map[string]struct {

@@ -27,7 +27,7 @@ func beats(d interface {
 func cdf(y float64) float64 { return 1 - math.Pow(10, -level(y)) }
 
 // The test checks the distribution function and the suspicion level against known values.
-func TestLevelAtKnownPoints(t *testing.T) {
+func TestTheSuspicionLevelMatchesKnownValues(t *testing.T) {
 	for _, c := range []struct{ y, want float64 }{
 		{0, 0.5}, {0.6, 0.7257}, {1.5, 0.9332}, {2, 0.97725}, {2.5, 0.99379}, {3.5, 0.99977}, {4, 0.99997},
 		{2.0 / 3, 0.7475},
@@ -62,7 +62,7 @@ func TestNothingHeardIsAvailable(t *testing.T) {
 }
 
 // After one heartbeat, the estimate is enough to suspect a silent peer.
-func TestGuessAfterFirstHeartbeat(t *testing.T) {
+func TestOneHeartbeatIsEnoughToSuspectASilentPeer(t *testing.T) {
 	d := New(Settings{AcceptablePause: -1, FirstEstimate: time.Second})
 	require.Zero(t, d.Heartbeat(epoch))
 	require.True(t, d.Monitoring())
@@ -91,7 +91,7 @@ func TestPausesTeachNothingBeyondTheJitter(t *testing.T) {
 	require.InDelta(t, suspects(250*ms, steady...), suspects(250*ms, paused...), float64(250*ms))
 }
 
-func TestAvailability(t *testing.T) {
+func TestAPeerIsAvailableUntilItsHeartbeatIsLongOverdue(t *testing.T) {
 	noPause := Settings{Threshold: 3, AcceptablePause: -1}
 	pause := Settings{Threshold: 3, AcceptablePause: 3 * time.Second}
 	steady := []time.Duration{0, 1000 * ms, 1100 * ms}
@@ -148,7 +148,7 @@ func TestClockJumpsLeaveTheDetectorUsable(t *testing.T) {
 	require.False(t, d.Available(time.Unix(1<<40, 0)), "a silence longer than a Duration holds")
 }
 
-func TestWindow(t *testing.T) {
+func TestTheWindowReportsTheMeanAndVarianceOfItsLatestSamples(t *testing.T) {
 	for _, c := range []struct {
 		title          string
 		cap            int
@@ -272,7 +272,7 @@ func TestRhythmScalesWithTheIntervals(t *testing.T) {
 	require.InDelta(t, at(10*ms), at(50*ms), 0.001)
 }
 
-func TestSettings(t *testing.T) {
+func TestInvalidSettingsFailValidationAndFallBackToDefaults(t *testing.T) {
 	require.NoError(t, Settings{}.Validate())
 	for title, s := range map[string]Settings{
 		"Threshold":       {Threshold: math.NaN()},
@@ -291,7 +291,7 @@ func TestSettings(t *testing.T) {
 	require.ErrorContains(t, Settings{Threshold: -1}.Validate(), "Threshold")
 }
 
-func TestDeadline(t *testing.T) {
+func TestTheDeadlineDetectorSuspectsAPeerAfterIntervalPlusPause(t *testing.T) {
 	d := NewDeadline(time.Second, 4*time.Second)
 	require.False(t, d.Monitoring())
 	require.True(t, d.Available(epoch), "never heard")
@@ -308,7 +308,7 @@ func TestDeadline(t *testing.T) {
 	require.True(t, long.Available(epoch.Add(1000*time.Hour)), "the sum of both saturates")
 }
 
-func TestRegistry(t *testing.T) {
+func TestTheRegistryMonitorsEachPeerSeparatelyUntilItIsRemoved(t *testing.T) {
 	r := NewRegistry[string](Settings{})
 	require.True(t, r.Available("a", epoch))
 	require.False(t, r.Monitoring("a"))
@@ -343,7 +343,7 @@ func FuzzDetector(f *testing.F) {
 	})
 }
 
-func TestRegistryOfPlainDetectors(t *testing.T) {
+func TestARegistryOfFixedDetectorsSuspectsAtAFixedTimeout(t *testing.T) {
 	r := NewRegistry[string](Settings{Fixed: true, FirstEstimate: time.Second, AcceptablePause: 2 * time.Second})
 	now := time.Unix(1000, 0)
 	require.True(t, r.Available("a", now))

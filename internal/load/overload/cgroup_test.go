@@ -26,7 +26,7 @@ func Example_cgroup() {
 	// Output: 1.5
 }
 
-func TestCgroupText(t *testing.T) {
+func TestCgroupTextReadsAFileFromTheCgroupOfThisProcess(t *testing.T) {
 	service := files{"/proc/self/cgroup": "9:name=systemd:/x\n0::/app.slice/shop.service\n", "/sys/fs/cgroup/app.slice/shop.service/memory.max": "7\n"}
 	require.Equal(t, "7\n", overload.CgroupText(service.read, "memory.max"))
 	inside := files{"/proc/self/cgroup": "0::/outside/shop\n", "/sys/fs/cgroup/cpu.max": "max 100000\n"}
@@ -34,13 +34,13 @@ func TestCgroupText(t *testing.T) {
 	require.Empty(t, overload.CgroupText(inside.read, "memory.max"))
 }
 
-func TestCgroupProcessors(t *testing.T) {
+func TestCgroupProcessorsIsQuotaOverPeriodOrZeroWithoutALimit(t *testing.T) {
 	for text, want := range map[string]float64{"20000 100000\n": 0.2, "max 100000\n": 0, "": 0, "-1 0": 0} {
 		require.InDelta(t, want, overload.CgroupProcessors(text), 0, text)
 	}
 }
 
-func TestLimitsOfCgroupVersion1(t *testing.T) {
+func TestLimitsOfCgroupVersion1AreTranslatedToVersion2(t *testing.T) {
 	const own, none = "4:memory:/pods/shop\n3:cpuset:/other\n2:cpu,cpuacct:/pods/shop\n0::/\n", "9223372036854771712\n"
 	for title, c := range map[string]struct {
 		files              files

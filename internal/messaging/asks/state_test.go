@@ -67,7 +67,7 @@ func brokenInvariant(before history, e Event, after history) string {
 	return ""
 }
 
-func TestTypicalHistories(t *testing.T) {
+func TestAnAsksEventsDetermineItsLocationAndWhetherAFailureEndsIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		byFirst, bySecond []Event
 		location          Location

@@ -41,7 +41,7 @@ func goldens(t testing.TB, scope codec.Scope) []golden {
 	}
 }
 
-func TestGoldenBytes(t *testing.T) {
+func TestFramesMatchTheirGoldenBytesAndTruncatedOnesAreRejected(t *testing.T) {
 	scope := codec.Scope{Registry: codec.NewRegistry()}
 	for _, g := range goldens(t, scope) {
 		b, err := g.frame.AppendWire(scope, nil)

@@ -22,7 +22,7 @@ func scope(t testing.TB) codec.Scope {
 	return codec.Scope{Registry: reg}
 }
 
-func TestGoldenBytes(t *testing.T) {
+func TestBatchesAndResultsMatchTheirGoldenBytesAndIgnoreNewFields(t *testing.T) {
 	s := scope(t)
 	for golden, msg := range map[string]any{
 		goldenBatch:  Batch{Log: "L", Items: []Item{{Msg: note{1}, Trace: "t", At: Position{1, 7}}, {Msg: note{2}, At: Position{-1, 8}}}},

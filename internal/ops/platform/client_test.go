@@ -40,7 +40,7 @@ func get(ctx context.Context, base string, transport http.RoundTripper) (map[str
 	return answer, err
 }
 
-func TestAnswers(t *testing.T) {
+func TestAResponseIsDecodedOrBecomesAShortReadableError(t *testing.T) {
 	for _, c := range []struct {
 		title, kind, body string
 		status            int
@@ -95,7 +95,7 @@ func TestAnEndlessAnswerIsRefused(t *testing.T) {
 	require.EqualError(t, err, "http://svc:1: the answer has more than 1000 bytes")
 }
 
-func TestReason(t *testing.T) {
+func TestReasonStripsURLsAndSocketAddressesFromNetworkErrors(t *testing.T) {
 	for want, err := range map[string]error{
 		"else": errors.New("else"),
 		"connection reset by peer": &url.Error{Op: "Get", URL: "http://a", Err: &net.OpError{Op: "read", Err: syscall.ECONNRESET,

@@ -87,7 +87,7 @@ func TestTheClientFailsOverToAWorkingMember(t *testing.T) {
 	})
 }
 
-func TestRequestsToEtcd(t *testing.T) {
+func TestEtcdListsByPrefixAndReportsAMissingLeaseOrPassword(t *testing.T) {
 	for prefix, want := range map[string]string{"a/": `"range_end":"YTA="`, "a\xff": `"range_end":"Yg=="`, "\xff": `"range_end":"AA=="`} {
 		e, err := platform.NewEtcd(nil, served{http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, err := io.ReadAll(r.Body)

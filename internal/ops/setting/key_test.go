@@ -9,7 +9,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestKey(t *testing.T) {
+func TestKeyConvertsAFieldNameToLowerCamelCase(t *testing.T) {
 	for field, want := range map[string]string{
 		"Every": "every", "AskTimeout": "askTimeout", "TLS": "tls", "TLSFiles": "tlsFiles", "PodIP": "podIP", "": "",
 	} {

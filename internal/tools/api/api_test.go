@@ -140,7 +140,7 @@ func TestOnlyCodeThatUsersBuildFreezesInternalPackages(t *testing.T) {
 	}))
 }
 
-func TestDescribe(t *testing.T) {
+func TestDescribeListsOnlyExportedNamesInSortedLines(t *testing.T) {
 	const code = `package p
 type hidden struct{}
 func (hidden) Promoted() {}

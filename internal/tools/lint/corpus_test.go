@@ -56,7 +56,7 @@ func checkCorpora(root string, all []*source) []finding {
 	return out
 }
 
-func TestCorpora(t *testing.T) {
+func TestMissingOversizedAndOrphanedFuzzCorporaAreReported(t *testing.T) {
 	root := t.TempDir()
 	write := func(target, name string, size int) {
 		dir := filepath.Join(root, "actor", "testdata", "fuzz", target)

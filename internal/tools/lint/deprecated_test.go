@@ -48,7 +48,7 @@ func checkDeprecated(all []*source) []finding {
 	return out
 }
 
-func TestDeprecated(t *testing.T) {
+func TestExportedNamesInDeprecatedGoNeedADeprecatedComment(t *testing.T) {
 	const code = `package actor
 // Gate is old.
 //

@@ -56,7 +56,7 @@ func belowClause(s *source) string {
 	return text.String()
 }
 
-func TestDesignNotes(t *testing.T) {
+func TestALargePackageNeedsADesignNoteThatNamesExistingFiles(t *testing.T) {
 	files := func(note string) []*source {
 		all := []*source{sourceOf(t, "actor/doc.go", "// Package actor runs.\npackage actor\n\n"+note)}
 		for i := range largePackageFiles {

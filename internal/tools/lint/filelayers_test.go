@@ -71,7 +71,7 @@ func (s *source) usesFiles() map[string]bool {
 	return files
 }
 
-func TestFileLayers(t *testing.T) {
+func TestFilesThatUseEachOtherAreReported(t *testing.T) {
 	check := func(a, b string) []finding {
 		fset, info := token.NewFileSet(), newInfo()
 		var all []*source

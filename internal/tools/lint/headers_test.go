@@ -76,7 +76,7 @@ func mentions(n ast.Node, name string) bool {
 	return false
 }
 
-func TestHeaders(t *testing.T) {
+func TestAnIfOrSwitchHeaderMayOnlyPrepareItsCondition(t *testing.T) {
 	findings := func(statement string) []finding {
 		return checkHeaders([]*source{sourceOf(t, "actor/a.go", "func f() { "+statement+" }")})
 	}

@@ -58,7 +58,7 @@ func checkLeaks(all []*source, leakless map[string]string) []finding {
 	return out
 }
 
-func TestLeaks(t *testing.T) {
+func TestAPackageWithTestsNeedsALeakCheckOrAnExemption(t *testing.T) {
 	plain := sourceOf(t, "actor/a_test.go", "package actor\nfunc TestA(t *testing.T) {}\n")
 	looking := sourceOf(t, "actor/b_test.go", "package actor\nfunc TestMain(m *testing.M) { goleak.VerifyTestMain(m) }\n")
 	code := sourceOf(t, "codec/a.go", "package codec\nfunc TestLike() {}\n")

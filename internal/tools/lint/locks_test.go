@@ -59,7 +59,7 @@ func isReceiverOf(decl ast.Decl, x ast.Expr) bool {
 		slices.ContainsFunc(method.Recv.List[0].Names, func(receiver *ast.Ident) bool { return receiver.Name == name.Name })
 }
 
-func TestLockOwners(t *testing.T) {
+func TestUsingTheLockOfAnotherValueIsReported(t *testing.T) {
 	check := func(code string) []finding {
 		s, err := parse(token.NewFileSet(), "remote/a.go", []byte("package remote\n"+code))
 		require.NoError(t, err)

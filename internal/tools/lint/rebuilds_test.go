@@ -106,7 +106,7 @@ func checkRebuilds(all []*source, limit int) []finding {
 	return out
 }
 
-func TestRebuilds(t *testing.T) {
+func TestRecompilingTooManyLinesOfOtherPackagesForTestsIsReported(t *testing.T) {
 	// file returns a source with one line for the package clause and one for each import.
 	file := func(name, pkg string, imports ...string) *source {
 		text := "package " + pkg + "\n"

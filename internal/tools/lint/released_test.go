@@ -88,7 +88,7 @@ func checkReleasedImports(all []*source, released map[string]string) []finding {
 	return out
 }
 
-func TestReleasedImports(t *testing.T) {
+func TestPackagesAndNamesThatReleasedModulesImportMustExist(t *testing.T) {
 	all := []*source{
 		sourceOf(t, "internal/a/a.go", "package a\nconst C = 1\ntype T int\nfunc F() {}\nfunc (T) M() {}"),
 		sourceOf(t, "internal/b/b_test.go", "package b"),

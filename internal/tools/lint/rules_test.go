@@ -43,7 +43,7 @@ func requireFindings(t *testing.T, got []finding, want ...string) {
 	}
 }
 
-func TestPublicOnly(t *testing.T) {
+func TestTheCassandraModuleMayNotImportTroupesInternalPackages(t *testing.T) {
 	check := func(path, imports string) []finding {
 		return checkPublicOnly([]*source{sourceOf(t, path, fmt.Sprintf("import _ %q", module+"/"+imports))})
 	}
@@ -55,7 +55,7 @@ func TestPublicOnly(t *testing.T) {
 	requireFindings(t, check("persistence/postgres/store.go", "persistence/internal/scan"))
 }
 
-func TestLayers(t *testing.T) {
+func TestImportsThatBreakTheLayerOrderAreReported(t *testing.T) {
 	for _, c := range []struct {
 		title, path, imports string
 		want                 []string
@@ -81,7 +81,7 @@ func TestLayers(t *testing.T) {
 	}
 }
 
-func TestPureAndForeign(t *testing.T) {
+func TestImpureImportsAndUnapprovedThirdPartyModulesAreReported(t *testing.T) {
 	pureFile := sourceOf(t, "cluster/membership/core.go", `import ("time"; "sync"; "net/netip"; "math/rand/v2"; "github.com/rs/zerolog")`)
 	requireFindings(t, checkPure([]*source{pureFile}), "imports sync", "imports net/netip", "imports github.com/rs/zerolog")
 	inner := sourceOf(t, "sharding/internal/core/state.go", `import "context"`)
@@ -94,7 +94,7 @@ func TestPureAndForeign(t *testing.T) {
 	requireFindings(t, checkForeign([]*source{sourceOf(t, "actor/a_test.go", `import "example.com/x"`)}))
 }
 
-func TestCalls(t *testing.T) {
+func TestNondeterministicCallsAreReportedExceptInExamples(t *testing.T) {
 	const head = `import ("time"; ctx "context"; "math/rand/v2"; "os"); `
 	for _, c := range []struct {
 		title, code string
@@ -123,7 +123,7 @@ func TestCalls(t *testing.T) {
 	requireFindings(t, checkCalls([]*source{sourceOf(t, "actor/x.go", `import "crypto/rand"`)}, nil), "import of crypto/rand")
 }
 
-func TestInjected(t *testing.T) {
+func TestAnInjectionExceptionCoversOneKindOfCallAndMustBeNeeded(t *testing.T) {
 	s := sourceOf(t, "actor/clock.go", `import "time"; var _ = time.Now(); func f() { go f() }`)
 	requireFindings(t, checkCalls([]*source{s}, []implementation{{"actor/clock.go", clock, "a reason"}}), "go statement")
 	requireFindings(t, checkCalls([]*source{s}, []implementation{{"actor/clock.go", clock, ""}, {"actor/clock.go", goroutine, ""}, {"actor/old.go", clock, ""}}),
@@ -133,7 +133,7 @@ func TestInjected(t *testing.T) {
 	}
 }
 
-func TestCallsOnTests(t *testing.T) {
+func TestSleepingOrPollingInRealTimeIsReportedInTests(t *testing.T) {
 	requireFindings(t, checkTests([]*source{sourceOf(t, "actor/a_test.go", `import "time"; func f() { time.Sleep(1) }`)}), "time.Sleep")
 	requireFindings(t, checkTests([]*source{sourceOf(t, "actor/a_test.go", `import ("time"; "testing/synctest"); func f() { time.Sleep(1) }`)}))
 	requireFindings(t, checkTests([]*source{sourceOf(t, "actor/a_test.go", `import ("time"; "github.com/troupe-go/troupe/internal/testing/clustertest"); func f() { time.Sleep(1) }`)}))
@@ -141,7 +141,7 @@ func TestCallsOnTests(t *testing.T) {
 	requireFindings(t, checkTests([]*source{sourceOf(t, "examples/a_test.go", `import "time"; func f() { time.Sleep(1) }`)}))
 }
 
-func TestExits(t *testing.T) {
+func TestLibrariesMayNotExitPrintOrHaveInitFunctions(t *testing.T) {
 	requireFindings(t, checkExits([]*source{sourceOf(t, "actor/a.go", `import ("os"; "fmt"; "log"); func init() {}; func f() { os.Exit(1); fmt.Println(); log.Fatal() }`)}),
 		"init function", "os.Exit", "fmt.Println", "log.Fatal")
 	requireFindings(t, checkExits([]*source{sourceOf(t, "testkit/a.go", `import "fmt"; func f() { fmt.Println() }`)}))
@@ -230,7 +230,7 @@ func h() int { for _, v := range m { return v }; return 0 }`))
 	requireFindings(t, checkOrder([]*source{waits}), "sync.Map")
 }
 
-func TestSizes(t *testing.T) {
+func TestOverlongFilesAndFunctionsAreReportedUnlessExempt(t *testing.T) {
 	long := sourceOf(t, "actor/x.go", "func (c *Cell[M]) f() {"+strings.Repeat("\n", maxFunctionLines)+"}"+strings.Repeat("\n", maxFileLines))
 	requireFindings(t, checkSizes([]*source{long}, nil), "split by concept", "Cell.f has 71 lines")
 	requireFindings(t, checkSizes([]*source{long}, map[string]string{"actor/x.go": "a table", "actor/x.go:Cell.f": "a table"}))
@@ -239,7 +239,7 @@ func TestSizes(t *testing.T) {
 	requireFindings(t, checkSizes([]*source{explained}, nil))
 }
 
-func TestState(t *testing.T) {
+func TestMutablePackageVariablesAreReportedUnlessExempt(t *testing.T) {
 	code := typed(t, sourceOf(t, "actor/x.go", `import ("errors"; "sync"; "sync/atomic")
 var count atomic.Uint64
 var pool = sync.Pool{}
@@ -255,7 +255,7 @@ func f() { all = append(all, 1); delete(table, "x"); table := 1; table = 2; _ = 
 	requireFindings(t, checkState(nil, map[string]string{"actor.y": "x"}), "doesn't change any more")
 }
 
-func TestPackages(t *testing.T) {
+func TestAPackageNeedsOneDocCommentAnExampleAndASpecificName(t *testing.T) {
 	doc := sourceOf(t, "actor/doc.go", "// Package actor runs actors.\npackage actor")
 	example := sourceOf(t, "actor/example_test.go", "package actor_test\nfunc Example() {}")
 	code := sourceOf(t, "actor/actor.go", "package actor")
@@ -268,7 +268,7 @@ func TestPackages(t *testing.T) {
 	requireFindings(t, checkPackages([]*source{sourceOf(t, "internal/util/doc.go", "// Package util is a drawer.\npackage util")}), "is too vague")
 }
 
-func TestComments(t *testing.T) {
+func TestExportedNamesAndConfigFieldsNeedAComment(t *testing.T) {
 	requireFindings(t, checkComments([]*source{sourceOf(t, "actor/a.go", `
 func F() {}
 type T struct{}
@@ -292,7 +292,7 @@ type Config struct {
 `)}), "F has no comment", "T has no comment", "T.M has no comment", "C has no comment", "Config.A has no comment")
 }
 
-func TestPages(t *testing.T) {
+func TestAPagesGoCodeMustMatchItsSourceAndItsLinksMustResolve(t *testing.T) {
 	files := map[string]string{"x/a.go": "package a\n\nfunc f() {\n\tone()\n\ttwo()\n\n\tthree() // why\n}\n"}
 	read := func(p string) (string, error) {
 		if text, ok := files[p]; ok {
@@ -330,7 +330,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-func TestTexts(t *testing.T) {
+func TestMachineSpecificTextToDoNotesAndLargeBinariesAreReported(t *testing.T) {
 	for _, text := range []string{"cd /" + "work/main", `"/` + `root/go"`, "see /" + "home/ann/x", "https://proxy." + "golang.org"} {
 		requireFindings(t, checkText("README.md", []byte("fine\n"+text+"\n")), "README.md:2")
 	}

@@ -32,7 +32,7 @@ func checkStackDumps(all []*source) []finding {
 	return out
 }
 
-func TestStackDumps(t *testing.T) {
+func TestStackDumpsThatStopTheWorldAreReported(t *testing.T) {
 	requireFindings(t, checkStackDumps([]*source{sourceOf(t, "actor/a.go", `package actor
 func f() {
 	runtime.Stack(buf, false)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTree(t *testing.T) {
+func TestTheRepositoryPassesTheLintRules(t *testing.T) {
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 	all, err := readTree(root)

@@ -53,7 +53,7 @@ func takesInternal(s *source, f *ast.FuncDecl) bool {
 	})
 }
 
-func TestVerbs(t *testing.T) {
+func TestExportedFunctionsOfPackageActorNeedAnExample(t *testing.T) {
 	code := sourceOf(t, "actor/a.go", `package actor
 import "github.com/troupe-go/troupe/internal/wire"
 func Ask() {}

@@ -63,7 +63,7 @@ func guarded(t *testing.T) *runner {
 	return &runner{root: dir, scratch: t.TempDir(), baselines: map[check]func() error{}}
 }
 
-func TestMutantsAreExamined(t *testing.T) {
+func TestAMutantIsReportedAsCaughtSurvivingOrInvalid(t *testing.T) {
 	l := guarded(t)
 	tests := check{"./.", time.Minute}
 	examine := func(old, replacement string) verdict {
@@ -129,7 +129,7 @@ func TestTheCauseOfATestsEndIsNamed(t *testing.T) {
 	}
 }
 
-func TestTheTable(t *testing.T) {
+func TestTheReportListsVerdictsAndFailsOnErrorsOrALowCatchRate(t *testing.T) {
 	tests := check{"./guard", time.Minute}
 	mutants := []mutant{{name: "guard/caught", breaks: "one"}, {name: "guard/survived", breaks: "two"}}
 	caught := verdict{caught: true, by: tests, how: "TestLeast", took: 2 * time.Second}

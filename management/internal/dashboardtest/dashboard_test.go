@@ -18,7 +18,7 @@ func (b *browser) signIn(url string) {
 	b.run(chromedp.Navigate(url), chromedp.SendKeys(chromedp.CSS("#token"), token+"\r"))
 }
 
-func TestPages(t *testing.T) {
+func TestPagesShowTheirDataAndFitThreeWidthsInBothThemes(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4")
 	s.startCheckouts()
@@ -70,7 +70,7 @@ func TestPages(t *testing.T) {
 }
 
 // The page follows the log while it is open, and can change the log levels.
-func TestLog(t *testing.T) {
+func TestTheLogPageShowsNewLinesFiltersThemAndSetsLogLevels(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "10.0.0.1", "10.0.0.2")
 	b := newBrowser(t)
@@ -93,7 +93,7 @@ func TestLog(t *testing.T) {
 }
 
 // The page shows the functions of a profile, and offers it as a file.
-func TestProfiles(t *testing.T) {
+func TestTheRuntimePageRecordsProfilesAndOffersThemAsFiles(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "10.0.0.1", "10.0.0.2")
 	b := newBrowser(t)
@@ -173,7 +173,7 @@ func TestMembersComeAndGo(t *testing.T) {
 }
 
 // The focus of a keyboard user stays in its place while the page changes around it.
-func TestKeyboard(t *testing.T) {
+func TestKeyboardFocusStaysInPlaceWhileThePageChanges(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "10.0.0.1")
 	b := newBrowser(t)

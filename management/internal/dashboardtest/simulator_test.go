@@ -54,7 +54,7 @@ func chargedTwice(w *simtest.World) {
 
 func epochOf(n *simtest.Node) actor.Epoch { return actor.Epoch{Cluster: 1, Node: uint64(n.Name()[0])} }
 
-func TestThePageOfAFailingSimulation(t *testing.T) {
+func TestThePageOfAFailingSimulationShowsTheViolationAndTheFaults(t *testing.T) {
 	if os.Getenv(failingChild) != "" {
 		simtest.Run(t, 1, chargedTwice)
 		return

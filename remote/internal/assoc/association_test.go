@@ -357,7 +357,7 @@ func TestAWatchedPeerIsInUse(t *testing.T) {
 	}
 }
 
-func TestDetection(t *testing.T) {
+func TestAWatchedPeerIsDeclaredGoneWhenItStopsAnsweringHeartbeats(t *testing.T) {
 	s := newScript(t, testLimits())
 	s.a.lim.Phi = phi.Settings{FirstEstimate: time.Second, AcceptablePause: 3 * time.Second}
 	s.do("demand control")

@@ -59,7 +59,7 @@ func TestLifeline(t *testing.T) {
 	}
 }
 
-func TestLifelineComparesRoutes(t *testing.T) {
+func TestALifelineIsDirectOnlyIfBothEndsSeeTheSameRoute(t *testing.T) {
 	route := func(dialer, acceptor string) proto.Route { return proto.Route{Dialer: dialer, Acceptor: acceptor} }
 	own := route("10.0.0.1:40000", "10.0.0.2:2551")
 	for title, c := range map[string]struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
-func TestAssemblyRefuses(t *testing.T) {
+func TestAssemblyRejectsOversizedMessagesAndMalformedParts(t *testing.T) {
 	part := func(flags byte, total uint64, n int) []byte {
 		b := []byte{flags}
 		if flags&partFirst != 0 {

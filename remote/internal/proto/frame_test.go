@@ -44,7 +44,7 @@ func TestFramesAreReassembledFromAnyPieces(t *testing.T) {
 	}
 }
 
-func TestFramesRefuse(t *testing.T) {
+func TestTheSplitterRejectsAWrongMagicOrAnInvalidFrameLength(t *testing.T) {
 	for title, c := range map[string]struct {
 		in   string
 		want error

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
-func TestHandshakeRoundTrip(t *testing.T) {
+func TestHandshakeFramesSurviveARoundTrip(t *testing.T) {
 	for _, lane := range []LaneID{LaneControl, LaneOrdinary, LaneProbe, LaneLarge, OrdinaryLane(3)} {
 		h := Hello{Version: 4, Oldest: 1, Lane: lane, From: goldenSelf, To: "b:1", LargeMax: 1 << 20}
 		b := AppendHello(nil, h)[len(Magic)+HeaderSize+1:]
@@ -32,7 +32,7 @@ func TestHandshakeRoundTrip(t *testing.T) {
 	require.Equal(t, r, gotR)
 }
 
-func TestJudge(t *testing.T) {
+func TestAHandshakeIsRefusedForAWrongVersionAddressClusterOrSelfDial(t *testing.T) {
 	good := Hello{Version: 1, Oldest: 1, From: goldenPeer, To: goldenSelf.Addr}
 	good.From.Cluster = goldenSelf.Cluster
 	self := goldenSelf

@@ -111,7 +111,7 @@ func randomBytes(n int) []byte {
 
 // A body that an older release compressed can still be unpacked, even if the current encoder produces
 // different bytes.
-func TestGoldenCompressed(t *testing.T) {
+func TestABodyCompressedByAnOlderReleaseCanBeUnpacked(t *testing.T) {
 	frame, err := hex.DecodeString("000000101440022f7000016d6400611101150053")
 	require.NoError(t, err)
 	e, err := ReadEnvelope(frame[:20][HeaderSize+1:])
@@ -158,7 +158,7 @@ func FuzzMessage(f *testing.F) {
 	})
 }
 
-func TestEnvelopeOfHead(t *testing.T) {
+func TestAnEnvelopeCanBeReadFromAFrameWithATruncatedBody(t *testing.T) {
 	whole := EndFrame(append(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/a"}, actor.Location{}, 0, "m"), make([]byte, 100)...), 0)[HeaderSize:]
 	for n := range len(whole) {
 		e, err := ReadEnvelopeHead(whole[:n])
@@ -207,7 +207,7 @@ func extrasFrame(extras []byte) []byte {
 
 func extra(kind byte, value string) []byte { return wire.AppendString([]byte{kind}, value) }
 
-func TestExtras(t *testing.T) {
+func TestReadMessageExtractsTheTraceAndKeepsUnknownExtras(t *testing.T) {
 	long := strings.Repeat("x", wire.TraceMax)
 	for title, c := range map[string]struct {
 		extras []byte

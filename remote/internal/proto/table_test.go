@@ -94,7 +94,7 @@ func TestTally(t *testing.T) {
 	})
 }
 
-func TestTablesAreChecked(t *testing.T) {
+func TestMalformedTableFramesAreRejected(t *testing.T) {
 	entries := func(kind byte, keys ...string) []byte {
 		b := []byte{1, kind}
 		for _, k := range keys {

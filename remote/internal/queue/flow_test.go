@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-func TestFlowDecisions(t *testing.T) {
+func TestAWriteIsInlineDeferredOrLeftToTheWriterDependingOnTraffic(t *testing.T) {
 	const no, yes = false, true
 	for _, c := range []struct {
 		title                    string

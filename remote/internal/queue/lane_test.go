@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-func TestLane(t *testing.T) {
+func TestALaneQueuesUpToItsLimitAndKeepsMessagesForTheNextStream(t *testing.T) {
 	l := NewLane(proto.LaneOrdinary, 200, nil, nil)
 	frame := func(uid uint64, path string) []byte {
 		return proto.EndFrame(proto.AppendMessage(nil, testSelf, proto.BareForm, actor.Location{UID: uid, Path: path}, actor.Location{}, 0, "m"), 0)

@@ -24,7 +24,7 @@ func Example() {
 	// Output:
 }
 
-func TestTCP(t *testing.T) {
+func TestTCPPassesTheTransportSuite(t *testing.T) {
 	for title, tcp := range map[string]*transport.TCP{"polling where it is worth it": {}, "waiting": {Poll: -1}} {
 		t.Run(title, func(t *testing.T) {
 			transporttest.Run(t, func(t *testing.T) (dialer, listener transport.Transport, addr string) {
@@ -34,7 +34,7 @@ func TestTCP(t *testing.T) {
 	}
 }
 
-func TestTLS(t *testing.T) {
+func TestTLSPassesTheTransportSuite(t *testing.T) {
 	ca, dir := testca.New("127.0.0.1"), testca.Dir(t.TempDir())
 	if err := dir.Trust(ca); err != nil {
 		t.Fatal(err)
@@ -52,7 +52,7 @@ func TestTLS(t *testing.T) {
 	})
 }
 
-func TestMemnet(t *testing.T) {
+func TestMemnetPassesTheTransportSuite(t *testing.T) {
 	transporttest.Run(t, func(*testing.T) (dialer, listener transport.Transport, addr string) {
 		net := memnet.New()
 		return net.Node("a:1"), net.Node("b:1"), "b:1"

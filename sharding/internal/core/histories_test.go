@@ -111,7 +111,7 @@ func TestNoMessageIsLostWhileNobodyDies(t *testing.T) {
 
 // Nodes also crash, and are wrongly declared dead. The test checks that each shard has one host, that epochs
 // grow, that messages stay in order, and that there is progress.
-func TestOneOwnerUnderRandomHistories(t *testing.T) {
+func TestEachShardHasOneOwnerUnderRandomHistories(t *testing.T) {
 	for seed := range short.Count(*histories) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newSim(t, seed)

@@ -52,7 +52,7 @@ func TestAllocateTakesTheFewest(t *testing.T) {
 	require.Equal(t, 2, LeastShards{}.Allocate(0, old.hosts), "the newest version goes first")
 }
 
-func TestRebalance(t *testing.T) {
+func TestRebalanceMovesShardsOffTheFullestHostsWithinItsLimits(t *testing.T) {
 	free := LeastShards{Relative: 1}
 	for _, c := range []struct {
 		title  string
@@ -97,7 +97,7 @@ func TestOtherShardsMoveInPlaceOfThoseThatCan(t *testing.T) {
 }
 
 // Rebalancing terminates, and the shares of any two hosts then differ by at most one.
-func TestRebalanceEnds(t *testing.T) {
+func TestRebalancingEndsWithShardCountsThatDifferByAtMostOne(t *testing.T) {
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		s := LeastShards{Absolute: 1 + random.IntN(40), Relative: random.Float64()}

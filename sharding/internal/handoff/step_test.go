@@ -33,7 +33,7 @@ const beginEffects = FlushFormerHosts | SetDeadline | SetDependentsTimer | StopE
 
 // The table gives the result of the events in every phase, for a closed shard that moves as a whole
 // and has no entities left. An event that isn't listed for a phase must change nothing.
-func TestEveryEventInEveryPhase(t *testing.T) {
+func TestEventsInEveryPhaseFollowTheTransitionTable(t *testing.T) {
 	const unchanged = numPhases // stands for the phase in which the event occurred
 	awaitsWork, underWay := []phase{draining, finishing}, []phase{draining, finishing, flushing, expired}
 	table := []struct {

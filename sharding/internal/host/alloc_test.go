@@ -13,7 +13,7 @@ import (
 )
 
 // The test isn't parallel, because it counts the allocations of the whole process.
-func TestAllocationsOfANewEntity(t *testing.T) {
+func TestANewEntityStaysWithinItsAllocationBudget(t *testing.T) {
 	sys, err := actor.NewSystem("test", actor.Config{Logger: new(zerolog.Nop())}) // the checks of package testkit allocate
 	require.NoError(t, err)
 	defer func() { require.NoError(t, sys.Stop(t.Context())) }()

@@ -83,7 +83,7 @@ func TestBufferedMessagesAreNotOvertaken(t *testing.T) {
 }
 
 // The test follows the stages of a hand-off on the side of the former owner.
-func TestHandOffAtTheOldOwner(t *testing.T) {
+func TestTheOldOwnerForwardsHeldMessagesInOrderAfterAHandOff(t *testing.T) {
 	tab, sh, entity, _ := newTestTable(t)
 	tab.routes[0].attach(sh)
 	tab.Open(0, actor.PID{})

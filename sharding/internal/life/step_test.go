@@ -28,7 +28,7 @@ func (want transition) check(t *testing.T) {
 
 // The table gives the result of every event in every phase, for an entity of which no fact is true.
 // An event that isn't listed for a phase must change nothing.
-func TestEveryEventInEveryPhase(t *testing.T) {
+func TestEveryEventInEveryPhaseFollowsTheTransitionTable(t *testing.T) {
 	const unchanged = numPhases // stands for the phase in which the event occurred
 	inactive := []Phase{Waiting, Stopped, BackingOff, Dormant}
 	askedToStop := []Phase{Passivating, Moving, Passivated, Moved}

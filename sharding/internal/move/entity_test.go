@@ -46,7 +46,7 @@ func play(t *testing.T, limits Limits, first State, scripts map[string][]line) {
 	}
 }
 
-func TestVoluntaryMoves(t *testing.T) {
+func TestAVoluntaryMoveWaitsForWorkAndTheStashWithoutADeadline(t *testing.T) {
 	play(t, Limits{}, Checking, map[string][]line{
 		"an idle entity stops": {{0, marker(idle), Stop, Stopping}, {1, seen(idle), 0, Stopping}},
 		"work has no limit": {
@@ -79,7 +79,7 @@ func TestVoluntaryMoves(t *testing.T) {
 	})
 }
 
-func TestForcedMoves(t *testing.T) {
+func TestAForcedMoveStopsAnEntityInTimeOrCancelsIt(t *testing.T) {
 	play(t, Limits{}, Checking, map[string][]line{
 		"work has one HandOffTimeout": {
 			{0, marker(working), Announce | Serve, Working},
@@ -127,7 +127,7 @@ func TestForcedMoves(t *testing.T) {
 	})
 }
 
-func TestUnmarkedEntities(t *testing.T) {
+func TestAnUnmarkedEntityIsMarkedOnceStartedAndKeepsItsDeadline(t *testing.T) {
 	play(t, Limits{}, Unmarked, map[string][]line{
 		"a start leads to a marker":          {{1, Tick{}, 0, Unmarked}, {2, Started{}, Mark, Checking}},
 		"a start keeps the deadline":         {{0, Force{}, 0, Unmarked}, {5, Started{}, Mark, Checking}, {9, Tick{}, Cut, Cancelled}},
@@ -135,7 +135,7 @@ func TestUnmarkedEntities(t *testing.T) {
 	})
 }
 
-func TestTheLimitsOfTheProgram(t *testing.T) {
+func TestWorkIsCancelledAtTheConfiguredTimeLimits(t *testing.T) {
 	begin := line{0, marker(working), Announce | Serve, Working}
 	play(t, Limits{Linger: 30 * time.Second}, Checking, map[string][]line{
 		"old work ends at LingerTimeout": {begin, {29, Tick{}, 0, Working}, {30, Tick{}, Cut, Cancelled}},

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-func TestTransfer(t *testing.T) {
+func TestABacklogTransferRetriesUntilConfirmedReturnedOrAbandoned(t *testing.T) {
 	type step struct {
 		in   TransferInput
 		want TransferEffect

@@ -31,7 +31,7 @@ func member(i int, seeds ...string) core.Answer {
 }
 
 // The deciding node is n1. It receives the same answers once a second.
-func TestDecisions(t *testing.T) {
+func TestANodeFormsJoinsOrWaitsDependingOnItsContactPointsAnswers(t *testing.T) {
 	config := func(change func(*core.Config)) core.Config {
 		cfg := core.Config{Self: node(1), Cluster: "shop", Required: 2, Margin: margin, Fresh: fresh}
 		if change != nil {

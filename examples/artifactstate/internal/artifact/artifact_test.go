@@ -89,7 +89,7 @@ func TestCheckNamesWhatIsWrong(t *testing.T) {
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
-func TestDecide(t *testing.T) {
+func TestDecideEmitsEventsOnlyForChangesAndRefusesLateCommands(t *testing.T) {
 	soon := noon.Add(time.Nanosecond)
 	for title, c := range map[string]struct {
 		state   State

@@ -82,7 +82,7 @@ func do(a http.Handler, method, target, body string, headers ...string) *httptes
 	return w
 }
 
-func TestRoutes(t *testing.T) {
+func TestQueryRoutesReturnTheStateThatCommandRoutesHaveSet(t *testing.T) {
 	const michael = `{"artifactId":1,"userId":"Michael"}`
 	const query = "?artifactId=1&userId=Michael"
 	a := newAPI(&memory{})
@@ -126,7 +126,7 @@ func requireProblem(t *testing.T, w *httptest.ResponseRecorder, status int, fiel
 	return p
 }
 
-func TestBadBodies(t *testing.T) {
+func TestBadBodiesReturn400WithoutReachingAnEntity(t *testing.T) {
 	for title, c := range map[string]struct{ body, field string }{
 		"empty":                               {"", ""},
 		"only blanks":                         {" \n", ""},
@@ -177,7 +177,7 @@ func TestBadBodies(t *testing.T) {
 	}
 }
 
-func TestBadQueries(t *testing.T) {
+func TestBadQueriesReturn400WithoutReachingAnEntity(t *testing.T) {
 	for title, c := range map[string]struct{ query, field string }{
 		"none":                     {"", "artifactId"},
 		"no user":                  {"?artifactId=1", "userId"},
@@ -200,7 +200,7 @@ func TestBadQueries(t *testing.T) {
 	}
 }
 
-func TestWrongMethodRouteAndType(t *testing.T) {
+func TestAWrongMethodRouteTypeOrSizeGetsIts4xxStatus(t *testing.T) {
 	const body = `{"artifactId":1,"userId":"M"}`
 	a := newAPI(&memory{})
 	for title, c := range map[string]struct {
@@ -256,7 +256,7 @@ func TestNoAnswerIs503WithRetryAfter(t *testing.T) {
 	})
 }
 
-func TestErrorsOfEntities(t *testing.T) {
+func TestEntityErrorsReturn503Or500WithoutLeakingDetails(t *testing.T) {
 	for title, c := range map[string]struct {
 		err    error
 		status int
@@ -278,7 +278,7 @@ func TestPanicIs500(t *testing.T) {
 	requireProblem(t, w, http.StatusInternalServerError, "")
 }
 
-func TestTooManyRequestsInProgress(t *testing.T) {
+func TestARequestBeyondInFlightMaxGets503AtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := New(Config{Entities: &memory{silent: true}, InFlightMax: 2})
 		codes := make(chan *httptest.ResponseRecorder, 3)
@@ -296,7 +296,7 @@ func TestTooManyRequestsInProgress(t *testing.T) {
 	})
 }
 
-func TestReadyAndAlive(t *testing.T) {
+func TestANodeThatIsNotReadyFailsReadyButPassesAlive(t *testing.T) {
 	var notReady error
 	a := New(Config{Entities: &memory{}, Ready: func() error { return notReady }})
 	require.JSONEq(t, `{"ready":true}`, do(a, "GET", "/ready", "").Body.String())
@@ -309,7 +309,7 @@ func TestReadyAndAlive(t *testing.T) {
 	require.Equal(t, 200, do(a, "GET", "/alive", "").Code)
 }
 
-func TestMembers(t *testing.T) {
+func TestTheMembersRouteListsTheMembersAsJSON(t *testing.T) {
 	a := New(Config{Entities: &memory{}, Members: func() []Member {
 		return []Member{{Address: "127.0.0.1:2551", Roles: []string{"entity"}, Status: "up", Reachable: true, Incarnation: "a3f0", Age: 1}}
 	}})
@@ -317,7 +317,7 @@ func TestMembers(t *testing.T) {
 		do(a, "GET", "/members", "").Body.String())
 }
 
-func TestStats(t *testing.T) {
+func TestTheStatsRouteReturnsTheCountsOr503AfterATimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stats := func(context.Context) (Stats, error) {
 			return Stats{ActivePairs: 2, Commands: 7, AgeSeconds: 1.5, Missing: []string{"h:1"}}, nil

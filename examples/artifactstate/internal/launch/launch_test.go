@@ -240,7 +240,7 @@ func TestPrefixerMakesWholeLines(t *testing.T) {
 	require.Equal(t, 6, strings.Count(out.String(), "\n"), "a line without an end is cut")
 }
 
-func TestChecks(t *testing.T) {
+func TestChecksRefuseUnusableListenAddressesAndDataFiles(t *testing.T) {
 	l, err := net.Listen("tcp", ports.ForTest(t))
 	require.NoError(t, err)
 	addr := l.Addr().String()

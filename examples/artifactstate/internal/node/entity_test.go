@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
 )
 
-func TestEntity(t *testing.T) {
+func TestTheEntityPersistsOnlyChangesAndRepliesWithItsState(t *testing.T) {
 	noon := time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 	e := entity{now: func() time.Time { return noon }, host: "h:1"}
 	read := artifact.State{Read: true}

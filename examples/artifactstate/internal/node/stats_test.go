@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-func TestReports(t *testing.T) {
+func TestOnlyFreshReportsOfCurrentNodesAreSummed(t *testing.T) {
 	now := time.Date(2026, 12, 24, 12, 0, 0, 0, time.UTC)
 	ago := func(d time.Duration, node string, pairs int, commands uint64) dated {
 		return dated{report{Node: node, Pairs: pairs, Commands: commands}, now.Add(-d)}

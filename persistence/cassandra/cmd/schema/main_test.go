@@ -10,7 +10,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestRun(t *testing.T) {
+func TestRunPrintsTheSchemaOrRejectsInvalidArguments(t *testing.T) {
 	for _, c := range []struct {
 		args           string
 		status         int

@@ -184,7 +184,7 @@ func samplePage() tickets.Page {
 	}}
 }
 
-func TestTheStoredFormOfAPage(t *testing.T) {
+func TestAPageKeepsItsStoredFormAndAChangedByteIsDetected(t *testing.T) {
 	stored := samplePage().Encode()
 	require.Equal(t, "050206636172742f31ac020346010109deb2ac20", hex.EncodeToString(stored))
 	for i := range stored {

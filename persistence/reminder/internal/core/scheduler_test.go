@@ -274,7 +274,7 @@ func TestMarks(t *testing.T) {
 	})
 }
 
-func TestReplacedOccurrences(t *testing.T) {
+func TestAReplacedOccurrenceKeepsItsOutcomeAndDelaysItsSuccessor(t *testing.T) {
 	a := marked(once("a", 5, "1"), 0)
 	moved := item(a)
 	moved.Name = "replaced a"
