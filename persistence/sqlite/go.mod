@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270103095651-d869d347b615
+	github.com/troupe-go/troupe v0.0.0-20270103153245-9271d4ba92ad
 	go.uber.org/goleak v1.3.0
 	modernc.org/sqlite v1.60.1
 )
