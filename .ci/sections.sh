@@ -177,25 +177,27 @@ section_install() {
 	batch .ci/install
 }
 
-# releases ROWS prints the commits in some rows of the manual's table of releases, which begins with the newest.
-releases() {
-	sed -nE 's/^\| [0-9]+\.[0-9]+ \| ([0-9a-f]{7,}) \|.*/\1/p' docs/reference/compatibility.md | sed -n "$1p"
-}
+# oldest_peer is the commit of the oldest release that can share a cluster with this tree.
+oldest_peer=106eff7b
 
-# A cluster rolls from each of the two newest releases to this tree and back, under load: the main job, a service with every
+# releases prints the commits in the manual's table of releases, which begins with the newest.
+releases() { sed -nE 's/^\| [0-9]+\.[0-9]+ \| ([0-9a-f]{7,}) \|.*/\1/p' docs/reference/compatibility.md; }
+
+# A cluster rolls from each release since oldest_peer to this tree and back, under load: the main job, a service with every
 # component, and Workers with a backlog. RELEASE names the commit of the only release to start from.
-# The release before those two must be refused. Sagas with limits and parallel branches must survive a rollback to 0.7.
+# The release before oldest_peer must be refused. Sagas with limits and parallel branches must survive a rollback to 0.7.
 section_upgrade() {
-	local commit from
+	local commit from too_old
 	need_postgres
-	for commit in ${RELEASE:-$(releases 1,2)}; do
+	for commit in ${RELEASE:-$(releases | sed -n "1,/$oldest_peer/p")}; do
 		echo "from the release $commit"
 		from=(-baseline -baseline.commit "$commit")
 		go test -vet=off -timeout 20m ./e2e/artifactstate -run '^TestUpdateFromTheBaselineAndBack$' -v "${from[@]}" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
 		go test -vet=off -timeout 20m ./e2e/upgrade -v "${from[@]}" | grep -Ev ' (DBG|INF) '
 		go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -v "${from[@]}" | grep -Ev ' (DBG|INF) '
 	done
-	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -run TooOld -v -too-old "$(releases 3)" | grep -Ev ' (DBG|INF) '
+	too_old="$(releases | sed -n "/$oldest_peer/{n;p;}")"
+	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -run TooOld -v -too-old "${too_old:?}" -baseline.commit "$oldest_peer" | grep -Ev ' (DBG|INF) '
 	go test -vet=off -timeout 20m ./e2e/upgrade/limits -v -baseline | grep -Ev ' (DBG|INF) '
 }
 

@@ -21,7 +21,8 @@ var tooOld = flag.String("too-old", "", "the `commit` of a release that can't sh
 const refusedFor = 12 * time.Second
 
 // Nodes 0 and 1 form a cluster, and node 2 asks node 0 to admit it. Node 2 is its own first seed, so
-// it would be allowed to form a second cluster. The newest release accepts both other builds.
+// it would be allowed to form a second cluster. The flag -baseline.commit must name a release
+// that accepts both other builds.
 func TestATooOldReleaseAndTheWorkingTreeNeverShareACluster(t *testing.T) {
 	if *tooOld == "" {
 		t.Skip("it compiles two releases; run it with -too-old")

@@ -13,6 +13,7 @@ import (
 // The values are the names that only released tests use from a runtime package. The records in the
 // folder api protect the names that released libraries use.
 var releasedImports = map[string]string{
+	"internal/base/ending":                 "",
 	"internal/base/outage":                 "Database SQLState",
 	"internal/bound":                       "",
 	"internal/clustered/certificate":       "",
@@ -26,6 +27,7 @@ var releasedImports = map[string]string{
 	"internal/ops/routebridge":             "",
 	"internal/pgtest":                      "",
 	"internal/sqltable":                    "Options Transact WithIdleTimeout Writer",
+	"internal/storage/sagalist":            "SagaIndexer SkipDeleted",
 	"internal/testing/bound":               "",
 	"internal/testing/cassandraserver":     "",
 	"internal/testing/clustertest":         "",
