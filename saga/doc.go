@@ -51,7 +51,8 @@
 //   - An attempt of a step with a [Limit] runs only while its saga holds a permit, and every permit
 //     returns, whatever happens to the saga.
 //   - A branch of [All] whose result is stored never runs again. The step's compensation begins only
-//     after all its branches on that node have returned.
+//     after all its branches on that node have returned. If a release lacks such a branch, the saga
+//     is parked instead of compensating the step; [All] lists the exceptions.
 //
 // A saga is "branching" if any step has a condition or names a successor, or if there is a final
 // action. All other sagas are "linear". Branching sagas have these further guarantees:

@@ -97,7 +97,7 @@ func (e event) shownStep() string {
 func (e event) Inspect() any {
 	e.JSON, e.Signal = nil, nil
 	if e.Branch != nil {
-		e.Branch = &branchRecord{Name: e.Branch.Name}
+		e.Branch = new(e.Branch.withoutValue())
 	}
 	return e
 }

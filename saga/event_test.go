@@ -25,6 +25,25 @@ func TestAStoredFirstEventKeepsItsOmittableFields(t *testing.T) {
 	require.JSONEq(t, `{"Price":5}`, string(p.state))
 }
 
+func TestAResultOfRelease08DoesNotRequireItsBranch(t *testing.T) {
+	reg := codec.NewRegistry()
+	require.NoError(t, Register(reg))
+	const stored = "\x83\xa4kind\xabbranch-done\xa4step\xa4book\xa6branch\x82\xa4name\xa3car\xa6result\xc4\x017"
+	result, err := reg.Decode(codec.Scope{}, "troupe.saga.Event.v1", []byte(stored))
+	require.NoError(t, err)
+
+	var p progress
+	for _, e := range []event{
+		{Kind: eventStarted, Plan: []planned{{Name: "book", Kind: kindParallel, Compensates: true}, {Name: "pay"}}},
+		result.(event), {Kind: eventDone}, {Kind: eventAborted, Failure: &failure{}}, {Kind: eventReversed},
+	} {
+		p = p.evolve(e)
+	}
+	require.Equal(t, BranchNames("car"), p.succeededBranches())
+	_, err = newFanOut([]branch{{name: "flight"}}, p, nil)
+	require.NoError(t, err, "the program may have removed the branch before Inactive existed")
+}
+
 // Commit 0e9df265 first stored these commands, in the histories of the entities that send them.
 func TestTheCommandsOfDurableMessagesKeepTheirStoredForm(t *testing.T) {
 	reg := codec.NewRegistry()

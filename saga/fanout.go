@@ -33,16 +33,16 @@ type fanOut struct {
 type branchEnded struct{}
 
 // newFanOut prepares the current step of the saga with the progress p. It fails if this release
-// can't apply a result that is stored.
+// can't apply a stored result, or lacks a branch that the compensation must undo.
 func newFanOut(branches []branch, p progress, state *loaded) (*fanOut, error) {
 	f := &fanOut{branches: branches, state: state, results: p.branchResults()}
 	for _, r := range f.results {
 		i := slices.IndexFunc(branches, func(b branch) bool { return b.name == r.Name })
 		switch {
-		case r.Result == nil:
-		case i < 0:
-			return nil, fmt.Errorf("the step %q has no branch %q, whose result is stored", p.step().Name, r.Name)
-		default:
+		case i < 0 && (r.Result != nil || r.Required):
+			return nil, fmt.Errorf("the step %q has no branch %q, whose result is stored; declare that branch again, as Inactive if it must no longer run",
+				p.step().Name, r.Name)
+		case r.Result != nil:
 			if _, err := load(branches[i].result, r.Result, nil); err != nil {
 				return nil, fmt.Errorf("the stored result of the branch %q is of another type: %w", r.Name, err)
 			}
@@ -51,12 +51,12 @@ func newFanOut(branches []branch, p progress, state *loaded) (*fanOut, error) {
 	return f, nil
 }
 
-// run runs the branches that have no result, and waits until all have returned. A failure is never
-// harmless, because some branches may have had an effect.
+// run runs the active branches that have no result, and waits until all have returned. A failure is
+// never harmless, because some branches may have had an effect.
 func (f *fanOut) run(ctx context.Context, call Call) result {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	pending := slices.DeleteFunc(slices.Clone(f.branches), func(b branch) bool { return indexOfResult(f.results, b.name) >= 0 })
+	pending := slices.DeleteFunc(slices.Clone(f.branches), func(b branch) bool { return b.inactive || indexOfResult(f.results, b.name) >= 0 })
 	outcomes := make([]result, len(pending))
 	_ = await.Each(f.sys, len(pending), len(pending), func(i int) error { // never fails
 		outcomes[i] = failedBranch(pending[i], result{err: callback.ErrGoexit})
@@ -106,7 +106,7 @@ func (f *fanOut) runBranch(ctx context.Context, call Call, b branch) (r result) 
 	stored, err := encode(value, maxState)
 	if err == nil {
 		f.mu.Lock()
-		f.results = append(f.results, branchRecord{b.name, stored})
+		f.results = append(f.results, branchRecord{Name: b.name, Result: stored, Required: true})
 		f.mu.Unlock()
 		f.notify()
 	}

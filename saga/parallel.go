@@ -28,11 +28,15 @@ import (
 // branch may have had an effect too; see [Call.BranchKey]. A saga that moves to another node waits
 // at most a second for its cancelled branches, and can't wait for those of a frozen process.
 //
-// A new release may add a branch. It parks a saga that is at this step if it lacks a branch whose
-// result is stored. To replace an ordinary step with All, give the new step another name.
+// A new release may add a branch. If a release lacks a branch whose result is stored, it parks a saga
+// that must finish or compensate this step; see [BranchOf].Inactive. There are two exceptions, in
+// which the compensation runs anyway: a removed branch that has begun but stored no result, and a
+// finished step whose results Troupe 0.8 has stored. To replace an ordinary step with All, give the
+// new step another name.
 func All[S any](name string, branches ...BranchOf[S]) Step[S] {
 	s := Step[S]{Name: name, waiting: waiting{kind: kindParallel}}
 	for _, b := range branches {
+		b.branch.inactive = b.Inactive
 		s.branches = append(s.branches, b.branch)
 	}
 	s.waiting.invalid = checkBranches(s.branches)
@@ -40,7 +44,18 @@ func All[S any](name string, branches ...BranchOf[S]) Step[S] {
 }
 
 // BranchOf is one parallel call in a saga with the state S. Create it with [Branch].
-type BranchOf[S any] struct{ branch branch }
+type BranchOf[S any] struct {
+	// Inactive keeps the branch from running, also in sagas that have begun. A result that is already
+	// stored is still applied, and the step's compensation must still undo it. If all branches are
+	// inactive, the step succeeds without a call. Set the field before you pass the branch to [All].
+	//
+	// To add a branch safely, first deploy it as Inactive, together with its part of the compensation.
+	// A rollback from the release that activates it then parks no saga. To remove a branch, keep it
+	// Inactive until the sagas that may have run it have ended.
+	Inactive bool
+
+	branch branch
+}
 
 // Branch returns a call for [All]. The name is part of the branch's idempotency key: 1 to 64
 // letters, digits, - and _. It must not change while a saga needs the step.
@@ -59,16 +74,17 @@ func Branch[S, T any](name string, do func(ctx context.Context, call Call, state
 	if apply != nil {
 		b.apply = func(state, result any) { apply(state.(*S), *result.(*T)) }
 	}
-	return BranchOf[S]{b}
+	return BranchOf[S]{branch: b}
 }
 
 // branch is the non-generic form of [BranchOf]. Its functions use pointers to the state and to the
 // result.
 type branch struct {
-	name   string
-	result reflect.Type
-	do     func(ctx context.Context, call Call, state any) (any, error)
-	apply  func(state, result any)
+	name     string
+	inactive bool
+	result   reflect.Type
+	do       func(ctx context.Context, call Call, state any) (any, error)
+	apply    func(state, result any)
 }
 
 // branchesMax keeps the results of all branches within the size of one write.
@@ -116,6 +132,16 @@ type branchRecord struct {
 	// Result is the result as JSON. It can't be stored in event.JSON, which releases before 0.8 would
 	// take for the saga's state.
 	Result []byte `msgpack:"result"`
+	// Required indicates that only a release of the application that has this branch may compensate
+	// the step. Troupe 0.8 neither sets nor reads it. Its results stay exempt, because a program may
+	// already have removed their branch, and kept that branch's part of the compensation.
+	Required bool `msgpack:"required,omitempty"`
+}
+
+// withoutValue returns r without its Result.
+func (r branchRecord) withoutValue() branchRecord {
+	r.Result = nil
+	return r
 }
 
 // branchResult is an entry in the immutable list of a saga's successful branches, newest first. Its
@@ -143,7 +169,7 @@ func (r *branchResult) applied(visit string) *branchResult {
 	if r == nil || r.visit != visit {
 		return r
 	}
-	return &branchResult{branchRecord{Name: r.Name}, visit, r.previous.applied(visit)}
+	return &branchResult{r.withoutValue(), visit, r.previous.applied(visit)}
 }
 
 // branchResults returns the stored results of the current step's branches.

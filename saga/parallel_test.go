@@ -193,6 +193,112 @@ func TestAReleaseThatCannotApplyAStoredResultParksTheSaga(t *testing.T) {
 	}
 }
 
+// withCar returns the step "book" with the branches "flight" and "car".
+func (w *world) withCar(inactive bool) step {
+	car := w.branch("car")
+	car.Inactive = inactive
+	s := saga.All("book", w.branch("flight"), car)
+	s.Compensate = w.booking("flight").Compensate
+	return s
+}
+
+func TestACompensationWaitsForAReleaseThatHasEachSuccessfulBranch(t *testing.T) {
+	for name, c := range map[string]struct {
+		loops bool
+		want  string
+	}{
+		"linear":    {want: "flight car undo car,flight"},
+		"in a loop": {loops: true, want: "flight car granted flight undo flight undo car,flight"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				n, wait := w.Start("a:1")[0], awaitVisa(0)
+				if c.loops {
+					wait.Next = "book"
+				}
+				s := w.host(n, w.withCar(false), wait)
+				require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+				w.awaitStatus(s.Type, "1", saga.Waiting)
+
+				s = replace(w, &n, w.booking("flight"), wait)
+				if c.loops { // the second visit books no car, so this release can compensate it
+					require.NoError(t, saga.Send(t.Context(), s, "1", visa, "granted"))
+					w.awaitCall("1", "book:2.flight")
+					w.awaitStatus(s.Type, "1", saga.Waiting)
+				}
+				require.NoError(t, s.Cancel(t.Context(), "1", "no need"))
+				w.awaitStatus(s.Type, "1", saga.Parked)
+				require.NoError(t, s.Retry(t.Context(), "1"))
+				w.awaitStatus(s.Type, "1", saga.Parked)
+				require.Regexp(t, `has no branch "car".*Inactive`, w.inspect(s.Type, "1").Error)
+				require.NotContains(t, w.called("1"), "book:compensate")
+
+				state, err := replace(w, &n, w.withCar(true), wait).Wait(t.Context(), "1")
+				require.ErrorIs(t, err, saga.ErrCancelled)
+				require.Equal(t, c.want, strings.Join(state.Log, " "))
+			})
+		})
+	}
+}
+
+func TestARemovedBranchParksOnlySagasThatMustUndoIt(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		n := w.Start("a:1")[0]
+		final := saga.All("mail", w.branch("guest"), w.branch("agent")) // it has no compensation
+		s := w.host(n, w.action("pay"), w.withCar(false), final, awaitVisa(0))
+		for _, id := range []string{"completes", "skipped"} {
+			require.NoError(t, s.Begin(t.Context(), id, trip{}))
+			w.awaitStatus(s.Type, id, saga.Waiting)
+		}
+
+		s = replace(w, &n, w.action("pay"), w.booking("flight"), saga.All("mail", w.branch("guest")), awaitVisa(0))
+		require.NoError(t, saga.Send(t.Context(), s, "completes", visa, "granted"))
+		w.awaitStatus(s.Type, "completes", saga.Completed)
+
+		require.NoError(t, s.Cancel(t.Context(), "skipped", "no need"))
+		w.awaitStatus(s.Type, "skipped", saga.Parked)
+		require.NoError(t, s.SkipStep(t.Context(), "skipped", "book"))
+		w.awaitStatus(s.Type, "skipped", saga.Compensated)
+		require.Contains(t, w.called("skipped"), "pay:compensate")
+		require.NotContains(t, w.called("skipped"), "book:compensate")
+	})
+}
+
+func TestAnInactiveBranchDoesNotRunButItsStoredResultApplies(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		book, n := w.withCar(false), w.Start("a:1")[0]
+		book.Timeout = time.Hour
+		s := w.host(n, book)
+		w.hang("old/book.flight")
+		require.NoError(t, s.Begin(t.Context(), "old", trip{}))
+		w.awaitCall("old", "book.flight")
+		w.awaitEvent(s.Type, "old", "branch-done", "book.car")
+		w.fail("old/book.flight", nil)
+
+		s = replace(w, &n, w.withCar(true), awaitVisa(0))
+		state, err := s.Wait(t.Context(), "old")
+		require.NoError(t, err)
+		require.Equal(t, []string{"flight", "car"}, state.Log)
+
+		require.NoError(t, s.Begin(t.Context(), "new", trip{}))
+		w.awaitStatus(s.Type, "new", saga.Waiting)
+		s = replace(w, &n, w.booking("flight"), awaitVisa(0))
+		require.NoError(t, s.Cancel(t.Context(), "new", "no need"))
+		w.awaitStatus(s.Type, "new", saga.Compensated)
+		require.Equal(t, []string{"book.flight", "book:compensate"}, w.called("new"))
+	})
+}
+
+func TestAStepWhoseBranchesAreAllInactiveSucceedsWithoutACall(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		car := w.branch("car")
+		car.Inactive = true
+		_, err := w.alone(saga.All("book", car), w.action("pay")).Run(t.Context(), "1", trip{})
+		require.NoError(t, err)
+		require.Equal(t, []string{"pay"}, w.called("1"))
+	})
+}
+
 // The branch outlasts the hand-off, so the leaving node cancels it.
 func TestAMovingSagaWaitsBrieflyForItsCancelledBranches(t *testing.T) {
 	for returnsAfter, want := range map[time.Duration]string{900 * time.Millisecond: "returned", 5 * time.Second: "open"} {
