@@ -50,7 +50,7 @@ type Config[S any] struct {
 	MaxConcurrentSteps int
 	// Deadline is how long a saga may take. After that time, the saga is compensated with the cause
 	// [ErrDeadline]. The deadline doesn't apply to the compensations. Default 0: no limit. A change
-	// applies only to new sagas.
+	// applies only to new sagas. If a step has a [Limit], also set its [Step].LimitTimeout.
 	Deadline time.Duration
 	// KeepFor is how long a finished saga is kept before it is deleted automatically, as if by
 	// [Type.Delete]. Default 0: sagas are kept. Setting it costs one reminder and one deletion for
@@ -175,6 +175,8 @@ func (c *settings) checkFinally() error {
 	switch {
 	case f.kind != kindAction || f.Compensate != nil || f.planned().branches():
 		return errors.New("it can't wait or have branches, and has no Compensate, If, Next, Choose or OnTimeout")
+	case f.LimitTimeout != 0:
+		return errors.New("it has no LimitTimeout, because the saga can't end without it")
 	case f.Name == "" && f.Do == nil:
 		return nil
 	case slices.ContainsFunc(c.Steps, func(s step) bool { return s.Name == f.Name }):
@@ -196,6 +198,10 @@ func (s step) check() error {
 		return errors.New("a step that waits has no Limit; put it into the step that calls the service")
 	case s.LimitKey != nil && s.Limit == nil:
 		return errors.New("it has a LimitKey, but its Limit is nil; call troupe.Limit before you create the steps")
+	case s.LimitTimeout != 0 && s.Limit == nil:
+		return errors.New("it has a LimitTimeout, but its Limit is nil; call troupe.Limit before you create the steps")
+	case s.LimitTimeout < 0:
+		return fmt.Errorf("the LimitTimeout is %v; want more than 0, or 0 for none", s.LimitTimeout)
 	case s.kind.waits() && (s.Do != nil || s.Compensate != nil || s.Timeout != 0 || s.Retry != Retry{}):
 		return errors.New("a step that waits has no Do, Compensate, Timeout or Retry; put them into a step of their own")
 	case s.OnTimeout != "" && !s.expires:

@@ -316,10 +316,17 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	step := e.step()
 	switch {
 	case e.abortable() && due(e.deadline, now) && !e.overtime:
-		if e.extendDeadline() || e.interrupt(ErrDeadline) {
+		if e.extendDeadline() {
+			return nil
+		}
+		e.logDeadlineAtLimit(ctx, now)
+		if e.interrupt(ErrDeadline) {
 			return nil
 		}
 		return e.abort(ErrDeadline)
+	case due(e.permitDeadline(), now):
+		return e.abort(fmt.Errorf("step %q: %w: the limit %q has granted no permit within the LimitTimeout of %v",
+			step.Name, ErrTimeout, e.ticket.Limit, e.limitTimeout()))
 	case e.attempt != nil:
 		if e.cause != nil && !e.reversed {
 			e.attempt.abort.Open()

@@ -34,7 +34,7 @@ var (
 // Causes for which a saga is compensated, besides the errors of its steps.
 var (
 	// ErrTimeout means that an attempt has exceeded [Step].Timeout, or that an awaited signal
-	// didn't arrive in time.
+	// or a permit didn't arrive in time.
 	ErrTimeout = codec.NewError("troupe.saga.Timeout", "timeout")
 	// ErrDeadline means that the saga has exceeded [Config].Deadline.
 	ErrDeadline = codec.NewError("troupe.saga.Deadline", "the deadline of the saga has passed")

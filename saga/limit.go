@@ -16,12 +16,13 @@ import (
 //
 // Before each attempt of its action or its compensation, such a step waits for a permit. The permit
 // returns when the attempt's result is stored, so a saga holds none between retries. Keys take
-// turns, and the sagas of one key are served in the order in which their requests arrived.
+// turns, and the sagas of one key are served in the order in which their requests arrived. A retry
+// or a compensation makes a new request, so it waits behind its key's queue; see [Step].LimitKey.
 //
 // A saga that waits for a permit uses neither attempts nor the step's Timeout, and isn't kept in
-// memory unless a caller waits for its result. Its deadline and a cancellation still apply. But if
-// a crash or a move has interrupted a last step without a compensation, only a cancellation ends the
-// wait for its repetition.
+// memory unless a caller waits for its result. The wait ends at [Step].LimitTimeout, at the saga's
+// deadline, or with a cancellation. But if a crash or a move has interrupted a last step without a
+// compensation, only a cancellation ends the wait for its repetition.
 //
 // Permits belong to sagas and never expire. After a crash or a move, the saga's next host repeats
 // the attempt. If the former host was only frozen, its call may still be open, and the service then
@@ -43,7 +44,8 @@ type LimitConfig struct {
 	// 1,000,000. Default 0: any number. It costs two more writes for each attempt.
 	Starts int
 	// Period is the time to which Starts applies. Default 1 minute. The time that a permit and its
-	// receipt travel is added to each period, so periods of a few seconds are used less fully.
+	// receipt travel is added to each period, so periods of a few seconds are used less fully. One
+	// key can use all Starts at once, and the other keys then wait for up to a Period.
 	Period time.Duration
 	// Role is the role of the nodes that may run the limit, which need a store. Default "": all
 	// nodes.

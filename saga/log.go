@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -22,6 +23,7 @@ type failureLine struct {
 	attempt int // number of the failed attempt; 0 if no attempt failed
 	cause   string
 	stack   []byte
+	waited  time.Duration // how long the saga has waited for a permit; 0 if that is irrelevant
 }
 
 const parkedMessage = "saga parked"
@@ -50,6 +52,9 @@ func (e *entity) log(ctx *actor.Context, l failureLine) {
 	} else {
 		line.Str("error", l.cause)
 	}
+	if l.waited > 0 {
+		line.Str("waited", l.waited.String())
+	}
 	if l.stack != nil {
 		line.Str(logging.StackField, string(l.stack))
 	}
@@ -73,6 +78,20 @@ func (e *entity) logPanic(ctx *actor.Context, step string, attempt int, err erro
 func (e *entity) logStoreFailure(ctx *actor.Context, err error) {
 	e.log(ctx, failureLine{level: slog.LevelWarn, step: e.step().Name, cause: fmt.Sprint(err),
 		message: "the store of reminders fails; the saga stays in memory, and tries again"})
+}
+
+// logDeadlineAtLimit logs a warning that names [Step].LimitTimeout if the saga has reached its
+// deadline while it waits for a permit or holds one. Both are symptoms of an overloaded limit.
+func (e *entity) logDeadlineAtLimit(ctx *actor.Context, now time.Time) {
+	// LimitTimeout wouldn't apply to a repetition. An attempt that has a cause is already cancelled.
+	t := e.ticket
+	if t == nil || t.Repeat || e.attempt != nil && e.attempt.cause != nil {
+		return
+	}
+	e.log(ctx, failureLine{
+		level: slog.LevelWarn, step: e.step().Name, cause: ErrDeadline.Error(), waited: earliest(t.grantedAt, now).Sub(t.since),
+		message: "saga has reached its deadline at a step with a limit; if it has waited long for the permit, set or lower the step's LimitTimeout",
+	})
 }
 
 // logFailures logs the failures among the events that the saga has just stored. before is the

@@ -104,6 +104,7 @@ func (e *entity) wanted(now time.Time) rows {
 		r.wake = earliest(r.wake, recheckAt(e.parkedAt, now.Add(stayFor), minRecheck))
 	} else if e.awaitsPermit() {
 		r.wake = earliest(r.wake, recheckAt(e.ticket.since, now.Add(stayFor), minQueueRecheck))
+		r.wake = earliest(r.wake, e.permitDeadline())
 	}
 	return r
 }
@@ -160,7 +161,7 @@ func (e *entity) reconcile(ctx *actor.Context, now time.Time) time.Time {
 func (e *entity) nextWake(wake, now time.Time) (next time.Time) {
 	switch {
 	case e.attempt == nil && e.overtime: // the deadline has passed, and no longer wakes the saga
-		next = e.repeatAt
+		next = earliest(e.repeatAt, e.permitDeadline())
 	case e.attempt == nil && e.repeatAt.After(now) && due(wake, now): // a backoff that is over would wake the saga at once
 		next = earliest(e.repeatAt, e.activeDeadline())
 	case e.attempt == nil:

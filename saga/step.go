@@ -39,7 +39,21 @@ type Step[S any] struct {
 	// LimitKey returns the key under which the saga waits for the Limit, such as its tenant. It must
 	// depend only on the state, and must not block. A panic parks the saga. The limit stores the key,
 	// and operators can see it. Default nil: the key is "".
+	//
+	// It is called before each attempt. For a compensation, the state has the action's changes only if
+	// the action has succeeded. Such compensations can therefore have a key of their own, so that they
+	// don't wait behind the tenant's other sagas.
 	LimitKey func(state S) string
+	// LimitTimeout is how long each attempt of the action may wait for its permit. After that time,
+	// the saga is compensated with [ErrTimeout], without further attempts. Default 0: the saga waits
+	// until [Config].Deadline, if there is one. A lower value gives up more sagas during a burst.
+	//
+	// Set it if the saga has a Deadline, and leave enough time for the call and all other steps.
+	// Otherwise an overloaded limit grants each permit just before its saga's deadline, and no saga
+	// completes. The timeout doesn't apply to the compensation, or to the repetition of an attempt
+	// that a crash or a move has interrupted. A saga that is already waiting notices a new value when
+	// it next wakes up, within an hour.
+	LimitTimeout time.Duration
 	// Inactive leaves the step out of new sagas. Sagas that began with the step still run it. To
 	// add a step safely, first deploy it as Inactive and activate it in the next release, so that a
 	// rollback parks no saga. Likewise, make a step Inactive before you remove it.
@@ -76,6 +90,7 @@ type step struct {
 	Inactive       bool
 	Limit          *Limit
 	LimitKey       func(state any) string
+	LimitTimeout   time.Duration
 	parallel       []branch
 	waiting
 	branching
@@ -106,7 +121,10 @@ type waiting struct {
 
 func (s Step[S]) untyped() step {
 	b := branching{ruleOf(s.If), ruleOf(s.Choose), s.Next, s.OnTimeout}
-	return step{s.Name, actionOf(s.Do), actionOf(s.Compensate), s.Timeout, s.Retry, s.Inactive, s.Limit, ruleOf(s.LimitKey), s.branches, s.waiting, b}
+	return step{
+		s.Name, actionOf(s.Do), actionOf(s.Compensate), s.Timeout, s.Retry, s.Inactive,
+		s.Limit, ruleOf(s.LimitKey), s.LimitTimeout, s.branches, s.waiting, b,
+	}
 }
 
 func ruleOf[S, R any](rule func(S) R) func(state any) R {

@@ -33,9 +33,10 @@ type ticketRecord struct {
 // ticket is a saga's request for a permit. It is immutable.
 type ticket struct {
 	ticketRecord
-	number  int // identifies the ticket: the number of the saga's event that requested the permit
-	since   time.Time
-	granted bool
+	number    int // identifies the ticket: the number of the saga's event that requested the permit
+	since     time.Time
+	granted   bool
+	grantedAt time.Time
 }
 
 // takesTicket reports whether e puts the saga into the queue of a limit.
@@ -53,7 +54,7 @@ func (p progress) applyTicket(e event) progress {
 		p.ticket, p.hadTicket = nil, false
 	case p.ticket != nil:
 		granted := *p.ticket
-		granted.granted = true
+		granted.granted, granted.grantedAt = true, e.At
 		p.ticket = &granted
 	}
 	return p
@@ -61,6 +62,25 @@ func (p progress) applyTicket(e event) progress {
 
 // awaitsPermit reports whether the saga is in the queue of a limit.
 func (p progress) awaitsPermit() bool { return p.ticket != nil && !p.ticket.granted }
+
+// limitTimeout returns the [Step].LimitTimeout that applies to the saga now, or 0 if there is none.
+// A compensation must run however long it waits. So must the repetition of an interrupted attempt,
+// which may already have succeeded.
+func (e *entity) limitTimeout() time.Duration {
+	if !e.awaitsPermit() || e.ticket.Repeat || !e.abortable() {
+		return 0
+	}
+	s, _ := e.release.stepFor(e.progress) // an incompatible release returns the zero step, and parks the saga
+	return s.LimitTimeout
+}
+
+// permitDeadline returns when the saga gives up its wait for a permit, or zero for never.
+func (e *entity) permitDeadline() time.Time {
+	if timeout := e.limitTimeout(); timeout > 0 {
+		return e.ticket.since.Add(timeout)
+	}
+	return time.Time{}
+}
 
 // admit reports whether the limit of the task t lets it run now. If not, the saga must store the
 // returned events or, if there are none, wait for its permit.

@@ -27,6 +27,7 @@ func TestLimitsAndBranchesSurviveChaos(t *testing.T) {
 	simtest.Run(t, 3, func(w *simtest.World) {
 		const warmUp, chaos = 3 * time.Second, 25 * time.Second
 		d := &desk{referee: newReferee(w), random: w.Rand("calls"), onNode: map[*troupe.Node]*program{}, cancelled: map[string]bool{}}
+		d.limitTimeout = []time.Duration{0, 2 * time.Second, 6 * time.Second}[w.Rand("limit timeout").IntN(3)]
 		var cfg troupetest.Config
 		cfg.Settings.Sharding.Shards = 4
 		d.service = troupetest.Simulate(w, d.setup, cfg)
@@ -78,6 +79,8 @@ type desk struct {
 	onNode    map[*troupe.Node]*program
 	cancelled map[string]bool // the sagas that a client has tried to cancel, by id
 	receipts  int
+	// limitTimeout is the LimitTimeout of all steps with a limit, or 0 if they have none.
+	limitTimeout time.Duration
 }
 
 // program is the service in one process.
@@ -110,7 +113,7 @@ func (d *desk) setup(n *troupe.Node) error {
 		return saga.End
 	}
 	final := p.action("close", p.model)
-	final.Compensate = nil
+	final.Compensate, final.LimitTimeout = nil, 0
 	final.Do = func(ctx context.Context, call saga.Call, m *matter) error {
 		d.records[call.ID].final = &result{call.Outcome, call.Cause, *m}
 		return p.call(ctx, call, p.model, *m)
@@ -153,12 +156,12 @@ func (p *program) all(name string, limit *saga.Limit) saga.Step[matter] {
 }
 
 // complete sets the fields that all steps share. The attempts suffice for any seed, so only a
-// permanent error, a cancellation or a deadline may abort a saga.
+// permanent error, a cancellation, a deadline or a LimitTimeout may abort a saga.
 func (p *program) complete(limit *saga.Limit, s saga.Step[matter]) saga.Step[matter] {
 	s.Timeout, s.Retry.Attempts, s.Retry.Backoff.Max = 2*time.Second, 100, 2*time.Second
 	s.Compensate = func(ctx context.Context, call saga.Call, m *matter) error { return p.call(ctx, call, limit, *m) }
 	if limit != nil {
-		s.Limit, s.LimitKey = limit, func(m matter) string { return m.Tenant }
+		s.Limit, s.LimitTimeout, s.LimitKey = limit, p.limitTimeout, func(m matter) string { return m.Tenant }
 	}
 	return s
 }
@@ -308,6 +311,9 @@ func (d *desk) checkResult(id string, r result) {
 	case strings.Contains(r.cause, saga.ErrDeadline.Error()) && typeOf(id) == "order":
 		require.False(t, s.notified, "%s has missed its deadline, although the latest attempt of its last step has succeeded", id)
 		d.cases["a deadline aborts a saga"]++
+	case strings.Contains(r.cause, "LimitTimeout") && d.limitTimeout > 0:
+		require.False(t, s.notified, "%s has given up its wait for a permit, although the latest attempt of its last step has succeeded", id)
+		d.cases["a LimitTimeout aborts a saga"]++
 	default:
 		d.w.Failf("%s is %s without a reason: %s", id, r.status, r.cause)
 	}

@@ -247,11 +247,16 @@ func TestInvalidLimitsAreRefused(t *testing.T) {
 			for want, step := range map[string]saga.Step[job]{
 				"a step that waits has no Limit": sleep,
 				"its Limit is nil":               {Name: "call", Do: do, LimitKey: func(job) string { return "" }},
+				"a LimitTimeout, but its Limit":  {Name: "call", Do: do, LimitTimeout: time.Second},
+				"the LimitTimeout is -1s":        {Name: "call", Do: do, Limit: limit, LimitTimeout: -time.Second},
 				"which this node lacks":          {Name: "call", Do: do, Limit: new(saga.Limit)},
 			} {
 				_, err := troupe.Saga(n, "job", []saga.Step[job]{step})
 				require.ErrorContains(t, err, want)
 			}
+			final := saga.Step[job]{Name: "close", Do: do, Limit: limit, LimitTimeout: time.Second}
+			_, refusal := troupe.Saga(n, "job", []saga.Step[job]{{Name: "call", Do: do}}, saga.Config[job]{Finally: final})
+			require.ErrorContains(t, refusal, "Finally: it has no LimitTimeout")
 			return err
 		})
 	})

@@ -10,10 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/saga"
+	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
@@ -34,6 +36,7 @@ type office struct {
 	also               func(*troupe.Node) // starts further components
 	limit              *saga.Limit
 	jobs               *saga.Sagas[job]
+	logs               *testkit.Logs
 
 	mu      sync.Mutex
 	answer  func(ctx context.Context, call saga.Call) error // if nil, each call succeeds after a second
@@ -47,7 +50,10 @@ func runOffice(t *testing.T, o *office, test func(t *testing.T)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o.t, o.running, o.peak = t, map[string]int{}, map[string]int{}
-		o.node = troupetest.Start(t, o.setup)
+		o.logs = testkit.NewLogs(t)
+		var cfg troupetest.Config
+		cfg.Settings.System.Logger = o.logs.Logger().Level(zerolog.InfoLevel)
+		o.node = troupetest.Start(t, o.setup, cfg)
 		test(t)
 	})
 }

@@ -309,6 +309,7 @@ func (r *referee) reportCases() {
 		"Total is reached": 0, "PerKey is reached": 0, "Starts is reached": 0, "a replaced process has a call": 0,
 		"a saga refuses a grant": 0, "a step is compensated after some of its branches": 0, "a saga completes": 0,
 		"a permanent error aborts a saga": 0, "a cancellation aborts a saga": 0, "a deadline aborts a saga": 0,
+		"a LimitTimeout aborts a saga": 0,
 	}
 	maps.Copy(counts, r.cases)
 	for what, times := range counts {
