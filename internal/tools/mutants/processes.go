@@ -107,8 +107,8 @@ var saga = area{
 		checks: []check{limitsSim},
 	}, {
 		name: "stored-branch-runs-again", file: "saga/fanout.go",
-		old:    `return indexOfResult(f.results, b.name) >= 0`,
-		new:    `return indexOfResult(f.results, b.name) > 0`,
+		old:    `b.inactive || indexOfResult(f.results, b.name) >= 0`,
+		new:    `b.inactive || indexOfResult(f.results, b.name) > 0`,
 		breaks: "the branch whose result was stored last runs again",
 		checks: []check{limitsSim},
 	}, {
