@@ -11,8 +11,9 @@ import (
 )
 
 // checkEncoding returns an error if the route fills a field that the command's registered encoding
-// omits, wholly or in part, as codec.JSON does for the tag `json:"-"`. The route would work on one
-// node, but an entity on another node would miss the value.
+// omits, as codec.JSON does for the tag `json:"-"`. The route would work on one node, but an entity
+// on another node would miss the value. If only a part of the field has that tag, checkEncoding logs
+// a warning instead, because a part such as a password's hash is often meant to stay behind.
 //
 // Registration refuses most types that lose data. That leaves the tag "-", interfaces, and types
 // that encode themselves. Of the last, only the loss of the whole field is reported, because such a
@@ -32,9 +33,14 @@ func (rt *route) checkEncoding() error {
 			filled = append(filled, setter{field: p.field.Name, typ: p.field.Type, index: p.field.Index})
 		}
 	}
+	e := commandEncoding{registered, sys.Scope(), in}
 	for _, f := range filled {
-		if path, remedy := (commandEncoding{registered, sys.Scope(), in}).findLoss(f); path != "" {
-			return fmt.Errorf("the field %s of %v would be lost between nodes: %s", path, in.typ, remedy)
+		if remedy := e.findLoss(f); remedy != "" {
+			return fmt.Errorf("the field %s of %v would be lost between nodes: %s", f.field, in.typ, remedy)
+		}
+		if part := e.omittedPart(f.typ, map[reflect.Type]bool{}); part != "" && !encodesItself(withoutPointers(in.typ)) {
+			rt.service.log().Warn(`a part of a command has the tag "-", so a receiver on another node doesn't get it: `+
+				"give the command a type that holds only what the receiver needs", "route", rt.pattern.text, "field", f.field+part)
 		}
 	}
 	return nil
@@ -47,23 +53,19 @@ type commandEncoding struct {
 	input      *input
 }
 
-// findLoss returns the path of what the field f loses, such as "Caller.Tenant", or "".
-func (e commandEncoding) findLoss(f setter) (path, remedy string) {
+// findLoss returns advice if the value of the field f would be lost, and otherwise "".
+func (e commandEncoding) findLoss(f setter) (remedy string) {
 	if command := withoutPointers(e.input.typ); !encodesItself(command) {
 		for depth := range f.index { // the field may be promoted from an embedded struct
 			if e.omits(command.FieldByIndex(f.index[:depth+1])) {
-				return f.field, `remove its tag "-", since the body can't set the field anyway`
+				return `remove its tag "-", since the body can't set the field anyway`
 			}
-		}
-		if part := e.omittedPart(f.typ, map[reflect.Type]bool{}); part != "" {
-			return f.field + part, `it has the tag "-", so give the command a type that holds only what the receiver needs; ` +
-				"removing the tag may reveal the field in responses"
 		}
 	}
 	pointer, fields := e.input.newValue()
 	empty := e.send(pointer)
 	variable, sample := fields.FieldByIndex(f.index), reflect.New(f.typ).Elem()
-	sampled := setSample(sample) || setSampleParts(sample, map[reflect.Type]bool{})
+	sampled := setSample(sample) || e.setSampleParts(sample, map[reflect.Type]bool{})
 	switch { // in an interface, a nil map or slice would arrive without its type
 	case sample.Kind() == reflect.Map && !sampled:
 		sample.Set(reflect.MakeMap(f.typ))
@@ -75,11 +77,11 @@ func (e commandEncoding) findLoss(f setter) (path, remedy string) {
 	switch {
 	case empty == nil: // the encoding refuses such a sample command, so nothing can be concluded
 	case variable.Kind() == reflect.Interface && f.typ.Kind() != reflect.Interface && typeIn(received, f.index) != f.typ:
-		return f.field, fmt.Sprintf("an interface doesn't keep a %v on the way, so give the field that type", f.typ)
+		return fmt.Sprintf("an interface doesn't keep a %v on the way, so give the field that type", f.typ)
 	case sampled && reflect.DeepEqual(received, empty):
-		return f.field, "make the method that encodes it send its value"
+		return "make the method that encodes it send its value"
 	}
-	return "", ""
+	return ""
 }
 
 // omits reports whether a tag excludes f from the encoding.
@@ -118,8 +120,9 @@ func encodesItself(t reflect.Type) bool {
 }
 
 // setSampleParts sets the texts and booleans in a variable, and reports whether there are any. It
-// leaves out numbers and lists, whose samples a method may well round or filter to nothing.
-func setSampleParts(v reflect.Value, seen map[reflect.Type]bool) (sampled bool) {
+// leaves out numbers and lists, whose samples a method may well round or filter to nothing. It also
+// leaves out the parts with the tag "-", whose loss would otherwise look like that of the whole.
+func (e commandEncoding) setSampleParts(v reflect.Value, seen map[reflect.Type]bool) (sampled bool) {
 	switch {
 	case v.Kind() == reflect.Bool:
 		v.SetBool(true)
@@ -129,10 +132,10 @@ func setSampleParts(v reflect.Value, seen map[reflect.Type]bool) (sampled bool) 
 	case v.Kind() == reflect.Pointer && !seen[v.Type()]:
 		seen[v.Type()] = true
 		v.Set(reflect.New(v.Type().Elem()))
-		return setSampleParts(v.Elem(), seen)
+		return e.setSampleParts(v.Elem(), seen)
 	case v.Kind() == reflect.Struct:
 		for f, part := range v.Fields() {
-			sampled = f.IsExported() && setSampleParts(part, seen) || sampled
+			sampled = f.IsExported() && !e.omits(f) && e.setSampleParts(part, seen) || sampled
 		}
 	}
 	return sampled

@@ -43,6 +43,11 @@ type (
 		Name  string
 		Roles []string `json:"-" msgpack:"-"`
 	}
+	// numbered has no text except the one that stays behind.
+	numbered struct {
+		Number int
+		Hash   string `json:"-" msgpack:"-"`
+	}
 	// handWritten sends the field that its tag seems to exclude.
 	handWritten struct {
 		Name string `json:"-"`
@@ -114,9 +119,11 @@ func TestAValueFromSetMustReachOtherNodes(t *testing.T) {
 				require.ErrorContains(t, err, "the field Load of", i)
 				require.ErrorContains(t, err, "would be lost between nodes", i)
 			}
-			require.ErrorContains(t, declareLoad[carrying[partlyHidden], partlyHidden](t, encoding...), "the field Load.Roles of")
-			require.ErrorContains(t, declareLoad[carrying[map[string]*partlyHidden], map[string]*partlyHidden](t, encoding...), "the field Load.Roles of")
 			for i, err := range []error{
+				declareLoad[carrying[partlyHidden], partlyHidden](t, encoding...),
+				declareLoad[carrying[map[string]*partlyHidden], map[string]*partlyHidden](t, encoding...),
+				declareLoad[carrying[numbered], numbered](t, encoding...),
+				declareLoad[carrying[*numbered], *numbered](t, encoding...),
 				declareLoad[carrying[caller], caller](t, encoding...),
 				declareLoad[carrying[map[string][]*caller], map[string][]*caller](t, encoding...),
 				declareLoad[carrying[netip.Addr], netip.Addr](t, encoding...),
@@ -135,4 +142,16 @@ func TestAValueFromSetMustReachOtherNodes(t *testing.T) {
 	}
 	require.NoError(t, declareLoad[carrying[*url.URL], *url.URL](t))
 	require.ErrorContains(t, declareLoad[carrying[mute], mute](t, asJSON), "would be lost between nodes")
+}
+
+func TestAPartThatStaysBehindCausesAWarning(t *testing.T) {
+	warnings := warningsOf(t, func(n *troupe.Node) error {
+		c := new(charity)
+		c.startFunds(n)
+		troupe.MustSucceed(n.Register(troupe.Named[carrying[numbered]]("test.Load.v1", codec.WithSerializer(codec.JSON{}))))
+		return httpapi.Serve(n, config, func(api *httpapi.API) {
+			httpapi.Command[carrying[numbered]](api, "POST /{id}", c.funds, httpapi.Set("Load", func(*http.Request) (numbered, error) { return numbered{}, nil }))
+		})
+	}, func(*troupetest.Node) {})
+	require.Contains(t, warnings, `"route":"POST /{id}","field":"Load.Hash"`)
 }
