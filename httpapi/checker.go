@@ -39,6 +39,7 @@ type checker struct {
 	comparing bool // whether the fingerprints of values are needed (fingerprint.go)
 	inTrial   bool // whether the checker is trying one of several alternatives (choices.go)
 	decoding  bool // whether the checker looks only for values that can't be decoded (decode.go)
+	inSecret  bool // whether the current value is part of a secret; set only while decoding (secrets.go)
 
 	// These caches keep the cost of a request in proportion to its size. They are nil until needed.
 	literals       map[*any][]byte
@@ -62,7 +63,7 @@ func (c *checker) check(declared *huma.Schema) (hash fingerprint) {
 		c.skip()
 		return 0
 	case c.decoding && got != huma.TypeNull && c.schemas.goTypes[declared].fallible:
-		c.tryDecoding(c.schemas.goTypes[declared].Type, c.skip())
+		c.tryDecoding(declared, c.schemas.goTypes[declared].Type, c.skip())
 	case schema.Type != got && schema.Type != "" && (schema.Type != huma.TypeInteger || got != huma.TypeNumber):
 		c.fail("expected %s, not %s", schema.Type, got)
 		c.skip()
@@ -75,6 +76,10 @@ func (c *checker) check(declared *huma.Schema) (hash fingerprint) {
 	case c.depth == nestingMax:
 		c.fail("the value is nested more than %d levels deep", nestingMax)
 		c.skip()
+	case c.decoding && !c.inSecret && (isSecret(declared) || isSecret(schema)):
+		c.inSecret = true
+		hash = c.checkContainer(schema)
+		c.inSecret = false
 	default:
 		hash = c.checkContainer(schema)
 	}
@@ -219,7 +224,7 @@ func (c *checker) checkKey(object *huma.Schema, quoted, key []byte) {
 	c.depth--
 	c.checkNUL(key)
 	if c.decoding && c.schemas.goTypes[object].textKeys {
-		c.tryDecoding(c.schemas.goTypes[object].Key(), quoted)
+		c.tryDecoding(nil, c.schemas.goTypes[object].Key(), quoted)
 	}
 	c.depth++
 }

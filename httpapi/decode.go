@@ -49,21 +49,21 @@ func (s *schemas) decode(location string, schema *huma.Schema, data []byte, into
 	if err == nil {
 		return nil
 	}
-	if json.Valid(data) {
-		if precise := s.findUndecodable(location, schema, data); precise != nil {
-			return precise
-		}
-		err = withoutSyntaxError(err)
+	if !json.Valid(data) {
+		return explainJSON(location, err)
 	}
-	return explainJSON(location, err)
-}
-
-// withoutSyntaxError hides a syntax error that arose within a field's own method.
-func withoutSyntaxError(err error) error {
-	if _, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return errors.New(undecodable)
+	if precise := s.findUndecodable(location, schema, data); precise != nil {
+		return precise
 	}
-	return err
+	// The value that has caused the error is unknown, so it may be any secret in data.
+	_, mismatch := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case mismatch:
+		return explainJSON(location, err)
+	case strings.HasPrefix(err.Error(), "json: "): // an error of encoding/json itself, which may quote the value
+		return invalid(FieldError{location, undecodable})
+	}
+	return invalid(FieldError{location, c.explainTypesError(err, schema, reflect.TypeOf(into), data)})
 }
 
 // findUndecodable decodes the values whose types may refuse them, one at a time, and returns their
@@ -78,7 +78,8 @@ func (s *schemas) findUndecodable(location string, schema *huma.Schema, data []b
 }
 
 // tryDecoding records an error if the JSON in value can't be decoded into a variable of type t.
-func (c *checker) tryDecoding(t reflect.Type, value []byte) {
+// schema is the value's schema, or nil for the key of a map.
+func (c *checker) tryDecoding(schema *huma.Schema, t reflect.Type, value []byte) {
 	var err error
 	variable := reflect.New(t).Interface()
 	if custom, ok := variable.(json.Unmarshaler); ok {
@@ -86,16 +87,11 @@ func (c *checker) tryDecoding(t reflect.Type, value []byte) {
 	} else {
 		err = json.Unmarshal(value, variable)
 	}
-	if err == nil {
-		return
-	}
-	message := fmt.Sprintf("%.300s", err)
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		message = explainMismatch(mismatch)
-	} else if reveals(message, value) {
-		message = undecodable
+		c.record("", explainMismatch(mismatch))
+	} else if err != nil {
+		c.record("", c.explainTypesError(err, schema, t, value))
 	}
-	c.record("", message)
 }
 
 const undecodable = "the value doesn't have the form that its type requires"

@@ -20,6 +20,7 @@ type field struct {
 	tagged     bool   // whether jsonName comes from a tag
 	viaPointer bool   // whether the field is promoted through an embedded pointer, which may be nil
 	readOnly   bool   // whether Troupe fills the field in, or it has the tag readOnly
+	writeOnly  bool   // whether the field, or an embedded struct around it, has the tag writeOnly
 }
 
 // filledByTroupe lists the parts of commands that Troupe sets, and that an entity therefore trusts.
@@ -56,7 +57,8 @@ func collectFields(t reflect.Type, outer field, enclosing []reflect.Type) (all [
 		name, _, _ := strings.Cut(tag, ",")
 		f := field{
 			StructField: sf, jsonName: cmp.Or(name, sf.Name), tagged: name != "", viaPointer: outer.viaPointer,
-			readOnly: outer.readOnly || cmp.Or(sf.Tag.Get("readOnly"), sf.Tag.Get("readonly")) == "true" || slices.Contains(filledByTroupe, base),
+			readOnly:  outer.readOnly || cmp.Or(sf.Tag.Get("readOnly"), sf.Tag.Get("readonly")) == "true" || slices.Contains(filledByTroupe, base),
+			writeOnly: outer.writeOnly || sf.Tag.Get("writeOnly") == "true",
 		}
 		if tag == "-" {
 			f.jsonName = ""

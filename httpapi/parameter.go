@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -54,6 +53,7 @@ func newParameter(f field, place place, name string, schemas *schemas) (*paramet
 	p.anyCase = tag == ""
 	p.schema = huma.SchemaFromField(schemas, f.StructField, f.Name)
 	p.schema.Nullable = false // a parameter is absent instead of null
+	p.schema.WriteOnly = p.schema.WriteOnly || f.writeOnly
 	if withoutPointers(f.Type) == timeType && p.schema.Format == "date-time-http" {
 		p.schema.Format = "date-time" // huma assumes another format for headers
 	}
@@ -125,7 +125,7 @@ func (p *parameter) fill(r *http.Request, query url.Values, into reflect.Value) 
 		return err
 	}
 	// The entity's id is the wildcard's text, so two spellings of one value would be two entities.
-	if form := p.standardFormUnless(texts[0], into); form != "" {
+	if form := p.standardFormUnless(texts[0]); form != "" {
 		return refuse(http.StatusBadRequest, "the id is invalid: want %s", form)
 	}
 	return nil
@@ -134,20 +134,12 @@ func (p *parameter) fill(r *http.Request, query url.Values, into reflect.Value) 
 var standardInteger = regexp.MustCompile(`^(0|-?[1-9][0-9]*)$`)
 
 // standardFormUnless describes the standard spelling of the parameter's values, or returns "" if text
-// has that spelling. decoded is the value of text. What a type's own method accepts isn't known.
-func (p *parameter) standardFormUnless(text string, decoded reflect.Value) string {
-	for decoded.Kind() == reflect.Pointer && !decoded.IsNil() {
-		decoded = decoded.Elem()
-	}
+// has that spelling. Times, floats and booleans have none, because each language prints them in its
+// own way. What a type's own method accepts isn't known.
+func (p *parameter) standardFormUnless(text string) string {
 	switch t := p.schemas.goTypes[p.schema]; {
 	case p.schema.Type == huma.TypeInteger && !standardInteger.MatchString(text):
 		return "an integer in its shortest form, such as 7 instead of 07 or 7.0"
-	case t.floatBits() > 0 && (text == "-0" || text != strconv.FormatFloat(decoded.Float(), 'f', -1, t.floatBits())):
-		return "a number without an exponent or needless zeros, such as 1.5 instead of 1.50"
-	case p.schema.Type == huma.TypeBoolean && text != "true" && text != "false":
-		return "true or false"
-	case t.Type == timeType && text != decoded.Interface().(time.Time).Format(time.RFC3339Nano):
-		return "a time in UTC and without needless zeros, such as 2030-01-31T12:00:00Z"
 	case (isEmail(p.schema) || p.schema.Type != huma.TypeString && t.Kind() != reflect.String) && text != strings.TrimSpace(text):
 		return "a value without white space around it"
 	}

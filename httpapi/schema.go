@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/maphash"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -182,8 +183,10 @@ func (s *schemas) object(fields []field, owner string) *huma.Schema {
 		} else {
 			f.Tag = responseTag(f)
 		}
-		object.Properties[f.jsonName] = s.ofField(f, owner)
-		s.hasDefaults = s.hasDefaults || object.Properties[f.jsonName].Default != nil
+		property := s.ofField(f, owner)
+		property.WriteOnly = property.WriteOnly || s.forRequests && f.writeOnly
+		object.Properties[f.jsonName] = property
+		s.hasDefaults = s.hasDefaults || property.Default != nil
 		if required {
 			object.Required = append(object.Required, f.jsonName)
 		}
@@ -258,4 +261,34 @@ func (s *schemas) resolve(schema *huma.Schema) *huma.Schema {
 		schema = s.SchemaFromRef(schema.Ref)
 	}
 	return cmp.Or(schema, anything)
+}
+
+// walk calls visit once for root, which may be nil, and for each schema within it or referenced by
+// it. location names the value that root describes, as in "body". visit receives a location that
+// is derived from it, such as "body.items[].count".
+func (s *schemas) walk(location string, root *huma.Schema, visit func(location string, schema *huma.Schema)) {
+	seen := map[*huma.Schema]bool{}
+	var descend func(string, *huma.Schema)
+	descend = func(location string, schema *huma.Schema) {
+		if schema == nil || seen[schema] {
+			return
+		}
+		seen[schema] = true
+		visit(location, schema)
+		for _, other := range slices.Concat([]*huma.Schema{s.resolve(schema), schema.Not}, schema.OneOf, schema.AnyOf, schema.AllOf) {
+			descend(location, other)
+		}
+		if d := schema.Discriminator; d != nil {
+			for _, ref := range slices.Sorted(maps.Values(d.Mapping)) {
+				descend(location, s.SchemaFromRef(ref))
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(schema.Properties)) {
+			descend(location+"."+name, schema.Properties[name])
+		}
+		values, _ := schema.AdditionalProperties.(*huma.Schema)
+		descend(location+".*", values)
+		descend(location+"[]", schema.Items)
+	}
+	descend(location, root)
 }

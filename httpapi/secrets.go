@@ -2,10 +2,56 @@ package httpapi
 
 import (
 	"bytes"
+	"fmt"
+	"reflect"
 	"regexp"
+	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/danielgtaylor/huma/v2"
 )
+
+// explainTypesError returns the text that a client receives for err, the error of an UnmarshalText
+// or UnmarshalJSON method. value is the JSON that was being decoded into a variable of type t.
+//
+// Such an error is usually advice for the client, so it is hidden only if it repeats a secret. The
+// secrets are headers, which carry credentials, and the values that the program has marked. A value
+// also counts as a secret if it is part of one, or contains one.
+func (c *checker) explainTypesError(err error, schema *huma.Schema, t reflect.Type, value []byte) string {
+	secret := c.inSecret || strings.HasPrefix(c.location, string(inHeader)) || hasSecretField(t, map[reflect.Type]bool{})
+	c.schemas.walk(c.location, schema, func(_ string, part *huma.Schema) { secret = secret || isSecret(part) })
+	message := fmt.Sprintf("%.300s", err)
+	if secret && reveals(message, value) {
+		return undecodable
+	}
+	return message
+}
+
+// isSecret reports whether schema, which may be nil, marks its values as secrets.
+func isSecret(schema *huma.Schema) bool {
+	return schema != nil && (schema.WriteOnly || schema.Format == "password")
+}
+
+// hasSecretField reports whether t contains a field whose tags mark it as a secret. The schema of a
+// type that decodes or describes itself doesn't show the tags within that type.
+func hasSecretField(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return hasSecretField(t.Elem(), seen)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if f.Tag.Get("writeOnly") == "true" || f.Tag.Get("format") == "password" || hasSecretField(f.Type, seen) {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // quotation matches the parts of an error's text that are in quotes.
 var quotation = regexp.MustCompile("\"[^\"]+\"|`[^`]+`|'[^']+'")
@@ -15,8 +61,8 @@ var quotation = regexp.MustCompile("\"[^\"]+\"|`[^`]+`|'[^']+'")
 const revealingLength = 8
 
 // reveals reports whether message, which is the error of an UnmarshalText or UnmarshalJSON method,
-// repeats a string or a number from the JSON in value. Such a value may be a secret, and error
-// responses end up in logs. Parsers also quote mere parts, such as what follows the colon in a URL.
+// repeats a string or a number from the JSON in value. Error responses end up in logs, so they
+// must not contain a secret. Parsers also quote mere parts, such as what follows the colon in a URL.
 func reveals(message string, value []byte) bool {
 	said, quotations := appendWords(nil, []byte(message)), quotation.FindAll([]byte(message), -1)
 	var words []byte

@@ -2,12 +2,8 @@ package httpapi_test
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"math/big"
-	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"reflect"
 	"regexp"
@@ -245,7 +241,7 @@ type acknowledger struct{}
 
 func (acknowledger) Receive(ctx *actor.Context, _ FundCommand) { ctx.Sender().Tell(1) }
 
-func TestAValueThatIsAlsoTheIDHasOneSpelling(t *testing.T) {
+func TestAnIntegerOrAddressThatIsAlsoTheIDHasOneSpelling(t *testing.T) {
 	node := troupetest.Start(t, func(n *troupe.Node) error {
 		troupe.MustSucceed(n.Register(troupe.Named[addressed[*int]]("test.Int.v1"), troupe.Named[addressed[float64]]("test.Float.v1"),
 			troupe.Named[addressed[bool]]("test.Bool.v1"), troupe.Named[addressed[time.Time]]("test.Time.v1"),
@@ -261,11 +257,11 @@ func TestAValueThatIsAlsoTheIDHasOneSpelling(t *testing.T) {
 			httpapi.Command[addressedByEmail](api, "PUT /email/{id}", all)
 		})
 	})
-	for _, path := range strings.Fields("int/7 int/0 int/-70 month/2030/03 float/1.5 float/2 bool/true time/2030-01-02T10:00:00Z string/07%20 email/a@b.c") {
+	for _, path := range strings.Fields(`int/7 int/0 int/-70 month/2030/03 string/07%20 email/a@b.c float/1.5 float/2.0 float/15e-1 bool/true bool/True
+		time/2030-01-02T10:00:00Z time/2030-01-02T10:00:00.000Z time/2030-01-02T11:00:00+01:00`) {
 		require.Equal(t, "200 1", node.Request("PUT", "/"+path, "").String(), path)
 	}
-	for _, path := range strings.Fields(`int/07 int/00 int/7.0 int/7e0 int/-0 int/%207 int/7%0A float/1.50 float/-0 float/15e-1 bool/1 bool/True
-		time/2030-01-02T11:00:00+01:00 time/2030-01-02T10:00:00.0Z email/a@b.c%20`) {
+	for _, path := range strings.Fields(`int/07 int/00 int/7.0 int/7e0 int/-0 int/%207 int/7%0A email/a@b.c%20`) {
 		requireProblem(t, node.Request("PUT", "/"+path, ""), 400, "the id is invalid")
 	}
 	requireProblem(t, node.Request("PUT", "/int/+7", ""), 422, "expected integer")
@@ -308,71 +304,6 @@ func TestANULInRequestTextReturns422OnlyIfRefuseNULIsSet(t *testing.T) {
 	}
 	requireProblem(t, strict.WithHeader("Note", "\x00").Request("POST", "/a/b", ""), 422, "header.Note")
 	require.Equal(t, 200, strict.Request("POST", `/a/b?q=\u0000&unknown=%00`, `{"Text":"\\u0000\u0001","Bytes":"AAAA"}`).Status)
-}
-
-// webhook is a URL whose errors are partly the program's own.
-type webhook string
-
-func (w *webhook) UnmarshalText(text []byte) error {
-	u, err := url.Parse(string(text))
-	switch {
-	case err != nil:
-		return errors.Unwrap(err)
-	case u.Scheme != "https":
-		return fmt.Errorf("the scheme of %s is wrong", strings.ToUpper(string(text)))
-	case u.User != nil:
-		return errors.New("an https URL must have no password")
-	}
-	return nil
-}
-
-// pin decodes itself from an object.
-type pin struct{}
-
-func (*pin) UnmarshalJSON(data []byte) error {
-	var p struct{ Digits int }
-	if err := json.Unmarshal(data, &p); err != nil {
-		return err
-	}
-	return fmt.Errorf("%d is too simple", p.Digits)
-}
-
-func TestAnErrorQuotesNoValue(t *testing.T) {
-	type secrets struct {
-		URI      string `format:"uri"`
-		Email    string `format:"email"`
-		Duration string `format:"duration"`
-		UUID     string `format:"uuid"`
-		Regex    string `format:"regex"`
-		Regexp   *regexp.Regexp
-		Address  netip.Addr
-		IP       net.IP
-		Big      *big.Int
-		Time     time.Time
-		ByTime   map[time.Time]int
-		ByNumber map[int8]int
-		Quoted   int8 `json:",string"`
-		Small    int32
-		Any      any
-		Hooks    []webhook
-		PIN      pin
-		Hook     webhook `query:"hook"`
-	}
-	node := serve(t, httpapi.Config{}, routeEcho[secrets])
-	for _, body := range []string{
-		`{"URI":"https://ada:4711@a b"}`, `{"Email":"a@b 4711"}`, `{"Duration":"4711x"}`, `{"UUID":"4711` + strings.Repeat("a", 41) + `"}`, `{"Regex":"(4711"}`,
-		`{"Regexp":"abc[4711"}`, `{"Address":"4711"}`, `{"IP":"x4711"}`, `{"Big":"4711"}`, `{"Time":"4711"}`, `{"ByTime":{"4711":1}}`, `{"ByNumber":{"4711":1}}`,
-		`{"Quoted":"4711"}`, `{"Quoted":"x4711"}`, `{"Small":47114711471147}`, `{"Any":4711e999}`,
-		`{"Hooks":["https://ada:4711x"]}`, `{"Hooks":["ftp://ada:4711@host"]}`, `{"PIN":{"Digits":4711}}`, `{"PIN":{"Digits":4711.5}}`,
-	} {
-		got := node.Request("POST", "/x", body)
-		require.Equal(t, 422, got.Status, body)
-		require.NotContains(t, got.Body, "4711")
-	}
-	require.NotContains(t, node.Request("POST", "/x?hook=ftp://4711", "").Body, "4711")
-	require.NotContains(t, node.Request("POST", "/x?hook=%§", "").Body, "§")
-	require.NotContains(t, requireProblem(t, node.Request("POST", "/x", `{"URI":@}`), 400, "byte 8: invalid character looking for").Detail, "@")
-	requireProblem(t, node.Request("POST", "/x", `{"Hooks":["https://host","https://ada:4711@host"]}`), 422, "body.Hooks[1]: an https URL must have no password")
 }
 
 // The checker runs before the syntax is checked, and rewrites parts of the text. It must neither fail
