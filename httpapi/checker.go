@@ -68,9 +68,9 @@ func (c *checker) check(declared *huma.Schema) (hash fingerprint) {
 		c.fail("expected %s, not %s", schema.Type, got)
 		c.skip()
 	case got == huma.TypeString:
-		hash = c.checkString(schema)
+		hash = c.checkString(c.schemas.typed(schema, got))
 	case got == huma.TypeNumber:
-		hash = c.checkNumber(schema)
+		hash = c.checkNumber(c.schemas.typed(schema, got))
 	case got != huma.TypeObject && got != huma.TypeArray:
 		hash = c.checkKeyword(schema)
 	case c.depth == nestingMax:

@@ -28,7 +28,15 @@ func newRoute(s *service, text string, t target, options []Option) (_ *route, er
 	if rt.input, err = newInput(t.input, rt.pattern, rt.setters, s.requests); err != nil {
 		return nil, err
 	}
-	return rt, errors.Join(rt.findID(), rt.checkWildcards(), rt.findKey(), rt.checkEncoding())
+	return rt, errors.Join(rt.findID(), rt.checkWildcards(), rt.findKey(), rt.checkEncoding(), rt.reviewFormats())
+}
+
+// parameters returns all parameters of the route, including the header Idempotency-Key.
+func (rt *route) parameters() []*parameter {
+	if rt.key.header == nil {
+		return rt.input.parameters
+	}
+	return append(slices.Clone(rt.input.parameters), rt.key.header)
 }
 
 // checkTarget returns an error if the target can't be exposed, or doesn't suit the options.

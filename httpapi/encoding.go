@@ -28,10 +28,8 @@ func (rt *route) checkEncoding() error {
 		return nil // the command may go to a local actor
 	}
 	filled := slices.Clone(in.setters)
-	for _, p := range append(slices.Clone(in.parameters), rt.key.header) {
-		if p != nil {
-			filled = append(filled, setter{field: p.field.Name, typ: p.field.Type, index: p.field.Index})
-		}
+	for _, p := range rt.parameters() {
+		filled = append(filled, setter{field: p.field.Name, typ: p.field.Type, index: p.field.Index})
 	}
 	e := commandEncoding{registered, sys.Scope(), in}
 	for _, f := range filled {

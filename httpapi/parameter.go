@@ -27,14 +27,15 @@ const (
 
 // parameter is a field that is read from the path, the query or a header.
 type parameter struct {
-	field    field
-	place    place
-	name     string
-	required bool
-	anyCase  bool // whether the name of a query parameter matches in any letter case, as in a body
-	isID     bool // whether the parameter is a wildcard that is also the entity's id
-	schema   *huma.Schema
-	schemas  *schemas
+	field         field
+	place         place
+	name          string
+	required      bool
+	anyCase       bool // whether the name of a query parameter matches in any letter case, as in a body
+	isID          bool // whether the parameter is a wildcard that is also the entity's id
+	lowerCaseUUID bool // whether the parameter is an id in which Config.StrictFormats refuses a UUID with capitals
+	schema        *huma.Schema
+	schemas       *schemas
 }
 
 // parameterTag returns the parameter to which a tag binds f. The place is empty if there is none.
@@ -140,6 +141,8 @@ func (p *parameter) standardFormUnless(text string) string {
 	switch t := p.schemas.goTypes[p.schema]; {
 	case p.schema.Type == huma.TypeInteger && !standardInteger.MatchString(text):
 		return "an integer in its shortest form, such as 7 instead of 07 or 7.0"
+	case p.lowerCaseUUID && text != strings.ToLower(text) && standardUUID.MatchString(text): // the schema may allow other texts too
+		return "a UUID in lower case"
 	case (isEmail(p.schema) || p.schema.Type != huma.TypeString && t.Kind() != reflect.String) && text != strings.TrimSpace(text):
 		return "a value without white space around it"
 	}

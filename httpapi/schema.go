@@ -30,9 +30,11 @@ type schemas struct {
 	expanding     []reflect.Type // the maps and slices whose schemas are being generated
 
 	// The remaining fields are for checking requests.
-	goTypes   map[*huma.Schema]goType
-	seed      maphash.Seed // seed of the hash that yields fingerprints
-	refuseNUL bool         // the value of Config.RefuseNUL
+	goTypes       map[*huma.Schema]goType
+	seed          maphash.Seed               // seed of the hash that yields fingerprints
+	refuseNUL     bool                       // the value of Config.RefuseNUL
+	strictFormats bool                       // the value of Config.StrictFormats
+	typedForms    map[typedForm]*huma.Schema // empty without StrictFormats
 	// These fields let the checker skip work that no type needs.
 	hasDefaults     bool // whether any field has a default value
 	hasFallible     bool // whether any goType is fallible or has textKeys
@@ -42,7 +44,7 @@ type schemas struct {
 func newSchemas(named huma.Registry, namer *schemaNames, forRequests bool) *schemas {
 	return &schemas{
 		Registry: named, namer: namer, forRequests: forRequests,
-		names: map[reflect.Type]string{}, goTypes: map[*huma.Schema]goType{}, seed: maphash.MakeSeed(),
+		names: map[reflect.Type]string{}, goTypes: map[*huma.Schema]goType{}, typedForms: map[typedForm]*huma.Schema{}, seed: maphash.MakeSeed(),
 	}
 }
 
