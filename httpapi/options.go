@@ -75,8 +75,8 @@ func Authorize(check func(r *http.Request) error) Option {
 // refuses requests, so that such routes can share an [API.With] group with commands.
 //
 // The declaration also fails if the command's encoding would lose the value on the way to another
-// node, or a part of it that has the tag "-". That check needs the command to be
-// registered first, and can't see what a type's own encoding method leaves out.
+// node. If only a part of the value has the tag "-", a warning is logged instead. That check needs
+// the command to be registered first, and can't see what a type's own encoding method leaves out.
 func Set[T any](field string, value func(r *http.Request) (T, error)) Option {
 	set := setter{field: field, typ: reflect.TypeFor[T](), value: func(r *http.Request) (any, error) { return value(r) }}
 	return set.option(value != nil)
