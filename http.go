@@ -27,6 +27,8 @@ type web struct {
 	// port enforces the limits that all HTTP servers of the node share. It is nil until the first
 	// call of Serve or Adopt.
 	port *httpserver.Port
+	// unavailable logs the requests that fail with the status 503.
+	unavailable *unavailableLog
 	// portMu guards refusers, and the lazy creation of port.
 	portMu    sync.Mutex
 	refusers  []func(http.ResponseWriter, *http.Request, error) bool // added by OnHTTPOverload
@@ -85,12 +87,13 @@ func (n *Node) wrap(handler http.Handler) (http.Handler, error) {
 			handler.ServeHTTP(w, r)
 		}
 	})
+	served := &servedAPI{n, handler}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Context().Value(nodeKey{}) == n { // already counted: an adopted server routes to Node.Handler
+		if outer := apiOf(r); outer != nil && outer.node == n { // already counted: an adopted server routes to Node.Handler
 			handler.ServeHTTP(w, r)
 			return
 		}
-		port.Serve(w, r.WithContext(context.WithValue(r.Context(), nodeKey{}, n)), withinLimits)
+		port.Serve(w, r.WithContext(context.WithValue(r.Context(), apiKey{}, served)), withinLimits)
 	}), nil
 }
 
@@ -137,8 +140,14 @@ func (n *Node) OnHTTPOverload(respond func(w http.ResponseWriter, r *http.Reques
 	}
 }
 
-// refuseRequest answers a request that exceeds a limit of the HTTP port.
-func (n *Node) refuseRequest(w http.ResponseWriter, r *http.Request) {
+// refuseRequest answers and logs a request that exceeds a limit of the HTTP port.
+func (n *Node) refuseRequest(w http.ResponseWriter, r *http.Request, why httpserver.Refusal) {
+	// The request hasn't been routed, so look up its pattern for the log. A function of
+	// OnHTTPOverload may set the pattern too, which is why the request is logged last.
+	if mux, ok := apiOf(r).handler.(*http.ServeMux); ok && r.Pattern == "" {
+		_, r.Pattern = mux.Handler(r)
+	}
+	defer n.web.unavailable.add(r, "the HTTP port is at its limit for "+why.String())
 	n.web.portMu.Lock()
 	refusers := n.web.refusers
 	n.web.portMu.Unlock()
@@ -152,8 +161,20 @@ func (n *Node) refuseRequest(w http.ResponseWriter, r *http.Request) {
 
 var errPortFull = fmt.Errorf("the HTTP port is at a limit: %w", actor.ErrOverloaded)
 
-// nodeKey is the context key for the *Node that serves a request.
-type nodeKey struct{}
+// servedAPI is a handler that was passed to Serve or Adopt, with its node.
+type servedAPI struct {
+	node    *Node
+	handler http.Handler
+}
+
+// apiKey is the context key for the *servedAPI that has received a request.
+type apiKey struct{}
+
+// apiOf returns the API that has received r, or nil if r didn't arrive through a node.
+func apiOf(r *http.Request) *servedAPI {
+	api, _ := r.Context().Value(apiKey{}).(*servedAPI)
+	return api
+}
 
 // streamGrace is the longest time for which a streaming handler may continue to write after the
 // node has begun to stop. Half of HTTPSettings.Grace applies instead if that is shorter.
@@ -257,6 +278,7 @@ func (n *Node) closeHTTP() {
 	if server := concurrent.Load(&n.web.server); server != nil {
 		server.Close()
 	}
+	n.web.unavailable.flush() // the process may exit next
 }
 
 func (n *Node) serverLog() *log.Logger { return slog.NewLogLogger(n.Log().Handler(), slog.LevelWarn) }

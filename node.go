@@ -74,7 +74,11 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	}
 	n := &Node{cluster: cl, settings: s.clone(), backend: b, life: ending.New(), types: map[string]*entityType{}}
 	sys := cl.System()
-	end := func() { n.life.End(fmt.Errorf("node %v: %w", cl.Self(), actor.ErrStopped)) }
+	n.web.unavailable = &unavailableLog{sys: sys, routes: map[string]unloggedRequests{}}
+	end := func() {
+		n.life.End(fmt.Errorf("node %v: %w", cl.Self(), actor.ErrStopped))
+		n.web.unavailable.flush() // its next summary may be due after the stop
+	}
 	sys.Stopped().Notify(end) // in case the shutdown skips the phase below
 	if err := sys.OnStop(actor.PhaseBeforeServiceUnbind, "end the node's context", func(context.Context) error {
 		end()

@@ -45,7 +45,8 @@ func (s Statuses) Of(err error) int {
 // Otherwise it writes the status from [Statuses.Of] and one line of text. That line is the message
 // of the matching error in s, or a generic message, so that clients learn nothing about the
 // cluster. Errors with the status 500 are logged: to the node's log if the request arrived through
-// [Node.Serve] or [Node.Adopt], and otherwise to [slog.Default].
+// [Node.Serve] or [Node.Adopt], and otherwise to [slog.Default]. The node also logs warnings about
+// the responses with the status 503, with their route, cause and count, at a limited rate.
 //
 // A response with the status 503 has two extra headers. Retry-After is 1 or 2 seconds, chosen at
 // random. Troupe-Outcome is "not-done" if [NotDone] is true, and otherwise "unknown". The 409
@@ -78,10 +79,16 @@ func (s Statuses) Explain(header http.Header, r *http.Request, err error) (statu
 	}
 	var port *httpserver.Port
 	log := slog.Default()
-	if n, ok := r.Context().Value(nodeKey{}).(*Node); ok {
+	if api := apiOf(r); api != nil {
+		n := api.node
 		port, log = n.web.port, n.Log()
+		// Every stop interrupts the open streams, and refuseRequest logs errPortFull itself.
+		interrupted := n.life.Err() != nil && (errors.Is(err, actor.ErrStopped) || errors.Is(err, context.Canceled))
+		if status == http.StatusServiceUnavailable && !interrupted && !errors.Is(err, errPortFull) {
+			n.web.unavailable.add(r, err.Error())
+		}
 	}
-	level := slog.LevelDebug // an outage would flood the log, and is logged elsewhere
+	level := slog.LevelDebug // a line for each request would flood the log during an outage
 	if status == http.StatusInternalServerError {
 		level = slog.LevelError
 	}

@@ -212,9 +212,10 @@ func recoverAsError(err *error) {
 // refuseOverload answers a request that exceeds a limit of the node's HTTP port, if the request is
 // for one of this API's routes. The node's plain-text response would contradict the document.
 func (s *service) refuseOverload(w http.ResponseWriter, r *http.Request, err error) bool {
-	handler, _ := s.mux.Handler(r)
+	handler, pattern := s.mux.Handler(r)
 	rt, ok := handler.(*route)
 	if ok {
+		r.Pattern = pattern // names the route in the node's log, even if middleware hides the mux from the node
 		rt.fail(w, r, err, progress{outcome: OutcomeNotDone})
 	}
 	return ok

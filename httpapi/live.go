@@ -121,6 +121,8 @@ func (rt *route) sendStates(stream *eventStream, r *http.Request, id string) (er
 		return true
 	})
 	if errors.Is(err, persistence.ErrOffsetAhead) {
+		// A refusal isn't logged, so let the node count this failure among those with the status 503.
+		troupe.Statuses{persistence.ErrOffsetAhead: http.StatusServiceUnavailable}.Explain(http.Header{}, r, err)
 		return refuse(http.StatusServiceUnavailable, "the database has lost the latest state; reconnect to receive the stored state")
 	}
 	// Usually the client is gone. If middleware has cancelled the request instead, it should reconnect.

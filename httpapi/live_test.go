@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"context"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -108,5 +109,23 @@ func TestALiveRouteEndsAfterAFinalState(t *testing.T) {
 		require.Equal(t, "204", node.Request("DELETE", "/funds/a", "").String())
 		require.Contains(t, ada.Request("GET", "/amounts/a", "").Body, "data: 0\n\n"+end)
 		require.NotEmpty(t, lookUp(t, node.Request("GET", "/openapi.json", "").Body, "paths", "/amounts/{id}", "get", "responses", "204"))
+	})
+}
+
+func TestAFullPortIsLoggedWithTheRouteButAStopIsNot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		warnings := warningsOf(t, func(n *troupe.Node) error {
+			n.Settings().HTTP.RequestsMax = 1
+			c, mux := new(charity), http.NewServeMux()
+			c.startFunds(n)
+			troupe.MustSucceed(httpapi.Mount(n, mux, config, c.routes))
+			return n.Serve(http.NewCrossOriginProtection().Handler(mux))
+		}, func(node *troupetest.Node) {
+			go node.Request("GET", "/funds/a/live", "") // remains open until the node stops
+			synctest.Wait()
+			requireReconnect(t, node.WithHeader("Accept", "text/event-stream").Request("GET", "/funds/b/live", ""))
+		})
+		require.Equal(t, 1, strings.Count(warnings, "\n"), warnings)
+		require.Contains(t, warnings, `"route":"GET /funds/{id}/live","count":1,"error":"the HTTP port is at its limit for streams"`)
 	})
 }

@@ -101,7 +101,7 @@ const portName = "management"
 func newPort(sys *actor.System, cfg Config) (port *httpserver.Port) {
 	return httpserver.NewPort(httpserver.PortConfig{
 		Name: portName, Limits: httpserver.ResourcesOf(sys.Memory().Limit()).Auxiliary(cfg.eventsMax()), Random: sys.Rand("management/http"),
-		Refuse: func(w http.ResponseWriter, r *http.Request) {
+		Refuse: func(w http.ResponseWriter, r *http.Request, _ httpserver.Refusal) {
 			w.Header().Set("Retry-After", port.RetryAfter())
 			writeError(w, r, http.StatusServiceUnavailable, "too many requests are open; this request had no effect, and may be repeated")
 		},

@@ -61,7 +61,7 @@ type PortConfig struct {
 	// Random is the source of the jitter in the Retry-After header.
 	Random *rand.Rand
 	// Refuse writes the response to a request that the port refuses.
-	Refuse http.HandlerFunc
+	Refuse func(w http.ResponseWriter, r *http.Request, why Refusal)
 }
 
 // Port limits the open requests of one HTTP port. After a call of [Port.Guard], it also limits the
@@ -127,7 +127,7 @@ func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 	if conn, ok := r.Context().Value(gatedConnKey{}).(*gatedConn); ok {
 		evicted, full = conn.pressure()
 	}
-	if isProbe(r) {
+	if IsProbe(r) {
 		if evicted { // net/http treats the eviction as a disconnect, and cancels
 			r = r.WithContext(context.WithoutCancel(r.Context()))
 		}
@@ -150,8 +150,8 @@ func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 	}
 }
 
-// isProbe reports whether a request has the customary path of a health check.
-func isProbe(r *http.Request) bool {
+// IsProbe reports whether a request has the customary path of a health check.
+func IsProbe(r *http.Request) bool {
 	switch r.URL.Path {
 	case "/alive", "/ready", "/startup", "/health", "/healthz", "/livez", "/readyz":
 		return (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0
@@ -277,7 +277,7 @@ func (p *Port) refuse(w http.ResponseWriter, r *http.Request, why Refusal) {
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(discardWithin)) // not every writer has deadlines
 		}
 	}
-	p.cfg.Refuse(w, r)
+	p.cfg.Refuse(w, r, why)
 }
 
 // RetryAfter returns a value for the Retry-After header of a request that has failed temporarily.

@@ -20,7 +20,7 @@ import (
 var roomy = Limits{Connections: Unlimited, Requests: Unlimited}
 
 func newPort(limits Limits) *Port {
-	return NewPort(PortConfig{Limits: limits, Random: rand.New(rand.NewPCG(1, 2)), Refuse: func(w http.ResponseWriter, _ *http.Request) {
+	return NewPort(PortConfig{Limits: limits, Random: rand.New(rand.NewPCG(1, 2)), Refuse: func(w http.ResponseWriter, _ *http.Request, _ Refusal) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}})
 }
