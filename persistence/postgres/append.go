@@ -153,6 +153,9 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends, claims []*re
 // transaction.
 func (w *writer) callForNewIDs(ctx context.Context, conn *pgx.Conn, appends, claims []*request) (stored bool, claimed map[string]bool, err error) {
 	b := &pgx.Batch{}
+	// If the database's default is SERIALIZABLE, these statements take predicate locks on index
+	// pages that other nodes insert into, and the server aborts many batches.
+	b.Queue(readCommittedSQL)
 	b.Queue(fixedPlansSQL + ", set_config('lock_timeout', '100ms', true), " + durableSQL)
 	stored = len(appends) == 0
 	// The appends come first, because they must lock the event table before the transaction is

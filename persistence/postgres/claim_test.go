@@ -72,6 +72,39 @@ func TestAClaimTakesOneRoundTripWhileIDsAreNew(t *testing.T) {
 	require.EqualValues(t, 1, roundTrips("d"))
 }
 
+// At a stricter level, the claims of different nodes would abort each other.
+func TestNewIDsAreStoredAtReadCommittedWhateverTheDefaultIs(t *testing.T) {
+	t.Parallel()
+	for name, route := range map[string]func(testing.TB, string) string{
+		"direct":           func(_ testing.TB, url string) string { return url },
+		"through a pooler": pgtest.Proxy,
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, url := t.Context(), pgtest.Database(t)
+			admin := connect(t, url)
+			_, err := admin.Exec(ctx, "ALTER DATABASE "+identifier(admin.Config().Database)+" SET default_transaction_isolation = serializable")
+			require.NoError(t, err)
+			s := expectingNewIDs(t, route(t, url), Config{})
+			_, err = admin.Exec(ctx, `CREATE TABLE levels (level text);
+				CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
+					AS $$ BEGIN INSERT INTO public.levels VALUES (TG_OP || ' ' || current_setting('transaction_isolation')); RETURN NULL; END $$;
+				CREATE TRIGGER note AFTER INSERT OR UPDATE ON troupe.head FOR EACH ROW EXECUTE FUNCTION note()`)
+			require.NoError(t, err)
+
+			_, err = s.Claim(ctx, "order", epoch)
+			require.NoError(t, err)
+			require.NoError(t, s.Append(ctx, "order", epoch, firstEvent))
+			var levels []string
+			require.NoError(t, admin.QueryRow(ctx, "SELECT array_agg(level ORDER BY level) FROM levels").Scan(&levels))
+			require.Equal(t, []string{"INSERT read committed", "UPDATE read committed"}, levels)
+
+			var next string
+			require.NoError(t, s.writing.QueryRow(ctx, "SHOW transaction_isolation").Scan(&next))
+			require.Equal(t, "serializable", next, "behind a pooler, the connection's next transaction may be the application's")
+		})
+	}
+}
+
 func TestAnIDIsNotNewIfAnythingOfItIsStored(t *testing.T) {
 	t.Parallel()
 	ctx, url := t.Context(), pgtest.Database(t)

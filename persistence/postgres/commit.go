@@ -42,6 +42,10 @@ func confirmed(conn *pgconn.PgConn, commit func() error) error {
 const (
 	// Each statement has to see the latest commits, whatever the database's default is.
 	beginSQL = `BEGIN ISOLATION LEVEL READ COMMITTED`
+	// readCommittedSQL does the same for the implicit transaction of a batch, and must be its first
+	// statement. The setting ends with the transaction, so it is safe behind a pooler. BEGIN would
+	// leave a failed batch's transaction open, and the pool would then discard the connection.
+	readCommittedSQL = `SET transaction_isolation = 'read committed'`
 	// warningsSQL enables warnings for the transaction, so that the store learns of a cancelled
 	// wait for a synchronous standby.
 	warningsSQL = `set_config('client_min_messages', 'warning', true)`
