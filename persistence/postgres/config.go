@@ -28,7 +28,8 @@ type Config struct {
 	//
 	// Timeout also limits how long a vanished process keeps its locks, and how long connecting may
 	// take. If the URL lists several hosts and has no connect_timeout, each host is allowed an
-	// equal part of that time.
+	// equal part of that time. It also limits the ping with which a pool tests an idle connection,
+	// unless the URL sets pool_ping_timeout, or the pgx configuration sets PingTimeout.
 	Timeout time.Duration
 	// CheckEvery is how often an idle store checks that its database accepts writes. Default 5 s.
 	// With a higher value, an outage is noticed later. The check runs only while Store.Err is being

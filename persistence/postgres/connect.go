@@ -31,6 +31,9 @@ func poolConfig(url string, cfg Config, most int) (*pgxpool.Config, error) {
 	c := base.Copy()
 	c.MaxConns = int32(most)
 	c.MinConns, c.MinIdleConns = 0, 0
+	// The pool pings an idle connection before it hands it out. If the server has lost power, a ping
+	// without a limit blocks the caller until TCP gives up, which takes about 15 minutes.
+	c.PingTimeout = cmp.Or(c.PingTimeout, cfg.timeout())
 	limitConnecting(c.ConnConfig, cfg) // before the pool fills in its own default
 	c.BeforeConnect = func(ctx context.Context, conn *pgx.ConnConfig) error {
 		if base.BeforeConnect != nil {

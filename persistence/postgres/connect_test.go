@@ -32,6 +32,19 @@ func TestConnectingMayTakeAsLongAsTimeout(t *testing.T) {
 	}
 }
 
+func TestAPingMayTakeAsLongAsTimeoutUnlessTheURLSetsALimit(t *testing.T) {
+	for url, want := range map[string]time.Duration{
+		"postgres://db1/shop":                      10 * time.Second,
+		"postgres://db1/shop?pool_ping_timeout=5m": 5 * time.Minute,
+		"host=db1 pool_ping_timeout=1s":            time.Second,
+	} {
+		c := configOf(t, url)
+		require.Equal(t, want, c.PingTimeout, url)
+		require.NoError(t, c.BeforeConnect(t.Context(), c.ConnConfig))
+		require.NotContains(t, c.ConnConfig.RuntimeParams, "pool_ping_timeout", "the server would refuse this parameter")
+	}
+}
+
 func TestConnectionsThatBecameReadOnlyAreReplaced(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

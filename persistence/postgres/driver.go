@@ -36,7 +36,8 @@ type Driver struct {
 	// this pool, which doesn't count towards ConnectionsMax. Troupe opens its other connections
 	// separately, from the pool's configuration, so that the application's queries can't use them
 	// up. The driver never closes the pool, but may close its idle connections while the server is
-	// at its connection limit. Default nil: none.
+	// at its connection limit. Set the pool's PingTimeout, or a query may wait for many minutes on an
+	// idle connection to a server that has lost power. Default nil: none.
 	Pool *pgxpool.Pool
 }
 

@@ -1,11 +1,14 @@
 package postgres_test
 
 import (
+	"context"
 	"net"
 	"net/url"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 
@@ -51,6 +54,30 @@ func TestAConnectionThatIsCutOrRefusedIsAnOutageOfTheDatabase(t *testing.T) {
 	proxy.Close()
 	_, err = db.Exec("SELECT 1")
 	require.True(t, outage.Database(err), "%v", err)
+}
+
+// When a server loses power, its connections go silent instead of being reset.
+func TestAQueryDoesntWaitForAnIdleConnectionThatIsSilent(t *testing.T) {
+	t.Parallel()
+	server, err := url.Parse(pgtest.Database(t))
+	require.NoError(t, err)
+	proxy, err := netfault.Start(ports.ForTest(t), server.Host)
+	require.NoError(t, err)
+	server.Host = proxy.Addr()
+	c, err := pgxpool.ParseConfig(server.String())
+	require.NoError(t, err)
+	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return true } // as after a second without use
+	db, err := postgres.Driver{PoolConfig: c, Config: postgres.Config{Timeout: time.Second}}.OpenDB(persistence.Location{})
+	require.NoError(t, err)
+	defer func() { _ = db.Close() }() // on a busy machine, closing may take longer than Timeout
+	defer proxy.Close()
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	answers := func() bool { return db.QueryRowContext(ctx, "SELECT 1").Scan(new(int)) == nil }
+	until(t, "the first connection is open", answers)
+	proxy.HalfOpen()
+	until(t, "a query has used another connection", answers)
 }
 
 func TestATransactionTimeoutIsAnOutageOfTheDatabase(t *testing.T) {
