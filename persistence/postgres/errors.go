@@ -19,6 +19,7 @@ const (
 	serializationFailure  = "40001"
 	deadlockDetected      = "40P01"
 	lockNotAvailable      = "55P03"
+	objectInUse           = "55006"
 	queryCanceled         = "57014"
 	undefinedTable        = "42P01"
 	adminShutdown         = "57P01"
@@ -74,6 +75,15 @@ const poolerFullAdvice = "the pooler has no connection left: raise the limit tha
 const unknownAuthorityAdvice = "if a private authority has signed the server's certificate, as on Amazon RDS, " +
 	"name the file with that authority's certificate in PGSSLROOTCERT, or in the URL's parameter sslrootcert"
 
+// The function await_writers of migration 7 raises an error that begins with blockedWritesText. It
+// advises cancelling a VACUUM, which needs more rights than a database's owner usually has. A
+// released migration can't change, so blockedWritesAdvice adds the other remedy here.
+const (
+	blockedWritesText   = "writes wait for one of two things to end"
+	blockedWritesAdvice = "if your user may not cancel the VACUUM, end the backup instead: stop its pg_dump, " +
+		"or pass its server process to pg_terminate_backend, and start it again once writes work"
+)
+
 // isFull reports whether err means that a connection limit was reached: that of the server or a
 // pooler, or a pool's temporary cap.
 func isFull(err error) bool {
@@ -98,6 +108,8 @@ func adviceFor(err error) string {
 		return poolerFullAdvice
 	case isFull(err):
 		return advice[tooManyConnections]
+	case c == objectInUse && strings.Contains(err.Error(), blockedWritesText):
+		return blockedWritesAdvice
 	case advice[c] == "" && len(c) == 5:
 		return advice[c[:2]]
 	}

@@ -100,12 +100,26 @@ func TestAWriteNamesTheVacuumAndTheBackupThatBlockIt(t *testing.T) {
 	err := failsWith(t, fmt.Sprintf("pg_cancel_backend(%d)", vacuum.PgConn().PID()), func() error { return appendFirst(t, s, "new") })
 	require.ErrorIs(t, err, persistence.ErrUnavailable)
 	require.ErrorContains(t, err, fmt.Sprint(backup.PgConn().PID()))
+	require.ErrorContains(t, err, "stop its pg_dump")
+	require.ErrorContains(t, s.Err(), "stop its pg_dump")
 
 	_, err = backup.Exec(t.Context(), "ROLLBACK")
 	require.NoError(t, err)
 	until(t, "a write succeeds", func() bool {
 		_, err := s.Claim(t.Context(), "new", owner)
 		return err == nil
+	})
+}
+
+func TestAChangeOfOwnerOffersToEndTheBackupThatBlocksIt(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	open(t, url, postgres.Config{Owner: "east", Timeout: time.Minute})
+	hold(t, url, vacuumLock)
+	hold(t, url, backupLock)
+	failsWith(t, "stop its pg_dump", func() error {
+		_, err := postgres.Open(t.Context(), url, postgres.Config{Owner: "west", TakeOverFrom: "east", Timeout: 4 * time.Second})
+		return err
 	})
 }
 
