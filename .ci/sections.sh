@@ -201,8 +201,8 @@ section_upgrade() {
 	go test -vet=off -timeout 20m ./e2e/upgrade/limits -v -baseline | grep -Ev ' (DBG|INF) '
 }
 
-# The procedures of docs/operate/databases.md and faults of the server, against real servers; and the slower
-# variants of the conformance kit.
+# The procedures of docs/operate/databases.md and discovery.md, and faults of the server, against real servers; and the
+# slower variants of the conformance kit.
 section_runbooks() {
 	need_postgres
 	go test -vet=off -timeout 20m ./persistence/postgres -run '^TestRunbook' -v -runbooks

@@ -73,6 +73,11 @@ func (r *rollReporter) report(ctx *actor.Context) {
 	}
 	concurrent.Store(&r.c.rollWait, &why)
 	switch {
+	case err != nil && state == roll.Member && r.discovers:
+		// Without seeds, the database is a new node's only way to find this member.
+		r.warnOfDatabase(ctx, "this member can't show through the database that it is running, so a new node that can use the database "+
+			"could form a second cluster; if the password has changed, stop all nodes before you start new ones, "+
+			"or start those with -seeds "+r.c.self.Addr)
 	case err != nil && state == roll.Member:
 		r.warnOfDatabase(ctx, "this member can't show through the database that it is running, so a node that is cut off could form a second cluster")
 	case err != nil && r.discovers && why != "":
