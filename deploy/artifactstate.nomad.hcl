@@ -45,7 +45,8 @@ job "artifactstate" {
       }
     }
 
-    # A node that was declared dead ends with code 3, and a new process takes its place.
+    # A node exits with code 3 if it was declared dead, and with 1 if its database is down at the
+    # start. With the mode "delay", Nomad never gives up.
     restart {
       attempts = 10
       interval = "5m"

@@ -94,3 +94,35 @@ func TestANewServiceListensOnEitherKindOfPodAddress(t *testing.T) {
 func TestANewServiceBringsItsOwnTimeZones(t *testing.T) {
 	require.Contains(t, readText(t, "skeleton/main.go.tmpl"), `_ "time/tzdata"`)
 }
+
+// A node exits with code 1 if its database is down when it starts. That can last for any time, so no
+// platform may give up after a number of attempts.
+func TestEveryDeploymentKeepsRestartingANodeThatFails(t *testing.T) {
+	generated := t.TempDir()
+	require.NoError(t, service{Module: "shop", Name: "shop"}.write(generated))
+	for _, dir := range []string{"../../deploy", generated} {
+		var compose struct {
+			Services map[string]struct{ Image, Restart string }
+		}
+		require.NoError(t, yaml.Unmarshal([]byte(readText(t, dir, "compose.yaml")), &compose))
+		nodes := 0
+		for name, s := range compose.Services {
+			if strings.HasSuffix(s.Image, ":dev") {
+				nodes++
+				require.Equal(t, "on-failure", s.Restart, "%s in %s", name, dir)
+			}
+		}
+		require.Positive(t, nodes, dir)
+
+		var workload struct{ Kind string }
+		require.NoError(t, yaml.Unmarshal([]byte(readText(t, dir, "kubernetes/base/deployment.yaml")), &workload))
+		require.Equal(t, "Deployment", workload.Kind, "its pods always restart their containers")
+	}
+
+	unit, process, _ := strings.Cut(readText(t, "../../deploy/artifactstate.service"), "\n[Service]\n")
+	require.Contains(t, unit, "\nStartLimitIntervalSec=0\n", "systemd ignores this key in other sections")
+	require.Contains(t, process, "\nRestart=on-failure\n")
+	require.NotRegexp(t, `(?m)^(RestartPreventExitStatus|SuccessExitStatus)=.*\b1\b`, process)
+
+	require.Regexp(t, `restart \{[^}]*mode\s*= "delay"`, readText(t, "../../deploy/artifactstate.nomad.hcl"))
+}
