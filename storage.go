@@ -148,8 +148,9 @@ func errNoDriver(url, flag string, drivers []persistence.Driver) error {
 }
 
 // plainURL matches a URL in which the credentials can be identified unambiguously. Group 1 is the
-// scheme, and group 2 is the host and path.
-var plainURL = regexp.MustCompile(`^(\w+://)(?:[^@/]*@)?([^@?=]*)(?:\?[^@]*)?$`)
+// scheme, and group 2 is the host and path. An @ after a ? is ambiguous, because it may be part of
+// a password among the parameters.
+var plainURL = regexp.MustCompile(`^(\w+://)(?:[^@/?]*@)?([^@?=]*)(?:\?[^@]*)?$`)
 
 // describeStore returns the store's location in a form that is safe to log, without credentials.
 func describeStore(url string) string {
