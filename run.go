@@ -16,7 +16,6 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
-	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -133,6 +132,8 @@ type process struct {
 	warnings []string // warnings about the settings, kept until there is a logger
 	setup    func(*Node) error
 	storage  *storage
+	// tokenSource is the variable that supplies the management token, or "".
+	tokenSource string
 	// Wrapper that delays the search for the cluster until setup has succeeded; nil if
 	// Cluster.Bootstrap isn't set.
 	discovery *heldDiscovery
@@ -145,6 +146,7 @@ type process struct {
 // set, an interrupt or SIGTERM stops the node.
 func (p *process) run(ctx context.Context, name string, o Options, signals bool) (err error) {
 	s := p.settings
+	p.tokenSource = s.tokenSource(o)
 	if stopped, err := p.openStorage(ctx, name, o.Drivers, signals); stopped || err != nil {
 		return err
 	}
@@ -250,7 +252,7 @@ func (p *process) start(n *Node) error {
 	if err := p.discovery.release(n.cluster); err != nil {
 		return err
 	}
-	if err := manage(n); err != nil {
+	if err := manage(n, p.storage, p.tokenSource); err != nil {
 		return err
 	}
 	switch c := p.settings.Cluster; {
@@ -260,22 +262,6 @@ func (p *process) start(n *Node) error {
 		return n.cluster.JoinSeeds(c.Seeds...)
 	}
 	return n.cluster.JoinSeeds(n.cluster.Self().Addr)
-}
-
-// manage starts the node's management API. If Management.Listen is None, it opens no port, but the
-// node still answers management requests from other nodes.
-func manage(n *Node) (err error) {
-	c := n.settings.Management
-	if c.Journal == nil && c.Token != "" && n.backend.Store != nil {
-		c.Journal = n.backend.Store
-	}
-	if c.Listen == None {
-		c.Listen = ""
-		_, err = management.Handler(n.cluster, c)
-	} else if _, err = management.Start(n.cluster, c); err != nil {
-		err = fmt.Errorf("%w (flag -management)", err)
-	}
-	return err
 }
 
 // unbindMargin is the time allowed for closing the HTTP server, in addition to Drain and Grace.

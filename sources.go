@@ -20,7 +20,6 @@ import (
 
 // Environment variables that a node reads in addition to those that package config reads.
 const (
-	tokenVariable  = "TROUPE_TOKEN" // management token; the troupe command reads it too
 	secretVariable = "CLUSTER_SECRET"
 	// alsoVariable holds a second secret that the node accepts while the first is being replaced.
 	alsoVariable = "CLUSTER_SECRET_ALSO"
@@ -40,6 +39,8 @@ func Check(name string, o Options) (warnings []string, err error) {
 	asked, err := load(name, o, config.Loader.Check)
 	if err == nil {
 		err = checkConnectionsMax(name, asked.settings.Store, o.Drivers)
+	} else if asked.settings != nil {
+		err = setting.NameToken(err, asked.settings.tokenSource(o))
 	}
 	return asked.warnings, err
 }
@@ -193,7 +194,7 @@ func checkNewFile(source, file string, drivers []persistence.Driver) (warning st
 // readFlags applies the flags in args to s. It also reads the management token and the cluster
 // secret from the environment, unless they are already set.
 func (s *Settings) readFlags(flags *flag.FlagSet, args []string, plaintextIsSet bool) error {
-	s.Management.Token = cmp.Or(s.Management.Token, setting.Trim(os.Getenv(tokenVariable)))
+	s.Management.Token = cmp.Or(s.Management.Token, setting.Trim(os.Getenv(setting.TokenVariable)))
 	if err := flags.Parse(args); err != nil {
 		return fmt.Errorf("%w; %w", err, errUsage)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/internal/testing/frozen"
 )
 
@@ -43,8 +44,8 @@ func keysBelow(t reflect.Type, above string, enclosing []reflect.Type) (lines []
 
 func valuesOf(t reflect.Type) []string {
 	switch {
-	case words[t] != nil:
-		return words[t]
+	case setting.EnumNames(t) != nil:
+		return setting.EnumNames(t)
 	case t == reflect.TypeFor[time.Duration]():
 		return []string{"<duration>"}
 	case t == reflect.TypeFor[byteSize]():

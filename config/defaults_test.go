@@ -28,6 +28,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -107,7 +108,7 @@ func defaultsOf(t *testing.T, s sources) map[string]constant.Value {
 		switch {
 		case slices.Contains(derived, key.field.name):
 			delete(defaults, key.field.name)
-		case !reported || forms.styleOf(key.typ) != scalar || words[key.typ] != nil || key.typ.Kind() == reflect.Bool:
+		case !reported || forms.styleOf(key.typ) != scalar || setting.EnumNames(key.typ) != nil || key.typ.Kind() == reflect.Bool:
 		default:
 			defaults[key.field.name] = parseReported(t, key.typ, text)
 		}

@@ -6,10 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/ops/setting"
-	"github.com/troupe-go/troupe/remote"
 )
 
 // byteSize is a number of bytes, such as 4MiB.
@@ -157,14 +154,6 @@ func (c catalog) branches(t reflect.Type) (all []branch) {
 		}
 	}
 	return all
-}
-
-// words lists, for each enumeration type, the names that the file uses for the values 0, 1, 2 and
-// so on.
-var words = map[reflect.Type][]string{
-	reflect.TypeFor[cluster.Discovery]():        {"none", "database"},
-	reflect.TypeFor[membership.Compatibility](): {"enforce", "warn", "ignore"},
-	reflect.TypeFor[remote.Class]():             {"member", "client", "observer"},
 }
 
 // sizes is the set of fields that hold a number of bytes, and accept a unit as in 4MiB.

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/client/gateway"
 	"github.com/troupe-go/troupe/cluster/clustermetrics"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // reach visits all structs that can be reached from a type.
@@ -44,8 +45,8 @@ func (r reach) walk(t reflect.Type) {
 			if forms.styleOf(f.typ) == unwritten {
 				r.Errorf("%s can't be set by a file: give its type a form in form.go, or add the field to inCode in field.go, with a reason", f.name)
 			}
-			if f.typ.Kind() == reflect.Uint8 && words[f.typ] == nil {
-				r.Errorf("%s has no names for its values: add them to words in field.go", f.name)
+			if f.typ.Kind() == reflect.Uint8 && setting.EnumNames(f.typ) == nil {
+				r.Errorf("%s has no names for its values: add them to setting.EnumNames", f.name)
 			}
 			if hidden.MatchString(f.name) && f.typ.Kind() == reflect.String && !secrets[f.name] {
 				r.Errorf("%s seems to be a secret: add it to secrets in field.go", f.name)

@@ -159,7 +159,7 @@ func (r *reference) value(b branch) string {
 	if b.typ.Kind() == reflect.Bool {
 		return "false"
 	}
-	if names := words[b.typ]; names != nil {
+	if names := setting.EnumNames(b.typ); names != nil {
 		return names[0]
 	}
 	if forms.styleOf(b.typ) != scalar {

@@ -98,7 +98,7 @@ func setScalar(to reflect.Value, t reflect.Type, s string) error {
 		*u = d
 		return err
 	}
-	if names := words[t]; names != nil {
+	if names := setting.EnumNames(t); names != nil {
 		i := slices.Index(names, strings.ToLower(s))
 		if i < 0 {
 			return fmt.Errorf("want one of %s", strings.Join(names, ", "))

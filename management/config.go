@@ -88,6 +88,7 @@ type Config struct {
 const (
 	listenDefault = "127.0.0.1:8558"
 	minToken      = 16
+	tokenKey      = "management.token" // the key of Config.Token in a configuration file
 )
 
 func (c Config) listen() string              { return cmp.Or(c.Listen, listenDefault) }

@@ -42,7 +42,16 @@ func isDashboard(path string) bool {
 	return path == "" || path == dashboardPath || strings.HasPrefix(path, dashboardPath+"/")
 }
 
-func serveDashboard(w http.ResponseWriter, r *http.Request) {
+// signInPage is the file that tells the user where to find the token. It names tokenKey, which
+// [dashboard.serve] replaces if the token comes from elsewhere.
+const signInPage = "pages/signin.js"
+
+// dashboard serves the dashboard's files.
+type dashboard struct {
+	tokenSource string // the environment variable or flag that supplies the token, or ""
+}
+
+func (d dashboard) serve(w http.ResponseWriter, r *http.Request) {
 	name, inside := strings.CutPrefix(r.URL.Path, dashboardPath+"/")
 	if !inside {
 		w.Header().Set("Location", "dashboard/") // relative: the handler may be mounted below another path
@@ -55,6 +64,9 @@ func serveDashboard(w http.ResponseWriter, r *http.Request) {
 	if err != nil || contentType == "" {
 		writeError(w, r, http.StatusNotFound, "the dashboard has no such file")
 		return
+	}
+	if name == signInPage && d.tokenSource != "" {
+		text = bytes.ReplaceAll(text, []byte(tokenKey), []byte(d.tokenSource))
 	}
 	h := w.Header()
 	h.Set("Content-Type", contentType)

@@ -1,6 +1,7 @@
 package management
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
 	"net"
@@ -15,6 +16,8 @@ import (
 type guard struct {
 	sys *actor.System
 	cfg Config
+	// tokenSource is the environment variable or flag that supplies cfg.Token, or "" if there is none.
+	tokenSource string
 }
 
 // admit reports whether r may proceed, and writes an error response if not. It refuses requests
@@ -26,7 +29,7 @@ func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	case !g.allowsHost(r.Host):
 		writeError(w, r, http.StatusMisdirectedRequest, "this node isn't known as "+r.Host+"; name it in Hosts")
 	case g.cfg.Token == "":
-		writeError(w, r, http.StatusForbidden, "this needs a token, and the node was started without one")
+		writeError(w, r, http.StatusForbidden, "this needs a token, and the node was started without one: set "+cmp.Or(g.tokenSource, tokenKey))
 	case !g.authorized(r):
 		w.Header().Set("WWW-Authenticate", `Bearer, Basic realm="troupe"`)
 		writeError(w, r, http.StatusUnauthorized, "send the token as Authorization: Bearer …")

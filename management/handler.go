@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
@@ -17,9 +18,10 @@ func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
 		return nil, err
 	}
 	sys := cl.System()
+	tokenSource := component.ServiceOf(sys).TokenSource
 	d := dependencies{
 		cl: cl, sys: sys, cfg: cfg, slots: make(streamSlots, cfg.eventsMax()),
-		peers: &peers{cl: cl, writes: cfg.Writes}, doctor: doctorHandler{cl, cfg.Accepted},
+		peers: &peers{cl: cl, writes: cfg.Writes, tokenSource: tokenSource}, doctor: doctorHandler{cl, cfg.Accepted},
 		metrics: &metricsHandler{cl: cl, application: cfg.Metrics, timeout: cfg.checkTimeout()},
 	}
 	if err := d.doctor.examineOnce(); err != nil {
@@ -34,7 +36,7 @@ func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
 	if err := d.startServing(); err != nil {
 		return nil, err
 	}
-	g, probes := guard{sys, cfg}, newProbes(sys, cfg)
+	g, probes := guard{sys, cfg, tokenSource}, newProbes(sys, cfg)
 	health.Of(cl).Add(probes)
 	return &handler{cl, g, probesHandler{cl, probes, g}, d.metrics, d.peers.routes, d.peers}, nil
 }
@@ -129,7 +131,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // public returns the handler for path if that path is served without the token, and nil otherwise.
 func (h *handler) public(path string) http.HandlerFunc {
 	if isDashboard(path) {
-		return serveDashboard
+		return dashboard{h.guard.tokenSource}.serve
 	}
 	switch path {
 	case "/alive":

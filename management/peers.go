@@ -59,6 +59,9 @@ type peers struct {
 	cl     *cluster.Cluster
 	routes routeTable
 	writes bool // whether this node accepts forwarded write requests
+	// tokenSource is the environment variable or flag that supplies this node's token, or "". Other
+	// nodes probably run the same program, so errors about their token name it.
+	tokenSource string
 }
 
 // serveLocally calls this node's HTTP handler for q and returns the recorded response. It serves
@@ -123,9 +126,9 @@ func (p *peers) request(ctx context.Context, addr, method string, q peerRequest)
 	r, err := actor.AskAs[peerResponse](ctx, p.cl.System().RefAt(addr, "/system/"+responderName), message)
 	switch {
 	case errors.Is(err, codec.ErrUnregistered):
-		return r, fmt.Errorf("%s has no management with a Token: start one there, too", addr)
+		return r, fmt.Errorf("%s has no management with a %s: start one there, too", addr, p.tokenName())
 	case err != nil:
-		return r, fmt.Errorf("%s doesn't answer; the node may be frozen or overloaded, or have no management server with a Token: %w", addr, err)
+		return r, fmt.Errorf("%s doesn't answer; the node may be frozen or overloaded, or have no management server with a %s: %w", addr, p.tokenName(), err)
 	}
 	if r.Status < 200 || r.Status > 599 { // net/http panics on an invalid status code
 		return r, fmt.Errorf("%s answers with status %d, which HTTP doesn't have", addr, r.Status)
@@ -164,4 +167,12 @@ func (p *peers) timeout(q peerRequest) time.Duration {
 	}
 	query, _ := url.ParseQuery(q.Query) // the other node rejects a malformed query
 	return forwardTimeout + found.duration(query)
+}
+
+// tokenName returns the term for the token in errors about other nodes.
+func (p *peers) tokenName() string {
+	if p.tokenSource == "" {
+		return "Token"
+	}
+	return "token from " + p.tokenSource
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/sharding"
@@ -38,6 +39,9 @@ func (h settingsHandler) get(w http.ResponseWriter, _ *http.Request) {
 		if !strings.HasPrefix(c.Name, "sharding-") { // shard coordinators follow the settings above
 			body.add("singletons."+c.Name, reflect.ValueOf(c))
 		}
+	}
+	for key, value := range component.ServiceOf(h.cl.System()).Settings {
+		body.add(key, reflect.ValueOf(value))
 	}
 	writeJSON(w, http.StatusOK, adminapi.Settings{Settings: body})
 }
@@ -73,8 +77,16 @@ func (b flatConfig) add(name string, v reflect.Value) {
 		}
 	case reflect.Func, reflect.Chan, reflect.UnsafePointer:
 	default:
-		b[name] = fmt.Sprint(v.Interface())
+		b[name] = formatScalar(v)
 	}
+}
+
+// formatScalar formats v, and uses the name that a configuration file has for it if there is one.
+func formatScalar(v reflect.Value) string {
+	if names := setting.EnumNames(v.Type()); names != nil && v.Uint() < uint64(len(names)) {
+		return names[v.Uint()]
+	}
+	return fmt.Sprint(v.Interface())
 }
 
 // addAll stores the slice v under name. Structs are added individually as name[i]; other elements
@@ -85,7 +97,7 @@ func (b flatConfig) addAll(name string, v reflect.Value) {
 		if e := v.Index(i); e.Kind() == reflect.Struct {
 			b.add(fmt.Sprintf("%s[%d]", name, i), e)
 		} else {
-			texts = append(texts, fmt.Sprint(e.Interface()))
+			texts = append(texts, formatScalar(e))
 		}
 	}
 	if texts != nil || v.Len() == 0 {

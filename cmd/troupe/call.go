@@ -26,6 +26,8 @@ type call struct {
 	url    string // base URL of the management API, with any credentials
 	base   string // base URL with credentials redacted, for error messages
 	client http.Client
+	// tokenSource is the flag or environment variable that has supplied the token, for errors.
+	tokenSource string
 }
 
 func newCall(sh shell, o options) (*call, error) {
@@ -70,8 +72,11 @@ func throughSocket(path string) http.RoundTripper {
 // -token-file, TROUPE_TOKEN and TROUPE_TOKEN_FILE that is set.
 func (c *call) findToken() error {
 	file := c.tokenFile
+	c.tokenSource = "-token"
+	fileSource := "-token-file"
 	if c.token == "" && file == "" {
-		c.token, file = c.getenv("TROUPE_TOKEN"), c.getenv("TROUPE_TOKEN_FILE")
+		c.tokenSource, fileSource = setting.TokenVariable, "TROUPE_TOKEN_FILE"
+		c.token, file = c.getenv(c.tokenSource), c.getenv(fileSource)
 	}
 	c.token = setting.Trim(c.token)
 	if c.token != "" || file == "" {
@@ -81,7 +86,7 @@ func (c *call) findToken() error {
 	if err != nil {
 		return fmt.Errorf("read the token: %w", err)
 	}
-	c.token = setting.Trim(string(b))
+	c.token, c.tokenSource = setting.Trim(string(b)), fileSource
 	return nil
 }
 
@@ -176,7 +181,7 @@ func (c *call) refusal(path string, status int, body []byte) error {
 	case status == http.StatusUnauthorized && c.token == "":
 		return fmt.Errorf("%s wants a token: set TROUPE_TOKEN_FILE, TROUPE_TOKEN or -token-file", c.base)
 	case status == http.StatusUnauthorized:
-		return fmt.Errorf("%s %w", c.base, errOtherToken)
+		return fmt.Errorf("%s %w than the one from %s", c.base, errOtherToken, c.tokenSource)
 	case text != "":
 		return fmt.Errorf("%s refuses: %s", c.base, text)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/remote"
@@ -81,6 +82,10 @@ func (c *call) lighthouse() (cluster.Runner, error) {
 		}
 		s.Cluster.Remote.Secrets = []remote.Secret{secret}
 	}
+	tokenSource := c.tokenSource
+	if c.token == "" && s.Management.Token != "" {
+		tokenSource = "" // the token comes from the configuration
+	}
 	s.Management.Listen, s.Management.Token = cmp.Or(setting.Trim(c.management), s.Management.Listen), cmp.Or(c.token, s.Management.Token)
 	return cluster.Runner{
 		Name: s.Cluster.Name, System: s.System, Cluster: s.Cluster, Signals: true, RestartAfter: 2 * time.Second,
@@ -88,8 +93,11 @@ func (c *call) lighthouse() (cluster.Runner, error) {
 			if s.Management.Listen == "none" {
 				return nil
 			}
+			if err := component.SetService(cl.System(), component.Service{TokenSource: tokenSource}); err != nil {
+				return err
+			}
 			_, err := management.Start(cl, s.Management)
-			return err
+			return setting.NameToken(err, tokenSource)
 		},
 		Up: func(_ context.Context, cl *cluster.Cluster) error {
 			_, err := fmt.Fprintf(c.out, "lighthouse of cluster %s at %s\n", cl.Name(), cl.Self().Addr)

@@ -88,10 +88,11 @@ func TestALighthouseFormsAClusterByBootstrap(t *testing.T) {
 
 func TestALighthouseThatCantStartExplainsWhy(t *testing.T) {
 	for line, want := range map[string]string{
-		"troupe lighthouse -secret not-there":   "-secret: ",
-		"troupe lighthouse -config not-there":   "read configuration: ",
-		"troupe lighthouse -seeds nowhere":      "nowhere",
-		"troupe lighthouse -listen 10.0.0.1:9x": "10.0.0.1:9x",
+		"troupe lighthouse -secret not-there":              "-secret: ",
+		"troupe lighthouse -config not-there":              "read configuration: ",
+		"troupe lighthouse -seeds nowhere":                 "nowhere",
+		"troupe lighthouse -listen 10.0.0.1:9x":            "10.0.0.1:9x",
+		"troupe lighthouse -listen 127.0.0.1:0 -token dev": "-token has 3 bytes",
 	} {
 		got := enter(handlers{}, line)
 		require.Contains(t, got, want)

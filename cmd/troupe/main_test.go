@@ -358,20 +358,21 @@ func TestTheTokenComesFromFlagsVariablesOrAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	require.NoError(t, os.WriteFile(file, []byte("from the file\n"), 0o600))
 	for _, c := range []struct {
-		flags options
-		env   map[string]string
-		want  string
+		flags        options
+		env          map[string]string
+		want, source string
 	}{
-		{want: ""},
-		{env: map[string]string{"TROUPE_TOKEN_FILE": file}, want: "from the file"},
-		{env: map[string]string{"TROUPE_TOKEN_FILE": file, "TROUPE_TOKEN": "env"}, want: "env"},
-		{flags: options{tokenFile: file}, env: map[string]string{"TROUPE_TOKEN": "env"}, want: "from the file"},
-		{flags: options{tokenFile: file, token: "flag"}, want: "flag"},
+		{want: "", source: "TROUPE_TOKEN"},
+		{env: map[string]string{"TROUPE_TOKEN_FILE": file}, want: "from the file", source: "TROUPE_TOKEN_FILE"},
+		{env: map[string]string{"TROUPE_TOKEN_FILE": file, "TROUPE_TOKEN": "env"}, want: "env", source: "TROUPE_TOKEN"},
+		{flags: options{tokenFile: file}, env: map[string]string{"TROUPE_TOKEN": "env"}, want: "from the file", source: "-token-file"},
+		{flags: options{tokenFile: file, token: "flag"}, want: "flag", source: "-token"},
 	} {
 		c.flags.node, c.flags.timeout = "https://shop.example/ops/", 1
 		got, err := newCall(shell{getenv: func(name string) string { return c.env[name] }}, c.flags)
 		require.NoError(t, err)
 		require.Equal(t, c.want, got.token)
+		require.Equal(t, c.source, got.tokenSource)
 		require.Equal(t, "https://shop.example/ops", got.base)
 	}
 }

@@ -2,7 +2,8 @@
 // and compares them between nodes.
 //
 // [Key] converts the name of a config struct's field to the key that is used in configuration
-// files, and in a running node's report of its configuration.
+// files, and in a running node's report of its configuration. [EnumNames] does the same for the
+// values of enumerations.
 //
 // Files, environment variables and flags share the parsers, such as [ParseDuration] and
 // [Addresses], so a value means the same in all of them.

@@ -7,6 +7,9 @@ import { bytes, count } from "../format.js";
 export const title = "Sign in";
 export const every = 5;
 
+// The server replaces this name if a variable or a flag supplies the token.
+const tokenSource = "management.token";
+
 // shown maps the metrics that this page displays to their labels and formatters.
 const shown = {
 	troupe_cluster_members: ["Members", count],
@@ -45,6 +48,6 @@ export function view({ alive, ready, sums }, { signIn, reason }) {
 			reason && h("p", { class: "notice", role: "alert" }, reason),
 			h("label", { for: "token" }, "Token"),
 			h("input", { id: "token", name: "token", type: "password", required: true, autocomplete: "off", autofocus: true, "aria-describedby": "token-help" }),
-			h("p", { id: "token-help", class: "soft" }, "It is the ", h("code", {}, "Token"), " in the node's ", h("code", {}, "management.Config"), ". This tab keeps it until you close it."),
+			h("p", { id: "token-help", class: "soft" }, "It is the value of the node's ", h("code", {}, tokenSource), ". This tab keeps it until you close it."),
 			h("button", {}, "Sign in")));
 }
