@@ -103,7 +103,10 @@ func TestAnIDThatNoStoreAcceptsIsRefusedWithoutAFailure(t *testing.T) {
 }
 
 // limitedCharge is a request with a limit of two concurrent asks on each node.
-type limitedCharge struct{ actor.Returns[bool] }
+type limitedCharge struct {
+	actor.Returns[bool]
+	actor.MessageOf[limitedCharge]
+}
 
 func (limitedCharge) RequestTraits() actor.RequestTraits { return actor.RequestTraits{OpenMax: 2} }
 
@@ -112,6 +115,34 @@ type slowCharger struct{}
 func (slowCharger) Receive(ctx *actor.Context, m limitedCharge) {
 	answer := actor.ReplyLater(ctx, m)
 	ctx.System().Clock().AfterFunc(2*time.Second, func() { answer.Reply(true) })
+}
+
+// chargeForwarder consults the charger with CallThen, and then forwards the request to it.
+type chargeForwarder struct{ charger actor.Ref[limitedCharge] }
+
+func (f chargeForwarder) Receive(ctx *actor.Context, m limitedCharge) {
+	actor.CallThen(ctx, f.charger, m, func(bool, error) { ctx.Forward(f.charger) })
+}
+
+func TestAFixedLimitForgetsAnAskThatACallbackForwardsToAnotherNode(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		nodes := troupetest.Simulate(w, func(n *troupe.Node) error {
+			return codec.Register[limitedCharge](n.System().Registry(), "test.limitedCharge")
+		}).Fleet(2)
+		w.Run(30 * time.Second)
+		here, there := nodes[0].System(), nodes[1].System()
+		charger, err := actor.SpawnTyped(there, "charger", func() actor.Receiver[limitedCharge] { return slowCharger{} })
+		require.NoError(w.T(), err)
+		remote := actor.Narrow[limitedCharge](here.RefOf(charger.Location()))
+		forwarder, err := actor.SpawnTyped(here, "", func() actor.Receiver[limitedCharge] { return chargeForwarder{remote} }, actor.ShedAsks(true))
+		require.NoError(w.T(), err)
+		// The asks come from the charger's node, so their answers never pass through the forwarder's.
+		fromThere := actor.Narrow[limitedCharge](there.RefOf(forwarder.Location()))
+		for range 3 { // one more than the limit
+			nodes[1].Do(func() { _, err = actor.Ask(context.Background(), fromThere, limitedCharge{}) })
+			require.NoError(w.T(), err)
+		}
+	})
 }
 
 func TestAFixedLimitAppliesOnEachHostBeforeAnEntityStarts(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 // limitedCall is a request of which one at a time may be open for each provider.
 type limitedCall struct {
 	actor.Returns[bool]
+	actor.MessageOf[limitedCall]
 	provider string
 	handle   func(*actor.Context)
 }
@@ -44,6 +45,12 @@ func TestAFixedLimitCountsAnAskWhileItIsOpen(t *testing.T) {
 			actor.Go(ctx, func(context.Context) (bool, error) { time.Sleep(d); return true, nil }, func(bool, error) {})
 		}
 	}
+	callThen := func(then func(*actor.Context)) func(*actor.Context) {
+		return func(ctx *actor.Context) {
+			self := actor.Self[limitedCall](ctx)
+			actor.CallThen(ctx, self, limitedCall{provider: "nested", handle: answerAfter(0)}, func(bool, error) { then(ctx) })
+		}
+	}
 	spawn := func(t *testing.T, sys *actor.System, r actor.Receiver[limitedCall]) actor.Ref[limitedCall] {
 		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[limitedCall] { return r }, actor.ShedAsks(true))
 		require.NoError(t, err)
@@ -68,7 +75,10 @@ func TestAFixedLimitCountsAnAskWhileItIsOpen(t *testing.T) {
 		"until its callback returns": {open: 9 * s, handle: func(ctx *actor.Context) {
 			actor.AwaitCall(ctx, func(_ context.Context, done func(bool, error)) { done(true, nil) }, func(bool, error) { time.Sleep(9 * s) })
 		}},
-		"until the work of a stopped actor ends": {handle: func(ctx *actor.Context) { workFor(9 * s)(ctx); ctx.Stop(ctx.Self()) }, open: 9 * s},
+		"until its deadline, after a callback of CallThen":                 {handle: callThen(func(*actor.Context) {}), open: 5 * s},
+		"until a callback of CallThen returns":                             {handle: callThen(func(*actor.Context) { time.Sleep(9 * s) }), open: 9 * s},
+		"until its deadline, after a callback of CallThen stops the actor": {open: 5 * s, handle: callThen(func(ctx *actor.Context) { ctx.Stop(ctx.Self()) })},
+		"until the work of a stopped actor ends":                           {handle: func(ctx *actor.Context) { workFor(9 * s)(ctx); ctx.Stop(ctx.Self()) }, open: 9 * s},
 		"once, although it is stashed": {open: 2 * s, handle: func(ctx *actor.Context) {
 			if stashed {
 				answerAfter(2 * s)(ctx)

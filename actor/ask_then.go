@@ -94,6 +94,7 @@ func (a *asyncAsk[R]) ended(w *worker) {
 // the asking turn, because a receiver that keeps the ask's ref would otherwise keep them in memory.
 func (a *asyncAsk[R]) run() {
 	then := a.then
-	a.k, a.request, a.answered, a.then = continuation{}, nil, nil, nil
+	a.k = continuation{permit: a.k.permit} // cell.runContinuation releases the permit afterwards
+	a.request, a.answered, a.then = nil, nil, nil
 	then(a.value, a.err)
 }
