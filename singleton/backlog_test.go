@@ -199,6 +199,28 @@ func TestALeavingSenderWaitsForHalfOfItsDeadline(t *testing.T) {
 	}
 }
 
+func TestALeavingSenderWaitsForAHandOverThatEndsBeforeItsDeadline(t *testing.T) {
+	for name, knowsHost := range map[string]bool{"it has sent before": true, "it sends for the first time": false} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, w *world) {
+				w.slow = 7 * time.Second
+				nodes := w.up("a:1", "b:1", "c:1")
+				host, sender := nodes[0], nodes[2]
+				if knowsHost {
+					sender.mustBe("a:1")
+				}
+				var stops sync.WaitGroup
+				defer stops.Wait()
+				stops.Go(func() { w.Stop(host.Cluster) })
+				time.Sleep(time.Second)
+				sender.ref.Tell(order{1})
+				sender.stopWithin(10 * time.Second)
+				require.Equal(t, []int{1}, w.handled())
+			})
+		})
+	}
+}
+
 func TestADeadlineDoesNotCutTheTransferOfABacklogShort(t *testing.T) {
 	withFailedHost(t, time.Hour, false, func(f *failedHost) {
 		f.a.ref.Tell(tripwire{sync.OnceFunc(func() { f.Stall(f.b.Cluster) })})

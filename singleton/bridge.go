@@ -131,10 +131,13 @@ func (b *bridge) requeueDue(buffer *forward.Queue[envelope], host *failover.Peer
 func (b *bridge) pass(e envelope) bool {
 	passes := e.ticket.Pass()
 	if !passes {
-		b.sys.Drop(b.manager, e.msg, e.from, actor.DropUnreachable)
+		b.drop(e)
 	}
 	return passes
 }
+
+// drop makes e, an ask that timed out in the buffer, a dead letter.
+func (b *bridge) drop(e envelope) { b.sys.Drop(b.manager, e.msg, e.from, actor.DropUnreachable) }
 
 // wrapped calls wrap to enclose the user's message in a protocol message for another node's
 // manager. Any trace context is moved from the user's message to the result.

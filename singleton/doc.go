@@ -39,10 +39,14 @@
 //     become dead letters. So Tell keeps the newest messages. TryTell, TellFrom and Offer instead
 //     return an error that matches actor.ErrMailboxFull where they would displace a message, unless
 //     the sender is an ask. They go by the buffer's state at the time of the call, so a message can
-//     still be displaced if the instance is lost just after a burst was accepted.
+//     still be displaced if the instance is lost just after a burst was accepted. An ask that
+//     times out frees its place within 200 ms.
+//   - While the instance restarts, its host buffers the messages of all nodes, up to its own
+//     [Config].BufferMax. Senders on other nodes aren't blocked or refused when that buffer is full.
 //   - A leaving node waits about 20 s for an instance to deliver its buffered messages to. If
 //     actor.System.Stop has a deadline that is shorter than the stop budget, this wait takes at
-//     most half of the time that is left until the deadline.
+//     most half of the time that is left until the deadline. But while the previous host is still
+//     handing the instance over, the node waits even if that takes the whole deadline.
 //   - If the connection to the host has broken, or the host has been silent for about a second,
 //     messages wait on the sender's node, and reach that host or its successor in order. At least
 //     as many can wait as would fit in the connection's buffer, and they don't count towards

@@ -95,6 +95,7 @@ type manager struct {
 	// pausedAt is when the singleton's host last asked this node to buffer messages for a
 	// hand-over. The host repeats that request for as long as the hand-over makes progress.
 	pausedAt   time.Time
+	pausedBy   membership.Node // the host that made that request
 	leaves     owner.Leaves
 	handedOver bool // this node is leaving and has completed its hand-over
 	// handedOverAt is when this leaving node began to wait for an instance to deliver its buffer to.
@@ -179,7 +180,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 			m.front.noteIdle()
 		}
 	case core.Pause:
-		m.pausedAt = now
+		m.pausedAt, m.pausedBy = now, msg.From
 		m.proxy.settle(ctx, msg.From)
 		m.core.Message(now, msg)
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Claim, core.Offer:
@@ -238,6 +239,12 @@ func (m *manager) Receive(ctx *actor.Context) {
 // running.
 func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	m.noteTransit(ctx)
+	m.front.noteDropped(m.proxy.dropWithdrawn())
+	// Normally a buffered message starts the search for the instance. Without a buffer, that would
+	// never happen.
+	if m.bufferMax == 0 {
+		m.core.Want(now, true)
+	}
 	m.core.Tick(now)
 	m.transfer.review(ctx)
 	m.inheritance.prune(&m.proxy)
@@ -340,7 +347,11 @@ func (m *manager) carryOut(ctx *actor.Context) {
 // connection, or, for a limited time, for an instance that is restarting or moving.
 func (m *manager) endFlush(ctx *actor.Context) {
 	m.stopHolding(ctx)
-	left := beforeDeadline(ctx, m.handedOverAt, m.successorTimeout()) - ctx.Now().Sub(m.handedOverAt)
+	timeout := m.successorTimeout()
+	if !m.isHandOverUnderWay() { // otherwise an instance is about to start, and is worth the wait
+		timeout = beforeDeadline(ctx, m.handedOverAt, timeout)
+	}
+	left := timeout - ctx.Now().Sub(m.handedOverAt)
 	switch {
 	case !m.proxy.located() && left > 0 && m.proxy.hasLiveMessages(ctx.Now()):
 		m.leaves.Moved()
@@ -350,6 +361,13 @@ func (m *manager) endFlush(ctx *actor.Context) {
 	default:
 		m.leaves.Complete()
 	}
+}
+
+// isHandOverUnderWay reports whether another host has asked this node to buffer its messages, and
+// is still leaving the cluster.
+func (m *manager) isHandOverUnderWay() bool {
+	status := m.core.Roster.Status(m.pausedBy)
+	return m.pausedBy != m.core.Self && (status == membership.Leaving || status == membership.Exiting)
 }
 
 // stopHolding passes the messages that were held back for a suspected host to the connection,

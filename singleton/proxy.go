@@ -46,6 +46,8 @@ type proxy struct {
 	// hostLeaves is set while any host of the singleton is leaving. The buffer's limit is raised
 	// during that time, because senders in other zones can't be made to wait for the hand-over.
 	hostLeaves bool
+	// missed is set if an ask has timed out in the buffer, and the instance hasn't been located since.
+	missed bool
 }
 
 // newBuffer returns the message buffer for the proxy of manager. When full, the buffer drops its
@@ -191,6 +193,23 @@ func (p *proxy) refuseAsks(ctx *actor.Context, err error, match func(asker actor
 	}
 }
 
+// dropWithdrawn turns the asks that have timed out in the buffer into dead letters, and returns
+// their number. They will never be sent, and would keep new messages out of the buffer.
+func (p *proxy) dropWithdrawn() int {
+	if p.buffer.Len() == 0 {
+		return 0
+	}
+	withdrawn := p.buffer.Remove(func(e envelope) bool { return e.ticket.IsWithdrawn() })
+	for _, e := range withdrawn {
+		p.bridge.drop(e)
+		p.missed = !p.located()
+	}
+	return len(withdrawn)
+}
+
+// isNeeded reports whether messages are waiting for the instance, or have waited in vain.
+func (p *proxy) isNeeded() bool { return p.buffer.Len() > 0 || p.missed }
+
 // Causes of refused messages.
 var (
 	errNodeEnded   = errors.New("this node is no longer in the cluster")
@@ -277,6 +296,7 @@ func (p *proxy) flush(ctx *actor.Context) {
 		}
 		return
 	}
+	p.missed = false
 	p.answerLookups()
 	p.bridge.requeueDue(p.buffer, p.peer())
 	p.buffer.Open(p.unlessWithdrawn(func(e envelope) (*actor.Latch, error) { return p.send(ctx, e) }))

@@ -108,6 +108,14 @@ func (f *front) noteIdle() {
 	f.taken, f.sentAtIdle = max(f.taken, f.sentAtIdle), f.sent.Load()
 }
 
+// noteDropped records that n buffered messages were dropped. Otherwise update would take the shorter
+// buffer for progress, and expiring asks could keep a sender blocked for ever.
+func (f *front) noteDropped(n int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.buffered = max(0, f.buffered-n)
+}
+
 // reserve is called for each message of a sender that may block. It returns nil if the message may be
 // sent, or a latch on which the sender must wait. The buffer can't block senders itself, because
 // messages reach it through the manager's mailbox.

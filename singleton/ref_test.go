@@ -1,7 +1,9 @@
 package singleton_test
 
 import (
+	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/singleton"
@@ -132,6 +135,90 @@ func TestWithoutABufferTryTellIsRefusedUntilAnInstanceRuns(t *testing.T) {
 		time.Sleep(time.Second)
 		require.NoError(t, a.ref.TryTell(order{1}))
 		require.Equal(t, []int{1}, w.handled())
+	})
+}
+
+func TestWithoutABufferOtherNodesFindEachInstance(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		hosts := w.up("a:1", "b:1")
+		web := w.start("web:1", bufferOf(-1), "web")
+		w.AwaitUp(20 * time.Second)
+		time.Sleep(2 * time.Second)
+		require.NoError(t, web.ref.TryTell(order{0}))
+		web.mustBe("a:1")
+
+		w.Stop(hosts[0].Cluster)
+		time.Sleep(2 * time.Second)
+		require.NoError(t, web.ref.TryTell(order{1}))
+		web.mustBe("b:1")
+		require.Equal(t, []int{0, 1}, w.handled())
+	})
+}
+
+// askBriefly asks the singleton, and gives up after a second.
+func (n *node) askBriefly() error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_, err := actor.Ask(ctx, n.ref, whoIs{})
+	return err
+}
+
+func TestAsksThatHaveTimedOutFreeTheirPlacesInTheBuffer(t *testing.T) {
+	for _, size := range []int{1, 8} {
+		inBubble(t, func(t *testing.T, w *world) {
+			web := w.start("web:1", bufferOf(size), "web")
+			w.AwaitUp(5 * time.Second)
+			for range size {
+				require.ErrorIs(t, web.askBriefly(), actor.ErrTimeout)
+			}
+			time.Sleep(time.Second)
+			require.EqualValues(t, size, web.System().Dropped(actor.DropUnreachable))
+			var sent []int
+			for n := range size {
+				require.NoError(t, web.ref.TryTell(order{n}))
+				sent = append(sent, n)
+			}
+			w.up("a:1")
+			require.Equal(t, sent, w.handled())
+		})
+	}
+}
+
+func TestTheDoctorMissesAnInstanceWhoseAsksHaveAllTimedOut(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		old := w.Open("old:1") // the oldest node doesn't start the singleton, so no instance runs
+		w.AwaitUp(20 * time.Second)
+		sender := w.up("new:1")[0]
+		faults := component.FaultsOf(sender.System())
+		require.ErrorIs(t, sender.askBriefly(), actor.ErrTimeout)
+		time.Sleep(15 * time.Second)
+		require.Len(t, faults.Faults(component.SingletonMissing), 1)
+
+		w.Stop(old)
+		time.Sleep(30 * time.Second)
+		require.Empty(t, faults.Faults(component.SingletonMissing))
+	})
+}
+
+// The buffer keeps shrinking as the asks expire, but that is no reason for a sender to go on waiting.
+func TestExpiringAsksDoNotProlongTheWaitOfTell(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		web := w.start("web:1", bufferOf(40), "web")
+		w.AwaitUp(5 * time.Second)
+		for n := range 40 {
+			web.ref.Tell(order{n})
+		}
+		var asks sync.WaitGroup
+		defer asks.Wait()
+		asks.Go(func() {
+			for range 20 {
+				_ = web.askBriefly()
+				time.Sleep(time.Second / 2)
+			}
+		})
+		began := time.Now()
+		web.ref.Tell(order{40})
+		require.Less(t, time.Since(began), 10*time.Second)
 	})
 }
 

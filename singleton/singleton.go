@@ -51,6 +51,7 @@ type Config[M any] struct {
 	// return an error that matches [actor.ErrMailboxFull]. Use Tell to keep the newest messages
 	// instead: after a wait, it makes the message that has waited longest a dead letter with the
 	// reason "buffer full". While the instance's node is leaving, the limit is at least 100,000.
+	// While the instance restarts, the messages of all nodes share the buffer of its host.
 	BufferMax int
 	// StopTimeout is how long the instance may take at a hand-over to handle its mailbox and the
 	// results of [actor.Go]. The hand-over waits half that time for the instance to empty its

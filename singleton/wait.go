@@ -34,7 +34,7 @@ func (d *diagnosis) Explain(any) ref.Explanation {
 // update records why p is buffering messages, or where it forwards them. obstacle is the error that
 // prevents the instance from starting on this node, or nil.
 func (d *diagnosis) update(sys *actor.System, p *proxy, obstacle error) {
-	if !p.located() && p.buffer.Len() == 0 {
+	if !p.located() && !p.isNeeded() {
 		d.current.Store(nil)
 		return
 	}
@@ -92,7 +92,7 @@ type absence struct {
 func (a *absence) update(ctx *actor.Context, p *proxy, obstacle error) {
 	_, found := p.core.Roster.Oldest()
 	switch {
-	case p.located() || p.buffer.Len()+len(p.lookups) == 0 || !found || !p.core.Roster.Self().Status.IsUp():
+	case p.located() || !p.isNeeded() && len(p.lookups) == 0 || !found || !p.core.Roster.Self().Status.IsUp():
 		a.end(ctx, p.name)
 	case a.since.IsZero():
 		a.since = ctx.Now()

@@ -35,6 +35,9 @@ func (t *Ticket) Withdraw() bool {
 	return t != nil && (t.phase.CompareAndSwap(waiting, withdrawn) || t.phase.Load() == withdrawn)
 }
 
+// IsWithdrawn reports whether the asker has withdrawn the request.
+func (t *Ticket) IsWithdrawn() bool { return t != nil && t.phase.Load() == withdrawn }
+
 // IsWaiting reports whether the request has been neither passed on nor withdrawn.
 func (t *Ticket) IsWaiting() bool { return t != nil && t.phase.Load() == waiting }
 
