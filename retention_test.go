@@ -124,7 +124,7 @@ func TestAHangingDeletionDoesNotUseUpTheTimeOfAHandOff(t *testing.T) {
 		}
 		began := time.Now()
 		require.NoError(t, a.node.System().Stop(context.Background()))
-		require.Less(t, time.Since(began), 4*time.Second, "a hand-off is forced after 8 s")
+		require.Less(t, time.Since(began), 5*time.Second, "a hand-off is forced after 8 s")
 		require.Equal(t, 6, a.stored("busy"))
 		time.Sleep(2 * time.Minute)
 	})

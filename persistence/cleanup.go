@@ -32,8 +32,6 @@ const (
 	// It lets a healthy store finish before the next owner fences the deletion, and is far below
 	// the timeout after which a hand-off is forced.
 	handOffWait = 500 * time.Millisecond
-	// shutdownWait is how long a stopping system waits for all its clean-ups.
-	shutdownWait = 2 * time.Second
 	// maxOrphans limits the clean-ups of a system whose actors have stopped. Without a limit, they
 	// would pile up while the store hangs.
 	maxOrphans = 1024
@@ -177,18 +175,20 @@ func (all *cleanUps) isOrphan(job *cleanUpJob) bool {
 	return all.orphans[job.key] == job
 }
 
-// finish is the shutdown task that waits for the running clean-ups. It never fails or uses up the
-// phase's time, because an unfinished clean-up loses nothing.
+// finish is the shutdown task that waits for the running clean-ups. An unfinished clean-up loses
+// nothing, so finish never fails. It uses at most half of the phase's time, and half of the time
+// that is left until the deadline of actor.System.Stop.
 func (all *cleanUps) finish(ctx context.Context) error {
 	idle := new(actor.Latch)
 	all.mu.Lock()
 	all.idle = idle
 	running := all.running
 	all.mu.Unlock()
-	wait := shutdownWait
-	if left, limited := ending.TimeLeft(ctx, all.sys.Clock().Now()); limited {
+	now, wait := all.sys.Clock().Now(), all.sys.PhaseTimeout(actor.PhaseActorSystemTerminate)/2
+	if left, limited := ending.TimeLeft(ctx, now); limited { // a stop budget may shorten the phase
 		wait = min(wait, left/2)
 	}
+	wait = access.System(all.sys).Budget.AllowBeforeDeadline(now, now, wait)
 	// A clock that only a test advances, such as testkit.Clock, would never end the wait.
 	_, manual := all.sys.Clock().(interface{ Advance(time.Duration) })
 	if running > 0 && !manual && !await.Within(ctx, all.sys, idle, wait-wait/4) {

@@ -138,9 +138,9 @@ func TestAHangingCleanUpDelaysAHandOffAndAShutdownOnlyBriefly(t *testing.T) {
 		gone(t, sys, ref)
 		require.Equal(t, 500*time.Millisecond, time.Since(began))
 		require.NoError(t, sys.Stop(t.Context()))
-		// The store's call is cancelled after 1.5 s. Stop also waits for the scheduler's monitor, which
+		// The store's call is cancelled after 3.75 s. Stop also waits for the scheduler's monitor, which
 		// may sleep a few more milliseconds, depending on how the goroutines are scheduled.
-		require.InDelta(t, 2*time.Second, time.Since(began), float64(100*time.Millisecond))
+		require.InDelta(t, 4250*time.Millisecond, time.Since(began), float64(100*time.Millisecond))
 		require.Zero(t, store.slowed.Load())
 
 		store.Decide(nil)
@@ -148,6 +148,34 @@ func TestAHangingCleanUpDelaysAHandOffAndAShutdownOnlyBriefly(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Len(t, names(t, store.memory, id), 1, "the next snapshot catches up")
 	})
+}
+
+func TestAShutdownWaitsForASnapshotAsLongAsItsTimeAllows(t *testing.T) {
+	const s = time.Second
+	longPhase := map[actor.Phase]actor.PhaseConfig{actor.PhaseActorSystemTerminate: {Timeout: time.Minute}}
+	for name, c := range map[string]struct {
+		cfg             actor.Config
+		takes, deadline time.Duration
+		saved           []uint64
+	}{
+		"within half of the last phase": {takes: 3 * s, deadline: time.Hour, saved: []uint64{1}},
+		"a longer phase":                {cfg: actor.Config{Shutdown: longPhase}, takes: 8 * s, deadline: time.Hour, saved: []uint64{1}},
+		"a short deadline of Stop":      {takes: 3 * s, deadline: 3 * s},
+		"a short stop budget":           {cfg: actor.Config{StopBudget: 3 * s}, takes: 3 * s, deadline: time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c.cfg.Registry = registry(t)
+				sys := testkit.New(t, c.cfg)
+				store := newDistant(sys, persistencetest.OpSaveSnapshot, c.takes)
+				visit(t, sys, store.pruning(1))
+				ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
+				defer cancel()
+				require.NoError(t, sys.Stop(ctx))
+				require.Equal(t, c.saved, store.snapshots(t))
+			})
+		})
+	}
 }
 
 func TestARunningActorLearnsOfASlowSnapshot(t *testing.T) {

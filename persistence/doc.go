@@ -58,7 +58,8 @@
 //     are deleted only when a stored snapshot covers them.
 //   - A snapshot, and the deletion of old events, snapshots or states, continues after its actor
 //     has stopped. It delays a passivation or a hand-off by at most half a second, and the system's
-//     shutdown by at most two seconds. If it is cut short, the next deletion catches up.
+//     shutdown by at most half of the last phase's timeout. If it is cut short, the next deletion
+//     catches up.
 //   - An older release of the application doesn't destroy unknown fields: stored fields that its Go
 //     types lack. A durable state keeps an unknown field with the struct that contained it, until
 //     that struct is removed or replaced. The struct is identified by its fields with the tag
