@@ -48,21 +48,30 @@ func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, er
 		splits = splits || e.Seq+following > after
 		// An append with a durable message records where it ends, so it needs no further rule.
 		onlyRecords = onlyRecords && following == 0 && !slices.Contains(e.Tags, outbox.Tag)
-		// A record begins with its key, which is empty only for changes to reminders.
-		deduplicates = deduplicates || len(wire.NewReader(e.Payload).Bytes()) > 0
+		deduplicates = deduplicates || !changesReminders(e)
 	}
 	if !splits && onlyRecords && deduplicates && !strings.HasPrefix(id, ownIDs) {
 		next, intact, err := readable(ctx, s, id, after+1)
 		if err != nil {
 			return 0, err
 		}
-		splits = !intact || next.Time.Equal(last.Time) // a damaged event may be part of the append
+		splits = next.Time.Equal(last.Time)
+		if !intact {
+			// A damaged event has no time. It probably belongs to the append, because a command
+			// that stores nothing leaves no record. But a command may change only reminders, and
+			// deleting that complete append would cancel them.
+			splits = !changesReminders(last)
+		}
 	}
 	if !splits {
 		return after, nil
 	}
 	return start, nil
 }
+
+// changesReminders reports whether the bookkeeping record e sets or cancels reminders. A record
+// begins with its key, which is empty only for such changes.
+func changesReminders(e persistence.Event) bool { return len(wire.NewReader(e.Payload).Bytes()) == 0 }
 
 // readable returns the event seq of id. The boolean is false if the event is corrupt or isn't
 // stored.

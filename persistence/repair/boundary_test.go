@@ -29,12 +29,14 @@ func (d withDamage) Replay(ctx context.Context, id string, from, to uint64) iter
 	return d.Memory.Replay(ctx, id, from, to)
 }
 
-func TestATruncationNeverSplitsAnAppendWithADurableMessage(t *testing.T) {
-	// Each letter is an event of the behaviour, a message, the position of a message, or another record.
+func TestATruncationLeavesNoRecordsWithoutTheirEvents(t *testing.T) {
+	// Each letter is an event of the behaviour, a message, the position of a message, the id of a
+	// command, or a change to reminders.
 	kinds := map[rune]persistence.Event{
 		'e': {Name: "event"},
 		'm': {Name: persistence.HandledName, Tags: []string{outbox.Tag}, Payload: new(outbox.Message).Append(nil)},
 		'p': {Name: persistence.HandledName, Payload: []byte("\x01k\x00\x01\x01l\x02\x00\x00")},
+		'c': {Name: persistence.HandledName, Payload: []byte("\x01k\x00\x00")},
 		'r': {Name: persistence.HandledName},
 	}
 	for name, c := range map[string]struct {
@@ -50,6 +52,10 @@ func TestATruncationNeverSplitsAnAppendWithADurableMessage(t *testing.T) {
 		"an append without messages":           {[]string{"me", "re"}, 3, 4, 3},
 		"a message and the last of two events": {[]string{"e", "mee", "e"}, 3, 4, 1},
 		"only records before a damaged append": {[]string{"e", "mp", "e"}, 3, 4, 3},
+		"a command and its damaged event":      {[]string{"e", "ce"}, 2, 3, 1},
+		"a command and its damaged reminder":   {[]string{"e", "cr"}, 2, 3, 1},
+		"a reminder and its intact event":      {[]string{"e", "cre"}, 3, 0, 1},
+		"a reminder before a damaged append":   {[]string{"e", "cr", "ce"}, 3, 4, 3},
 		"the first append":                     {[]string{"me"}, 1, 2, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -59,7 +59,8 @@ func Rebuild(ctx context.Context, s Store, id string, apply bool) (steps []strin
 // Truncate deletes the events and snapshots of id whose sequence numbers exceed after. If after is
 // 0, it deletes all data of id. It returns the number of events that it deletes, or would delete if
 // apply is false. Feed records and commands that arrived after the remaining events no longer count
-// as duplicates.
+// as duplicates. The exception is a command whose change to reminders directly precedes a damaged
+// event. That change may be all that the command stored, so it is kept, with the command's id.
 //
 // If earlier events of id were deleted, Truncate fails rather than delete the snapshots that
 // replace those events, or the last stored version of a durable state. It sees only the snapshots in
