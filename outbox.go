@@ -38,8 +38,10 @@ type OutboxConfig struct {
 	// With a lower value, however, a few busy receivers also make the senders refuse commands that
 	// send to other receivers.
 	//
-	// A backlog of more than about 4,000 messages or 8 MiB for one receiver is moved to the journal,
-	// and no longer counts as lag, so choose a LagMax that is reached earlier.
+	// A backlog that has been moved to the journal doesn't count as lag until its receiver has caught
+	// up. That happens at about 4,000 messages or 8 MiB for one receiver, so choose a LagMax that is
+	// reached earlier. It also happens when the receiver fails or, unless BusyMax is below 16, takes
+	// more than a second for a message.
 	//
 	// All outboxes of an entity type share one courier, which counts the busy receivers of all of
 	// them. The lowest limit applies, and an outbox that leaves BusyMax out has a limit of 16. To

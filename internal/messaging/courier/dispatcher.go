@@ -20,10 +20,14 @@ import (
 )
 
 func (c Config) limits() core.Limits {
+	busy := max(cmp.Or(c.BusyMax, BusyMaxDefault), 0)
 	return core.Limits{
 		Window: 16_384, WindowBytes: 32 << 20, Batch: relay.BatchItems, BatchBytes: relay.BatchBytes, Write: 4096, WriteBytes: 4 << 20,
-		Batches: 512, ParkedBatches: 128, Writes: 64, Listed: maxListed, Busy: max(cmp.Or(c.BusyMax, BusyMaxDefault), 0),
-		SlowAfter: time.Second, ParkAfter: 10 * time.Second, SaveEvery: time.Second,
+		Batches: 512, ParkedBatches: 128, Writes: 64, Listed: maxListed, Busy: busy,
+		// A program that lowers the limit wants its senders slowed down. Others may have many slow
+		// receivers, which must not make the senders refuse commands.
+		SlowIsBusy: busy < BusyMaxDefault,
+		SlowAfter:  time.Second, ParkAfter: 10 * time.Second, SaveEvery: time.Second,
 	}
 }
 

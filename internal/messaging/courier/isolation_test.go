@@ -123,6 +123,50 @@ func TestTheBacklogOfABusyReceiverIsReportedButIsNoLag(t *testing.T) {
 	})
 }
 
+func TestSlowWritesHideTheLagOfBusyReceiversUnlessBusyMaxIsLowered(t *testing.T) {
+	short.Skip(t, "it is a stress test")
+	const ms = time.Millisecond
+	for name, test := range map[string]struct {
+		busyMax, busy int
+		// A write takes the time usual, except for the time slowest after 12 s.
+		usual, slowest time.Duration
+		lags           bool
+	}{
+		"one slow write":                       {1, 2, 600 * ms, 3000 * ms, true},
+		"only slow writes":                     {1, 2, 1500 * ms, 1500 * ms, true},
+		"slow receivers within a lower limit":  {2, 2, 1500 * ms, 1500 * ms, false},
+		"many slow receivers with the default": {0, 17, 1500 * ms, 1500 * ms, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			converseOnce(t, func(c *conversation) {
+				c.busyMax = map[string]int{"state": test.busyMax}
+				c.Restart()
+				c.faults.commit.Store(int64(test.usual))
+				var fanOut say
+				for i := range test.busy * 70 {
+					fanOut.Then = append(fanOut.Then, forwarding{Type: "state", ID: fmt.Sprint(i % test.busy)})
+				}
+				require.NoError(c.t, c.try("log", "sender", fanOut))
+				c.pass(12 * time.Second)
+				c.faults.commit.Store(int64(test.slowest))
+				c.pass(time.Second)
+				c.faults.commit.Store(int64(test.usual))
+				c.pass(10 * time.Second)
+				status := c.status("log")
+				if test.lags {
+					require.Greater(c.t, status.Lag, 20*time.Second)
+					require.Zero(c.t, status.StuckReceivers)
+				} else {
+					require.Zero(c.t, status.Lag)
+					require.EqualValues(c.t, test.busy, status.StuckReceivers)
+				}
+				c.faults.commit.Store(0)
+				c.pass(time.Minute)
+			})
+		})
+	}
+}
+
 func TestTheBacklogsOfMoreThanBusyMaxReceiversAreLag(t *testing.T) {
 	short.Skip(t, "it is a stress test")
 	for name, test := range map[string]struct {

@@ -29,6 +29,10 @@ type Limits struct {
 	// overload. Beyond it, the receivers are probably waiting for a shared resource, such as the
 	// database, so their backlogs count as the courier's lag.
 	Busy int
+	// SlowIsBusy keeps a busy receiver from counting as stuck because of an overdue batch, as long
+	// as there is a general overload. Otherwise one slow write parks all backlogs, and they don't
+	// count as lag again until their receivers have caught up.
+	SlowIsBusy bool
 	// SlowAfter is the time after which an unanswered batch counts as overdue, and its receiver as
 	// slow.
 	SlowAfter time.Duration

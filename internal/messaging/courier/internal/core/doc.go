@@ -15,7 +15,8 @@
 //     is listed before its messages are parked.
 //   - The messages of a failing or slow receiver are parked after [Limits].ParkAfter, or sooner if
 //     the window is filling up. A stuck receiver therefore blocks neither other lanes nor the
-//     progress, as long as fewer than Limits.Listed receivers are stuck.
+//     progress, as long as fewer than Limits.Listed receivers are stuck. With Limits.SlowIsBusy,
+//     a slow receiver isn't parked during a general overload until a batch fails.
 //   - The backlog of a busy receiver doesn't count as the courier's lag, unless more than
 //     Limits.Busy receivers are busy. That backlog is parked once a message has waited for that
 //     receiver for Limits.ParkAfter.

@@ -95,10 +95,6 @@ func (l *lane) class() class {
 	return fromMemory
 }
 
-// isTroubled reports whether the lane's in-memory messages are unlikely to be delivered soon,
-// because the receiver fails, is slow, or has parked messages ahead of them.
-func (l *lane) isTroubled() bool { return l.failures > 0 || l.isOverdue() || l.hasParked() }
-
 // busyUntil returns the total time that the receiver has spent on batches, including the current one.
 func (l *lane) busyUntil(now time.Time) time.Duration {
 	if l.delivery == sending || l.delivery == sendingParked {

@@ -23,11 +23,19 @@ func (c *Core) parkTroubled(now time.Time) {
 		}
 		l := c.lanes[laneAddress(e.message)]
 		// In a general overload, parking would add load, and would hide the lag that slows the senders.
-		if waited >= parkAfter && l.isTroubled() || !overloaded && l.ownDelay() >= c.limits.ParkAfter {
+		if waited >= parkAfter && c.isStuck(l, overloaded) || !overloaded && l.ownDelay() >= c.limits.ParkAfter {
 			c.park(now, l)
 		}
 		c.parkIfLarge(now, l)
 	}
+}
+
+// isStuck reports whether the in-memory messages of l are unlikely to be delivered soon, because
+// the receiver fails, is slow, or has parked messages ahead of them. Such messages don't count as
+// lag. overloaded is the result of [Core.isOverloaded].
+func (c *Core) isStuck(l *lane, overloaded bool) bool {
+	sharesOverload := c.limits.SlowIsBusy && overloaded && c.isBusy(l)
+	return l.failures > 0 || l.hasParked() || l.isOverdue() && !sharesOverload
 }
 
 // isBusy reports whether the receiver of l is processing messages without failures, but too slowly

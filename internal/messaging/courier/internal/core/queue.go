@@ -104,11 +104,11 @@ func (b *batches) end(l *lane) {
 	}
 }
 
-// expire marks the batches that were sent at or before until as overdue, and releases their slots.
+// expire marks the batches that were sent before until as overdue, and releases their slots.
 func (b *batches) expire(until time.Time) {
 	for b.inFlight.Len() > 0 {
 		l := b.inFlight.Front().Value.(*lane)
-		if l.sentAt.After(until) {
+		if !l.sentAt.Before(until) {
 			return
 		}
 		b.end(l)

@@ -46,7 +46,7 @@ func (c *Core) Report() Report {
 	overloaded := c.isOverloaded()
 	for _, l := range c.lanes { //det:ok sums, a minimum, and a list that is sorted
 		one := l.report()
-		if l.isTroubled() {
+		if c.isStuck(l, overloaded) {
 			r.Stuck = append(r.Stuck, one)
 			continue
 		}
