@@ -193,7 +193,11 @@ func (e *entity) filterReminder(ctx *actor.Context, c *command, message any) boo
 // decide calls the behaviour's Decide, and starts the next stage that the effect requires.
 func (e *entity) decide(ctx *actor.Context, c *command) {
 	e.stampCommand(ctx)
-	c.plan = e.store.behaviour.decide(e.state)
+	if e.store.durableState && e.store.counts.mistakes.InTest() {
+		c.plan = e.decideInTest()
+	} else {
+		c.plan = e.store.behaviour.decide(e.state)
+	}
 	if c.once {
 		c.plan.endReminder(c.reminder)
 	}

@@ -18,7 +18,8 @@ import (
 // [Initializer], [Signaler] and [Tagger].
 type StateBehaviour[S, C any] interface {
 	// Decide returns the effect of a command in a state. It must not change the state, not
-	// even through a pointer or a slice in it.
+	// even through a map, a pointer or a slice in it. If it then stores nothing, the next command
+	// stores the change; the test kits report that.
 	Decide(state S, command C) Effect[S, S]
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // Harness runs one actor in isolation, step by step and in virtual time, and returns what the actor
@@ -65,6 +66,7 @@ func newHarness(t testing.TB, spawn func(*actor.System) (actor.PID, error)) *Har
 	if err != nil {
 		t.Fatalf("start system: %v", err)
 	}
+	access.System(sys).Mistakes.SetTest(t.Errorf)
 	h.sys = sys
 	t.Cleanup(func() {
 		if err := sys.Stop(context.Background()); err != nil {

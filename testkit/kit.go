@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
@@ -36,8 +37,9 @@ type Config struct {
 	// the system is stopped. It also finds every use of a Context on another goroutine; without
 	// Strict, a use while the actor runs may go unnoticed.
 	Strict bool
-	// Unchecked turns off the [MessageChecker], the [LifecycleChecker] and the check that an
-	// actor.Context is used only during its turn. Benchmarks always run without these checks.
+	// Unchecked turns off the [MessageChecker], the [LifecycleChecker], and the checks that an
+	// actor.Context is used only during its turn and that Decide leaves a durable state unchanged.
+	// Benchmarks always run without these checks.
 	Unchecked bool
 }
 
@@ -83,6 +85,9 @@ func Start(t testing.TB, cfg Config) *actor.System {
 	sys, err := actor.NewSystem("test", cfg.System)
 	if err != nil {
 		t.Fatalf("start system: %v", err)
+	}
+	if k.messages != nil {
+		access.System(sys).Mistakes.SetTest(t.Errorf)
 	}
 	k.sys.Store(sys)
 	t.Cleanup(k.stop)

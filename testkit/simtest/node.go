@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/ops/logging"
 )
 
@@ -174,6 +175,7 @@ func (n *Node) System() *actor.System {
 		if err != nil {
 			n.w.fail(fmt.Sprintf("system of node %s: %v", n.name, err))
 		}
+		access.System(sys).Mistakes.SetTest(n.w.Failf)
 		p.sys = sys
 	}
 	return p.sys

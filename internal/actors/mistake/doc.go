@@ -13,11 +13,12 @@
 //
 //	check := access.System(sys).Sendable
 //
-// The check is nil outside tests, so the cost per message is one comparison.
+// The check is nil outside tests, so the cost per message is one comparison. Other expensive checks
+// run only if [Reporter.InTest] is true, and fail the test with [Reporter.Fail].
 package mistake
 
 // The runtime calls the checks in this package, and Reporter suppresses duplicate warnings. Its
-// checks only log, and prefer missing an error to raising a false alarm.
+// checks prefer missing an error to raising a false alarm.
 //
 // SendChecker encodes each request to a component, and remembers its sender in order to recognise
 // and encode the replies. An error in a reply is wrapped instead, to detect calls of errors.Is and
