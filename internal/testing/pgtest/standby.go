@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 )
@@ -12,6 +13,10 @@ import (
 // Tool runs one of PostgreSQL's programs, such as pg_dump, as the user of the server and in its folder.
 // It returns what the program wrote to its standard output.
 func (s *Server) Tool(program string, args ...string) (string, error) {
+	// On Linux, the program gets a signal when the thread that started it exits. Without the lock,
+	// another test's server could take that thread over, and end it when the server stops.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	path, err := find(program)
 	if err != nil {
 		return "", err
