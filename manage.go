@@ -21,9 +21,6 @@ func manage(n *Node, st *storage, tokenSource string) error {
 		c.Journal = n.backend.Store
 	}
 	shown := map[string]any{"http": shownHTTP(n), "store": shownStore(n.settings.Store, st)}
-	if c.Listen == None {
-		shown["management.listen"] = None
-	}
 	if err := component.SetService(n.System(), component.Service{Settings: shown, TokenSource: tokenSource}); err != nil {
 		return err
 	}

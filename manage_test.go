@@ -77,13 +77,13 @@ func TestANodeReportsItsSettingsAsAFileWouldHoldThem(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutAManagementPortReportsThat(t *testing.T) {
+func TestANodeWithoutAStoreReportsThat(t *testing.T) {
 	m, err := startManaged(t, troupe.Settings{}, "-management=none", "-data=none")
 	require.NoError(t, err)
 	_, err = management.Start(m.Cluster(), management.Config{Listen: m.addr, Token: operatorToken})
 	require.NoError(t, err)
 	got := settingsIn(t, m.get(t, "/api/v1/config"))
-	require.Equal(t, []string{"none", "none"}, []string{got["management.listen"], got["store.url"]})
+	require.Equal(t, "none", got["store.url"])
 }
 
 func TestTheReportedSettingsHideTheStoresPassword(t *testing.T) {
