@@ -54,6 +54,8 @@ type command struct {
 	reminder string      // name of the reminder that the command delivers, if any
 	once     bool        // whether the command delivers a non-repeating reminder
 	durable  bool        // whether the command arrived as a durable message
+	// stateBefore is the stored form of a durable state. It is set only in tests; see state_check.go.
+	stateBefore *Event
 
 	// The following fields are set after the behaviour's Decide has returned.
 	refuses bool // whether the effect refuses the incoming durable message
@@ -194,7 +196,7 @@ func (e *entity) filterReminder(ctx *actor.Context, c *command, message any) boo
 func (e *entity) decide(ctx *actor.Context, c *command) {
 	e.stampCommand(ctx)
 	if e.store.durableState && e.store.counts.mistakes.InTest() {
-		c.plan = e.decideInTest()
+		e.decideInTest(ctx, c)
 	} else {
 		c.plan = e.store.behaviour.decide(e.state)
 	}
@@ -460,6 +462,7 @@ func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 // refuse replies with an error to a command whose effect can't be stored. Nothing was written and
 // the state hasn't changed, so the entity keeps running.
 func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
+	e.checkStateUnchanged(ctx, c)
 	err := e.errorAt("persist", cause)
 	switch {
 	case c.durable:

@@ -4,38 +4,63 @@ import (
 	"bytes"
 	"reflect"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 )
 
-// decideInTest calls the Decide of a durable state, and fails the test if Decide changes the state
-// without storing it. The entity would keep that change in memory, and store it with the next
-// command, although the command that made it was refused.
-//
-// Only the stored form of the state is compared, so a cache in a field that isn't stored may change.
-func (e *entity) decideInTest() plan {
-	before, encodable := e.encodeState()
-	p := e.store.behaviour.decide(e.state)
-	if encodable && len(p.events) == 0 && !p.deletes && e.stateDiffersFrom(before) {
-		e.store.counts.mistakes.Fail(mistake.ChangedState, reflect.TypeOf(e.store.hooks),
-			"Decide of %T has changed the state of %q for the command %T, but hasn't persisted it, so the next command would store that change: "+
-				"a state shares its maps, slices and pointers with its copies, so clone them before you change them, as with maps.Clone",
-			e.store.hooks, e.store.cfg.ID, e.currentCommand().Interface())
+// A Decide that changes a durable state in place is harmless only if the command then stores that
+// state. Otherwise the entity keeps the change in memory, and stores it with the next command. In a
+// test, the entity therefore encodes its state before each Decide. Comparing the stored form lets a
+// cache in a field that isn't stored change freely.
+
+// decideInTest calls the Decide of a durable state, and checks the state if the effect stores none.
+func (e *entity) decideInTest(ctx *actor.Context, c *command) {
+	if before, ok := e.encodeState(); ok {
+		c.stateBefore = &before
 	}
-	return p
+	c.plan = e.store.behaviour.decide(e.state)
+	if len(c.plan.events) == 0 && !c.plan.deletes {
+		e.checkStateUnchanged(ctx, c)
+	}
 }
 
+// checkStateUnchanged fails the test if Decide has changed the state for c, a command that stores no
+// new state. It does nothing in production.
+func (e *entity) checkStateUnchanged(ctx *actor.Context, c *command) {
+	mistakes, behaviour := e.store.counts.mistakes, reflect.TypeOf(e.store.hooks)
+	if c.stateBefore == nil || mistakes.Seen(mistake.ChangedState, behaviour) || !e.stateDiffersFrom(*c.stateBefore) {
+		return
+	}
+	mistakes.Fail(mistake.ChangedState, behaviour,
+		"Decide of %v has changed the state of %q for the command %T, which stores no state, so the next command would store that change: "+
+			"a state shares its maps, slices and pointers with its copies, so clone them before you change them, as with maps.Clone",
+		behaviour, e.store.cfg.ID, ctx.Message())
+}
+
+// encodingTrials is how often a state must be encoded alike before its encoding counts as
+// reproducible. The worst case is a map with two entries, whose order Go reverses only one time in
+// eight.
+const encodingTrials = 200
+
 // stateDiffersFrom reports whether the state would no longer be stored as before. If that can't be
-// determined, it returns false.
+// determined, as when an encoder's result depends on the order of a map, it returns false.
 func (e *entity) stateDiffersFrom(before Event) bool {
-	after, encodable := e.encodeState()
-	if !encodable || after.Name == before.Name && bytes.Equal(after.Payload, before.Payload) {
+	after, ok := e.encodeState()
+	if !ok || e.isSameState(before, after) {
 		return false
 	}
-	// Equal states may have different bytes, as when an encoder iterates over a map, so the decoded
-	// values decide. Some of those aren't even equal to themselves, such as NaN.
-	again, _ := e.encodeState()
-	old, current := e.decodeState(before), e.decodeState(after)
-	return old != nil && current != nil && reflect.DeepEqual(current, e.decodeState(again)) && !reflect.DeepEqual(old, current)
+	for range encodingTrials {
+		if again, ok := e.encodeState(); !ok || !e.isSameState(after, again) {
+			return false
+		}
+	}
+	return true
+}
+
+// isSameState reports whether two results of [entity.encodeState] have the same bytes, or at least
+// decode to the same value.
+func (e *entity) isSameState(a, b Event) bool {
+	return a.Name == b.Name && bytes.Equal(a.Payload, b.Payload) || reflect.DeepEqual(e.decodeState(a), e.decodeState(b))
 }
 
 // encodeState returns the stored form of the entity's state. It ignores errors and panics of the

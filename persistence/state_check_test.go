@@ -24,6 +24,7 @@ type stockroom struct {
 	Sizes   []float64
 	Keeper  *string
 	Labels  labelSet
+	Aisles  aisleList
 	Lookups map[string]int `json:"-" msgpack:"-"` // a cache that isn't stored
 }
 
@@ -42,18 +43,33 @@ func (s *labelSet) UnmarshalJSON(data []byte) error {
 	return err
 }
 
+// aisleList is stored without duplicates in a random order, which its decoded value keeps.
+type aisleList []string
+
+func (l aisleList) MarshalJSON() ([]byte, error) {
+	set := labelSet{}
+	for _, aisle := range l {
+		set[aisle] = true
+	}
+	return set.MarshalJSON()
+}
+
+func (l *aisleList) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, (*[]string)(l)) }
+
 type (
 	stockEffect = persistence.Effect[stockroom, stockroom]
 	// stockOrder is a command that brings its own Decide.
 	stockOrder  func(stockkeeper, stockroom) stockEffect
 	stockkeeper struct {
 		persistence.StateEffects[stockroom]
-		size float64
+		size   float64
+		aisles aisleList
 	}
 )
 
 func (k stockkeeper) InitialState() stockroom {
 	s := stockroom{Counts: map[string]int{}, Sizes: []float64{k.size}, Keeper: new("ada"), Labels: labelSet{}, Lookups: map[string]int{}}
+	s.Aisles = k.aisles
 	for i := range 20 {
 		s.Counts[fmt.Sprint(i)], s.Labels[fmt.Sprint(i)] = i, true
 	}
@@ -83,14 +99,14 @@ func reportsOf(t *testing.T, kit testkit.Config, k stockkeeper, order stockOrder
 		})
 		require.NoError(t, err)
 		decided := 0
-		for range 5 {
+		for range 50 {
 			ref.Tell(func(k stockkeeper, s stockroom) stockEffect {
 				decided++
 				return order(k, s)
 			})
 		}
 		synctest.Wait()
-		require.Equal(t, 5, decided)
+		require.Equal(t, 50, decided)
 		reports = recorder.errors
 	})
 	return reports
@@ -107,6 +123,10 @@ func TestATestFailsIfDecideChangesAStateThatItDoesNotPersist(t *testing.T) {
 	for name, order := range map[string]stockOrder{
 		"a map, and a refusal":   countAndRefuse,
 		"a slice, and no effect": func(k stockkeeper, s stockroom) stockEffect { s.Sizes[0]++; return k.None() },
+		"an effect that the entity refuses": func(k stockkeeper, s stockroom) stockEffect {
+			s.Counts["tea"]++
+			return k.Persist(s).Tag("")
+		},
 		"a pointer, and a stash": func(k stockkeeper, s stockroom) stockEffect { *s.Keeper += "!"; return k.Stash() },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -141,6 +161,9 @@ func TestATestPassesIfDecideLeavesNoUnstoredChange(t *testing.T) {
 			require.Empty(t, reportsOf(t, testkit.Config{}, stockkeeper{}, order, codec.WithSerializer(codec.JSON{})))
 		})
 	}
+	t.Run("a state that is never stored twice in the same way", func(t *testing.T) {
+		require.Empty(t, reportsOf(t, testkit.Config{}, stockkeeper{aisles: aisleList{"a", "b"}}, read, codec.WithSerializer(codec.JSON{})))
+	})
 	t.Run("a state with NaN, which JSON can't encode", func(t *testing.T) {
 		require.Empty(t, reportsOf(t, testkit.Config{}, stockkeeper{size: math.NaN()}, read))
 		require.Empty(t, reportsOf(t, testkit.Config{}, stockkeeper{size: math.NaN()}, read, codec.WithSerializer(codec.JSON{})))
