@@ -20,7 +20,7 @@ type field struct {
 	tagged     bool   // whether jsonName comes from a tag
 	viaPointer bool   // whether the field is promoted through an embedded pointer, which may be nil
 	readOnly   bool   // whether Troupe fills the field in, or it has the tag readOnly
-	writeOnly  bool   // whether the field, or an embedded struct around it, has the tag writeOnly
+	writeOnly  bool   // whether the field, or an embedded struct around it, is marked as a secret
 }
 
 // filledByTroupe lists the parts of commands that Troupe sets, and that an entity therefore trusts.
@@ -65,6 +65,7 @@ func collectFields(t reflect.Type, outer field, enclosing []reflect.Type) (all [
 		}
 		if sf.Anonymous && name == "" && base.Kind() == reflect.Struct {
 			f.viaPointer = f.viaPointer || sf.Type != base
+			f.writeOnly = f.writeOnly || sf.Tag.Get("format") == "password" // the struct has no schema that could show the format
 			all = append(all, collectFields(base, f, append(enclosing, t))...)
 		} else if sf.IsExported() {
 			all = append(all, f)

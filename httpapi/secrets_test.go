@@ -82,8 +82,9 @@ func TestTroupesOwnErrorsQuoteNoValue(t *testing.T) {
 
 type (
 	hooked struct{ Hook webhook }
-	// Embedded is a struct whose fields are promoted.
+	// Embedded and Keyring are structs whose fields are promoted.
 	Embedded struct{ Promoted webhook }
+	Keyring  struct{ Key webhook }
 	// described has a schema that doesn't reveal the Go type of its field.
 	described hooked
 	// secretHook is declared as a secret by its schema.
@@ -143,6 +144,7 @@ func TestTheErrorOfATypeRepeatsNoSecret(t *testing.T) {
 		Query     []webhook            `writeOnly:"true" query:"hook"`
 		Header    webhook              `header:"Hook"`
 		Embedded  `writeOnly:"true"`
+		Keyring   `format:"password"`
 		Provided  secretHook
 		Login     login
 		Inner     struct {
@@ -153,7 +155,7 @@ func TestTheErrorOfATypeRepeatsNoSecret(t *testing.T) {
 		`{"Password":"https://ada:4711x"}`, `{"Passwords":["ftp://ada:4711@host"]}`, `{"Regexp":"abc[4711"}`, `{"Address":"4711"}`, `{"IP":"x4711"}`,
 		`{"Big":"4711"}`, `{"PIN":{"Digits":4711}}`, `{"ByTime":{"4711":1}}`, `{"Lists":{"a":["ftp://4711"]}}`, `{"Struct":{"Hook":"ftp://4711"}}`,
 		`{"Pointer":{"Hook":"ftp://4711"}}`, `{"Described":{"Hook":"ftp://4711"}}`, `{"Promoted":"ftp://4711"}`, `{"Provided":"ftp://4711"}`,
-		`{"Login":{"Password":"4711"}}`, `{"Inner":{"Required":{"Hook":"ftp://4711"}}}`,
+		`{"Key":"ftp://4711"}`, `{"Login":{"Password":"4711"}}`, `{"Inner":{"Required":{"Hook":"ftp://4711"}}}`,
 	} {
 		got := node.Request("POST", "/x", body)
 		requireProblem(t, got, 422, "doesn't have the form")
