@@ -177,6 +177,33 @@ func TestAPageReopensAStreamThatAProxyHasRefused(t *testing.T) {
 	b.sees(soon, "at home.")
 }
 
+func TestAPageReopensAStreamThatEndsWithAServerError(t *testing.T) {
+	t.Parallel()
+	o := newPostOffice(t, troupe.HTTPSettings{})
+	n := o.start()
+	n.move("the depot")
+	var failed atomic.Bool
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.HTTPAddr()})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if failed.Swap(true) {
+			forward.ServeHTTP(w, r)
+			return
+		}
+		// The first stream ends like that of a node that can't read the entity's newest event.
+		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
+		w.Header().Set("Access-Control-Allow-Credentials", "true")
+		w.Header().Set("Content-Type", "text/event-stream")
+		fmt.Fprint(w, "data: {\"place\":\"the sender\"}\n\nevent: problem\ndata: {\"status\":500,\"retryable\":false}\n\n")
+	}))
+	t.Cleanup(proxy.Close)
+
+	b := open(t, o.site)
+	b.run(chromedp.Evaluate[chromedp.Void](fmt.Sprintf("follow(%q)", proxy.URL+"/parcels/p1/live")))
+	b.sees(soon, "at the sender.\nat the depot.")
+	n.move("home")
+	b.sees(soon, "at home.")
+}
+
 func TestTheManualShowsTheScriptThatIsTested(t *testing.T) {
 	manual, err := os.ReadFile("../../../docs/guides/browsers.md")
 	require.NoError(t, err)
