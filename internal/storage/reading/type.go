@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/storage/clone"
 	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -42,7 +43,7 @@ type Type struct {
 	// running is cancelled only when the actor system has stopped, so reads still work while HTTP
 	// requests are drained.
 	running   context.Context
-	cloner    Cloner
+	cloner    clone.Cloner
 	changes   changeSource
 	followers followers
 }

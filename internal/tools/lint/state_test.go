@@ -13,7 +13,7 @@ var stateful = map[string]string{
 	"actor.signalsShut":                   "a sentinel, which never changes",
 	"actor.plainStop":                     "a sentinel, which never changes",
 	"internal/load/overload.processLimit": "the runtime has one memory limit for all nodes of a process",
-	"internal/storage/reading.locking":    "the states of all nodes of a process may point to the same mutex of the program",
+	"internal/storage/clone.locking":      "the states of all nodes of a process may point to the same mutex of the program",
 }
 
 // checkState finds package variables that change while a program runs. Tests run many nodes in

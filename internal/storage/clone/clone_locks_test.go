@@ -1,4 +1,4 @@
-package reading_test
+package clone_test
 
 import (
 	"reflect"
@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/storage/clone"
 )
 
 // cache is a map that other goroutines may modify under a mutex.
@@ -164,8 +164,8 @@ func TestTheExportedFieldsOfAStateAreCopiedWhileItsSharedMutexIsLocked(t *testin
 	original := state{map[string]int{}, mu, map[string]int{}, []state{{Items: map[string]int{}, mu: mu}}}
 	original.mu.Lock()
 	defer original.mu.Unlock()
-	byValue, _ := new(reading.Cloner).Clone(original)
-	byPointer, _ := new(reading.Cloner).Clone(&original)
+	byValue, _ := new(clone.Cloner).Clone(original)
+	byPointer, _ := new(clone.Cloner).Clone(&original)
 	for _, copied := range []state{byValue.(state), *byPointer.(*state)} {
 		require.False(t, isSameMap(original.Items, copied.Items))
 		require.False(t, isSameMap(original.Parts[0].Items, copied.Parts[0].Items))

@@ -1,4 +1,4 @@
-package reading
+package clone
 
 import (
 	"reflect"

@@ -1,4 +1,4 @@
-package reading_test
+package clone_test
 
 import (
 	"container/list"
@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/storage/clone"
 	"github.com/troupe-go/troupe/internal/testing/short"
 )
 
@@ -51,7 +51,7 @@ func sample() state {
 
 func TestChangingACopyLeavesTheOriginal(t *testing.T) {
 	original := sample()
-	value, _ := new(reading.Cloner).Clone(original)
+	value, _ := new(clone.Cloner).Clone(original)
 	copied := value.(state)
 	require.Equal(t, original, copied)
 
@@ -66,7 +66,7 @@ func TestChangingACopyLeavesTheOriginal(t *testing.T) {
 func TestACopyHasTheSameCycles(t *testing.T) {
 	ring, list := &node{}, []any{nil}
 	ring.next, list[0] = &node{next: ring}, list
-	value, _ := new(reading.Cloner).Clone([]any{ring, list})
+	value, _ := new(clone.Cloner).Clone([]any{ring, list})
 	copiedRing, copiedList := value.([]any)[0].(*node), value.([]any)[1].([]any)
 	require.NotSame(t, ring, copiedRing)
 	require.Same(t, copiedRing, copiedRing.next.next)
@@ -77,7 +77,7 @@ func TestACopyHasTheSameCycles(t *testing.T) {
 func TestACopiedListEndsAtItsOwnSentinel(t *testing.T) {
 	original := list.New()
 	original.PushBack("x")
-	value, _ := new(reading.Cloner).Clone(original)
+	value, _ := new(clone.Cloner).Clone(original)
 	first := value.(*list.List).Front()
 	require.NotSame(t, original.Front(), first)
 	require.Equal(t, "x", first.Value)
@@ -94,12 +94,12 @@ func TestIdentitiesAreKept(t *testing.T) {
 	original := identities{io.EOF, time.Unix(1, 0), netip.MustParseAddr("10.0.0.1"), &lockedService{}}
 	original.service.mu.Lock()
 	defer original.service.mu.Unlock()
-	copied, _ := new(reading.Cloner).Clone(original)
+	copied, _ := new(clone.Cloner).Clone(original)
 	require.True(t, copied == any(original))
 }
 
 func cloneOf[T any](original T) T {
-	copied, _ := new(reading.Cloner).Clone([]T{original})
+	copied, _ := new(clone.Cloner).Clone([]T{original})
 	return copied.([]T)[0]
 }
 
@@ -141,7 +141,7 @@ func TestConcurrentContainersAreCopied(t *testing.T) {
 	original := &containers{Guarded: &guarded{counts: map[string]int{}}}
 	original.pointer.Store(new(1))
 	original.byKey.Store("x", new(1))
-	var cloner reading.Cloner
+	var cloner clone.Cloner
 	var readers sync.WaitGroup
 	for range 8 {
 		readers.Go(func() {
@@ -163,7 +163,7 @@ func TestConcurrentContainersAreCopied(t *testing.T) {
 }
 
 func TestTheSizeIncludesStrings(t *testing.T) {
-	_, bytes := new(reading.Cloner).Clone(&node{names: []string{strings.Repeat("x", 1<<20)}})
+	_, bytes := new(clone.Cloner).Clone(&node{names: []string{strings.Repeat("x", 1<<20)}})
 	require.InDelta(t, 1<<20, bytes, 200)
 }
 
