@@ -34,7 +34,14 @@ func (c *cell) Run() {
 			}
 		}
 		if !c.receptive() || budget <= 0 {
-			return
+			if !c.isGathering() {
+				return
+			}
+			c.gather(&batched)
+			budget -= batched
+			c.endBatch(&batched)
+			c.endGathering()
+			continue
 		}
 		more := c.batch(budget, &batched)
 		budget -= batched
@@ -154,7 +161,7 @@ func (c *cell) batch(budget int, batched *int) (more bool) {
 			c.handleMessage(env)
 		}
 		if c.worker.exhausted() {
-			return false
+			return c.isGathering()
 		}
 		if *batched >= budget || !c.receptive() || c.signals.waiting() {
 			return true
@@ -178,12 +185,13 @@ func (c *cell) endBatch(batched *int) {
 // then ends the batch and the turn.
 func (c *cell) abortBatch(err error, batched *int) {
 	defer c.endTurn(batched) // deferred in case an observer calls runtime.Goexit
+	defer c.endGathering()
 	defer c.endBatch(batched)
 	c.detached = false
 	if c.x != nil {
 		c.x.timers.rearm()
 	}
-	c.failed(err)
+	c.handlerFailed(err)
 	c.extras().endMessage()
 }
 
@@ -289,7 +297,7 @@ func (c *cell) behave(ctx *Context) {
 func (c *cell) finishMessage(msg any) {
 	x := c.x
 	if x.failure != nil {
-		c.failed(x.failure)
+		c.handlerFailed(x.failure)
 	}
 	if x.span != nil {
 		c.endSpan(nil)

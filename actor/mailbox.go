@@ -410,6 +410,10 @@ func (m *mailbox) pop() (envelope, bool) {
 	return env, true
 }
 
+// putBack makes env, which pop has just returned, the next message again. Like the message that wakes
+// an idle actor, it doesn't count towards the mailbox's limits. It must be called on the actor's turn.
+func (m *mailbox) putBack(env envelope) { m.first, m.hasFirst = env, true }
+
 func (m *mailbox) popSpecial(b *buffer) (envelope, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

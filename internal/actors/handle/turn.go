@@ -14,6 +14,7 @@ type TurnKey struct{}
 type Turn[PID any] interface {
 	Origin[PID]
 	Request[PID]
+	Gathering
 
 	// Incarnation returns the actor's current incarnation, which can release resources when the
 	// actor restarts or stops.
