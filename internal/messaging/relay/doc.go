@@ -9,7 +9,8 @@
 //   - An entity receives the next record of a log only after it has confirmed the previous record.
 //     So every record before a confirmed [Position] has been handled, and one position for each log
 //     suffices for deduplication. The inlet keeps that position in memory; package persistence
-//     stores it.
+//     stores it. An entity may ask for durable messages sooner, in order to store them in the same
+//     append as the previous ones; see [Step.SendNext].
 //   - The inlet skips feed records that it knows the entity has confirmed.
 //   - Once a batch has run for 250 ms, it ends with the next confirmation, so that a slow entity
 //     still reports its progress.

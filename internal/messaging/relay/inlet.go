@@ -80,7 +80,9 @@ type run struct {
 	endAttempt func() // endAttempt tells the crash-loop guard that the batch has finished. It may be nil.
 	step       *Step  // step is the ref that receives the entity's reply to the record that it is handling.
 	spare      []Step // preallocated reply refs for the batch's next records
-	next       int    // index of the item that the entity is handling
+	// early holds the steps after step that [Step.SendNext] has already sent, in order.
+	early      []*Step
+	next       int // index of the item that the entity is handling
 	duplicates int
 	timer      actor.Timer
 	expired    bool
@@ -98,6 +100,8 @@ type Step struct {
 	promise  actor.Promise
 	hold     holdState
 	detached bool // whether [OwnStep] ignores this step; set by [Step.Detach]
+	// follows identifies the append with the previous message, if [Step.SendNext] has sent this step.
+	follows any
 }
 
 // NewInlet returns the inlet of an entity.
@@ -153,12 +157,18 @@ func (r *run) advance() *Step {
 	if r.next == len(r.items) {
 		return nil
 	}
+	r.step = r.newStep(r.next)
+	return r.step
+}
+
+// newStep returns a reply ref for the item with the given index. The caller must hold Inlet.mu.
+func (r *run) newStep(index int) *Step {
 	if len(r.spare) == 0 {
-		r.spare = make([]Step, min(len(r.items)-r.next, stepsAtOnce))
+		r.spare = make([]Step, min(len(r.items)-index, stepsAtOnce))
 	}
 	s := &r.spare[0]
-	r.step, r.spare = s, r.spare[1:]
-	s.run, s.index = r, r.next
+	r.spare = r.spare[1:]
+	s.run, s.index = r, index
 	ref.Init(&s.VirtualRef, r.inlet.sys, s)
 	return s
 }
@@ -279,6 +289,7 @@ func (s *Step) finish(err error, refused bool) {
 	r := s.run
 	r.inlet.mu.Lock()
 	if s.isOver() {
+		r.withdraw(s)
 		r.inlet.mu.Unlock()
 		return
 	}
@@ -308,6 +319,7 @@ func (s *Step) Confirm(duplicate bool) {
 	r.inlet.mu.Lock()
 	switch {
 	case s.isOver():
+		r.withdraw(s)
 		r.inlet.mu.Unlock()
 	case s.hold == holding:
 		s.hold = withheld
@@ -329,7 +341,11 @@ func (s *Step) confirmAndUnlock(duplicate bool) {
 		r.duplicates++
 	}
 	var next *Step
-	if !r.expired && r.cursor.current == r {
+	isSent := len(r.early) > 0
+	switch {
+	case isSent:
+		next, r.step, r.early = r.early[0], r.early[0], r.early[1:]
+	case !r.expired && r.cursor.current == r:
 		next = r.advance()
 	}
 	if next == nil {
@@ -340,8 +356,15 @@ func (s *Step) confirmAndUnlock(duplicate bool) {
 	release(promise)
 	if next == nil {
 		r.answer(nil, false)
-	} else if err := r.inlet.entity.Send(next.Message(), next.PID()); err != nil {
-		next.Fail(err)
+	} else if !isSent {
+		next.deliver()
+	}
+}
+
+// deliver sends the record of s to the entity. The caller must not hold Inlet.mu.
+func (s *Step) deliver() {
+	if err := s.run.inlet.entity.Send(s.Message(), s.PID()); err != nil {
+		s.Fail(err)
 	}
 }
 
