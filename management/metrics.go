@@ -264,6 +264,8 @@ func (m *metrics) ofSharding(sys *actor.System) {
 func (m *metrics) ofPersistence(sys *actor.System) {
 	s := persistence.StatsOf(sys)
 	m.counter("persistence_writes_total", "Writes to the journal.", sampleValue(s.Writes))
+	m.counter("persistence_commands_total", "Commands that were written. With CommandsPerAppend, several share a write.",
+		sampleValue(s.Writes+s.SharedCommands))
 	m.counter("persistence_write_seconds_total", "Time spent writing to the journal.", Sample{Value: s.Writing.Seconds()})
 	m.counter("persistence_events_total", "Events that were written.", sampleValue(s.Events))
 	m.counter("persistence_recoveries_total", "Completed recoveries of persistent actors.", sampleValue(s.Recoveries))

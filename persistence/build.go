@@ -39,7 +39,7 @@ type write struct {
 	call        submission // state of the pending append; inline to save an allocation
 }
 
-// batch collects the events of one append, and assigns their sequence numbers as they are added.
+// batch collects the events of one command, and assigns their sequence numbers as they are added.
 type batch struct {
 	after  uint64 // sequence number of the last event stored before the batch
 	time   time.Time
@@ -82,6 +82,9 @@ func (w *write) reserveOutcome() {
 //	deletion    [messages…] Deleted [earlier commands] [command] [all positions]
 func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	w.batch = batch{after: e.seq, time: ctx.Now(), events: slices.Grow(w.single[:0], len(w.plan.events))}
+	if e.gathering != nil {
+		w.batch.time = e.gathering.timeOfNext(w.batch.time)
+	}
 	w.events = w.few[:0]
 	if w.outboxReady {
 		if err := e.addMessages(ctx, w); err != nil {

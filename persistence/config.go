@@ -75,6 +75,19 @@ type Config[S any] struct {
 	// can't read the stored ids. With every change, a durable state stores 20 bytes for each
 	// remembered command, and only the last reply.
 	RememberCommands int
+	// CommandsPerAppend is the largest number of commands that may share one append to the journal.
+	// Set it, for example to 256, if one entity receives commands faster than the store commits. Only
+	// commands that are already waiting are added, so a lone command isn't delayed. The journal holds
+	// the same events as without the setting, and nothing is answered before they are stored. Default
+	// 0: each command has its own append; at most 1,000.
+	//
+	// Decide then sees the state after earlier commands before that is stored, so it must have no side
+	// effects. Replies are copied, except for errors that are pointers, so such an error must not refer
+	// to parts of the state that Evolve changes in place. If the append fails, all its commands fail.
+	//
+	// A command with [Effect.Then] is the last of its append. The node logs a warning if the setting
+	// has no effect, as with an actor.Mailbox that has a Priority.
+	CommandsPerAppend int
 	// Reminders lets effects set and cancel reminders; see [Effect.Remind]. Pass the result of
 	// reminder.Service.Of. Default: such effects are refused.
 	Reminders Reminders
@@ -134,6 +147,9 @@ func (c *settings) validate() error {
 		return fmt.Errorf("%w: SnapshotEvery is set without Snapshots; set Config.Snapshots%s", ErrInvalid, inEntityConfig)
 	case c.RememberCommands < 0 || c.RememberCommands > maxRemember:
 		return fmt.Errorf("%w: RememberCommands is %d; choose 1 to %d, or 0 for none", ErrInvalid, c.RememberCommands, maxRemember)
+	case c.CommandsPerAppend < 0 || c.CommandsPerAppend > maxCommandsPerAppend:
+		return fmt.Errorf("%w: CommandsPerAppend is %d; choose 2 to %d, or 0 to give each command its own append",
+			ErrInvalid, c.CommandsPerAppend, maxCommandsPerAppend)
 	case c.SkipRecovery && (c.RecoverTo > 0 || c.RememberCommands > 0):
 		return fmt.Errorf("%w: SkipRecovery is set for %q, so RecoverTo and RememberCommands can't work; leave them out", ErrInvalid, c.ID)
 	case c.SkipRecovery && c.Reminders != Reminders{}:

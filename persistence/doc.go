@@ -94,7 +94,8 @@ package persistence
 // A persistent actor must keep its state equal to what a recovery would rebuild, although any write
 // may fail or remain in doubt, another node may take over the id, and commands may be delivered
 // twice. The package achieves this by putting everything that a command changes into one atomic
-// append, and by recovering from the journal after any failed append.
+// append, and by recovering from the journal after any failed append. Several commands may share that
+// append; see gather.go.
 //
 // The generic types eventSourced and Effect only convert between the user's types and untyped
 // values. The work is done by entity and plan, which aren't generic and are therefore compiled

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/provisional"
 )
@@ -19,6 +20,8 @@ import (
 //	recovering → ready        the state is rebuilt; RecoveryCompleted is signalled
 //	recovering → failed       the actor stops, or retries if it has a backoff
 //	ready      → persisting   a command produced events
+//	ready      → gathering    the same, while other commands wait; needs Config.CommandsPerAppend
+//	gathering  → persisting   no further command can share the append
 //	persisting → ready        the events are stored; the state changes and replies are sent
 //	persisting → failed       the write failed or is in doubt; a restart recovers
 //	ready      → verifying    a command without events needs an ownership check
@@ -44,6 +47,11 @@ type entity struct {
 	reminders reminderSet
 	snapshots snapshotter
 	states    wholeStates
+
+	// gathering holds the commands that share an append, until that is confirmed. While it isn't nil,
+	// the fields above include their changes.
+	gathering *gathering
+	unshared  uint8 // number of appends in a row that weren't shared although messages were waiting
 }
 
 // init initialises e in place; e must not be copied afterwards. hooks is the user's behaviour,
@@ -75,6 +83,7 @@ func (e *entity) start(ctx *actor.Context) error {
 	}
 	e.store.checkHooks()
 	e.store.checkEpoch(ctx.Self())
+	e.store.checkMailbox(ctx)
 	begin := func(c context.Context, done func(*recovered, error)) {
 		e.store.beginRecovery(provisional.With(c, &e.claim), done)
 	}
@@ -146,6 +155,8 @@ func (e *entity) saveSnapshot(ctx *actor.Context) {
 
 func (e *entity) snapshotEnded(ctx *actor.Context, seq uint64, err error) {
 	switch {
+	case e.gathering != nil: // the signal would show the behaviour a state that isn't stored yet
+		e.gathering.snapshotEnded = func() { e.snapshotEnded(ctx, seq, err) }
 	case err == nil:
 		e.signal(ctx, SnapshotSaved{Seq: seq})
 	case errors.Is(err, ErrFenced):
@@ -194,7 +205,10 @@ func (e *entity) signal(ctx *actor.Context, sig any) bool {
 //
 //go:noinline
 func (e *entity) runtimeSignal(ctx *actor.Context, sig any) {
-	if !e.receiveOtherType(ctx) && !e.signal(ctx, sig) {
+	switch {
+	case e.gathering != nil: // an interceptor has replaced a command with sig
+		e.gathering.postpone(ctx, relay.OwnStep(ctx), func() { e.runtimeSignal(ctx, sig) })
+	case !e.receiveOtherType(ctx) && !e.signal(ctx, sig):
 		ctx.Unhandled()
 	}
 }

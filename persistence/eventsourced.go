@@ -53,6 +53,7 @@ type typedBehaviour interface {
 	// asState returns a pointer to a copy of value, if value is a state.
 	asState(value any) (statePointer, bool)
 	isEvent(value any) bool
+	isCommand(value any) bool
 	// evolve replaces the state by the state after an event.
 	evolve(state statePointer, event any)
 
@@ -137,6 +138,11 @@ func (*eventSourced[S, C, E]) asState(value any) (statePointer, bool) {
 
 func (*eventSourced[S, C, E]) isEvent(value any) bool {
 	_, ok := value.(E)
+	return ok
+}
+
+func (*eventSourced[S, C, E]) isCommand(value any) bool {
+	_, ok := value.(C)
 	return ok
 }
 

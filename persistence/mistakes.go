@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 func mistakesOf(sys *actor.System) *mistake.Reporter {
@@ -46,6 +47,36 @@ func (s *storage) checkEpoch(self actor.PID) {
 	if fix := epochFix(self.Path()); fix != "" {
 		s.counts.mistakes.Report(mistake.Unfenced, reflect.TypeOf(s.hooks),
 			"%T is stored without an epoch, so an instance that the cluster has replaced can still write: %s", s.hooks, fix)
+	}
+}
+
+// checkMailbox turns Config.CommandsPerAppend off, with a warning, if the actor's mailbox rules it out.
+func (s *storage) checkMailbox(ctx *actor.Context) {
+	if s.cfg.CommandsPerAppend > 1 && !access.Turn(ctx).CanGather() {
+		s.cfg.CommandsPerAppend = 0
+		s.reportUnshared("its mailbox has a Priority; remove one of the two settings")
+	}
+}
+
+// maxUnshared is the number of appends in a row that an entity with Config.CommandsPerAppend may make
+// for single commands, although others are waiting, before it warns.
+const maxUnshared = 100
+
+// noteUnshared counts an append that the waiting messages couldn't share, for the given reason.
+func (e *entity) noteUnshared(reason string) {
+	e.unshared++
+	if e.unshared == maxUnshared {
+		e.unshared = 0
+		e.store.reportUnshared(reason)
+	}
+}
+
+// reportUnshared warns that Config.CommandsPerAppend has no effect. It ignores Troupe's own entities,
+// whose settings a program can't change.
+func (s *storage) reportUnshared(reason string) {
+	if _, own := s.hooks.(journals.LaterStateAcceptor); !own {
+		s.counts.mistakes.Report(mistake.UnsharedAppends, reflect.TypeOf(s.hooks),
+			"CommandsPerAppend has no effect for %q, so each command waits for its own append: %s", s.cfg.ID, reason)
 	}
 }
 

@@ -14,12 +14,14 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/relay"
 )
 
-// A command passes through six stages, all on the actor's turns:
+// A command passes through up to seven stages, all on the actor's turns:
 //
 //	filter   Duplicates and outdated reminders are filtered out, so Decide never sees them.
 //	decide   The behaviour returns its effect. New reminders are added to their store.
 //	build    Events and durable messages are encoded, decoded again and numbered.
 //	         Evolve computes the next state.
+//	gather   With Config.CommandsPerAppend, the commands that already wait pass through
+//	         the stages above, and add their events to the same append; see gather.go.
 //	append   The journal stores the batch. Messages wait in the mailbox meanwhile.
 //	apply    The entity adopts the next state, and updates its bookkeeping.
 //	reply    The side effects run in order, and a feed record is confirmed.
@@ -30,19 +32,23 @@ import (
 //
 // Invariants:
 //
-//  1. One command is in the pipeline at a time, so Decide sees the stored state.
+//  1. Decide is called once for each command, in the state after all earlier commands. An append is
+//     the concatenation of the batches that its commands would have stored alone, and only one
+//     append is in progress at a time.
 //  2. Before events are appended, Evolve has succeeded on them, in the form in which a recovery
 //     will read them.
 //  3. Everything that a command changes is in one append: its events, its durable messages, its id
 //     and replies, its position in a feed, and the tokens of its reminders. A command that has
 //     taken effect is therefore recognised when it is redelivered, and no other command is.
-//  4. The data that a recovery would rebuild changes only in apply, after the journal has confirmed
-//     the append.
-//  5. Success is reported only after apply, and a feed record is confirmed only after its position
-//     is stored.
+//  4. Until the journal has confirmed an append, only the behaviour's pure functions see the state
+//     that results from it. Replies, refusals, confirmations, signals, snapshots and other side
+//     effects wait, and those of commands keep their order.
+//  5. A command whose side effects need its own state, or affect the next message, is the last of its
+//     append.
 //  6. An error before Evolve refuses the command, and the entity keeps running, unless a deletion
 //     can't read the feed positions. Any later error ends the incarnation: Evolve may have changed
-//     the state in place, and only a recovery can resolve a write in doubt.
+//     the state in place, and only a recovery can resolve a write in doubt. A failed append fails
+//     all commands that wait for it, whereas a panic spares the commands before it.
 
 // command holds the data that the pipeline's stages collect about the message being handled.
 type command struct {
@@ -101,6 +107,10 @@ func (e *entity) receive(ctx *actor.Context) {
 	}
 	c := command{record: relay.OwnStep(ctx)}
 	switch {
+	case c.record != nil && c.record.Overtakes(e.gathering):
+		c.record.Fail(errOvertakes)
+	case e.gathering != nil && !e.gathering.mayDecide(ctx, c.record):
+		e.gathering.postpone(ctx, c.record, e.receiveLater(ctx))
 	case c.record != nil && c.record.Durable() != nil:
 		if e.filterMessage(ctx, &c, c.record.Durable()) {
 			e.decide(ctx, &c)
@@ -112,87 +122,35 @@ func (e *entity) receive(ctx *actor.Context) {
 	}
 }
 
+var errOvertakes = fmt.Errorf("%w: an earlier durable message hasn't been stored", ErrUnavailable)
+
+// receiveLater returns a function that runs the pipeline for the current command from its start. A
+// callback can call it after Receive has returned and cleared the command variable.
+func (e *entity) receiveLater(ctx *actor.Context) func() {
+	variable := e.currentCommand()
+	saved := reflect.New(variable.Type()).Elem()
+	saved.Set(variable)
+	return func() {
+		variable.Set(saved)
+		e.receive(ctx)
+		variable.SetZero()
+	}
+}
+
 // receiveAfterLoad loads the stored feed positions that are needed to check record for being a
 // duplicate, and then runs the pipeline for it.
 func (e *entity) receiveAfterLoad(ctx *actor.Context, record *relay.Step) {
-	variable := e.currentCommand()
-	// Receive clears the command variable when it returns, which is before the load completes.
-	saved := reflect.New(variable.Type()).Elem()
-	saved.Set(variable)
+	receive := e.receiveLater(ctx)
 	e.feeds.load(ctx, func(err error) {
 		if err != nil {
 			record.Fail(e.errorAt("recovery", fmt.Errorf("%w: read the positions of feeds: %v", ErrUnavailable, err)))
 			return
 		}
-		variable.Set(saved)
-		e.receive(ctx)
-		variable.SetZero()
+		receive()
 	})
 }
 
-// filterCommand filters out duplicates and outdated reminders. It reports whether the command should be
-// passed to Decide; if not, it takes care of the reply or confirmation.
-func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
-	var message any
-	if e.commands != nil || e.store.reminderStore() != nil {
-		message = e.currentCommand().Interface()
-	}
-	c.id = e.identify(message)
-	original, repeated := e.commands.find(c.id)
-	if c.record != nil && !e.filterRecord(ctx, c, repeated) {
-		return false
-	}
-	if delivery, ok := message.(confirmer); ok && c.id.Key != "" {
-		if repeated || e.feeds.precedesDeletion(c.id) {
-			delivery.Confirm()
-			return false
-		}
-		c.delivery = true
-	}
-	if repeated {
-		answerAgain(ctx, original)
-		return false
-	}
-	return e.filterReminder(ctx, c, message)
-}
-
-// filterRecord reports whether a command from a feed should be passed to Decide, and otherwise
-// answers the feed. repeated is true if the command's id is already remembered.
-func (e *entity) filterRecord(ctx *actor.Context, c *command, repeated bool) bool {
-	if e.feeds.isDuplicate(c.record) {
-		c.record.Confirm(true)
-		return false
-	}
-	c.position = e.feeds.positionOf(c.record)
-	switch {
-	// Only the command is a duplicate, so confirm the record as new. A feed may infer from a
-	// duplicate record that its topic was recreated.
-	case repeated:
-		e.replyWithoutEvents(ctx, c)
-		return false
-	case e.feeds.wasRefused(c.record):
-		ctx.Reply(actor.Failure{Err: errRefusedBefore})
-		return false
-	}
-	return true
-}
-
-// filterReminder reports whether message should be passed to Decide. It returns false, and drops the
-// delivery, if message delivers a reminder that was cancelled or replaced.
-func (e *entity) filterReminder(ctx *actor.Context, c *command, message any) bool {
-	row, delivered := e.reminders.delivered(message)
-	if delivered && !e.reminders.isCurrent(row) {
-		// Verify ownership first. A replaced owner doesn't know the reminders that its successor
-		// has set, and would drop them as outdated.
-		c.plan.add(ownAction, func(ctx *actor.Context) { e.reminders.drop(ctx, row) }, nil)
-		e.verify(ctx, c)
-		return false
-	}
-	c.reminder, c.once = row.Name, delivered && row.Once
-	return true
-}
-
-// decide calls the behaviour's Decide, and starts the next stage that the effect requires.
+// decide calls the behaviour's Decide, and acts on the effect.
 func (e *entity) decide(ctx *actor.Context, c *command) {
 	e.stampCommand(ctx)
 	if e.store.durableState && e.store.counts.mistakes.InTest() {
@@ -204,6 +162,15 @@ func (e *entity) decide(ctx *actor.Context, c *command) {
 		c.plan.endReminder(c.reminder)
 	}
 	checkReplies(ctx, e.store.counts.mistakes, &c.plan)
+	if e.gathering != nil && !e.gathering.mayCarryOut(c) {
+		e.gathering.postponeStage(ctx, *c, (*entity).act)
+		return
+	}
+	e.act(ctx, c)
+}
+
+// act starts the next stage that the effect in c.plan requires.
+func (e *entity) act(ctx *actor.Context, c *command) {
 	switch {
 	case c.durable && !e.classifyDecision(ctx, c):
 	case c.plan.verdict == stashed:
@@ -225,7 +192,7 @@ var errUnhandled = errors.New("the entity doesn't handle the command")
 func (e *entity) unhandled(ctx *actor.Context, c *command) {
 	ctx.Unhandled()
 	if relay.StepOf(ref.PeekSender(ctx)) != nil { // a feed needs an answer, also for a record that was forwarded
-		c.plan, c.delivery = refusal(fmt.Errorf("%w %T", errUnhandled, e.currentCommand().Interface())), false
+		c.plan, c.delivery = refusal(fmt.Errorf("%w %T", errUnhandled, ctx.Message())), false
 		e.carryOut(ctx, c)
 	}
 }
@@ -257,6 +224,8 @@ func (e *entity) carryOut(ctx *actor.Context, c *command) {
 		e.prepareDeletion(ctx, &write{command: *c})
 	case c.stores() || c.durable:
 		e.commit(ctx, &write{command: *c})
+	case e.gathering != nil:
+		e.gathering.addWithoutEvents(ctx, *c)
 	case (e.store.cfg.VerifyOwner || c.record != nil) && !e.store.readOnly(): // a replaced owner must not confirm a record
 		e.verify(ctx, c)
 	default:
@@ -277,13 +246,22 @@ func (e *entity) prepareDeletion(ctx *actor.Context, w *write) {
 	})
 }
 
-// commit encodes the command's events, computes the next state, and starts the append.
+// commit encodes the command's events, computes the next state, and starts or joins the append.
 func (e *entity) commit(ctx *actor.Context, w *write) {
+	g := e.gathering
 	if err := e.build(ctx, w); err != nil {
 		e.refuse(ctx, &w.command, err)
 		return
 	}
-	if err := e.evolve(ctx, w); err != nil {
+	if g != nil && !g.fits(w) {
+		g.postponeStage(ctx, w.command, (*entity).carryOut)
+		return
+	}
+	switch err := e.evolve(ctx, w); {
+	case err != nil && g != nil:
+		g.postponeFailure(ctx, w.record, func() { e.abort(ctx, &w.command, "persist", err) })
+		return
+	case err != nil:
 		e.abort(ctx, &w.command, "persist", err)
 		return
 	}
@@ -293,7 +271,14 @@ func (e *entity) commit(ctx *actor.Context, w *write) {
 		e.claim.Keep()
 	}
 	e.announceThen(&w.plan)
-	e.store.append(ctx, &w.call, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfTimedOut(err)) })
+	switch {
+	case g != nil:
+		g.add(ctx, w)
+	case e.store.cfg.CommandsPerAppend > 1 && e.opensGathering(ctx, w):
+		e.openGathering(ctx, w)
+	default:
+		e.store.append(ctx, &w.call, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfTimedOut(err)) })
+	}
 }
 
 // committed handles err, the result of an append. On success it updates the entity and replies; on
@@ -316,19 +301,23 @@ func (e *entity) committed(ctx *actor.Context, w *write, err error) {
 // apply updates the entity's state and bookkeeping after the events of w are stored. It also saves
 // a snapshot if one is due, and publishes the events.
 func (e *entity) apply(ctx *actor.Context, w *write) {
-	before := e.seq
+	e.adopt(w)
+	e.reminders.apply(ctx, w.tokens)
+	e.states.dropOutdated(ctx, w.batch.events)
+	if e.snapshots.due(w.batch.after, e.seq, e.state, w.events) {
+		e.saveSnapshot(ctx)
+	}
+	e.publishEvents(ctx, w)
+}
+
+// adopt is the part of apply that changes only the entity's memory. A gathering calls it before the
+// append, so that the next command sees the effect of w.
+func (e *entity) adopt(w *write) {
 	e.state, e.seq = w.next, w.batch.last()
 	e.commands.add(w.outcome)
 	e.feeds.apply(w.positions())
-	e.reminders.apply(ctx, w.tokens)
 	e.snapshots.apply(w.batch.events)
-	e.states.apply(ctx, w.batch.events)
-	if e.snapshots.due(before, e.seq, e.state, w.events) {
-		e.saveSnapshot(ctx)
-	}
-	if len(w.events) > 0 {
-		e.publish(ctx, w.events)
-	}
+	e.states.apply(w.batch.events)
 }
 
 // applyDeletion resets the entity after its deletion event is stored. It keeps only the command ids
@@ -341,12 +330,19 @@ func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
 	e.reminders.applyDeletion()
 	e.snapshots.applyDeletion(e.erased)
 	e.states.applyDeletion(e.erased)
-	e.publish(ctx, nil)
+	e.publish(ctx, e.seq, nil)
 }
 
-func (e *entity) publish(ctx *actor.Context, events []any) {
+// publishEvents publishes the events of w, if it has any. An empty list would announce a deletion.
+func (e *entity) publishEvents(ctx *actor.Context, w *write) {
+	if len(w.events) > 0 {
+		e.publish(ctx, w.batch.last(), w.events)
+	}
+}
+
+func (e *entity) publish(ctx *actor.Context, seq uint64, events []any) {
 	if e.store.cfg.Publish {
-		ctx.System().Publish(e.store.behaviour.stored(e.store.cfg.ID, e.seq, events))
+		ctx.System().Publish(e.store.behaviour.stored(e.store.cfg.ID, seq, events))
 	}
 }
 
@@ -462,6 +458,10 @@ func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 // refuse replies with an error to a command whose effect can't be stored. Nothing was written and
 // the state hasn't changed, so the entity keeps running.
 func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
+	if e.gathering != nil {
+		e.gathering.postponeRefusal(ctx, *c, cause)
+		return
+	}
 	e.checkStateUnchanged(ctx, c)
 	err := e.errorAt("persist", cause)
 	switch {
@@ -483,16 +483,22 @@ func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 // failed, as in [Error.Step].
 func (e *entity) abort(ctx *actor.Context, c *command, step string, cause error) {
 	err := e.errorAt(step, cause)
+	reportFailure(ctx, c.record, err)
+	e.fail(ctx, err)
+}
+
+// reportFailure answers the current command with err, because of which the actor is about to fail.
+// record is the step that has delivered the command, or nil.
+func reportFailure(ctx *actor.Context, record *relay.Step, err *Error) {
 	switch {
-	case c.record != nil:
-		_, panicked := errors.AsType[*actor.PanicError](cause)
-		c.record.Blame(panicked || errors.Is(cause, ErrInvalid))
-		c.record.Fail(err)
+	case record != nil:
+		_, panicked := errors.AsType[*actor.PanicError](err.Err)
+		record.Blame(panicked || errors.Is(err.Err, ErrInvalid))
+		record.Fail(err)
 	case !ref.PeekSender(ctx).IsZero():
 		access.Turn(ctx).Release() // the store's error determines whether the ask is in doubt
 		ctx.Reply(actor.Failure{Err: err})
 	}
-	e.fail(ctx, err)
 }
 
 // guard calls f. If f panics, guard returns the panic as an error with the prefix what.

@@ -127,9 +127,8 @@ func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byt
 	return payload, nil
 }
 
-// apply is called with the events of a successful append. It remembers the new state's tags and
-// unknown fields, and deletes outdated states once staleMax events have accumulated.
-func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
+// apply is called with the events of a command. It remembers the new state's tags and unknown fields.
+func (w *wholeStates) apply(stored []Event) {
 	if !w.store.durableState {
 		return
 	}
@@ -138,7 +137,12 @@ func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
 	if w.original != nil {
 		w.original = w.store.ifUnknownFields(last)
 	}
-	if !w.dropping && last.Seq >= w.dropped+staleMax {
+}
+
+// dropOutdated is called with the events of the newest stored command. It deletes the states before
+// them once staleMax events have accumulated.
+func (w *wholeStates) dropOutdated(ctx *actor.Context, stored []Event) {
+	if w.store.durableState && !w.dropping && stored[len(stored)-1].Seq >= w.dropped+staleMax {
 		w.drop(ctx, stored[0].Seq-1)
 	}
 }

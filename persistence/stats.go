@@ -12,13 +12,13 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/ops/logging"
+	"github.com/troupe-go/troupe/internal/storage/clone"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // Stats holds statistics about the event-sourced actors of a system, since the system started.
 type Stats struct {
-	// Writes counts the successful appends, one for each command that stored something. Events
-	// counts the events in them.
+	// Writes counts the successful appends, and Events the events in them.
 	Writes, Events uint64
 	// Recoveries counts the successful recoveries.
 	Recoveries uint64
@@ -34,6 +34,9 @@ type Stats struct {
 	// Writing and Recovering are the total durations of all successful writes and recoveries.
 	// Divide them by Writes and Recoveries to obtain the means.
 	Writing, Recovering time.Duration
+	// SharedCommands counts the commands whose events were added to the append of an earlier command;
+	// see [Config].CommandsPerAppend. Writes plus SharedCommands is the number of stored commands.
+	SharedCommands uint64
 }
 
 // StatsOf returns the persistence statistics of sys. It doesn't block.
@@ -50,6 +53,7 @@ func StatsOf(sys *actor.System) Stats {
 		stats.Writes += s.writes.Load()
 		stats.Events += s.events.Load()
 		stats.Writing += time.Duration(s.writing.Load())
+		stats.SharedCommands += s.sharedCommands.Load()
 	}
 	return stats
 }
@@ -57,8 +61,9 @@ func StatsOf(sys *actor.System) Stats {
 // counts holds the data that all persistent actors of a system share: statistics, caches, recovery
 // permits, clean-ups and deadlines. Durations are in nanoseconds.
 type counts struct {
-	mistakes *mistake.Reporter // reports programming mistakes; cached to save a look-up per start
-	layouts  fields.Index
+	mistakes    *mistake.Reporter // reports programming mistakes; cached to save a look-up per start
+	layouts     fields.Index
+	replyCloner clone.Cloner
 	// logged is the set of messages about unknown fields that were already logged. Its keys are
 	// loggedField values, and the reflect.Types of structs that lack a key.
 	logged  sync.Map

@@ -19,6 +19,8 @@ type stripe struct {
 
 	writes, events atomic.Uint64
 	writing        atomic.Int64 // total duration of the writes, in nanoseconds
+	// sharedCommands counts the commands that were stored in the append of an earlier command.
+	sharedCommands atomic.Uint64
 	_              cacheLine
 }
 

@@ -28,7 +28,7 @@ type Config[S, C any] struct {
 	// entity's protocol. Default: the Message itself, if C allows that.
 	Message func(m Message) C
 	// Store specifies where the replica's events are stored. DeleteEvents, Adapters,
-	// RememberCommands, RecoverTo and SkipRecovery aren't allowed.
+	// RememberCommands, CommandsPerAppend, RecoverTo and SkipRecovery aren't allowed.
 	Store persistence.Config[State[S]]
 	// PullEvery is how often the replica asks another replica for missing events, until both have
 	// the same events. Default 5 s. A higher value costs fewer messages; a lower one recovers from
@@ -66,6 +66,8 @@ func (c Config[S, C]) Validate() error {
 		what = "Adapters are set; stored events of replicas can't be adapted"
 	case c.Store.RememberCommands != 0:
 		what = "RememberCommands is set; replicas can't recognise repeated commands yet"
+	case c.Store.CommandsPerAppend > 1:
+		what = "CommandsPerAppend is set; a replica stores each command in its own append, so leave it out"
 	case c.Store.RecoverTo != 0 || c.Store.SkipRecovery:
 		what = "RecoverTo or SkipRecovery is set; a replica needs all its events, to know which events of other replicas it has received"
 	default:

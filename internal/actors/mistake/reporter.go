@@ -13,14 +13,15 @@ type Kind string
 
 // The kinds of mistakes, which docs/guides/common-mistakes.md describes.
 const (
-	WrongHook    Kind = "hook"
-	ForeignTimer Kind = "timer"
-	KeptRequest  Kind = "kept-request"
-	KeptContext  Kind = "kept-context"
-	NoAnswer     Kind = "no-answer"
-	CommandID    Kind = "command-id"
-	Unfenced     Kind = "unfenced"
-	ChangedState Kind = "changed-state"
+	WrongHook       Kind = "hook"
+	ForeignTimer    Kind = "timer"
+	KeptRequest     Kind = "kept-request"
+	KeptContext     Kind = "kept-context"
+	NoAnswer        Kind = "no-answer"
+	CommandID       Kind = "command-id"
+	Unfenced        Kind = "unfenced"
+	ChangedState    Kind = "changed-state"
+	UnsharedAppends Kind = "unshared-appends"
 )
 
 // Reporter reports each kind of mistake once per type, so its memory is bounded by the program's

@@ -1,0 +1,78 @@
+package persistence
+
+import "github.com/troupe-go/troupe/actor"
+
+// This file is the pipeline's stage filter for commands, feed records and reminders. The filter for
+// durable messages is in receiving.go.
+
+// filterCommand filters out duplicates and outdated reminders. It reports whether the command should be
+// passed to Decide; if not, it takes care of the reply or confirmation.
+func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
+	message := e.commandForFilters()
+	c.id = e.identify(message)
+	original, repeated := e.commands.find(c.id)
+	if c.record != nil && !e.filterRecord(ctx, c, repeated) {
+		return false
+	}
+	if delivery, ok := message.(confirmer); ok && c.id.Key != "" {
+		if repeated || e.feeds.precedesDeletion(c.id) {
+			delivery.Confirm()
+			return false
+		}
+		c.delivery = true
+	}
+	switch {
+	case !repeated:
+		return e.filterReminder(ctx, c, message)
+	case e.gathering != nil:
+		e.gathering.addDuplicate(ctx, original)
+	default:
+		answerAgain(ctx, original)
+	}
+	return false
+}
+
+// commandForFilters returns the current command if the entity remembers commands or has reminders.
+// Otherwise it returns nil, which saves an allocation.
+func (e *entity) commandForFilters() any {
+	if e.commands == nil && e.store.reminderStore() == nil {
+		return nil
+	}
+	return e.currentCommand().Interface()
+}
+
+// filterRecord reports whether a command from a feed should be passed to Decide, and otherwise
+// answers the feed. repeated is true if the command's id is already remembered.
+func (e *entity) filterRecord(ctx *actor.Context, c *command, repeated bool) bool {
+	if e.feeds.isDuplicate(c.record) {
+		c.record.Confirm(true)
+		return false
+	}
+	c.position = e.feeds.positionOf(c.record)
+	switch {
+	// Only the command is a duplicate, so confirm the record as new. A feed may infer from a
+	// duplicate record that its topic was recreated.
+	case repeated:
+		e.replyWithoutEvents(ctx, c)
+		return false
+	case e.feeds.wasRefused(c.record):
+		ctx.Reply(actor.Failure{Err: errRefusedBefore})
+		return false
+	}
+	return true
+}
+
+// filterReminder reports whether message should be passed to Decide. It returns false, and drops the
+// delivery, if message delivers a reminder that was cancelled or replaced.
+func (e *entity) filterReminder(ctx *actor.Context, c *command, message any) bool {
+	row, delivered := e.reminders.delivered(message)
+	if delivered && !e.reminders.isCurrent(row) {
+		// Verify ownership first. A replaced owner doesn't know the reminders that its successor
+		// has set, and would drop them as outdated.
+		c.plan.add(ownAction, func(ctx *actor.Context) { e.reminders.drop(ctx, row) }, nil)
+		e.verify(ctx, c)
+		return false
+	}
+	c.reminder, c.once = row.Name, delivered && row.Once
+	return true
+}
