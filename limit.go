@@ -57,6 +57,8 @@ func startLimitEntity(n *Node, l *permit.Limit, role string) (entity actor.Ref[p
 	}
 	// The behaviour decides when to save a snapshot, but DeleteEvents requires an interval too.
 	cfg.Persistence.SnapshotEvery, cfg.Persistence.DeleteEvents = math.MaxInt32, true
+	// Every attempt sends the limit two or three messages, so separate appends would bound its rate.
+	cfg.Persistence.CommandsPerAppend = 256
 	entities, err := EventSourcedFunc(n, permit.TypeOf(l.Name()), func(*Entity) *permit.Behaviour { return l.NewBehaviour() }, cfg)
 	if err != nil {
 		return entity, err

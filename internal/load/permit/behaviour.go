@@ -42,6 +42,10 @@ func (*Behaviour) Evolve(q *Queue, e Event) *Queue {
 // events. Release 0.7 doesn't know their name, so after a rollback its projections would stop at them.
 func (*Behaviour) Tags(Event) []string { return []string{journals.SystemTag} }
 
+// AcceptsLaterState implements [journals.LaterStateAcceptor]. The functions that the behaviour passes to
+// Then only publish the queue's use and set the timer, for which the newest state is the right one.
+func (*Behaviour) AcceptsLaterState(journals.LaterState) {}
+
 // Decide implements [persistence.Behaviour].
 func (b *Behaviour) Decide(q *Queue, command Command) effect {
 	now := b.limit.sys.Clock().Now()
