@@ -60,7 +60,10 @@ func eventOf[E any](e states.Event) Event[E] {
 // block, so don't call them in an actor's turn. Create a Reader with [NewReader].
 //
 // Each method reports [sharding.ErrInvalidID] for an invalid entity id, as an ask would.
-type Reader[S, E any] struct{ of *reading.Type }
+type Reader[S, E any] struct{ readerHandle }
+
+// readerHandle gives the embedded field of a [Reader] an unexported name.
+type readerHandle = reading.Handle
 
 // NewReader returns a reader for an entity type that [EventSourced] or [DurableState] has started.
 // For a durable state, use the state type as E. Call NewReader in the setup function, on any node.
@@ -75,7 +78,7 @@ func NewReader[S, E any](n *Node, of sharding.Region) (Reader[S, E], error) {
 	if err != nil {
 		return Reader[S, E]{}, fmt.Errorf("reader: %w", err)
 	}
-	return Reader[S, E]{t.reading}, nil
+	return Reader[S, E]{t.reading.Handle()}, nil
 }
 
 // Get returns the current state of an entity, which contains every write that was acknowledged
@@ -85,25 +88,30 @@ func NewReader[S, E any](n *Node, of sharding.Region) (Reader[S, E], error) {
 // Get stops reading when ctx ends, and returns the error of a failing store instead of waiting for
 // its recovery. It also works while the node drains.
 func (r Reader[S, E]) Get(ctx context.Context, id string) (State[S], error) {
-	state, err := r.of.StateAt(ctx, id, 0)
+	state, err := reading.TypeOf(r.readerHandle).StateAt(ctx, id, 0)
 	return stateOf[S](id, state), err
 }
 
 // Follow yields the current state of an entity, and then its later states, wherever the entity
 // runs. The first state includes every earlier write; if there was none, it is the initial state.
-// Seq increases with each state. A slow caller receives the latest state, and misses the states in
-// between.
+// Seq increases with each state. A slow caller misses intermediate states, but always receives the
+// latest one.
+//
+// Each caller receives its own copy. The callers on a node take turns at copying, so that they don't
+// starve its entities, and many callers of a large state therefore lag behind. A state of more than
+// 16 KiB that keeps changing is also read less often, but at least once a second.
 //
 // Unless the caller breaks off, the iteration always ends by yielding an error. That happens when
 // ctx is done, when the node begins to stop, when the store has been failing for a minute, or when
-// an event can't be read or applied. A node that is draining still yields the first state.
+// an event can't be read or applied. A node that is draining still yields the first state, or the
+// last one that was stored before it began to stop, unless that takes more than half a second.
 //
 // If the journal loses events that the caller has seen, as in a database failover, Follow continues
 // with the stored state if that state has a higher Seq. Otherwise it yields
 // [persistence.ErrOffsetAhead], and the caller should call Follow again.
 func (r Reader[S, E]) Follow(ctx context.Context, id string) iter.Seq2[State[S], error] {
 	return func(yield func(State[S], error) bool) {
-		r.of.Follow(ctx, id)(func(s states.State, err error) bool { return yield(stateOf[S](id, s), err) })
+		reading.TypeOf(r.readerHandle).Follow(ctx, id)(func(s states.State, err error) bool { return yield(stateOf[S](id, s), err) })
 	}
 }
 
@@ -113,7 +121,7 @@ func (r Reader[S, E]) Follow(ctx context.Context, id string) iter.Seq2[State[S],
 // stops after yielding an error.
 func (r Reader[S, E]) History(ctx context.Context, id string) iter.Seq2[Event[E], error] {
 	return func(yield func(Event[E], error) bool) {
-		r.of.History(ctx, id)(func(e states.Event, err error) bool { return yield(eventOf[E](e), err) })
+		reading.TypeOf(r.readerHandle).History(ctx, id)(func(e states.Event, err error) bool { return yield(eventOf[E](e), err) })
 	}
 }
 
@@ -144,7 +152,7 @@ func (r Reader[S, E]) History(ctx context.Context, id string) iter.Seq2[Event[E]
 // Seq and Time with those of the event that was handled.
 func (r Reader[S, E]) Events(ctx context.Context, id string, after uint64) iter.Seq2[Event[E], error] {
 	return func(yield func(Event[E], error) bool) {
-		r.of.Events(ctx, id, after)(func(e states.Event, err error) bool { return yield(eventOf[E](e), err) })
+		reading.TypeOf(r.readerHandle).Events(ctx, id, after)(func(e states.Event, err error) bool { return yield(eventOf[E](e), err) })
 	}
 }
 

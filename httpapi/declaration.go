@@ -49,7 +49,7 @@ func (rt *route) checkTarget() error {
 	case rt.id != nil && !t.needsID():
 		return errors.New("the target isn't an entity: remove the option ID")
 	case rt.view != nil && rt.status == http.StatusNoContent:
-		return errors.New("a response with the Status 204 has no body: remove the option View")
+		return fmt.Errorf("a response with the Status 204 has no body: remove the option %s", rt.view.name())
 	case t.protocol == nil:
 		return nil
 	case !t.input.AssignableTo(t.protocol):

@@ -19,7 +19,8 @@ package httpapi
 //
 // A declaration examines the Go types once, and builds a route (declaration.go).
 // The generic functions only supply those types and one closure, so they add little code to the
-// user's package. Routes are immutable once they are mounted, and requests share no lock.
+// user's package. Routes are immutable once they are mounted, and requests share no lock. The
+// clients of a Live route may share the encoding of a state, which is never changed (frames.go).
 //
 // Each field of a command has one source: the body, a parameter, or the server (input.go). The body
 // is decoded into a separate struct that has only the fields that clients may set, so that no

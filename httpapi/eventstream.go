@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -61,7 +60,7 @@ func (s *eventStream) scheduleKeepAlive() {
 	sys := s.node.System()
 	s.keepAlive = sys.Clock().AfterFunc(keepAliveInterval, func() {
 		sys.Executor().Go(func() { // a timer's function must not block
-			s.send(": keep-alive\n\n")
+			s.send([]byte(": keep-alive\n\n"))
 			s.scheduleKeepAlive()
 		})
 	})
@@ -69,7 +68,7 @@ func (s *eventStream) scheduleKeepAlive() {
 
 // send writes and flushes one event, after the status if it is the first. If that fails, it ends
 // the request.
-func (s *eventStream) send(format string, args ...any) {
+func (s *eventStream) send(event []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.w == nil {
@@ -85,7 +84,7 @@ func (s *eventStream) send(format string, args ...any) {
 		s.opened = true
 		beginEvents(s.w)
 	}
-	if _, err := fmt.Fprintf(s.w, format, args...); err != nil || controller.Flush() != nil {
+	if _, err := s.w.Write(event); err != nil || controller.Flush() != nil {
 		s.cancel()
 	}
 }

@@ -56,13 +56,6 @@ func (rt *route) checkUntil() error {
 	return nil
 }
 
-// liveState is one state that a Live route has read.
-type liveState struct {
-	seq   uint64
-	value any // the entity's state, of the reader's type S
-	whole any // the troupe.State[S] that contains the state
-}
-
 // serveLive streams the states of an entity. An error before the first event is returned, because
 // it may still become the response's status. A later error becomes the stream's last event.
 func (rt *route) serveLive(w http.ResponseWriter, r *http.Request, id string) (err error) {
@@ -88,7 +81,7 @@ func (rt *route) serveLive(w http.ResponseWriter, r *http.Request, id string) (e
 			beginEvents(w)
 		} else if !unused && err != nil {
 			problem := rt.explain(http.Header{}, r, err, progress{outcome: OutcomeNotDone})
-			stream.send(problemEvent, problem.encode())
+			stream.send(fmt.Appendf(nil, problemEvent, problem.encode()))
 			err = nil
 		}
 	})(w, r)
@@ -99,27 +92,23 @@ func (rt *route) serveLive(w http.ResponseWriter, r *http.Request, id string) (e
 func (rt *route) sendStates(stream *eventStream, r *http.Request, id string) (err error) {
 	defer recoverWithStack(&err)
 	var sent []byte
-	rt.target.follow(r.Context(), id, func(state liveState, failure error) bool {
-		var data []byte
-		if err = failure; err == nil {
-			state.value, err = rt.redact(state.value)
-		}
-		if err == nil {
-			data, err = rt.encode(r, state.value)
-		}
-		if err != nil || r.Method == http.MethodHead {
+	rt.followFrames(r, id, func(f *frame, failure error) bool {
+		if err = failure; err != nil || r.Method == http.MethodHead {
 			return false
 		}
-		if !bytes.Equal(data, sent) { // a change of hidden fields causes no event
-			stream.send(stateEvent, state.seq, data)
-			sent = data
+		if !bytes.Equal(f.data, sent) { // a change of hidden fields causes no event
+			stream.send(f.event)
 		}
-		if rt.until != nil && rt.until.final(state.whole) {
-			stream.send(endEvent)
-			return false
+		sent = f.data // even if it is equal, so that the older frame can be freed
+		if f.isFinal {
+			stream.send([]byte(endEvent))
 		}
-		return true
+		err = f.untilErr
+		return err == nil && !f.isFinal
 	})
+	if errors.Is(err, errAborted) {
+		panic(http.ErrAbortHandler)
+	}
 	if errors.Is(err, persistence.ErrOffsetAhead) {
 		// A refusal isn't logged, so let the node count this failure among those with the status 503.
 		troupe.Statuses{persistence.ErrOffsetAhead: http.StatusServiceUnavailable}.Explain(http.Header{}, r, err)

@@ -43,10 +43,11 @@ type setter struct {
 	index []int // position of the field, as for reflect.Value.FieldByIndex; set by newInput
 }
 
-// view holds the argument of [View].
+// view holds the argument of [View] or [SharedView].
 type view struct {
 	from, to reflect.Type
 	convert  func(*http.Request, any) (any, error)
+	shared   bool // whether convert ignores the request, which may then be nil
 }
 
 // newOption returns an Option that calls change, or that fails with mistake unless valid is true.
@@ -116,6 +117,9 @@ func (c *inputCheck) option(valid bool) Option {
 
 // View converts a state or a reply into the value that the client receives. If a state has an
 // Inspect method, convert receives that method's result, and T must be the type of that result.
+//
+// On a [Live] route, each client costs a copy of the state and a call of convert for each change. If
+// convert doesn't need the request, use [SharedView].
 func View[T, V any](convert func(r *http.Request, value T) (V, error)) Option {
 	v := &view{from: reflect.TypeFor[T](), to: reflect.TypeFor[V](), convert: func(r *http.Request, value any) (any, error) {
 		typed, _ := value.(T) // encode has checked the type; a nil interface becomes the zero T
@@ -124,8 +128,28 @@ func View[T, V any](convert func(r *http.Request, value T) (V, error)) Option {
 	return v.option(convert != nil)
 }
 
+// SharedView is like [View], for a value that is the same for every client. The clients of an entity
+// on a [Live] route share one call of convert for each change on each node, so an error or a panic
+// ends all their streams. convert may change the value that it receives, and runs concurrently for
+// different entities. A route has one view: the last View or SharedView among its options.
+func SharedView[T, V any](convert func(value T) (V, error)) Option {
+	v := &view{from: reflect.TypeFor[T](), to: reflect.TypeFor[V](), shared: true, convert: func(_ *http.Request, value any) (any, error) {
+		typed, _ := value.(T) // encode has checked the type; a nil interface becomes the zero T
+		return convert(typed)
+	}}
+	return v.option(convert != nil)
+}
+
 func (v *view) option(valid bool) Option {
-	return newOption(valid, "the function of View is nil", func(s *settings) { s.view = v })
+	return newOption(valid, "the function of "+v.name()+" is nil", func(s *settings) { s.view = v })
+}
+
+// name returns the name of the option that has created v.
+func (v *view) name() string {
+	if v.shared {
+		return "SharedView"
+	}
+	return "View"
 }
 
 // ShowInitial makes a [State] route respond with the initial state, instead of the status 404, if

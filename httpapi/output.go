@@ -30,7 +30,7 @@ func (rt *route) checkView() error {
 	if rt.view == nil {
 		return nil
 	}
-	return rt.checkReceiver("the View", rt.view.from)
+	return rt.checkReceiver("the "+rt.view.name(), rt.view.from)
 }
 
 // checkReceiver returns an error if a function whose parameter has the type wanted can't receive
@@ -76,10 +76,10 @@ func (rt *route) redact(value any) (any, error) {
 	return routebridge.Redact(value)
 }
 
-// encode returns the JSON that the client receives for a result of redact.
+// encode returns the JSON that the client receives for a result of redact. Only a [View] uses r.
 func (rt *route) encode(r *http.Request, value any) (_ []byte, err error) {
 	if rt.view != nil {
-		if err := rt.checkAccepts("the View", rt.view.from, reflect.TypeOf(value)); err != nil {
+		if err := rt.checkAccepts("the "+rt.view.name(), rt.view.from, reflect.TypeOf(value)); err != nil {
 			return nil, err
 		}
 		if value, err = rt.view.convert(r, value); err != nil {

@@ -122,9 +122,12 @@ func recoverWithStack(err *error) {
 	case http.ErrAbortHandler:
 		panic(v) // the program asks net/http to close the connection
 	default:
-		*err = fmt.Errorf("panic: %v\n%s", v, debug.Stack())
+		*err = panicError(v)
 	}
 }
+
+// panicError describes the panic with the value v, which the caller has just recovered.
+func panicError(v any) error { return fmt.Errorf("panic: %v\n%s", v, debug.Stack()) }
 
 // entityIDMax is the length, in bytes, of the longest entity id that sharding accepts.
 const entityIDMax = 170

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/ops/routebridge"
 )
 
 // Command declares a route that sends a command of type C to an entity, and responds with the reply
@@ -64,7 +65,7 @@ func Func[In, Out any](api *API, pattern string, handle func(ctx context.Context
 // or is deleted, unless the route has the option [ShowInitial].
 //
 // If the state has the method Inspect() any, the route uses that method's result in place of the
-// state, so it never shows what is hidden from operators. Use [View] to show less.
+// state, so it never shows what is hidden from operators. Use [SharedView] or [View] to show less.
 func State[S, E any](api *API, pattern string, reader troupe.Reader[S, E], options ...Option) {
 	api.declare(pattern, target{
 		kind: stateTarget, output: reflect.TypeFor[S](), missing: reader == troupe.Reader[S, E]{},
@@ -85,13 +86,21 @@ func State[S, E any](api *API, pattern string, reader troupe.Reader[S, E], optio
 // the current state again. [Authorize] is called once for each connection, whereas [View] is called
 // for each state, and can end the stream with an error. [Until] ends it after a final state.
 //
+// Without a view, or with a [SharedView], the clients of an entity on a node share one copy and one
+// encoding of each state. Use a View only for few clients or a small state.
+//
 // A comment is sent every 15 s, even while an outage delays the first state, so that proxies keep
 // the connection open. A client that blocks a write for a minute is disconnected.
 func Live[S, E any](api *API, pattern string, reader troupe.Reader[S, E], options ...Option) {
 	api.declare(pattern, target{
 		kind: liveTarget, output: reflect.TypeFor[S](), missing: reader == troupe.Reader[S, E]{},
+		reader: reader,
 		follow: func(ctx context.Context, id string, yield func(liveState, error) bool) {
 			reader.Follow(ctx, id)(func(s troupe.State[S], err error) bool { return yield(liveState{s.Seq, s.Value, s}, err) })
+		},
+		stateOf: func(id string, state any, seq uint64, deleted bool) liveState {
+			value, _ := state.(S) // a nil interface stays nil
+			return liveState{seq, value, troupe.State[S]{ID: id, Seq: seq, Value: value, Deleted: deleted}}
 		},
 	}, options)
 }
@@ -114,6 +123,10 @@ type target struct {
 	call   func(ctx context.Context, id string, input any) (any, error)
 	get    func(ctx context.Context, id string) (state any, exists bool, err error)
 	follow func(ctx context.Context, id string, yield func(liveState, error) bool)
+
+	// These fields are set together with follow, for the states that clients share.
+	reader  routebridge.Reader
+	stateOf func(id string, state any, seq uint64, deleted bool) liveState
 }
 
 type targetKind int

@@ -11,7 +11,9 @@
 //   - A follower's first state includes everything that was stored before the follower started.
 //     Each later state has a higher sequence number.
 //   - The followers of one entity on a node share their reads, and the followers of one type share
-//     one search for changes. A slow follower never delays a read.
+//     one search for changes. A slow follower never delays a read or another follower.
+//   - A follower of states skips to the newest one, and receives it before it fails, unless its
+//     context has ended or the journal has lost a state that it has seen.
 //   - A follower of events yields each event once and in order, or fails. It never calls Evolve.
 //   - A node that doesn't host the type needs no store: it reads through any host.
 //
@@ -47,6 +49,12 @@ package reading
 // perform the refreshes and wake the followers. Refresh requests are numbered, so a new follower
 // can wait for a read that began after it joined. followers.mu guards all cached states and queues,
 // and is released during reads. An entity has at most one refresh queued or running.
+//
+// Followers must leave the processors to the entities. Three mechanisms ensure that. Followers that
+// need only a rendering of the state, such as its JSON, form an audience, for which one goroutine
+// copies and renders each state. Followers with news aren't woken all at once, but wait in one of
+// the node's lines. And a large state is copied only after a pause (pace.go). A line's lock may be
+// taken while followers.mu is held, but not the other way round.
 //
 // The followers of an entity's events share a followedEntity too, which caches the newest few
 // events, a states.Tail, in place of the state. Each follower keeps the fingerprint of the last

@@ -55,10 +55,10 @@ func (f *eventFollower) run(ctx context.Context, yield func(states.Event) bool) 
 // again, and an outdated tail may have caused the failure.
 func (f *eventFollower) follow(ctx context.Context, yield func(states.Event) bool) (retry bool, _ error) {
 	all := &f.of.followers
-	joined := all.add(followedKey{f.id, tailView})
+	joined := all.add(ctx, followedKey{f.id, tailView}, nil)
 	defer all.remove(joined)
 	for {
-		latest, err := all.next(ctx, joined)
+		latest, err := all.next(joined)
 		if err != nil {
 			return false, errors.Join(err, f.outage.cause)
 		}

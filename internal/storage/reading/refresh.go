@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
@@ -48,6 +49,9 @@ func (all *followers) poll(v *followedEntity) {
 }
 
 func (all *followers) enqueue(v *followedEntity) {
+	if v.pause != nil {
+		return // resumeRefreshes queues the refresh
+	}
 	q := &all.updates
 	if v.served == 0 {
 		q = &all.firstReads
@@ -58,10 +62,11 @@ func (all *followers) enqueue(v *followedEntity) {
 
 // refresh holds the inputs and results of one read of a followed entity's state.
 type refresh struct {
-	request uint64       // number of the last refresh request made before the read
-	isPoll  bool         // read only if the entity's sequence number has changed
-	state   states.State // the cached state, which a successful read replaces
-	bytes   int          // the size of state in memory
+	request uint64        // number of the last refresh request made before the read
+	isPoll  bool          // read only if the entity's sequence number has changed
+	state   states.State  // the cached state, which a successful read replaces
+	bytes   int           // the size of state in memory
+	copying time.Duration // how long the copy of state has taken; 0 if there was none
 	// isLost is set if the journal has lost the last event of the cached state, and has no later
 	// state to continue with.
 	isLost bool
@@ -111,7 +116,9 @@ func (all *followers) read(ctx context.Context, v *followedEntity, r *refresh) (
 		return err
 	}
 	r.isLost = v.cursor.Contradicts(known)
+	began := t.sys.Clock().Now()
 	r.state, r.bytes = t.detach(state)
+	r.copying = t.sys.Clock().Now().Sub(began)
 	return nil
 }
 
@@ -158,13 +165,25 @@ func (all *followers) publish(v *followedEntity, r refresh, err error) {
 		all.stats.Losses++
 		lost := fmt.Errorf("%w: the journal has lost event %d, as happens in a failover or a restore; follow the entity again",
 			persistence.ErrOffsetAhead, v.latest.Seq)
-		v.endFollowersFrom(r.state.Seq, errclass.Mark(lost, errclass.ErrPermanent))
+		all.endFollowersFrom(v, r.state.Seq, errclass.Mark(lost, errclass.ErrPermanent))
+		v.losses++
+		for _, a := range v.audiences {
+			a.rendering = rendering{}
+		}
 	}
-	isNews := r.state.Seq > v.latest.Seq || v.served < v.joined
+	isNews := r.state.Seq > v.latest.Seq || v.served < v.joined || r.isLost
 	v.latest, v.bytes, v.served = r.state, r.bytes, r.request
-	if isNews {
-		v.wakeFollowers()
+	for _, a := range v.audiences {
+		all.updateRendering(v, a)
 	}
+	isLast := all.draining != nil && v.served >= v.lastRequest
+	if isLast {
+		v.lastRead.Open()
+	}
+	if isNews || isLast {
+		all.wakeFollowers(v)
+	}
+	all.pauseRefreshes(v, r.copying)
 	// A request that arrived during the read may concern a newer event, so read again.
 	if v.requested > v.served {
 		all.enqueue(v)

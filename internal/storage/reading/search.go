@@ -25,7 +25,7 @@ const (
 	// Checking for lost events may read a whole state. States of more than largeState bytes are
 	// therefore checked only once in sweepsPerLargeCheck periodic refreshes; the other refreshes
 	// only compare sequence numbers.
-	largeState, sweepsPerLargeCheck = 16 << 10, 12
+	sweepsPerLargeCheck = 12
 )
 
 // search watches the journal, and schedules a refresh of each followed entity that changes. It

@@ -19,8 +19,8 @@ import (
 type Config struct {
 	// Name is the name of the entity type.
 	Name string
-	// Life is cancelled when the node begins to stop. From then on, followers receive only their
-	// first state.
+	// Life is cancelled when the node begins to stop. From then on, followers receive at most
+	// the state that is stored by then, or their first state.
 	Life context.Context
 	// ErrInvalidID must be sharding.ErrInvalidID. It is passed in because this package may not
 	// import sharding.
@@ -48,6 +48,21 @@ type Type struct {
 	followers followers
 }
 
+// Handle refers to a [Type]. A troupe.Reader embeds it, so that Troupe's other packages can reach
+// the Type with [TypeOf], although the Reader exports no way to do so.
+type Handle struct{ of *Type }
+
+// Handle returns a handle of t.
+func (t *Type) Handle() Handle { return Handle{t} }
+
+func (h Handle) readingType() *Type { return h.of }
+
+// Reader is a value that embeds a [Handle].
+type Reader interface{ readingType() *Type }
+
+// TypeOf returns the Type behind r.
+func TypeOf(r Reader) *Type { return r.readingType() }
+
 // changeSource waits for entities of one type to change, like [states.Cursor.AwaitChanges]. It is
 // either a local cursor or a client that asks a host.
 type changeSource interface {
@@ -60,9 +75,13 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 	if err := serve(sys); err != nil {
 		return nil, err
 	}
+	lines, err := linesOf(sys)
+	if err != nil {
+		return nil, err
+	}
 	running := ending.New()
 	t := &Type{cfg: cfg, sys: sys, running: running}
-	t.followers = followers{of: t, cachedEntities: map[followedKey]*followedEntity{}}
+	t.followers = followers{of: t, lines: lines, cachedEntities: map[followedKey]*followedEntity{}}
 	if cfg.Hosts != nil {
 		c := &client{sys: sys, typeName: cfg.Name, hosts: cfg.Hosts}
 		t.cfg.Persistence.Journal, t.cfg.Persistence.Snapshots, t.changes = c, c, c
@@ -70,7 +89,7 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 		kind := persistence.Config[any]{ID: cfg.Name + "/", Journal: cfg.Persistence.Journal, RecoveryTimeout: cfg.Persistence.RecoveryTimeout}
 		t.changes = persistence.New[any, any, any](nil, kind).(states.Persistent).NewCursor(sys)
 	}
-	ending.AfterFunc(cfg.Life, func() { t.followers.drain(context.Cause(cfg.Life)) })
+	ending.AfterFunc(cfg.Life, t.followers.drain)
 	sys.Stopped().Notify(func() {
 		t.followers.close(t.errStopped())
 		running.End(t.errStopped())

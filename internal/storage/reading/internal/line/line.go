@@ -1,0 +1,147 @@
+package line
+
+import (
+	"container/list"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+const (
+	// timeSlice is how long a line serves one group before it lets other goroutines run.
+	timeSlice = 5 * time.Millisecond
+	// A line that has been busy for gapsAfter admits nobody for sliceGap after each time slice. Go
+	// polls the network only every 10 ms unless a processor is idle, so each of an entity's commits
+	// would wait that long for the database's answer. A single change is delivered without gaps.
+	gapsAfter, sliceGap = 250 * time.Millisecond, 100 * time.Microsecond
+)
+
+// Line grants turns to waiting goroutines. It is safe for concurrent use. A nil Line admits everyone.
+type Line struct {
+	clock actor.Clock
+	turns int // number of goroutines that may have a turn at the same time
+
+	mu                    sync.Mutex
+	taken                 int            // number of turns that have been granted and not yet returned
+	groups                map[any]*group // groups that have waiting goroutines, by their keys
+	rotation              list.List      // each *group in groups; the first one is being served
+	busySince, sliceBegan time.Time
+	betweenSlices         bool
+}
+
+// group holds the waiting goroutines that have joined a [Line] with the same key.
+type group struct {
+	key     any
+	tickets list.List     // each waiting *Ticket, oldest first
+	element *list.Element // position in Line.rotation
+}
+
+// Ticket is one goroutine's place in a [Line]. It can be used again after Leave. Its methods must not be
+// called concurrently.
+type Ticket struct {
+	line    *Line // nil unless the goroutine is waiting or has its turn
+	hasTurn atomic.Bool
+	// Line.mu guards the fields below.
+	group   *group
+	element *list.Element // position in group.tickets
+	wake    *actor.Latch
+}
+
+// New returns a line in which the given number of goroutines may have a turn at the same time.
+func New(clock actor.Clock, turns int) *Line {
+	return &Line{clock: clock, turns: turns, groups: map[any]*group{}}
+}
+
+// Join adds t to the group with the given key, and opens wake when t has its turn.
+func (l *Line) Join(t *Ticket, key any, wake *actor.Latch) {
+	if l == nil {
+		wake.Open()
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.taken == 0 && len(l.groups) == 0 {
+		l.busySince = l.clock.Now()
+		l.sliceBegan = time.Time{}
+	}
+	g := l.groups[key]
+	if g == nil {
+		g = &group{key: key}
+		l.groups[key], g.element = g, l.rotation.PushBack(g)
+	}
+	t.line, t.group, t.element, t.wake = l, g, g.tickets.PushBack(t), wake
+	l.admit()
+}
+
+// Admits reports whether t has its turn in l.
+func (l *Line) Admits(t *Ticket) bool { return l == nil || t.line == l && t.hasTurn.Load() }
+
+// IsInLine reports whether t is waiting or has its turn.
+func (t *Ticket) IsInLine() bool { return t.line != nil }
+
+// Leave passes on the turn of t, or gives up its place. It does nothing if t is in no line.
+func (t *Ticket) Leave() {
+	l := t.line
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t.line = nil
+	if t.hasTurn.Swap(false) {
+		l.taken--
+	} else {
+		l.dequeue(t)
+	}
+	l.admit()
+}
+
+// dequeue removes t from its group, and an empty group from the line. The caller must hold l.mu.
+func (l *Line) dequeue(t *Ticket) {
+	g := t.group
+	g.tickets.Remove(t.element)
+	if g.tickets.Len() == 0 {
+		delete(l.groups, g.key)
+		l.rotation.Remove(g.element)
+	}
+	t.group, t.element, t.wake = nil, nil, nil
+}
+
+// admit grants the free turns, or ends the time slice if it is over. The caller must hold l.mu.
+func (l *Line) admit() {
+	for !l.betweenSlices && l.taken < l.turns && len(l.groups) > 0 {
+		first, now := l.rotation.Front(), l.clock.Now()
+		if l.sliceBegan.IsZero() { // the slice begins only now, so that it always grants a turn
+			l.sliceBegan = now
+		}
+		if now.Sub(l.sliceBegan) >= timeSlice {
+			var gap time.Duration
+			if now.Sub(l.busySince) >= gapsAfter {
+				gap = sliceGap
+			}
+			l.betweenSlices = true
+			l.rotation.MoveToBack(first)
+			l.clock.AfterFunc(gap, l.beginSlice)
+			return
+		}
+		t := first.Value.(*group).tickets.Front().Value.(*Ticket)
+		wake := t.wake
+		l.dequeue(t)
+		l.taken++
+		t.hasTurn.Store(true)
+		wake.Open()
+	}
+}
+
+func (l *Line) beginSlice() {
+	// Go runs a timer's function, and the goroutines that it wakes, before those that are already
+	// runnable. Without this call, followers with long work would be admitted faster than they finish.
+	runtime.Gosched()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.betweenSlices, l.sliceBegan = false, time.Time{}
+	l.admit()
+}
