@@ -199,6 +199,7 @@ func TestInvalidSettingsAreRefused(t *testing.T) {
 		"DeleteEvents":       func(cfg *replicated.Config[Best, Command]) { cfg.Store.DeleteEvents = true },
 		"Adapters":           func(cfg *replicated.Config[Best, Command]) { cfg.Store.Adapters = &persistence.Adapters{} },
 		"RememberCommands":   func(cfg *replicated.Config[Best, Command]) { cfg.Store.RememberCommands = 1 },
+		"CommandsPerAppend":  func(cfg *replicated.Config[Best, Command]) { cfg.Store.CommandsPerAppend = 2 },
 		"RecoverTo":          func(cfg *replicated.Config[Best, Command]) { cfg.Store.RecoverTo = 1 },
 		"SkipRecovery":       func(cfg *replicated.Config[Best, Command]) { cfg.Store.SkipRecovery = true },
 		"no journal":         func(cfg *replicated.Config[Best, Command]) { cfg.Store.Journal = nil },

@@ -61,7 +61,7 @@ var persistence = area{
 		new:    "w *write, err error) {\n\tif err != nil && !errors.Is(err, ErrInDoubt) {",
 		breaks: "a command is answered although its events may not be stored",
 	}, {
-		name: "deletion-forgets-deliveries", file: "persistence/pipeline.go",
+		name: "deletion-forgets-deliveries", file: "persistence/filter.go",
 		old:    `repeated || e.feeds.precedesDeletion(c.id) {`,
 		new:    `repeated {`,
 		breaks: "a redelivered message brings deleted data back",
