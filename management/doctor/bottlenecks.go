@@ -32,6 +32,9 @@ func subjectOf(r loadshed.Report) string {
 // shedding requests that don't use the overloaded resource.
 const declareClass = "; if only some requests need the bottleneck, declare their class, or a fixed limit, in actor.RequestTraits"
 
+// shareAppends is part of the advice for actors that can't keep up.
+const shareAppends = "if one persistent entity waits for its writes, set Persistence.CommandsPerAppend"
+
 var waitingPlaces = map[loadshed.Place]string{
 	loadshed.InHandler:  "they wait in handlers",
 	loadshed.InJournal:  "they wait for the journal",

@@ -69,7 +69,7 @@ var workRules = []rule{
 		return listed("reminders fail again and again", f.work.failingReminders)
 	}},
 	{"mailboxes-growing", false, "make the handler faster, spread the work over more actors, or slow the senders down; " +
-		"troupe actor list shows all mailboxes", func(f *facts) string {
+		shareAppends + "; troupe actor list shows all mailboxes", func(f *facts) string {
 		return listed("actors are overloaded, and their messages wait", f.work.overloaded)
 	}},
 	{"entities-wait", false, "troupe shard show says where the shards are; the log says why an entity doesn't start", func(f *facts) string {
@@ -138,8 +138,8 @@ var workRules = []rule{
 		}},
 	{"nodes-too-few", false, "add nodes, unless the work waits for something that all nodes share, such as a database" + declareClass,
 		bottlenecks("types are limited by this node's capacity", true)},
-	{"bottleneck", false, "make the store or the handler faster, or split a hot entity; more nodes won't help, " +
-		"unless the actors compete for this node's processors or pools" + declareClass,
+	{"bottleneck", false, "make the store or the handler faster, or split a hot entity; " + shareAppends +
+		"; more nodes won't help, unless the actors compete for this node's processors or pools" + declareClass,
 		bottlenecks("types are limited by their store, by single actors or by a declared limit", false)},
 	{"mailboxes-full", false, "troupe actor list shows which actors are behind", func(f *facts) string {
 		if f.work.mailboxDrops == 0 {
