@@ -1,3 +1,3 @@
-// Package nodes starts a PostgreSQL server and a Troupe cluster that uses it, for the duration of a
-// benchmark.
+// Package nodes starts a Troupe cluster for the duration of a benchmark: on a PostgreSQL server of its
+// own, or in virtual time.
 package nodes

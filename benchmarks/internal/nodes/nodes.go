@@ -53,7 +53,7 @@ func Start(b *testing.B, count int, setup func(*troupe.Node) error) (all []*trou
 	return all
 }
 
-func check(b *testing.B, err error) {
+func check(b testing.TB, err error) {
 	b.Helper()
 	if err != nil {
 		b.Fatal(err)
