@@ -99,7 +99,7 @@ func (r Reader[S, E]) Get(ctx context.Context, id string) (State[S], error) {
 //
 // Each caller receives its own copy. The callers on a node take turns at copying, so that they don't
 // starve its entities, and many callers of a large state therefore lag behind. A state of more than
-// 16 KiB that keeps changing is also read less often, but at least once a second.
+// 16 KiB that keeps changing is also read less often, with pauses of up to 400 ms.
 //
 // Unless the caller breaks off, the iteration always ends by yielding an error. That happens when
 // ctx is done, when the node begins to stop, when the store has been failing for a minute, or when

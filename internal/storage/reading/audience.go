@@ -32,7 +32,7 @@ type audience struct {
 	joined    uint64 // number of the refresh request that the newest follower has made
 
 	rendering rendering
-	// isRendering is set while a goroutine makes the next rendering, or waits to do so.
+	// isRendering is set while a goroutine is responsible for the next rendering.
 	isRendering bool
 	notBefore   time.Time    // earliest start of the next rendering
 	endPause    *actor.Latch // opened to end the wait for notBefore; may be nil
@@ -112,14 +112,9 @@ func (all *followers) updateRendering(v *followedEntity, a *audience) {
 // to the followers in a.
 func (all *followers) renderLatest(v *followedEntity, a *audience) {
 	var turn line.Ticket
-	var admitted actor.Latch
-	all.mu.Lock()
-	all.lines.forCopyOf(v.bytes).Join(&turn, &turn, &admitted) // as a group of its own
-	all.mu.Unlock()
-	all.of.sys.Executor().Wait(&admitted)
 	defer turn.Leave()
-
 	all.mu.Lock()
+	all.awaitTurn(all.lines.forCopyOf(v.bytes), &turn, &turn) // as a group of its own
 	state, losses, isWanted := v.latest, v.losses, a.followers > 0
 	r := rendering{state: states.State{Seq: state.Seq}, served: v.served, err: errGoexit}
 	all.mu.Unlock()
@@ -127,23 +122,49 @@ func (all *followers) renderLatest(v *followedEntity, a *audience) {
 		return
 	}
 	began := all.of.sys.Clock().Now()
-	defer func() { all.finishRendering(v, a, r, began, losses) }() // also after runtime.Goexit
+	defer func() { // also after runtime.Goexit
+		turn.Leave()
+		all.finishRendering(v, a, r, began, losses)
+	}()
 	defer contain.PanicAs(&r.err)
 	state, _ = all.of.detach(state)
 	turn.Leave()
 	r.state.Value, r.err = a.render(state)
 }
 
-// finishRendering stores r in a, and wakes the followers. losses is the value that v.losses had when
-// the rendering began.
+// awaitTurn joins l in the group with the given key, and waits until turn is admitted. The caller must
+// hold all.mu, which is unlocked during the wait.
+func (all *followers) awaitTurn(l *line.Line, turn *line.Ticket, key any) {
+	var admitted actor.Latch
+	l.Join(turn, key, &admitted)
+	all.mu.Unlock()
+	defer all.mu.Lock()
+	all.of.sys.Executor().Wait(&admitted)
+}
+
+// finishRendering passes r to the followers in a, and schedules the next rendering. losses is the
+// value that v.losses had when the rendering began.
 func (all *followers) finishRendering(v *followedEntity, a *audience, r rendering, began time.Time, losses int) {
+	clock := all.of.sys.Clock()
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	r.finished = all.of.sys.Clock().Now()
 	if losses == v.losses { // otherwise the journal may no longer have the state
+		r.finished = clock.Now()
 		a.rendering = r
 	}
-	a.isRendering, a.notBefore = false, r.finished.Add(all.pauseAfterRendering(v, a, r.finished.Sub(began)))
+	if all.isPaced(v) {
+		// Sending a rendering to many clients costs more than making it. A turn behind the followers
+		// reveals how long that takes.
+		var turn line.Ticket
+		all.wakeFollowers(v)
+		all.awaitTurn(all.lines.small, &turn, a)
+		turn.Leave()
+	}
+	if all.isPaced(v) { // the node may have begun to stop meanwhile
+		now := clock.Now()
+		a.notBefore = now.Add(min(pausePerWork*now.Sub(began), pauseMax))
+	}
+	a.isRendering = false
 	all.updateRendering(v, a)
 	all.wakeFollowers(v)
 }

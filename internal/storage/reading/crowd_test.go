@@ -124,7 +124,7 @@ func afterSlowCopy(t *testing.T, word string, test func(t *testing.T, s *service
 }
 
 func TestOnlyALargeStateIsRefreshedAfterAPause(t *testing.T) {
-	for word, pause := range map[string]time.Duration{"small": 0, bulkyWord: time.Second} {
+	for word, pause := range map[string]time.Duration{"small": 0, bulkyWord: 400 * time.Millisecond} {
 		afterSlowCopy(t, word, func(t *testing.T, s *service, f follower) {
 			began := time.Now()
 			s.count(t, "a", "y", "z")

@@ -42,9 +42,8 @@ func (l *lines) forCopyOf(bytes int) *line.Line {
 const (
 	// pausePerWork is the length of a pause, as a multiple of the work before it.
 	pausePerWork = 5
-	// deliveryCost estimates the work of sending a shared rendering to one follower.
-	deliveryCost = 5 * time.Microsecond
-	pauseMax     = time.Second
+	// pauseMax limits how far the pauses let followers lag behind.
+	pauseMax = 400 * time.Millisecond
 	// The refreshes of all large states of a type use about one in processorsPerRefresh processors.
 	processorsPerRefresh = 4
 )
@@ -53,15 +52,6 @@ const (
 // all.mu.
 func (all *followers) isPaced(v *followedEntity) bool {
 	return v.bytes > largeState && all.draining == nil
-}
-
-// pauseAfterRendering returns how long a must wait after a rendering that has taken the time took.
-// The caller must hold all.mu.
-func (all *followers) pauseAfterRendering(v *followedEntity, a *audience, took time.Duration) time.Duration {
-	if !all.isPaced(v) {
-		return 0
-	}
-	return min(pausePerWork*(took+time.Duration(a.followers)*deliveryCost), pauseMax)
 }
 
 // pauseRefreshes holds back the refreshes of v, after one whose copy has taken the time took. The

@@ -12,7 +12,7 @@ import (
 
 const (
 	// timeSlice is how long a line serves one group before it lets other goroutines run.
-	timeSlice = 5 * time.Millisecond
+	timeSlice = 2 * time.Millisecond
 	// A line that has been busy for gapsAfter admits nobody for sliceGap after each time slice. Go
 	// polls the network only every 10 ms unless a processor is idle, so each of an entity's commits
 	// would wait that long for the database's answer. A single change is delivered without gaps.
