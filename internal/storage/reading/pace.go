@@ -16,6 +16,11 @@ type lines struct {
 	processors   int
 }
 
+// A line that stays busy leaves about half of the processors to other work. The line for small states
+// does that with its gaps, so that a single change can use all processors. The other line has fewer
+// turns, and needs gaps only because Go polls the network just every 10 ms unless a processor is idle.
+const smallGap, largeGap = 2 * time.Millisecond, 100 * time.Microsecond
+
 // linesOf returns the lines of sys. A simulation has no processors to protect, and must not depend
 // on the machine's, so its followers don't wait in a line.
 func linesOf(sys *actor.System) (*lines, error) {
@@ -24,7 +29,8 @@ func linesOf(sys *actor.System) (*lines, error) {
 			return &lines{processors: 1}, nil
 		}
 		processors := runtime.GOMAXPROCS(0)
-		return &lines{line.New(sys.Clock(), processors), line.New(sys.Clock(), max(1, processors/2)), processors}, nil
+		small, large := line.New(sys.Clock(), processors, smallGap), line.New(sys.Clock(), max(1, processors/2), largeGap)
+		return &lines{small, large, processors}, nil
 	})
 }
 

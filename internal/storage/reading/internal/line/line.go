@@ -13,16 +13,16 @@ import (
 const (
 	// timeSlice is how long a line serves one group before it lets other goroutines run.
 	timeSlice = 2 * time.Millisecond
-	// A line that has been busy for gapsAfter admits nobody for sliceGap after each time slice. Go
-	// polls the network only every 10 ms unless a processor is idle, so each of an entity's commits
-	// would wait that long for the database's answer. A single change is delivered without gaps.
-	gapsAfter, sliceGap = 250 * time.Millisecond, 100 * time.Microsecond
+	// gapsAfter is how long a line must have been busy before it leaves gaps between its time slices.
+	// It is long enough that a single burst of work isn't slowed down.
+	gapsAfter = 500 * time.Millisecond
 )
 
 // Line grants turns to waiting goroutines. It is safe for concurrent use. A nil Line admits everyone.
 type Line struct {
 	clock actor.Clock
 	turns int // number of goroutines that may have a turn at the same time
+	gap   time.Duration
 
 	mu                    sync.Mutex
 	taken                 int            // number of turns that have been granted and not yet returned
@@ -51,8 +51,9 @@ type Ticket struct {
 }
 
 // New returns a line in which the given number of goroutines may have a turn at the same time.
-func New(clock actor.Clock, turns int) *Line {
-	return &Line{clock: clock, turns: turns, groups: map[any]*group{}}
+// If the line stays busy, it admits nobody for the time gap after each 2 ms.
+func New(clock actor.Clock, turns int, gap time.Duration) *Line {
+	return &Line{clock: clock, turns: turns, gap: gap, groups: map[any]*group{}}
 }
 
 // Join adds t to the group with the given key, and opens wake when t has its turn.
@@ -120,7 +121,7 @@ func (l *Line) admit() {
 		if now.Sub(l.sliceBegan) >= timeSlice {
 			var gap time.Duration
 			if now.Sub(l.busySince) >= gapsAfter {
-				gap = sliceGap
+				gap = l.gap
 			}
 			l.betweenSlices = true
 			l.rotation.MoveToBack(first)

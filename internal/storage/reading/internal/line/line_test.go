@@ -38,7 +38,7 @@ func admitted(waiters ...*waiter) (all []bool) {
 
 func TestALineGrantsItsTurnsInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := New(bubbleClock{}, 2)
+		l := New(bubbleClock{}, 2, time.Millisecond)
 		a, b, impatient, c, d := joinLine(l, "x"), joinLine(l, "x"), joinLine(l, "x"), joinLine(l, "x"), joinLine(l, "x")
 		require.Equal(t, []bool{true, true, false, false, false}, admitted(a, b, impatient, c, d))
 		impatient.Leave()
@@ -56,7 +56,7 @@ func TestALineGrantsItsTurnsInOrder(t *testing.T) {
 
 func TestALineServesAnotherGroupAfterATimeSlice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := New(bubbleClock{}, 1)
+		l := New(bubbleClock{}, 1, time.Millisecond)
 		first, second, third, other := joinLine(l, "popular"), joinLine(l, "popular"), joinLine(l, "popular"), joinLine(l, "other")
 		first.Leave()
 		require.Equal(t, []bool{true, false, false}, admitted(second, third, other))
@@ -69,13 +69,13 @@ func TestALineServesAnotherGroupAfterATimeSlice(t *testing.T) {
 
 func TestALineThatStaysBusyLeavesGaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := New(bubbleClock{}, 1)
+		l := New(bubbleClock{}, 1, time.Millisecond)
 		first, second := joinLine(l, "x"), joinLine(l, "x")
 		time.Sleep(gapsAfter)
 		first.Leave()
 		began := time.Now()
 		<-second.admitted.Done()
-		require.Equal(t, sliceGap, time.Since(began))
+		require.Equal(t, time.Millisecond, time.Since(began))
 
 		second.Leave()
 		time.Sleep(time.Second)
