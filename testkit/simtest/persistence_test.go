@@ -24,17 +24,19 @@ func newTally(l *ledger, n *simtest.Node, id string, epoch actor.Epoch, recovere
 	}}
 	return persistence.New(b, persistence.Config[tally]{
 		ID: id, Journal: store, Epoch: epoch, Snapshots: store, SnapshotEvery: 7, DeleteEvents: false,
-		VerifyOwner: l.verifying,
+		VerifyOwner: l.verifying, CommandsPerAppend: l.commandsPerAppend,
 	})
 }
 
 // One process with event-sourced actors is killed and restarted again and again. Its store is
 // slow, leaves writes in doubt and has outages. No acknowledged event is lost, and the actors make
-// progress afterwards.
+// progress afterwards. One actor also receives bursts, whose commands share appends in most seeds.
 func TestEventsSurviveCrashesAndDoubt(t *testing.T) {
 	simtest.Run(t, short.Count(6), func(w *simtest.World) {
 		w.StaysBusy()
 		l := newLedger(w)
+		l.shareAppends()
+		bursts := w.Rand("bursts")
 		s := simtest.DrawSwarm(w.Rand("swarm"))
 		w.SetSwarm(s)
 		const ids = 4
@@ -59,12 +61,22 @@ func TestEventsSurviveCrashesAndDoubt(t *testing.T) {
 						}
 					})
 				}
+				if i == 0 {
+					n.Go(func() {
+						for {
+							l.tellInOrder(bursts, id, ref)
+							l.burst(n, bursts, id, through(ref))
+							sleep(n, 400*time.Millisecond)
+						}
+					})
+				}
 			}
 			return nil
 		}))
 		w.Chaos(time.Minute, a)
 		before := l.count
 		w.Until("progress", 30*time.Second, simtest.That(func() bool { return l.count > before+100 }))
+		l.requireSharing("tally/0")
 		l.audit()
 		require.Greater(w.T(), l.writes.Total(), 100)
 	})

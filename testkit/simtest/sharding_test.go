@@ -43,6 +43,7 @@ type service struct {
 	tenure   func(n *simtest.Node, cfg *sharding.Config[command]) // chooses the leases in place of rented; may be nil
 	workMax  time.Duration                                        // maximum duration of the tallies' background work; 0 means that they start none
 	resends  bool                                                 // nodes send the asks of a failed host again
+	popular  []string                                             // persistence ids of the tallies that receive bursts
 	stopped  bool
 }
 
@@ -244,6 +245,22 @@ func (s *service) run(clients, ids int) {
 	}
 }
 
+// withBursts lets the commands of a service share appends, and adds a client each that sends bursts to
+// one entity and to the clerk.
+func withBursts(s *service) {
+	s.shareAppends()
+	for _, id := range []string{"e1", clerk} {
+		s.popular = append(s.popular, "tally/"+id)
+		s.client.Go(func() {
+			r := s.client.Rand("bursts for " + id)
+			for !s.stopped {
+				s.burst(s.client, r, "tally/"+id, s.ask(id))
+				sleep(s.client, time.Duration(r.IntN(4000))*time.Millisecond)
+			}
+		})
+	}
+}
+
 // all requires one more acknowledged operation on every id.
 func (s *service) all(bound time.Duration, ids int) {
 	left := ids
@@ -311,7 +328,7 @@ func (u *tour) String() string {
 // This is the main test. A five-node cluster with sharded persistent entities and a persistent
 // singleton serves eight clients under random faults. No invariant of MB, SG, SH and PS is broken,
 // every acknowledged write is there in the end, in order, the answers of each entity are linearizable,
-// and the service makes progress again.
+// and the service makes progress again. In most seeds, commands that arrive together share an append.
 func TestShardedPersistentEntitiesSurviveChaos(t *testing.T) {
 	short.Skip(t, "it is a campaign with random faults")
 	u := &tour{}
@@ -322,7 +339,7 @@ func TestShardedPersistentEntitiesSurviveChaos(t *testing.T) {
 		if strict {
 			swarm = swarm.OnlyCrashes()
 		}
-		var with []func(*service)
+		with := []func(*service){withBursts}
 		if usesFailover(w) && !strict && r.IntN(2) == 0 {
 			with = append(with, withTenures(w, leaseFailover))
 		}
@@ -382,6 +399,7 @@ func survive(w *simtest.World, u *tour, swarm simtest.Swarm, strict bool, with .
 	w.Chaos(2*time.Minute, s.nodes...)
 	w.Until("all in one cluster", 3*time.Minute, w.AllUp(s.nodes...))
 	s.all(time.Minute, idCount)
+	s.requireSharing(s.popular...)
 	s.stopped = true
 	w.Run(20 * time.Second)
 	w.Until("nothing lives twice", time.Second, s.entities.Single())

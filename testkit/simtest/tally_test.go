@@ -114,6 +114,10 @@ type ledger struct {
 	leased           bool // if set, exact holds for the entities but not for the clerk
 	count            int  // acknowledged operations
 	failed           int  // asks without an answer
+	// commandsPerAppend is the tallies' setting. shared counts, by persistence id, the commands that
+	// were added to the append of an earlier one; see [ledger.shareAppends].
+	commandsPerAppend int
+	shared            map[string]int
 }
 
 func (l *ledger) isExact(id string) bool { return l.exact || l.leased && id != "tally/"+clerk }
@@ -130,6 +134,7 @@ func newLedger(w *simtest.World) *ledger {
 type putting struct {
 	op       uint64
 	from, to time.Duration
+	told     bool // set if the operation was sent by [ledger.tellInOrder]
 }
 
 // asking is one attempt to send a command.
@@ -169,12 +174,14 @@ func (l *ledger) put(n *simtest.Node, id string, ask asking) {
 func (l *ledger) look(id string, ask asking) {
 	tried := l.w.Elapsed()
 	r, err := ask(look{})
-	switch {
-	case err != nil:
+	if err != nil {
 		l.failed++
-	case l.isExact(id):
+		return
+	}
+	l.writes.Acked(id, uint64(r.Len)) // a read must not reveal an event that isn't stored yet
+	if l.isExact(id) {
 		l.saw(id, tried, r)
-	default:
+	} else {
 		l.note(id, r)
 	}
 }
@@ -225,6 +232,7 @@ func (l *ledger) audit() {
 				l.w.Failf("operation %d of %s was acknowledged and is lost", op, id)
 			}
 		}
+		l.requireOrder(id, after)
 		h := l.looks[id]
 		for _, p := range l.puts[id] {
 			if r, stored := after[p.op]; stored {

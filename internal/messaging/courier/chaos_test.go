@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/testing/appends"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -24,12 +25,15 @@ import (
 
 // Accounts of two types transfer money with durable messages alone, during the faults of the simulator. Receivers refuse by their
 // current state, events are deleted early, intermediaries delete themselves, one receiver is stuck, and an operator rejects some of its
-// messages. Every transfer must be credited or refunded exactly once, and in order.
+// messages. Every transfer must be credited or refunded exactly once, and in order. In most seeds, the transfers and credits of a burst
+// share appends.
 func TestTransfersKeepTheSumOfMoney(t *testing.T) {
 	short.Skip(t, "it is a campaign with random faults")
 	simtest.Run(t, 8, func(w *simtest.World) {
 		const chaos = 45 * time.Second
 		b := &bank{w: w, broken: true, accounts: map[*troupe.Node]map[string]*troupe.Entities[accountCommand]{}}
+		b.commandsPerAppend, b.shared = appends.DrawSetting(w.Rand("commands per append")), map[string]int{}
+		w.OnAppend(b.countShared)
 		var cfg troupetest.Config
 		cfg.Settings.Sharding.Shards = 4
 		b.service = troupetest.Simulate(w, b.setup, cfg)
@@ -40,9 +44,12 @@ func TestTransfersKeepTheSumOfMoney(t *testing.T) {
 		swarm.CutAtChange = swarm.Partition
 		w.SetSwarm(swarm)
 		done := w.Load(simtest.Load{Rate: 6, For: chaos}, b.operate)
+		burstsDone := w.Load(simtest.Load{Rate: 0.5, For: chaos}, b.randomBurst)
 		w.Chaos(chaos)
 		w.Until("the clients have finished", time.Minute, done)
+		w.Until("the bursts have finished", time.Minute, burstsDone)
 		w.Until("all nodes are up again", 3*time.Minute, w.AllUp(nodes...))
+		b.requireSharing()
 
 		b.settle("the transfers to healthy accounts", func(to outbox.Address) bool { return to != stuckAccount })
 		b.broken = false
@@ -56,9 +63,14 @@ type (
 	accountCommand interface{ isAccountCommand() }
 	// transfer moves money, through an intermediary if Via is set.
 	transfer struct {
-		actor.Returns[struct{}]
+		actor.Returns[receipt]
 		To, Via outbox.Address
 		Cents   int
+	}
+	// receipt answers a transfer. Seq is the payer's sequence number after it.
+	receipt struct {
+		Payment payment
+		Seq     uint64
 	}
 	// payment describes a transfer. Number counts the transfers of its payer.
 	payment struct {
@@ -116,7 +128,8 @@ func (b accountBehaviour) Decide(a account, command accountCommand) persistence.
 		if p.Direct {
 			first = c.To
 		}
-		return persistence.Reply(b.Persist(a).Send(message(first, credit{p}).IfRefused(refund{Payment: p})), c, struct{}{})
+		effect := b.Persist(a).Send(message(first, credit{p}).IfRefused(refund{Payment: p}))
+		return persistence.ReplyAt(effect, c, func(_ account, at persistence.Position) receipt { return receipt{p, at.Seq} })
 	case credit:
 		switch {
 		case isIntermediary:
@@ -147,22 +160,28 @@ type bank struct {
 	service  *troupetest.Simulation
 	accounts map[*troupe.Node]map[string]*troupe.Entities[accountCommand]
 	broken   bool
-	answered int // number of answered transfers
+	answered []payment
+
+	commandsPerAppend int
+	// shared counts the commands that were added to the append of an earlier one, by [sharingCase].
+	shared map[string]int
 }
 
 func (b *bank) setup(n *troupe.Node) error {
 	errs := []error{n.Register(troupe.Named[transfer]("bank.Transfer.v1"), troupe.Named[credit]("bank.Credit.v1"),
-		troupe.Named[refund]("bank.Refund.v1"), troupe.Named[getAccount]("bank.Get.v1"), troupe.Named[account]("bank.Account.v1"))}
+		troupe.Named[refund]("bank.Refund.v1"), troupe.Named[getAccount]("bank.Get.v1"), troupe.Named[account]("bank.Account.v1"),
+		troupe.Named[receipt]("bank.Receipt.v1"))}
 	behaviour := func(kind string) func(*troupe.Entity) accountBehaviour {
 		return func(e *troupe.Entity) accountBehaviour {
 			return accountBehaviour{self: outbox.Address{Type: kind, ID: e.ID()}, bank: b}
 		}
 	}
 	var cfg troupe.EntityConfig[account, accountCommand]
-	cfg.Persistence = persistence.Config[account]{SnapshotEvery: 4, SnapshotsKept: 1, DeleteEvents: true}
+	cfg.Persistence = persistence.Config[account]{SnapshotEvery: 4, SnapshotsKept: 1, DeleteEvents: true, CommandsPerAppend: b.commandsPerAppend}
 	checking, err := troupe.EventSourcedFunc[account, accountCommand, account](n, "checking", behaviour("checking"), cfg)
 	errs = append(errs, err)
-	savings, err := troupe.DurableStateFunc[account, accountCommand](n, "savings", behaviour("savings"))
+	cfg.Persistence = persistence.Config[account]{CommandsPerAppend: b.commandsPerAppend}
+	savings, err := troupe.DurableStateFunc[account, accountCommand](n, "savings", behaviour("savings"), cfg)
 	errs = append(errs, err)
 	b.accounts[n] = map[string]*troupe.Entities[accountCommand]{"checking": checking, "savings": savings}
 	for _, from := range []string{"checking", "savings"} {
@@ -198,12 +217,20 @@ func (b *bank) operate(c *simtest.Client) {
 		})
 		return
 	}
-	_, err := call(b, c, func(ctx context.Context, n *troupe.Node) (struct{}, error) {
-		return actor.Ask(ctx, b.accounts[n][from.Type].Ref(from.ID), t)
-	})
-	if err == nil {
-		b.answered++
+	_, _ = call(b, c, func(ctx context.Context, n *troupe.Node) (bool, error) { return true, b.pay(ctx, n, from, t) })
+}
+
+// pay asks for a transfer, and checks that it is stored when its answer arrives.
+func (b *bank) pay(ctx context.Context, n *troupe.Node, from outbox.Address, t transfer) error {
+	r, err := actor.Ask(ctx, b.accounts[n][from.Type].Ref(from.ID), t)
+	if err != nil {
+		return err
 	}
+	stored, err := b.w.Stored().HighestSeq(context.Background(), from.String())
+	require.NoError(b.w.T(), err)
+	require.GreaterOrEqual(b.w.T(), stored, r.Seq, "%v is answered before it is stored", r.Payment)
+	b.answered = append(b.answered, r.Payment)
+	return nil
 }
 
 func rejectFirst(ctx context.Context, o *courier.Outbox) error {
@@ -258,9 +285,15 @@ func (b *bank) settle(what string, selected func(to outbox.Address) bool) {
 func (b *bank) audit() {
 	b.w.Run(35 * time.Second) // long enough for any duplicate to arrive
 	all := b.read()
-	var sum, paid, refunded, rejected int
+	var sum, refunded, rejected int
+	unanswered := outcomes(all)
+	for _, p := range b.answered {
+		_, paid := unanswered[p]
+		require.True(b.w.T(), paid, "the answered transfer %v is lost, or two transfers have received that answer", p)
+		delete(unanswered, p)
+	}
 	for _, a := range all {
-		sum, paid, refunded, rejected = sum+a.Cents, paid+len(a.Paid), refunded+len(a.Refunded), rejected+a.Rejected
+		sum, refunded, rejected = sum+a.Cents, refunded+len(a.Refunded), rejected+a.Rejected
 		last := map[outbox.Address]int{}
 		for _, p := range slices.DeleteFunc(slices.Clone(a.Credited), func(p payment) bool { return !p.Direct }) {
 			require.GreaterOrEqual(b.w.T(), p.Number, last[p.From], "%v is out of order", p)
@@ -271,7 +304,6 @@ func (b *bank) audit() {
 	maps.DeleteFunc(wrong, func(_ payment, count int) bool { return count == 1 })
 	require.Empty(b.w.T(), wrong, "payments without exactly one outcome")
 	require.Zero(b.w.T(), sum)
-	require.GreaterOrEqual(b.w.T(), paid, b.answered)
 	for _, refuser := range payees {
 		b.requireKeysDeleted(refuser)
 	}

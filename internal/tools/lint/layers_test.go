@@ -44,6 +44,7 @@ var layers = map[string]int{
 	"cluster/clustermetrics":       4,
 	"cluster/clusterrouter":        4,
 	"internal/testing/clustertest": 4,
+	"internal/testing/appends":     4,
 
 	"internal/failure/clusterclass": 4,
 

@@ -36,6 +36,8 @@ func TestLimitsAndBranchesSurviveChaos(t *testing.T) {
 
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")).WithFailover(w.Rand("failover")))
 		done := w.Load(simtest.Load{Rate: 0.8, For: chaos}, d.operate)
+		// A burst gives the limits several messages at once, which then share an append.
+		burstsDone := w.Load(simtest.Load{Rate: []float64{0.02, 0.08}[w.Rand("bursts").IntN(2)], For: chaos}, d.burst)
 		w.Run(warmUp)
 		// The swarm's pauses rarely last until the process is replaced.
 		if r := w.Rand("freeze"); r.IntN(4) == 0 {
@@ -43,7 +45,9 @@ func TestLimitsAndBranchesSurviveChaos(t *testing.T) {
 		}
 		w.Chaos(chaos)
 		w.Until("the clients have finished", time.Minute, done)
+		w.Until("the bursts have finished", time.Minute, burstsDone)
 		w.Until("all nodes are up again", 3*time.Minute, w.AllUp(nodes...))
+		d.requireSharing()
 		d.healed = w.Elapsed()
 		d.audit()
 		w.StaysBusy() // the couriers poll
@@ -79,6 +83,7 @@ type desk struct {
 	onNode    map[*troupe.Node]*program
 	cancelled map[string]bool // the sagas that a client has tried to cancel, by id
 	receipts  int
+	bursts    int
 	// limitTimeout is the LimitTimeout of all steps with a limit, or 0 if they have none.
 	limitTimeout time.Duration
 }
@@ -233,6 +238,31 @@ func (d *desk) operate(c *simtest.Client) {
 	}
 }
 
+// requireSharing sends further bursts until messages have shared an append of a limit. Few seeds need
+// any.
+func (d *desk) requireSharing() {
+	for tries := 0; d.cases[sharedAppend] == 0; tries++ {
+		require.Less(d.w.T(), tries, 20, "the limits store each message in its own append")
+		d.burst(d.w.Client())
+		d.w.Run(3 * time.Second)
+	}
+}
+
+// burst begins several sagas of one type on one node, at the same moment.
+func (d *desk) burst(c *simtest.Client) {
+	d.bursts++
+	r, first := c.Rand(), 1000*d.bursts // the numbers of other sagas are below 1000
+	sagaType := []string{"order", "review"}[r.IntN(2)]
+	c.Attempts = 1
+	_ = d.on(c, "begin a burst", func(_ context.Context, p *program) error {
+		for i := range 3 + r.IntN(2) {
+			id, m := fmt.Sprint(sagaType, first+i), matter{Tenant: []string{"big", "small"}[i%2]}
+			p.machine.Go(func() { _ = p.sagas[sagaType].Begin(context.Background(), id, m) })
+		}
+		return nil
+	})
+}
+
 // audit waits until all sagas have finished and all permits are free, and checks each saga's result.
 func (d *desk) audit() {
 	t, c := d.w.T(), d.w.Client()
@@ -250,6 +280,7 @@ func (d *desk) audit() {
 		}
 		return nil
 	})
+	d.w.Until("the limits have stored all messages", 45*time.Second, d.allDelivered)
 	d.reportCases()
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/load/permit"
 	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/testing/appends"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -33,8 +34,10 @@ type referee struct {
 	stored     map[string]string      // the receipts in the journal, by the key of their branch
 	unreleased map[permit.Ticket]bool // the tickets for which a saga has stored a request, but no release
 	granted    map[permit.Ticket]bool
-	healed     time.Duration // when the cluster was complete again after the faults; 0 until then
-	cases      map[string]int
+	// undelivered holds the messages that a saga has stored and its limit hasn't, oldest first.
+	undelivered map[route][]limitMessage
+	healed      time.Duration // when the cluster was complete again after the faults; 0 until then
+	cases       map[string]int
 }
 
 // record holds the referee's observations of one saga, against which it checks the saga's later
@@ -76,7 +79,7 @@ type providerCall struct {
 func newReferee(w *simtest.World) *referee {
 	r := &referee{
 		w: w, records: map[string]*record{}, stored: map[string]string{}, cases: map[string]int{},
-		unreleased: map[permit.Ticket]bool{}, granted: map[permit.Ticket]bool{},
+		unreleased: map[permit.Ticket]bool{}, granted: map[permit.Ticket]bool{}, undelivered: map[route][]limitMessage{},
 	}
 	w.OnAppend(r.appended)
 	return r
@@ -242,14 +245,19 @@ func (r *referee) appended(a simtest.Appended) {
 	if s := r.records[from.ID]; s != nil {
 		s.host = a.UID
 	}
+	if !isSaga && len(a.Events) > 0 {
+		r.cases[sharedAppend] += appends.Commands(a.Events) - 1
+	}
 	for _, e := range a.Events {
 		switch {
 		case slices.Contains(e.Tags, outbox.Tag):
-			r.sawMessage(e)
+			r.sawMessage(from, e)
 		case e.Name == "troupe.saga.Event.v1":
 			r.sawSagaEvent(e)
 		case e.Name == "troupe.limit.Event.v1":
-			r.sawLimitEvent(r.decode(e.Name, e.Payload).(permit.Event))
+			event := r.decode(e.Name, e.Payload).(permit.Event)
+			r.sawLimitEvent(event)
+			r.sawDelivery(from, event)
 		}
 	}
 }
@@ -275,19 +283,25 @@ func (r *referee) sawSagaEvent(e persistence.Event) {
 	r.stored[key] = receipt
 }
 
-// sawMessage pairs the requests that sagas store with their releases.
-func (r *referee) sawMessage(e persistence.Event) {
+// sawMessage pairs the requests that sagas store with their releases, and notes the event that the
+// limit must store for each message.
+func (r *referee) sawMessage(from outbox.Address, e persistence.Event) {
 	m, err := outbox.DecodeMessage(e.Payload)
 	require.NoError(r.w.T(), err)
 	if m.Purpose != outbox.Sent {
 		r.cases["a saga refuses a grant"]++
+		r.expect(route{from, m.To}, limitMessage{kind: "released"})
 		return
 	}
 	switch command := r.decode(m.Command.Name, m.Command.Payload).(type) {
 	case permit.Request:
 		r.unreleased[command.Ticket] = true
+		r.expect(route{from, m.To}, limitMessage{"requested", command.Ticket})
+	case permit.Started:
+		r.expect(route{from, m.To}, limitMessage{"started", command.Ticket})
 	case permit.Release:
 		delete(r.unreleased, command.Ticket)
+		r.expect(route{from, m.To}, limitMessage{"released", command.Ticket})
 	}
 }
 
@@ -309,7 +323,7 @@ func (r *referee) reportCases() {
 		"Total is reached": 0, "PerKey is reached": 0, "Starts is reached": 0, "a replaced process has a call": 0,
 		"a saga refuses a grant": 0, "a step is compensated after some of its branches": 0, "a saga completes": 0,
 		"a permanent error aborts a saga": 0, "a cancellation aborts a saga": 0, "a deadline aborts a saga": 0,
-		"a LimitTimeout aborts a saga": 0,
+		"a LimitTimeout aborts a saga": 0, sharedAppend: 0,
 	}
 	maps.Copy(counts, r.cases)
 	for what, times := range counts {
