@@ -33,6 +33,8 @@ type (
 	Confirm struct{ Number uint64 }
 	// Read asks for a statement.
 	Read struct{ actor.Returns[Statement] }
+	// CountShared asks how many commands have shared an append in the process that hosts the account.
+	CountShared struct{ actor.Returns[uint64] }
 
 	repeat struct{} // sent by the account to itself
 )
@@ -40,6 +42,7 @@ type (
 // Receipt identifies the payment that an order has created. An account numbers its payments from 1.
 type Receipt struct {
 	Order, Payment uint64
+	Open           int // the account's unconfirmed payments at the time of the answer
 }
 
 // Statement describes the current state of an account.
@@ -48,11 +51,12 @@ type Statement struct {
 	Open    int // payments that aren't confirmed yet
 }
 
-func (Order) isCommand()   {}
-func (Credit) isCommand()  {}
-func (Confirm) isCommand() {}
-func (Read) isCommand()    {}
-func (repeat) isCommand()  {}
+func (Order) isCommand()       {}
+func (Credit) isCommand()      {}
+func (Confirm) isCommand()     {}
+func (Read) isCommand()        {}
+func (repeat) isCommand()      {}
+func (CountShared) isCommand() {}
 
 // Event is an event that an account stores.
 type Event interface{ isEvent() }
@@ -104,6 +108,7 @@ func register(r *codec.Registry) error {
 		codec.Register[Credit](r, "bank.Credit.v1"),
 		codec.Register[Confirm](r, "bank.Confirm.v1"),
 		codec.Register[Read](r, "bank.Read.v1"),
+		codec.Register[CountShared](r, "bank.CountShared.v1"),
 		codec.Register[Receipt](r, "bank.Receipt.v1"),
 		codec.Register[Statement](r, "bank.Statement.v1"),
 		codec.Register[Paid](r, "bank.Paid.v1"),
@@ -132,7 +137,11 @@ type Account struct {
 func (a Account) Decide(s State, c Command) persistence.Effect[State, Event] {
 	switch c := c.(type) {
 	case Order:
-		receipt := func(s State) Receipt { return s.Ordered[c.Teller] }
+		receipt := func(s State) Receipt {
+			r := s.Ordered[c.Teller]
+			r.Open = len(s.Open)
+			return r
+		}
 		switch {
 		case c.Amount <= 0:
 			return a.Refuse(errAmount)
@@ -160,6 +169,10 @@ func (a Account) Decide(s State, c Command) persistence.Effect[State, Event] {
 		return a.None().Then(a.send)
 	case Read:
 		return persistence.Reply(a.None(), c, Statement{Balance: s.Balance, Open: len(s.Open)})
+	case CountShared:
+		return a.None().Then(func(ctx *actor.Context, _ State) {
+			actor.Reply(ctx, c, persistence.StatsOf(ctx.System()).SharedCommands)
+		})
 	}
 	return a.Unhandled()
 }

@@ -95,7 +95,11 @@ func runDrill(t *testing.T, data string) {
 	defer func() { require.NoError(t, front.Stop()) }() // stop before the keepers do
 	keepers := drill.StartHosts(t, front.Cluster, patience, multinode.Self(programKeeper, front.Self().Addr, data))
 	staff := newTellers(front.Accounts, 100, 0)
-	staff.workDuring(t, 8, func() {
-		keepers.KillRepeatedly(front.Cluster, *kills, func() { keepers.AwaitAnswers(&staff.transfers, betweenKills) })
+	staff.popular = staff.ids[:4]
+	staff.workDuring(t, 32, func() {
+		keepers.KillRepeatedly(front.Cluster, *kills, func() {
+			keepers.AwaitAnswers(&staff.transfers, betweenKills)
+			staff.awaitSharing(t)
+		})
 	})
 }

@@ -31,7 +31,7 @@ func open(c cluster.Config, s store, log *slog.Logger) (n *node, err error) {
 		accounts.New = func(e *sharding.Entity) actor.Receiver[Command] {
 			behaviour := Account{id: e.ID(), at: func(id string) actor.Ref[Command] { return n.Accounts.Ref(id) }}
 			return persistence.New(behaviour, persistence.Config[State]{
-				ID: "account/" + e.ID(), Journal: s, Epoch: e.Epoch(), Snapshots: s, SnapshotEvery: 100,
+				ID: "account/" + e.ID(), Journal: s, Epoch: e.Epoch(), Snapshots: s, SnapshotEvery: 100, CommandsPerAppend: 16,
 			})
 		}
 	}

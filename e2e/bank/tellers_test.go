@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/e2e/drill"
 	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -23,6 +24,7 @@ const (
 	answerWithin = 5 * time.Second // an order is repeated after this time
 	patience     = 2 * time.Minute // the test fails after this time
 	maxAmount    = 100
+	maxBacklog   = 200 // unconfirmed payments of a popular account
 )
 
 // tellers move money between accounts, and track the expected balance of each.
@@ -30,6 +32,7 @@ type tellers struct {
 	accounts  *sharding.Sharding[Command]
 	ids       []string
 	pause     time.Duration // between two orders of a teller
+	popular   []string      // accounts that pay up to half of all orders; may be empty
 	transfers atomic.Int64
 
 	mu       sync.Mutex
@@ -61,7 +64,7 @@ func (t *tellers) workDuring(test *testing.T, number int, faults func()) {
 // order repeats a teller's n-th order until it is answered.
 func (t *tellers) order(teller, n int) error {
 	name, number := fmt.Sprintf("teller-%d", teller+1), uint64(n+1)
-	from, to := t.ids[rand.IntN(len(t.ids))], t.ids[rand.IntN(len(t.ids))]
+	from, to := t.payer(), t.ids[rand.IntN(len(t.ids))]
 	order := Order{Teller: name, Number: number, To: to, Amount: 1 + rand.IntN(maxAmount)}
 	asked := time.Now()
 	got, err := insist(t.accounts.Ref(from), order)
@@ -76,6 +79,30 @@ func (t *tellers) order(teller, n int) error {
 	t.mu.Unlock()
 	time.Sleep(t.pause)
 	return nil
+}
+
+// payer chooses the account for an order. An account sends one payment at a time, so a popular one
+// must rest whenever it has a backlog. Otherwise the audit would wait longer the longer the test has run.
+func (t *tellers) payer() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.popular) > 0 && rand.IntN(2) == 0 {
+		id := t.popular[rand.IntN(len(t.popular))]
+		if all := t.receipts[id]; len(all) == 0 || all[len(all)-1].Open < maxBacklog {
+			return id
+		}
+	}
+	return t.ids[rand.IntN(len(t.ids))]
+}
+
+// awaitSharing waits until commands have shared an append in each process that hosts a popular account.
+func (t *tellers) awaitSharing(test *testing.T) {
+	for _, id := range t.popular {
+		drill.Until(test, patience, "commands share an append on the host of "+id, func() error {
+			shared, err := insist(t.accounts.Ref(id), CountShared{})
+			return errors.Join(err, drill.Unless(shared > 0, "none has so far"))
+		})
+	}
 }
 
 // insist repeats a question until it is answered.

@@ -28,7 +28,8 @@ func (b *bottleneck) occupy(ctx context.Context, sys *actor.System, work time.Du
 	return await.Sleep(ctx, sys, b.freeAt[slot]-now)
 }
 
-// slowJournal is a journal whose events and recoveries share a bottleneck.
+// slowJournal is a journal whose appends and recoveries share a bottleneck. An append takes the same time
+// for any number of events.
 type slowJournal struct {
 	persistence.Journal
 	sys      *actor.System
@@ -36,7 +37,7 @@ type slowJournal struct {
 }
 
 func (j slowJournal) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
-	if err := j.database.occupy(ctx, j.sys, time.Duration(len(events))*shortJob); err != nil {
+	if err := j.database.occupy(ctx, j.sys, time.Duration(min(len(events), 1))*shortJob); err != nil {
 		return err
 	}
 	return j.Journal.Append(ctx, id, epoch, events)

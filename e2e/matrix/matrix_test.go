@@ -129,6 +129,16 @@ func TestACellNoticesEachPlantedFlaw(t *testing.T) {
 	}
 }
 
+func TestPopularEntitiesKeepUpOnlyIfTheyShareAppends(t *testing.T) {
+	calm := event{run: func(c *cell) { c.expectAnswers(all, c.passing(2*time.Second)) }}
+	w := workloads[slices.IndexFunc(workloads, func(w workload) bool { return w.popular })]
+	for _, w.flaw = range []flaw{noFlaw, sharesNoAppends} {
+		got, err := runCell(1, w, calm)
+		require.NoError(t, err)
+		require.Equal(t, w.flaw == noFlaw, got.passes(), "%v", got)
+	}
+}
+
 func TestASaturatedPeriodCountsOnlyUsefulWorkWithinIt(t *testing.T) {
 	l := ledger{requests: []*request{
 		{work: 4 * time.Second, ended: 12 * time.Second, succeeded: true}, // half of it lies in the period

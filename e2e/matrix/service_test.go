@@ -47,8 +47,11 @@ func (c *cell) setup(n *troupe.Node) error {
 func (c *cell) startEntities(n *troupe.Node, pool *bottleneck) (*troupe.Entities[job], error) {
 	onHosts := sharding.Config[job]{Role: hostRole}
 	if c.persistent {
-		journal := slowJournal{n.Backend().Store, n.System(), c.database}
-		return troupe.EventSourced(n, "unit", storedUnit{}, troupe.EntityConfig[int, job]{Sharding: onHosts, Persistence: persistence.Config[int]{Journal: journal}})
+		stored := persistence.Config[int]{Journal: slowJournal{n.Backend().Store, n.System(), c.database}}
+		if c.popular && c.flaw != sharesNoAppends {
+			stored.CommandsPerAppend = c.slots
+		}
+		return troupe.EventSourced(n, "unit", storedUnit{}, troupe.EntityConfig[int, job]{Sharding: onHosts, Persistence: stored})
 	}
 	units, err := troupe.Sharded(n, "unit", func(*troupe.Entity) actor.Receiver[job] { return unit{c, pool} }, onHosts)
 	if err != nil || !c.relayed {
@@ -103,7 +106,7 @@ func (u unit) misbehave(ctx *actor.Context, m job) {
 		actor.Reply(ctx, m, true)
 	case deniesWork: // see cell.ask
 		u.finish(ctx, m, nil)
-	case noFlaw, ignoresJobs, ignoresBystanders:
+	case noFlaw, ignoresJobs, ignoresBystanders, sharesNoAppends:
 	}
 }
 

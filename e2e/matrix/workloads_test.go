@@ -18,6 +18,7 @@ type workload struct {
 	timeout   time.Duration // ask timeout; default 5 s
 
 	persistent bool // the bottleneck is a journal, which all hosts share
+	popular    bool // each of a few persistent entities is a bottleneck: one append holds as many jobs as a host has slots
 	workers    bool // troupe.Workers take the place of entities
 	background bool // entities work in actor.Go
 	relayed    bool // each job reaches its entity through an entity of another type
@@ -33,6 +34,7 @@ var workloads = []workload{
 	{name: "users", entities: 10_000, frontCount: 4},
 	{name: "journal", entities: 300, frontCount: 2, persistent: true},
 	{name: "retries", entities: 30, frontCount: 2, persistent: true, retries: 2},
+	{name: "popular", entities: hostCount, frontCount: 2, persistent: true, popular: true, slots: 8},
 	{name: "tells", entities: 300, frontCount: 2, tells: true},
 	{name: "relay", entities: 1000, frontCount: 2, relayed: true},
 	{name: "flood", entities: 1000, frontCount: 2, flooded: true},
@@ -74,4 +76,5 @@ const (
 	onlyAnswers
 	deniesWork // does the job, but reports it as not done
 	ignoresBystanders
+	sharesNoAppends // affects every job of a popular entity
 )
