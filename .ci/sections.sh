@@ -186,6 +186,7 @@ releases() { sed -nE 's/^\| [0-9]+\.[0-9]+ \| ([0-9a-f]{7,}) \|.*/\1/p' docs/ref
 # A cluster rolls from each release since oldest_peer to this tree and back, under load: the main job, a service with every
 # component, and Workers with a backlog. RELEASE names the commit of the only release to start from.
 # The release before oldest_peer must be refused. Sagas with limits and parallel branches must survive a rollback to 0.7.
+# Release 0.8 must take over entities and limits whose commands have shared appends.
 section_upgrade() {
 	local commit from too_old
 	need_postgres
@@ -199,6 +200,7 @@ section_upgrade() {
 	too_old="$(releases | sed -n "/$oldest_peer/{n;p;}")"
 	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -run TooOld -v -too-old "${too_old:?}" -baseline.commit "$oldest_peer" | grep -Ev ' (DBG|INF) '
 	go test -vet=off -timeout 20m ./e2e/upgrade/limits -v -baseline | grep -Ev ' (DBG|INF) '
+	go test -vet=off -timeout 20m ./e2e/upgrade/appends -v -baseline | grep -Ev ' (DBG|INF) '
 }
 
 # The procedures of docs/operate/databases.md and discovery.md, and faults of the server, against real servers; and the
