@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/appends"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -21,11 +22,18 @@ import (
 // Clerks begin sagas and signal their loops during the simulator's faults. The two types have
 // different roles, and finished sagas are deleted after a second. A saga must consume exactly the
 // signals that were stored after its beginning, in order, and each earlier signal must return once.
+// In most seeds, the clerk stores the letters of a burst, and those that return, in shared appends.
 func TestDurableMessagesReachSagasExactlyOnce(t *testing.T) {
 	short.Skip(t, "it is a campaign with random faults")
 	simtest.Run(t, 3, func(w *simtest.World) {
 		const chaos = 30 * time.Second
 		s := &agencies{w: w, onNode: map[*troupe.Node]*agency{}, finished: map[string][]string{}}
+		s.commandsPerAppend = appends.DrawSetting(w.Rand("commands per append"))
+		w.OnAppend(func(a simtest.Appended) {
+			if a.ID == "clerk/ada" {
+				s.shared += max(appends.Commands(a.Events)-1, 0)
+			}
+		})
 		var cfg troupetest.Config
 		cfg.Settings.Sharding.Shards = 4
 		s.service = troupetest.Simulate(w, s.setup, cfg)
@@ -34,9 +42,16 @@ func TestDurableMessagesReachSagasExactlyOnce(t *testing.T) {
 
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")).WithFailover(w.Rand("failover")))
 		done := w.Load(simtest.Load{Rate: 3, For: chaos}, s.operate)
+		burstsDone := w.Load(simtest.Load{Rate: 0.3, For: chaos}, s.burst)
 		w.Chaos(chaos)
 		w.Until("the clients have finished", time.Minute, done)
+		w.Until("the bursts have finished", time.Minute, burstsDone)
 		w.Until("all nodes are up again", 3*time.Minute, w.AllUp(nodes...))
+		w.Sometimes("a command shares an append", s.shared)
+		for tries := 0; s.commandsPerAppend > 0 && s.shared == 0; tries++ { // few seeds need further bursts
+			require.Less(w.T(), tries, 20, "each command has its own append")
+			s.burst(w.Client())
+		}
 		s.audit()
 		w.StaysBusy() // the couriers poll
 	})
@@ -49,6 +64,9 @@ type agencies struct {
 	onNode   map[*troupe.Node]*agency
 	finished map[string][]string // the log of each saga that has reached its last step, by id
 	requests int
+
+	commandsPerAppend int
+	shared            int // commands that the clerk has added to the append of an earlier one
 }
 
 // openTrips are the ids of the sagas that receive signals throughout the run.
@@ -60,7 +78,7 @@ func (s *agencies) setup(n *troupe.Node) error {
 		return nil
 	}}
 	a := &agency{clerkRole: "clerks", cfg: saga.Config[trip]{Steps: []step{visaLoop(), report}, KeepFor: time.Second}}
-	a.cfg.Sharding.Role = "sagas"
+	a.cfg.Sharding.Role, a.clerkCfg.CommandsPerAppend = "sagas", s.commandsPerAppend
 	s.onNode[n] = a
 	return a.setup(n)
 }
@@ -89,6 +107,23 @@ func (s *agencies) operate(c *simtest.Client) {
 	default:
 		_, _ = s.post(c, visaFor(open, fmt.Sprint(r.IntN(3))))
 	}
+}
+
+// burst gives the clerk several signals at once, and waits until it has handled them.
+func (s *agencies) burst(c *simtest.Client) {
+	c.Attempts = 1
+	r := c.Rand()
+	_, _ = simtest.Call(c, "", func(ctx context.Context, node *simtest.Node, _ string) (clerk, error) {
+		n := s.service.Node(node)
+		if n == nil {
+			return clerk{}, simtest.ErrRefused
+		}
+		ada := s.onNode[n].clerks.Ref("ada")
+		for i := range 3 + r.IntN(4) {
+			ada.Tell(post{Letters: []letter{visaFor(openTrips[r.IntN(len(openTrips))], fmt.Sprint("burst", i))}})
+		}
+		return actor.Ask(ctx, ada, post{})
+	})
 }
 
 func (s *agencies) audit() {

@@ -85,6 +85,7 @@ type agency struct {
 	persistence.Effects[clerk, clerk]
 	cfg       saga.Config[trip]
 	clerkRole string
+	clerkCfg  persistence.Config[clerk]
 	toTrips   saga.Outbox[trip]
 	toClerks  persistence.Outbox[any]
 	clerks    *troupe.Entities[any]
@@ -124,7 +125,7 @@ func (a *agency) Decide(c clerk, command any) persistence.Effect[clerk, clerk] {
 func (a *agency) setup(n *troupe.Node) error {
 	var errs [5]error
 	var clerks troupe.EntityConfig[clerk, any]
-	clerks.Sharding.Role = a.clerkRole
+	clerks.Sharding.Role, clerks.Persistence = a.clerkRole, a.clerkCfg
 	errs[0] = n.Register(troupe.Named[post]("agency.Post.v1"), troupe.Named[returned]("agency.Returned.v1"), troupe.Named[clerk]("agency.Clerk.v1"))
 	a.trips, errs[1] = troupe.Saga(n, tours, nil, a.cfg)
 	a.clerks, errs[2] = troupe.EventSourced(n, "clerk", a, clerks)

@@ -9,9 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/testing/appends"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -22,6 +25,7 @@ import (
 // Each node follows three tallies during the faults of the simulator, and one node has no store. Every
 // state that a follower or a projection sees must be a stored state, no follower may go back, and all
 // must reach the last state. The followers of events must see each event once, unless it was deleted.
+// In most seeds, the commands of a burst share an append.
 func TestReadersSeeOnlyStoredStates(t *testing.T) {
 	simtest.Run(t, short.Count(6), func(w *simtest.World) {
 		const chaos = 40 * time.Second
@@ -29,6 +33,7 @@ func TestReadersSeeOnlyStoredStates(t *testing.T) {
 			w: w, kind: w.Seed() % 3, services: map[*troupe.Node]*service{},
 			totals: map[string][]int{}, followed: map[followerKey]uint64{}, projected: map[string]uint64{},
 			names: map[string][]string{}, passed: map[followerKey]uint64{},
+			commandsPerAppend: appends.DrawSetting(w.Rand("commands per append")),
 		}
 		w.OnAppend(o.note)
 		cfg := troupetest.Config{StoreRoles: []string{"host"}}
@@ -48,9 +53,16 @@ func TestReadersSeeOnlyStoredStates(t *testing.T) {
 				return 0, simtest.ErrRefused
 			})
 		})
+		burstsDone := w.Load(simtest.Load{Rate: 0.5, For: chaos}, func(c *simtest.Client) { o.burst(c, simulation) })
 		w.Chaos(chaos)
 		w.Until("the clients have finished", time.Minute, done)
+		w.Until("the bursts have finished", time.Minute, burstsDone)
 		w.Until("all nodes are up again", 3*time.Minute, w.AllUp(nodes...))
+		w.Sometimes("a command shares an append", o.shared)
+		for tries := 0; o.commandsPerAppend > 0 && o.shared == 0; tries++ { // few seeds need further bursts
+			require.Less(w.T(), tries, 20, "each command has its own append")
+			o.burst(w.Client(), simulation)
+		}
 		w.Until("all readers have the last states", 2*time.Minute, func() (pending string) {
 			for _, id := range slices.Sorted(maps.Keys(o.totals)) {
 				last := uint64(len(o.totals[id]))
@@ -93,6 +105,25 @@ type observers struct {
 	names map[string][]string
 	// passed holds the sequence number at which each follower of events would resume.
 	passed map[followerKey]uint64
+
+	commandsPerAppend int
+	shared            int // commands that were added to the append of an earlier one
+}
+
+// burst sends several commands to one tally at once, and waits for the answer to the last.
+func (o *observers) burst(c *simtest.Client, simulation *troupetest.Simulation) {
+	r := c.Rand()
+	_, _ = simtest.Call(c, followedIDs[r.IntN(len(followedIDs))], func(ctx context.Context, node *simtest.Node, id string) (uint64, error) {
+		s := o.services[simulation.Node(node)]
+		if s == nil {
+			return 0, simtest.ErrRefused
+		}
+		next := func() count { return count{Words: []string{"x"}, Key: fmt.Sprint(r.Uint64()), Delete: r.IntN(25) == 0} }
+		for range 2 + r.IntN(5) {
+			s.entities.Ref(id).Tell(next())
+		}
+		return actor.Call(ctx, s.entities.Ref(id), next())
+	})
 }
 
 type followerKey struct {
@@ -113,6 +144,7 @@ func (o *observers) note(a simtest.Appended) {
 		return
 	}
 	id := a.ID[len("tally/"):]
+	o.shared += max(appends.Commands(a.Events)-1, 0)
 	for _, e := range a.Events {
 		total := o.totalAt(id, e.Seq-1)
 		switch e.Name {
@@ -139,6 +171,7 @@ func (o *observers) setup(n *troupe.Node) error {
 	if o.kind == retaining {
 		s.cfg.Persistence = persistence.Config[tally]{SnapshotEvery: 4, SnapshotsKept: 1, DeleteEvents: true}
 	}
+	s.cfg.Persistence.CommandsPerAppend = o.commandsPerAppend
 	s.more = func(n *troupe.Node) (err error) {
 		for _, id := range followedIDs {
 			n.System().Executor().Go(func() { o.follow(n, s, id) })
