@@ -32,7 +32,8 @@
 //   - Replies are sent, and functions given to [Effect.Then] run, after the events of their command
 //     are stored. Every later recovery finds these events, in order and unchanged.
 //   - A recovery restores the state, if Evolve is pure. Commands are handled one at a time and in
-//     order; they wait during recoveries and writes.
+//     order; they wait during recoveries and writes. With [Config].CommandsPerAppend, waiting
+//     commands share a write, and succeed or fail together.
 //   - After a write that failed or is in doubt, an actor never resumes with its state in memory,
 //     whatever its supervisor decides. The next incarnation recovers from the journal.
 //   - An event that couldn't be decoded again is never stored, and Evolve sees a new event exactly
