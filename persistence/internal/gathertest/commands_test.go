@@ -83,7 +83,7 @@ func TestCommandsThatArriveDuringAWriteShareTheNextOne(t *testing.T) {
 	f := &fixture{}
 	f.run(t, func(t *testing.T) {
 		f.send("add")
-		time.Sleep(2 * time.Millisecond)
+		passTime(2 * time.Millisecond)
 		f.send("add two read add")
 		f.expect("1@3 2@6 4@6 4@6 5@6", 1, 4)
 		stats := persistence.StatsOf(f.sys)
@@ -156,7 +156,7 @@ func TestASignalNeverShowsAStateThatIsNotStored(t *testing.T) {
 			f := &fixture{config: config{SnapshotEvery: 3, CommandsPerAppend: 3}, failures: c.failures}
 			f.run(t, func(t *testing.T) {
 				f.send("add add add add add")
-				time.Sleep(time.Until(f.started.Add(2*commitTime - time.Microsecond)))
+				passTime(time.Until(f.started.Add(2*commitTime - time.Microsecond)))
 				f.mu.Lock()
 				snapshots, signals := f.snapshots, f.signals
 				f.mu.Unlock()

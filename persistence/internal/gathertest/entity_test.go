@@ -224,6 +224,9 @@ func parse(word string) do {
 	return do{What: what, Key: key}
 }
 
+// passTime waits for d in the virtual time of [fixture.run].
+func passTime(d time.Duration) { time.Sleep(d) }
+
 // settle lets the entity finish its work.
 func (f *fixture) settle() {
 	time.Sleep(10 * time.Second)

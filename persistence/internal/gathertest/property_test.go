@@ -46,7 +46,7 @@ func runProgram(t *testing.T, seed uint64, commandsPerAppend int) (o outcome, sh
 			}
 			f.send(command)
 			if random.IntN(15) == 0 {
-				time.Sleep(time.Duration(random.IntN(20_000)) * time.Microsecond)
+				passTime(time.Duration(random.IntN(20_000)) * time.Microsecond)
 			}
 		}
 		f.settle()

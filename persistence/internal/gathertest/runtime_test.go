@@ -104,7 +104,7 @@ func TestAnInterceptorDoesNotDisturbTheCommandsBeforeIt(t *testing.T) {
 			func(_ *actor.Context, next func(any)) { next("signal") }, "1@3 2@6", []int{1, 1}, []string{"1"},
 		},
 		"it awaits a check before it passes the command on": {func(ctx *actor.Context, next func(any)) {
-			check := func(context.Context) (any, error) { time.Sleep(time.Millisecond); return nil, nil }
+			check := func(context.Context) (any, error) { passTime(time.Millisecond); return nil, nil }
 			actor.Await(ctx, check, func(any, error) { next(do{What: "two"}) })
 		}, "1@3 3@6 4@6", []int{1, 3}, nil},
 	} {
@@ -136,7 +136,7 @@ func (f *fixture) ask(text string, timeout func(int) time.Duration) []error {
 	var all sync.WaitGroup
 	for i, word := range words {
 		all.Go(func() {
-			time.Sleep(time.Duration(i) * time.Microsecond)
+			passTime(time.Duration(i) * time.Microsecond)
 			ctx, cancel := context.WithTimeout(f.t.Context(), timeout(i))
 			defer cancel()
 			_, errs[i] = actor.AskAs[tally](ctx, f.entity, parse(word))
