@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// timeSlice is how long a line serves one group before it lets other goroutines run.
-	timeSlice = 2 * time.Millisecond
+	// A time slice is how long a line serves one group before it lets other goroutines run. It lasts
+	// as long as the wait before it, within these bounds, so that a busy node doesn't starve the line.
+	sliceMin, sliceMax = 2 * time.Millisecond, 20 * time.Millisecond
 	// gapsAfter is how long a line must have been busy before it leaves gaps between its time slices.
 	// It is long enough that a single burst of work isn't slowed down.
 	gapsAfter = 500 * time.Millisecond
@@ -29,6 +30,7 @@ type Line struct {
 	groups                map[any]*group // groups that have waiting goroutines, by their keys
 	rotation              list.List      // each *group in groups; the first one is being served
 	busySince, sliceBegan time.Time
+	slice                 time.Duration // length of the current time slice
 	betweenSlices         bool
 }
 
@@ -51,7 +53,7 @@ type Ticket struct {
 }
 
 // New returns a line in which the given number of goroutines may have a turn at the same time.
-// If the line stays busy, it admits nobody for the time gap after each 2 ms.
+// If the line stays busy, it admits nobody for the time gap after each time slice.
 func New(clock actor.Clock, turns int, gap time.Duration) *Line {
 	return &Line{clock: clock, turns: turns, gap: gap, groups: map[any]*group{}}
 }
@@ -66,7 +68,7 @@ func (l *Line) Join(t *Ticket, key any, wake *actor.Latch) {
 	defer l.mu.Unlock()
 	if l.taken == 0 && len(l.groups) == 0 {
 		l.busySince = l.clock.Now()
-		l.sliceBegan = time.Time{}
+		l.sliceBegan, l.slice = time.Time{}, sliceMin
 	}
 	g := l.groups[key]
 	if g == nil {
@@ -118,14 +120,14 @@ func (l *Line) admit() {
 		if l.sliceBegan.IsZero() { // the slice begins only now, so that it always grants a turn
 			l.sliceBegan = now
 		}
-		if now.Sub(l.sliceBegan) >= timeSlice {
+		if now.Sub(l.sliceBegan) >= l.slice {
 			var gap time.Duration
 			if now.Sub(l.busySince) >= gapsAfter {
 				gap = l.gap
 			}
 			l.betweenSlices = true
 			l.rotation.MoveToBack(first)
-			l.clock.AfterFunc(gap, l.beginSlice)
+			l.clock.AfterFunc(gap, func() { l.beginSlice(now) })
 			return
 		}
 		t := first.Value.(*group).tickets.Front().Value.(*Ticket)
@@ -137,12 +139,13 @@ func (l *Line) admit() {
 	}
 }
 
-func (l *Line) beginSlice() {
+func (l *Line) beginSlice(previousEnded time.Time) {
 	// Go runs a timer's function, and the goroutines that it wakes, before those that are already
 	// runnable. Without this call, followers with long work would be admitted faster than they finish.
 	runtime.Gosched()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.betweenSlices, l.sliceBegan = false, time.Time{}
+	l.slice = min(max(l.clock.Now().Sub(previousEnded), sliceMin), sliceMax)
 	l.admit()
 }

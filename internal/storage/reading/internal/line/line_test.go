@@ -60,11 +60,30 @@ func TestALineServesAnotherGroupAfterATimeSlice(t *testing.T) {
 		first, second, third, other := joinLine(l, "popular"), joinLine(l, "popular"), joinLine(l, "popular"), joinLine(l, "other")
 		first.Leave()
 		require.Equal(t, []bool{true, false, false}, admitted(second, third, other))
-		time.Sleep(timeSlice)
+		time.Sleep(sliceMin)
 		second.Leave()
 		synctest.Wait()
 		require.Equal(t, []bool{false, true}, admitted(third, other))
 	})
+}
+
+func TestATimeSliceLastsAsLongAsTheWaitBeforeIt(t *testing.T) {
+	for wait, slice := range map[time.Duration]time.Duration{time.Microsecond: sliceMin, 7 * time.Millisecond: 7 * time.Millisecond, time.Second: sliceMax} {
+		synctest.Test(t, func(t *testing.T) {
+			l := New(bubbleClock{}, 1, wait)
+			first, second, third, fourth := joinLine(l, "x"), joinLine(l, "x"), joinLine(l, "x"), joinLine(l, "x")
+			time.Sleep(gapsAfter)
+			first.Leave()
+			<-second.admitted.Done()
+			time.Sleep(slice - time.Nanosecond)
+			second.Leave()
+			require.Equal(t, []bool{true}, admitted(third), "the slice hasn't ended")
+			time.Sleep(time.Nanosecond)
+			third.Leave()
+			require.Equal(t, []bool{false}, admitted(fourth), "the slice has ended")
+			<-fourth.admitted.Done()
+		})
+	}
 }
 
 func TestALineThatStaysBusyLeavesGaps(t *testing.T) {
