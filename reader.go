@@ -103,8 +103,8 @@ func (r Reader[S, E]) Get(ctx context.Context, id string) (State[S], error) {
 //
 // Unless the caller breaks off, the iteration always ends by yielding an error. That happens when
 // ctx is done, when the node begins to stop, when the store has been failing for a minute, or when
-// an event can't be read or applied. A node that is draining still yields the first state, or the
-// last one that was stored before it began to stop, unless that takes more than half a second.
+// an event can't be read or applied. A node that is draining still yields the first state. Unless
+// ctx is done, it also yields the last state that was stored before, if it can within half a second.
 //
 // If the journal loses events that the caller has seen, as in a database failover, Follow continues
 // with the stored state if that state has a higher Seq. Otherwise it yields

@@ -220,17 +220,20 @@ func TestASlowRenderingOfALargeStateIsFollowedByAPause(t *testing.T) {
 	})
 }
 
-func TestAStoppingNodeSendsTheLastStateFirst(t *testing.T) {
+// A View gets no further state, because it would run with a cancelled request.
+func TestAStoppingNodeSendsTheLastSharedStateFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, _ := start(t, func(c *charity, api *httpapi.API) {
 			httpapi.Live(api, "GET /shared/{id}", c.reader, centsAfter(func(int) { time.Sleep(50 * time.Millisecond) }))
 			httpapi.Live(api, "GET /own/{id}", c.reader, smallAmounts)
 		})
-		streams := append(openStreams(t, node, "/shared/a", 5, "0"), openStreams(t, node, "/own/a", 5, "0")...)
+		shared, own := openStreams(t, node, "/shared/a", 5, "0"), openStreams(t, node, "/own/a", 5, "0")
 		donateCents(t, node, 5)
 		node.System().BeginStop("test")
-		for _, s := range streams {
+		for _, s := range shared {
 			require.Equal(t, "5", s.Next().Data)
+		}
+		for _, s := range append(shared, own...) {
 			require.Regexp(t, `"status":503.*"retryable":true`, s.Next().Data)
 		}
 	})

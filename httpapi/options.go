@@ -130,8 +130,9 @@ func View[T, V any](convert func(r *http.Request, value T) (V, error)) Option {
 
 // SharedView is like [View], for a value that is the same for every client. The clients of an entity
 // on a [Live] route share one call of convert for each change on each node, so an error or a panic
-// ends all their streams. convert may change the value that it receives, and runs concurrently for
-// different entities. A route has one view: the last View or SharedView among its options.
+// ends all their streams, and a call that blocks delays them all. convert may change the value that
+// it receives, and runs concurrently for different entities. A route has one view: the last View or
+// SharedView among its options.
 func SharedView[T, V any](convert func(value T) (V, error)) Option {
 	v := &view{from: reflect.TypeFor[T](), to: reflect.TypeFor[V](), shared: true, convert: func(_ *http.Request, value any) (any, error) {
 		typed, _ := value.(T) // encode has checked the type; a nil interface becomes the zero T

@@ -151,10 +151,9 @@ func TestTheLastStateArrivesBeforeTheErrorOfAStop(t *testing.T) {
 		slow.next()
 		s.count(t, "a", "x")
 		require.NoError(t, s.node.Stop(context.Background()))
-		for _, f := range []follower{cancelled, slow} {
-			require.Equal(t, 1, f.next().Value.Total)
-			require.ErrorIs(t, f.end(), actor.ErrStopped)
-		}
+		require.Equal(t, 1, slow.next().Value.Total)
+		require.ErrorIs(t, slow.end(), actor.ErrStopped)
+		require.ErrorIs(t, cancelled.end(), actor.ErrStopped, "a loop's body must not run with a cancelled context")
 	})
 }
 

@@ -69,11 +69,14 @@ func (all *followers) awaitLastReads(context.Context) error {
 func (all *followers) isOverdue() bool { return all.draining != nil && all.lastStates.Err() != nil }
 
 // contextOf returns the context that limits the waits of f, which is normally its own. But a stopping
-// node cancels the contexts of its streams and tasks, which must not cost them their last state. The
-// caller must hold all.mu.
+// node cancels the contexts of its streams, which must not cost an audience its last rendering. Other
+// followers end with their context, because the program's code would fail with it. The caller must
+// hold all.mu.
 func (all *followers) contextOf(f *follower) context.Context {
 	switch {
-	case f.ctx.Err() == nil || f.minSeq == 0 || all.of.cfg.Life.Err() == nil || !errors.Is(context.Cause(f.ctx), actor.ErrStopped):
+	case f.audience == nil || f.ctx.Err() == nil:
+		return f.ctx
+	case f.minSeq == 0 || all.of.cfg.Life.Err() == nil || !errors.Is(context.Cause(f.ctx), actor.ErrStopped):
 		return f.ctx
 	case all.draining == nil: // drain is about to run, and will wake f
 		return context.Background()
