@@ -82,8 +82,9 @@ type Config[S any] struct {
 	// 0: each command has its own append; at most 1,000.
 	//
 	// Decide then sees the state after earlier commands before that is stored, so it must have no side
-	// effects. Replies are copied, except for errors that are pointers, so such an error must not refer
-	// to parts of the state that Evolve changes in place. If the append fails, all its commands fail.
+	// effects. Replies are copied, except for errors that == can compare, such as pointers. Those must
+	// not refer to parts of the state that Evolve changes in place. If the append fails, all its
+	// commands fail.
 	//
 	// A command with [Effect.Then] is the last of its append. The node logs a warning if the setting
 	// has no effect, as with an actor.Mailbox that has a Priority.
