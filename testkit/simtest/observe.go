@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/messaging/relay"
 )
 
 // frequent lists the type name prefixes of routine protocol messages, such as heartbeats. They are
@@ -30,7 +31,7 @@ func (p *process) delivers(s actor.Sending) {
 	}
 	to := "an asker" // printing an ask's ref would register a temporary name
 	if !s.Answer {
-		to = s.To.Location().Path
+		to = locate(s.To).Path
 	}
 	if pkg := typ.PkgPath(); !library(pkg) || strings.Contains(pkg, "/persistence/reminder") && typ.Name() == "Delivery" {
 		e := entry{topic: topicMessage, column: p.node.name}
@@ -47,12 +48,22 @@ func (p *process) delivers(s actor.Sending) {
 		return
 	}
 	text := fmt.Sprintf("%s receives %s.%s", to, path.Base(typ.PkgPath()), describe(s.Message))
-	if from := s.From; !s.Ask && !from.IsZero() {
-		text += " from " + from.Location().Addr + from.Location().Path
+	if !s.Ask && !s.From.IsZero() {
+		from := locate(s.From)
+		text += " from " + from.Addr + from.Path
 	}
 	if len(about) == 0 || mentionsAny(text, about) {
 		p.w.record(entry{topic: topicProtocol, column: p.node.name, text: text})
 	}
+}
+
+// locate returns the location of p without changing the run. The reply ref of a durable message or of
+// a feed's record would start a timer when it is asked for its location.
+func locate(p actor.PID) actor.Location {
+	if step := relay.StepOf(p); step != nil {
+		return actor.Location{Path: step.Path()}
+	}
+	return p.Location()
 }
 
 // entityAt returns "type/id" for the path of a sharded entity, and "" for other paths.
