@@ -49,7 +49,8 @@ func TestDurableMessagesReachSagasExactlyOnce(t *testing.T) {
 		w.Until("all nodes are up again", 3*time.Minute, w.AllUp(nodes...))
 		w.Sometimes("a command shares an append", s.shared)
 		for tries := 0; s.commandsPerAppend > 0 && s.shared == 0; tries++ { // few seeds need further bursts
-			require.Less(w.T(), tries, 20, "each command has its own append")
+			require.Less(w.T(), tries, 60, "each command has its own append")
+			w.Run(time.Second) // an entity whose recovery has failed refuses commands for a while
 			s.burst(w.Client())
 		}
 		s.audit()
@@ -109,7 +110,8 @@ func (s *agencies) operate(c *simtest.Client) {
 	}
 }
 
-// burst gives the clerk several signals at once, and waits until it has handled them.
+// burst gives the clerk several signals at once, and waits until it has handled them. They are asks,
+// because a tell never expires, and could reach the clerk during the audit.
 func (s *agencies) burst(c *simtest.Client) {
 	c.Attempts = 1
 	r := c.Rand()
@@ -120,7 +122,8 @@ func (s *agencies) burst(c *simtest.Client) {
 		}
 		ada := s.onNode[n].clerks.Ref("ada")
 		for i := range 3 + r.IntN(4) {
-			ada.Tell(post{Letters: []letter{visaFor(openTrips[r.IntN(len(openTrips))], fmt.Sprint("burst", i))}})
+			signal := post{Letters: []letter{visaFor(openTrips[r.IntN(len(openTrips))], fmt.Sprint("burst", i))}}
+			node.Go(func() { _, _ = actor.Ask(actor.WithAskTimeout(context.Background(), 3*time.Second), ada, signal) })
 		}
 		return actor.Ask(ctx, ada, post{})
 	})

@@ -60,7 +60,8 @@ func TestReadersSeeOnlyStoredStates(t *testing.T) {
 		w.Until("all nodes are up again", 3*time.Minute, w.AllUp(nodes...))
 		w.Sometimes("a command shares an append", o.shared)
 		for tries := 0; o.commandsPerAppend > 0 && o.shared == 0; tries++ { // few seeds need further bursts
-			require.Less(w.T(), tries, 20, "each command has its own append")
+			require.Less(w.T(), tries, 60, "each command has its own append")
+			w.Run(time.Second) // an entity whose recovery has failed refuses commands for a while
 			o.burst(w.Client(), simulation)
 		}
 		w.Until("all readers have the last states", 2*time.Minute, func() (pending string) {
