@@ -87,11 +87,13 @@ func (u usage) pagesPerCall() int { return u.pages / max(u.calls, 1) }
 // usages maps the text of each statement to its usage.
 type usages map[string]usage
 
-// measure returns the usage of the service's statements during work.
+// measure returns the usage of the service's statements during work. Each row of an INSERT counts as
+// a call, because it depends on timing how many writes share the statement.
 func (d *database) measure(work func()) usages {
 	d.exec("SELECT pg_stat_statements_reset()")
 	work()
-	rows, err := d.db.Query(`SELECT regexp_replace(query, '\s+', ' ', 'g'), sum(calls)::int, sum(shared_blks_hit + shared_blks_read)::int
+	rows, err := d.db.Query(`SELECT regexp_replace(query, '\s+', ' ', 'g'),
+		sum(CASE WHEN query LIKE 'INSERT%' THEN greatest(calls, rows) ELSE calls END)::int, sum(shared_blks_hit + shared_blks_read)::int
 		FROM pg_stat_statements WHERE userid = 'park'::regrole GROUP BY 1`)
 	require.NoError(d.t, err)
 	defer rows.Close()
