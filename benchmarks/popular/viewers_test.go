@@ -61,7 +61,7 @@ type crowd struct {
 	viewers   int    // including the stuck ones
 	stuck     int    // viewers that request the whole state, and never read it
 	perAppend int
-	pause     time.Duration // of each voter between two votes
+	pause     time.Duration // how long each voter waits between two votes
 	http      troupe.HTTPSettings
 }
 

@@ -55,7 +55,7 @@ func limitRate(t *testing.T, cfg saga.LimitConfig, count int) float64 {
 		sagas, err = troupe.Saga(n, "job", []saga.Step[order]{{Name: "call", Do: call, Limit: limit}})
 		return err
 	})
-	time.Sleep(10 * time.Second) // the couriers start
+	time.Sleep(10 * time.Second) // lets the couriers start, in virtual time
 	began := time.Now()
 	_, err := compare.Each(count, 256, func(i int) error { return sagas.Begin(t.Context(), strconv.Itoa(i), order{}) })
 	require.NoError(t, err)

@@ -112,7 +112,7 @@ func await[Out any](n *node, path string, in any, holds func(Out) bool) (answer 
 	client := http.Client{Timeout: patience}
 	defer client.CloseIdleConnections()
 	testkit.Eventually(n.t, patience, func() error {
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond) // polling without a pause would take a core from the nodes
 		response, err := client.Post("http://"+n.endpoint+path, "", bytes.NewReader(request))
 		if err != nil {
 			return err

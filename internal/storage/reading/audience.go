@@ -40,7 +40,7 @@ type audience struct {
 
 // rendering is the result of one call of a [Render] function. The zero value stands for none.
 type rendering struct {
-	state    states.State // its Value is the function's result
+	state    states.State // the sequence number of the rendered state, and the rendered value
 	err      error
 	served   uint64 // number of the latest refresh request for which the state is current
 	finished time.Time

@@ -22,7 +22,8 @@ var (
 var commands = strings.Fields("add add add add add add add add two at read read refuse few then stash stash unstash " +
 	"remind cancel due delete unhandled unstorable panic exit break badreply")
 
-// outcome is what a program can observe of an entity, apart from times and snapshots.
+// outcome holds the results of a run that CommandsPerAppend must not change. It leaves out times and
+// snapshots, which may differ.
 type outcome struct {
 	answers, decided, reminders []string
 	events                      []persistence.Event
