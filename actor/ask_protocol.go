@@ -26,6 +26,20 @@ type RequestOf[M, R any] interface {
 	Request[R]
 }
 
+// Tell sends msg from a handler, like [Context.Tell], but the compiler checks that msg belongs to
+// the ref's protocol. Use it inside a handler, and [Ref.Tell] everywhere else. It differs from
+// Ref.Tell in these ways:
+//
+//   - It names the running actor as the sender, which therefore receives any reply.
+//   - It belongs to the handler's turn. Like ctx itself, it must not be used on another goroutine,
+//     or in the work of [Go].
+//   - It passes on the [Trace] and the [Metadata] of the message being handled.
+//   - It is faster, because it schedules the receiver on the worker that runs the handler.
+//
+// The order of messages, dead letters and waiting are the same as for Ref.Tell. For a message that
+// doesn't embed [MessageOf], use Context.Tell.
+func Tell[M any](ctx *Context, to Ref[M], msg Protocol[M]) { ctx.tell(to.p, msg) }
+
 // Call sends request and waits for the reply, like [Ask], but the compiler checks that request
 // belongs to the ref's protocol. If M has methods besides those of [Protocol], their presence is
 // checked at run time, as in Ask.

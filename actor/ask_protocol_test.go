@@ -63,8 +63,8 @@ func (c checkedPackages) Import(path string) (*types.Package, error) {
 	return nil, fmt.Errorf("%s is left out", path)
 }
 
-// The test type-checks the real declarations of the files that Call needs, without their imports.
-func TestTheCompilerChecksACallAgainstTheProtocol(t *testing.T) {
+// The test type-checks the real declarations of the files that Call and Tell need, without their imports.
+func TestTheCompilerChecksACallAndATellAgainstTheProtocol(t *testing.T) {
 	files, packages := token.NewFileSet(), checkedPackages{}
 	parse := func(name string, source any) *ast.File {
 		f, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
@@ -86,6 +86,11 @@ func TestTheCompilerChecksACallAgainstTheProtocol(t *testing.T) {
 		`n, _ = actor.Call(nil, account, Deposit{})`:                      "Deposit",
 		`text, _ = actor.Call(nil, account, Balance{})`:                   "as string value",
 		`actor.CallThen(nil, account, Balance{}, func(string, error) {})`: "func(string, error)",
+		`actor.Tell(nil, account, Deposit{})`:                             "",
+		`actor.Tell(nil, account, Balance{})`:                             "",
+		`actor.Tell(nil, account, Account(Deposit{}))`:                    "",
+		`actor.Tell(nil, account, Count{})`:                               "Count",
+		`actor.Tell(nil, account, "deposit")`:                             "string",
 		`account.Tell(Count{})`:                                           "does not implement Account",
 	} {
 		program := parse("main.go", `package main

@@ -85,13 +85,14 @@ func (c *Context) Log() *zerolog.Logger {
 	return x.log.Logger(x.carried.Trace)
 }
 
-// Tell sends msg with the actor as its sender. See [Ref.Tell].
-func (c *Context) Tell(to Addressable, msg any) { c.send(to, msg, &c.cell.process) }
+// Tell sends msg with the actor as its sender. See [Ref.Tell]. Prefer the function [Tell] for a
+// message that embeds [MessageOf], because the compiler checks it.
+func (c *Context) Tell(to Addressable, msg any) { c.tell(to.PID().p, msg) }
 
 // TellFrom sends msg with another actor as its sender, which receives the answer. If sender is nil,
 // a nil pointer or the zero Ref, the message has no sender.
 func (c *Context) TellFrom(to Addressable, msg any, sender Addressable) {
-	c.send(to, msg, processOf(sender))
+	c.send(to.PID(), msg, processOf(sender))
 }
 
 // Forward passes on the message being handled, with its original sender.
@@ -103,27 +104,27 @@ func (c *Context) TellFrom(to Addressable, msg any, sender Addressable) {
 func (c *Context) Forward(to Addressable) {
 	c.onTurn()
 	c.cell.beginForward()
-	c.send(to, c.cell.msg, c.cell.from)
+	c.send(to.PID(), c.cell.msg, c.cell.from)
 }
 
-// send sends msg to the ref to, with from as the sender. It has a fast path for the most common
-// case: the receiver is another local actor, and the sender has no optional state ([extras]), so
-// there is no observer or trace.
-func (c *Context) send(to Addressable, msg any, from *process) {
-	pid := to.PID()
-	if self := c.cell; self.x == nil && from == &self.process && pid.p != nil {
-		if receiver, ok := pid.p.t.(*cell); ok && receiver != self {
+// tell sends msg to the ref to, which may be nil, with the actor as the sender. It has a fast path
+// for the most common case: the receiver is another local actor, and the sender has no optional
+// state ([extras]), so there is no observer or trace.
+func (c *Context) tell(to *process, msg any) {
+	self := c.cell
+	if self.x == nil && to != nil {
+		if receiver, ok := to.t.(*cell); ok && receiver != self {
 			// A failed delivery is already a dead letter.
-			_ = receiver.deliverFrom(envelope{msg: msg, from: from}, self.worker)
+			_ = receiver.deliverFrom(envelope{msg: msg, from: &self.process}, self.worker)
 			return
 		}
 	}
-	c.sendAny(pid, msg, from)
+	c.send(PID{p: to}, msg, &self.process)
 }
 
-// sendAny is the general path of send, for every kind of sender and receiver. The onTurn check is
-// here, so that callers such as Tell stay small enough to be inlined.
-func (c *Context) sendAny(pid PID, msg any, from *process) {
+// send sends msg to pid, with from as the sender. It handles every kind of sender and receiver. The
+// onTurn check is here, so that its callers stay small enough to be inlined.
+func (c *Context) send(pid PID, msg any, from *process) {
 	c.onTurn()
 	if from != &c.cell.process {
 		c.cell.noteForward(from)

@@ -34,7 +34,7 @@ func (c *Context) answer(to *process, msg any) {
 	if c.cell.spec.consumer != nil {
 		c.cell.reportAnswer(to, msg)
 	}
-	c.send(PID{p: to}, msg, &c.cell.process)
+	c.tell(to, msg)
 }
 
 // answerAfterTurn sends msg to the asker to when the Context is used outside its turn. It avoids
