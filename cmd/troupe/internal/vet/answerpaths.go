@@ -217,6 +217,10 @@ var neverAnswer = []string{
 	"After", "AfterKey", "Every", "EveryKey", "CancelKey", "HasTimer", "SetReceiveTimeout", "UnstashAll",
 }
 
+// neverAnswerFunctions are the typed forms of methods in neverAnswer. They take the actor.Context as
+// an argument, which would otherwise count as a possible answer.
+var neverAnswerFunctions = []string{"actor.Self", "actor.Tell"}
+
 // askerIsGone lists the errors that indicate that the asker has stopped waiting. Code that mentions
 // one of them isn't required to reply.
 var askerIsGone = []string{"context.Canceled", "context.DeadlineExceeded", "actor.ErrCancelled"}
@@ -232,7 +236,8 @@ func (r replyPaths) settles(id *ast.Ident) bool {
 	case *ast.SelectorExpr:
 		return !slices.Contains(neverAnswer, use.Sel.Name) && !r.selects(r.parents[r.parents[use]])
 	case *ast.CallExpr:
-		if isNamed(r.parameter(use, slices.Index(use.Args, ast.Expr(id))), "context.Context") {
+		if slices.Contains(neverAnswerFunctions, r.callee(use)) ||
+			isNamed(r.parameter(use, slices.Index(use.Args, ast.Expr(id))), "context.Context") {
 			return false
 		}
 		if r.receiving(use, id) != nil && r.depth > 0 {

@@ -53,6 +53,7 @@ func calls(ctx context.Context, to actor.Ref[Command], e *entities[Command]) {
 	must(actor.Call(ctx, to, Bid{}))         // want marker "MessageOf[Command]"
 	stream.Call(ctx, to, Close{})            // want marker "stream.Yields[T]"
 	to.Tell(Bid{})                           // want marker "MessageOf[Command]"
+	actor.Tell(nil, to, Bid{})               // want marker "MessageOf[Command]"
 	all(Get{}, Bid{})                        // want marker "MessageOf[Command]"
 	route[Bid]("", e)                        // want marker "MessageOf[Command]"
 	route[Close]("", e)                      // want marker "actor.Returns[R]"
