@@ -55,7 +55,7 @@ func newQuery(devices map[string]actor.Ref[DeviceMessage], asker actor.PID, with
 func (q *query) PreStart(ctx *actor.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(q.devices)) {
 		ctx.WatchWith(q.devices[id], gone{id})
-		ctx.Tell(q.devices[id], Read{}) // the answer comes back as a Reading
+		actor.Tell(ctx, q.devices[id], Read{}) // the answer comes back as a Reading
 	}
 	ctx.After(q.within, timeIsUp{})
 	q.finishWhenDone(ctx)

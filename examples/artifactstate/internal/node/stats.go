@@ -100,7 +100,7 @@ func (c *collector) PreStart(ctx *actor.Context) (err error) {
 	c.reporters, err = clusterrouter.GroupTyped[reportQuery](ctx, "reporters", clusterrouter.GroupConfig{
 		Cluster: c.cluster, Paths: []string{"/user/" + statsName}, Roles: []string{RoleEntity},
 	}, router.FanOut{})
-	ctx.Tell(ctx.Self(), reportsDue{})
+	actor.Tell(ctx, actor.Self[toCollector](ctx), reportsDue{})
 	ctx.Every(statsEvery, reportsDue{})
 	return err
 }
