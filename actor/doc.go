@@ -1,12 +1,13 @@
 // Package actor implements the actor model within one process: typed refs, mailboxes, supervision,
 // timers and request-response. Remoting and clustering build on this package.
 //
-// Most programs need ten names:
+// Most programs need eleven names:
 //
 //   - [NewSystem] creates the system in which actors run.
 //   - [Receiver] is an actor: a value with a Receive method.
 //   - [SpawnTyped] starts an actor.
-//   - [Ref] is the address of an actor, and its Tell method sends a message.
+//   - [Ref] is the address of an actor, and its Tell method sends a message from outside a handler.
+//   - [Tell] sends a message from inside a handler, and names the running actor as the sender.
 //   - [Context] lets a handler spawn children, watch actors, set timers and stash messages.
 //   - [MessageOf], embedded in a message, declares the message's protocol.
 //   - [Returns], embedded in a request, declares the type of the reply.

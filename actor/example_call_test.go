@@ -52,6 +52,28 @@ func openShelf() (*actor.System, actor.Ref[ShelfCommand]) {
 	return sys, shelf
 }
 
+func ExampleTell() {
+	sys, shelf := openShelf()
+	defer sys.Stop(context.Background())
+
+	done := make(chan struct{})
+	clerk, _ := sys.Spawn("clerk", func() actor.Actor {
+		return actor.Func(func(ctx *actor.Context) {
+			switch m := ctx.Message().(type) {
+			case string:
+				actor.Tell(ctx, shelf, Restock{Items: 3}) // a message of another protocol doesn't compile
+				actor.Tell(ctx, shelf, InStock{})         // the clerk is the sender, so it receives the reply
+			case int:
+				fmt.Println(m, "in stock")
+				close(done)
+			}
+		})
+	})
+	clerk.Tell("restock") // outside a handler, use the ref's method
+	<-done
+	// Output: 3 in stock
+}
+
 func ExampleCall() {
 	ctx := context.Background()
 	sys, shelf := openShelf()

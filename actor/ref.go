@@ -39,7 +39,8 @@ type target interface {
 }
 
 // Tell sends msg without a sender. The message is delivered at most once, after the messages that
-// the same caller sent before. If it can't be delivered, it becomes a dead letter.
+// the same caller sent before. If it can't be delivered, it becomes a dead letter. Inside a handler,
+// use the function [Tell] instead, which names the running actor as the sender.
 //
 // Tell returns at once, with two exceptions. If the connection to the actor's node is full, Tell
 // waits as long as that node keeps accepting messages; this also applies to the refs of entities,
