@@ -181,8 +181,8 @@ public class Workloads {
   /** Returns a function that makes the ask number i of a workload. */
   IntFunction<CompletionStage<Total>> call(String id) {
     return switch (id) {
-      // This ask doesn't block, so it is the counterpart of both of Troupe's local asks.
-      case "L5", "L5t" -> i -> AskPattern.ask(counter, to -> new Count(i, to), TIMEOUT, system.scheduler());
+      // This ask doesn't block, so it is the counterpart of both of Troupe's local asks, and of the bare Go channel.
+      case "L5", "L5b", "L5t" -> i -> AskPattern.ask(counter, to -> new Count(i, to), TIMEOUT, system.scheduler());
       case "C2", "C2o" -> i -> sharding.entityRefFor(COUNTERS, "e" + i % ENTITIES).ask(to -> new Count(i, to), TIMEOUT);
       case "Pc" -> i -> deposit("n" + started.incrementAndGet());
       default -> i -> deposit("e" + i % ENTITIES);

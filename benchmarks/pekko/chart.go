@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"html"
+	"slices"
 
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
@@ -17,8 +18,10 @@ const (
 )
 
 // chart returns an SVG bar chart of Troupe's speed relative to Pekko's, with one bar per row. A
-// dashed line marks equal speed.
+// dashed line marks equal speed. The row of the bare channel is left out, because it doesn't
+// measure Troupe.
 func chart(rows []compare.Row) []byte {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r compare.Row) bool { return r.ID == bareChannelID })
 	most := 1.0
 	for _, r := range rows {
 		most = max(most, median(speeds(r)))

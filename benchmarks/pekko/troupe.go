@@ -172,8 +172,11 @@ func (n *node) operations(g group, host string) func(id string, operations int) 
 		atOnce = callers
 	}
 	return func(id string, operations int) error {
-		if id == "L5t" {
+		switch id {
+		case "L5t":
 			return n.asksFromActor(operations)
+		case bareChannelID:
+			return asksOverChannel(operations)
 		}
 		_, err := compare.Each(operations, atOnce, func(i int) error { return n.call(id, i) })
 		return err

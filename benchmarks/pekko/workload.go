@@ -32,6 +32,7 @@ func workloads() []workload {
 		{"L1", "L1", "local tells", "M/s", 10_000_000, 0},
 		{"L4", "L4", "round trip between two actors", "ns", 1_000_000, 0},
 		{"L5", "L5", "local ask", "ns", 300_000, 0},
+		{bareChannelID, "L5", "NOT TROUPE: a bare Go channel with the context of L5", "ns", 300_000, 0},
 		{"L5t", "L5", "local ask with AskThen", "ns", 300_000, 0},
 		{"R1", "R1", "tells to another node", "M/s", 300_000, 0},
 		{"C2o", "C2", "ask of a remote entity at 2,000/s", "ms", 10_000, 2000},
