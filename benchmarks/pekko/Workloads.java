@@ -26,6 +26,7 @@ import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.Join;
 import org.apache.pekko.persistence.typed.PersistenceId;
 import org.apache.pekko.persistence.typed.javadsl.*;
+import savina.Savina;
 
 /** The workloads of troupe.go with Apache Pekko's typed Java API. main.go describes the arguments and the output. */
 public class Workloads {
@@ -273,7 +274,30 @@ public class Workloads {
     return "{\"p50\": %s, \"p99\": %s, \"p99.9\": %s}".formatted(at.apply(500), at.apply(990), at.apply(999));
   }
 
+  /** Runs a workload once, and returns its figures as JSON. */
+  interface Sampler {
+    String sample(String id, int operations, int rate) throws Exception;
+  }
+
+  /** Answers each line of the standard input with a sample, until the input is closed. */
+  static void serveSamples(Sampler sampler) throws Exception {
+    System.out.println("ready");
+    var orders = new BufferedReader(new InputStreamReader(System.in));
+    for (String order = orders.readLine(); order != null; order = orders.readLine()) {
+      String[] words = order.split(" ");
+      System.out.println(sampler.sample(words[0], Integer.parseInt(words[1]), Integer.parseInt(words[2])));
+    }
+  }
+
   static void run(String role, String group, String where) throws Exception {
+    if (group.startsWith("savina/")) {
+      var suite = new Savina();
+      serveSamples((id, n, rate) -> {
+        Savina.Sample sample = suite.run(id, n);
+        return "{\"\": %s, \"retries\": %s}".formatted(sample.seconds(), sample.retries());
+      });
+      return;
+    }
     var workloads = new Workloads(group, role.equals("host"), where);
     if (role.equals("host")) {
       System.out.println(workloads.serve(where));
@@ -281,23 +305,13 @@ public class Workloads {
       return;
     }
     var operations = workloads.operations(where);
-    System.out.println("ready");
-    var orders = new BufferedReader(new InputStreamReader(System.in));
-    for (String order = orders.readLine(); order != null; order = orders.readLine()) {
-      String[] words = order.split(" ");
-      int n = Integer.parseInt(words[1]), rate = Integer.parseInt(words[2]);
-      if (words[0].equals("G")) {
-        System.out.println(workloads.rollCall(n));
-        continue;
-      }
-      if (rate > 0) {
-        System.out.println(openLoop(n, rate, workloads.call(words[0])));
-        continue;
-      }
+    serveSamples((id, n, rate) -> {
+      if (id.equals("G")) return workloads.rollCall(n);
+      if (rate > 0) return openLoop(n, rate, workloads.call(id));
       long begun = System.nanoTime();
-      operations.accept(words[0], n);
-      System.out.println("{\"\": " + (System.nanoTime() - begun) / 1e9 / n + "}");
-    }
+      operations.accept(id, n);
+      return "{\"\": " + (System.nanoTime() - begun) / 1e9 / n + "}";
+    });
   }
 
   public static void main(String[] args) {

@@ -57,19 +57,47 @@ func (d *deployment) add(role string, g group, where string) (string, error) {
 	return line, nil
 }
 
-// measure runs w once and returns its results. compiling is the percentage of the deployment's CPU
-// time that the JVM's JIT compilers used meanwhile.
+// measure takes one sample of w and returns its results. compiling is the percentage of the
+// deployment's CPU time that the JVM's JIT compilers used meanwhile.
 func (d *deployment) measure(w workload) (figures compare.Figures, compiling float64, err error) {
 	before, err := d.usage()
 	if err != nil {
 		return nil, 0, err
 	}
-	figures, err = d.runWorkload(w)
+	var shortest time.Duration
+	if w.group.isSavina() {
+		shortest = shortestSavinaSample
+	}
+	figures, err = d.repeatWorkload(w, shortest)
 	if err != nil {
 		return nil, 0, err
 	}
 	after, err := d.usage()
 	return figures, after.Since(before).Compiling(), err
+}
+
+// repeatWorkload runs w until the time least has passed, and returns the mean of its results.
+func (d *deployment) repeatWorkload(w workload, least time.Duration) (compare.Figures, error) {
+	return repeatFor(least, func() (compare.Figures, error) { return d.runWorkload(w) })
+}
+
+// repeatFor calls run once, and then again until the time least has passed. It returns the mean of
+// each figure, or the first error.
+func repeatFor(least time.Duration, run func() (compare.Figures, error)) (compare.Figures, error) {
+	total, calls := compare.Figures{}, 0
+	for begun := time.Now(); calls == 0 || time.Since(begun) < least; calls++ {
+		figures, err := run()
+		if err != nil {
+			return nil, err
+		}
+		for name, value := range figures { //det:ok each figure has its own sum
+			total[name] += value
+		}
+	}
+	for name := range total { //det:ok each figure has its own mean
+		total[name] /= float64(calls)
+	}
+	return total, nil
 }
 
 // usage returns the total CPU time that the deployment's Troupe or Pekko processes have used,

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-//go:embed pom.xml Workloads.java
+//go:embed pom.xml Workloads.java savina/*.java
 var sources embed.FS
 
 // buildPekko fetches Pekko from Maven Central, and compiles its workloads in dir. heap is the size
@@ -20,6 +20,7 @@ func buildPekko(java, dir, heap string) (contender, error) {
 	classPath := dir + string(os.PathListSeparator) + filepath.Join(dir, "libs", "*")
 	for _, step := range []*exec.Cmd{
 		exec.Command("mvn", "--batch-mode", "--quiet", "dependency:copy-dependencies", "-DoutputDirectory=libs"),
+		// javac also compiles the files in savina, which it finds through the class path.
 		exec.Command("javac", "-parameters", "-proc:none", "-cp", classPath, "Workloads.java"),
 	} {
 		step.Dir = dir

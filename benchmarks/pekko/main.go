@@ -20,6 +20,10 @@
 // each has replied. Its only result, "started", is the number of entities that have started since
 // the previous input line.
 //
+// With -savina, the command runs the workloads of package savina instead, and needs no PostgreSQL.
+// Each has its own group, "savina/ID", with only a caller. OPERATIONS is the workload's size, and
+// the results are the time of the whole workload in seconds and the number of "retries".
+//
 // Start reading with main.go, then deployment.go and troupe.go.
 package main
 
@@ -57,6 +61,8 @@ type contender struct {
 type options struct {
 	compare.Flags
 	java, svg  string
+	savina     bool
+	warm       time.Duration
 	samples    int
 	kills      int
 	compilers  float64
@@ -67,9 +73,11 @@ type options struct {
 
 func main() {
 	o := options{load: compare.NewLoadMeter()}
-	o.Define("comma-separated workloads, such as L5,P")
+	o.Define("comma-separated workloads, such as L5,P, or big,sieve with -savina")
 	flag.StringVar(&o.svg, "svg", "", "write a chart of the ratios to this file")
 	flag.StringVar(&o.java, "java", "java", "the program that runs Pekko")
+	flag.BoolVar(&o.savina, "savina", false, "run the workloads of the Savina suite instead of the usual ones")
+	flag.DurationVar(&o.warm, "warm", 10*time.Second, "with -savina, how long Pekko runs a workload before its first sample; three times as long for fibonacci and cobweb")
 	flag.IntVar(&o.samples, "samples", 3, "samples of every workload and contender in each run")
 	flag.IntVar(&o.kills, "kills", 0, "measure the gap after this many kills of a host, instead of the workloads; -only takes GP, GT and GD")
 	flag.Float64Var(&o.compilers, "compilers", 5, "repeat a sample in which Java's compilers took more than this percentage of the processor time")
@@ -86,7 +94,11 @@ func (o *options) do() error {
 	if o.samples < 1 || o.compilers <= 0 {
 		return errors.New("-samples and -compilers must be above zero")
 	}
-	all, err := compare.Chosen(workloads(), o.Only, func(w workload) string { return w.id })
+	available := workloads()
+	if o.savina {
+		available = savinaWorkloads(o.Scale)
+	}
+	all, err := compare.Chosen(available, o.Only, func(w workload) string { return w.id })
 	if err != nil {
 		return err
 	}
@@ -111,10 +123,16 @@ func (o *options) do() error {
 		}
 		defer o.postgres.Stop()
 	}
-	rows, err := compare.Measure(byGroup(all), func(ws []workload) string { return string(ws[0].group) }, o.rows)
+	measured, err := compare.Measure(byGroup(all), func(ws []workload) string { return string(ws[0].group) }, o.measureGroup)
 	if err != nil {
 		return err
 	}
+	return o.report(measured)
+}
+
+// report prints the results, and writes the chart if -svg requests one.
+func (o *options) report(all []measurement) error {
+	rows := rowsOf(all)
 	if o.svg != "" {
 		if err := os.WriteFile(o.svg, chart(rows), 0o644); err != nil {
 			return err
@@ -123,13 +141,16 @@ func (o *options) do() error {
 	if err := table(os.Stdout, rows); err != nil {
 		return err
 	}
+	if o.savina {
+		printSavinaSummary(os.Stdout, all, o.samples)
+	}
 	fmt.Println(o.load.Summary())
 	return nil
 }
 
-// rows measures the given workloads on Troupe and Pekko, and returns the rows of the results table.
-// The workloads must belong to one [group], because they share processes.
-func (o *options) rows(all []workload) (rows []compare.Row, err error) {
+// measureGroup measures the given workloads on Troupe and Pekko. The workloads must belong to one
+// [group], because they share processes.
+func (o *options) measureGroup(all []workload) (measured []measurement, err error) {
 	got := map[string]results{}
 	for _, w := range all {
 		got[w.id] = results{}
@@ -140,9 +161,9 @@ func (o *options) rows(all []workload) (rows []compare.Row, err error) {
 		}
 	}
 	for _, w := range all {
-		rows = append(rows, w.rows(got[w.id])...)
+		measured = append(measured, measurement{w, got[w.id]})
 	}
-	return rows, nil
+	return measured, nil
 }
 
 // run starts Troupe and Pekko in new processes with new databases. It samples each workload in all
@@ -158,7 +179,7 @@ func (o *options) run(all []workload, got map[string]results) (err error) {
 		running = append(running, d)
 	}
 	for _, w := range all {
-		w.operations = max(w.operations/o.Scale, 1)
+		w = w.scaled(o.Scale)
 		stopWatching := o.load.Watch(w.id)
 		for i := range o.samples {
 			for _, d := range running {
@@ -188,8 +209,14 @@ func (o *options) deploy(d *deployment, g group) error {
 
 // sample repeats w until the JIT compilers use at most o.compilers per cent of the CPU time, and
 // returns the results of that attempt. If cold is true, it always discards the first attempt as a
-// warm-up.
+// warm-up, and Pekko runs a Savina workload for the time that -warm specifies before that.
 func (o *options) sample(d *deployment, w workload, cold bool) (compare.Figures, error) {
+	// The compilers work in bursts, so one quiet attempt doesn't prove that they have finished.
+	if cold && w.group.isSavina() && d.name == pekkoName {
+		if _, err := d.repeatWorkload(w, savinaWarmUp(w.id, o.warm)); err != nil {
+			return nil, err
+		}
+	}
 	for begun := time.Now(); ; cold = false {
 		figures, compiling, err := d.measure(w)
 		if err != nil {

@@ -65,6 +65,9 @@ func runTroupe(args []string) error {
 		return fmt.Errorf("this program takes flags only, not %q", args)
 	}
 	role, g, where := args[0], group(args[1]), args[2]
+	if g.isSavina() {
+		return takeSavinaSamples(os.Stdin, os.Stdout)
+	}
 	return withNode(g, role, where, func(n *node) error {
 		if role == "host" {
 			compare.Serve(n.Cluster().Self().Addr)
@@ -74,17 +77,22 @@ func runTroupe(args []string) error {
 	})
 }
 
-// takeSamples is the main loop of the load-generating process. For each line of in, it runs the
-// named workload and writes the results to out as JSON.
+// takeSamples runs the workloads of g that in requests, and writes their results to out.
 func (n *node) takeSamples(g group, host string, in io.Reader, out io.Writer) error {
 	operations := n.operations(g, host)
+	return serveSamples(in, out, func(w workload) (compare.Figures, error) { return n.sample(w, operations) })
+}
+
+// serveSamples is the main loop of the load-generating process. For each line of in, it calls
+// sample with the named workload, and writes the results to out as JSON.
+func serveSamples(in io.Reader, out io.Writer, sample func(workload) (compare.Figures, error)) error {
 	fmt.Fprintln(out, "ready")
 	for orders := bufio.NewScanner(in); orders.Scan(); {
 		var w workload
 		if _, err := fmt.Sscan(orders.Text(), &w.id, &w.operations, &w.rate); err != nil {
 			return fmt.Errorf("input %q: %w", orders.Text(), err)
 		}
-		figures, err := n.sample(w, operations)
+		figures, err := sample(w)
 		if err != nil {
 			return err
 		}

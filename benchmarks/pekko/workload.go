@@ -10,7 +10,8 @@ import (
 // warm-up.
 type group string
 
-func (g group) isLocal() bool  { return g[0] == 'L' }
+func (g group) isLocal() bool  { return g[0] == 'L' || g.isSavina() }
+func (g group) isSavina() bool { return strings.HasPrefix(string(g), savinaPrefix) }
 func (g group) isStored() bool { return g == "P" }
 
 // workload describes one benchmark that runs on both Troupe and Pekko.
@@ -18,15 +19,21 @@ type workload struct {
 	id         string
 	group      group
 	what, unit string
-	operations int // number of operations in one sample
+	operations int // number of operations in one sample, or the size of a Savina workload
 	// rate is the number of operations to start per second, whether or not earlier ones have
 	// finished (an open loop). If it is 0, each operation waits for the previous one (a closed
 	// loop).
 	rate int
 }
 
-// workloads returns all workloads. Within a group, the fixed-rate workload runs first, because it
-// leaves spare CPU time for the JVM's JIT compilers.
+// scaled returns w with its operations divided by scale.
+func (w workload) scaled(scale int) workload {
+	w.operations = max(w.operations/scale, 1)
+	return w
+}
+
+// workloads returns the workloads that run without -savina. Within a group, the fixed-rate workload
+// runs first, because it leaves spare CPU time for the JVM's JIT compilers.
 func workloads() []workload {
 	return []workload{
 		{"L1", "L1", "local tells", "M/s", 10_000_000, 0},
@@ -56,6 +63,20 @@ func byGroup(all []workload) (groups [][]workload) {
 
 // results holds the samples of one workload, in seconds, keyed by the name of the runtime.
 type results map[string][]compare.Figures
+
+// measurement is a workload with its samples from all runs, in the order in which they were taken.
+type measurement struct {
+	workload
+	samples results
+}
+
+// rowsOf returns the table rows of all measurements.
+func rowsOf(all []measurement) (rows []compare.Row) {
+	for _, m := range all {
+		rows = append(rows, m.rows(m.samples)...)
+	}
+	return rows
+}
 
 // rows converts the samples in got to table rows: one for each latency percentile if w runs at a
 // fixed rate, and a single row otherwise.
