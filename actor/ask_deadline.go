@@ -37,6 +37,9 @@ func (all askLimits) close() {
 type limitStripe struct {
 	mu      sync.Mutex
 	waiting askHeap
+	// recent holds the asks that have begun since the timer last fired, not in heap order. The timer
+	// moves them to waiting. Most asks complete before that, and never pay for the heap.
+	recent askHeap
 	// untimed holds the asks whose deadlines are enforced by their contexts. To save time, it isn't
 	// kept in heap order.
 	untimed askHeap
@@ -117,8 +120,12 @@ func (l *limitStripe) add(r *reply, timed bool) bool {
 	if l.closed {
 		return false
 	}
-	heap.Push(&l.waiting, r)
-	if timed && (l.due.IsZero() || r.deadline.Before(l.due)) {
+	if !timed {
+		heap.Push(&l.waiting, r)
+		return true
+	}
+	l.recent.append(r)
+	if l.due.IsZero() || r.deadline.Before(l.due) {
 		l.setTimer(r.deadline)
 	}
 	return true
@@ -157,7 +164,11 @@ type askExpiry struct {
 func (e askExpiry) stop() {
 	l := e.reply.sys.askLimits.of(e.reply)
 	l.mu.Lock()
-	if i := int(e.reply.place - 1); i >= 0 {
+	switch i := int(e.reply.place - 1); {
+	case i < 0: // the timer or the system's stop has already removed the ask
+	case i < len(l.recent) && l.recent[i] == e.reply:
+		l.recent.removeUnordered(e.reply)
+	default:
 		heap.Remove(&l.waiting, i)
 	}
 	l.mu.Unlock()
@@ -170,6 +181,10 @@ func (e askExpiry) stop() {
 func (l *limitStripe) expire() {
 	var timeouts []func()
 	l.mu.Lock()
+	for _, r := range l.recent {
+		heap.Push(&l.waiting, r)
+	}
+	l.recent = nil
 	for now := (realClock{}).Now(); len(l.waiting) > 0 && !l.waiting[0].deadline.After(now); {
 		timeouts = append(timeouts, heap.Pop(&l.waiting).(*reply).timeout)
 	}
@@ -187,11 +202,11 @@ func (l *limitStripe) expire() {
 func (l *limitStripe) close() []*reply {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	asks := slices.Concat(l.waiting, l.untimed)
+	asks := slices.Concat(l.waiting, l.recent, l.untimed)
 	for _, r := range asks {
 		r.place = 0
 	}
-	l.waiting, l.untimed, l.closed = nil, nil, true
+	l.waiting, l.recent, l.untimed, l.closed = nil, nil, nil, true
 	if l.timer != nil {
 		l.timer.Stop()
 	}

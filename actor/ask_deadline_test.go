@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -45,6 +46,63 @@ func TestEveryAskHasItsOwnDeadline(t *testing.T) {
 		_, err := actor.AskAs[int](context.Background(), answers, any(1))
 		require.ErrorIs(t, err, actor.ErrTimeout)
 	})
+}
+
+// When the shared timer fires, it moves the open asks from one list to another. Each ask must still
+// be answered, time out, or fail with the system, whichever list it is in by then.
+func TestAsksEndCorrectlyWhetherTheyBeganBeforeOrAfterAnotherTimedOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, err := actor.NewSystem("test", actor.Config{Seed: 1}) // with a seed, all asks share one timer
+		require.NoError(t, err)
+		answerAfter := spawn(t, sys, "", func(ctx *actor.Context) {
+			if delay, asker := ctx.Message().(time.Duration), ctx.Sender(); delay > 0 {
+				time.AfterFunc(delay, func() { asker.Tell("answer") })
+			}
+		})
+		const never = 0
+		seconds := func(n int) time.Duration { return time.Duration(n) * time.Second }
+		begun := time.Now()
+		var all sync.WaitGroup
+		for _, c := range []struct {
+			start, timeout, delay, end int // in seconds
+			want                       error
+		}{
+			{0, 2, never, 2, actor.ErrTimeout},
+			{0, 9, 4, 4, nil},
+			{1, 7, never, 8, actor.ErrTimeout},
+			{1, 9, 5, 6, nil},
+			{1, 60, never, 20, actor.ErrStopped},
+			{3, 9, 2, 5, nil},
+			{3, 4, never, 7, actor.ErrTimeout},
+			{3, 8, never, 11, actor.ErrTimeout},
+			{15, 60, never, 20, actor.ErrStopped},
+		} {
+			all.Go(func() {
+				time.Sleep(seconds(c.start))
+				_, err := actor.AskAs[string](actor.WithAskTimeout(t.Context(), seconds(c.timeout)), answerAfter, seconds(c.delay))
+				assert.ErrorIs(t, err, c.want, "%+v", c)
+				assert.Equal(t, seconds(c.end), time.Since(begun), "%+v", c)
+			})
+		}
+		time.Sleep(seconds(20))
+		require.EqualValues(t, 4, sys.Counts().AskTimeouts)
+		require.NoError(t, sys.Stop(t.Context()))
+		all.Wait()
+	})
+}
+
+func TestAnAskThenAllocatesOnlyItsState(t *testing.T) {
+	sys := newSystem(t)
+	pong := spawn(t, sys, "", func(ctx *actor.Context) { ctx.Reply(ctx.Message()) })
+	answered := make(chan error)
+	then := func(_ struct{}, err error) { answered <- err }
+	asker := spawn(t, sys, "", func(ctx *actor.Context) { actor.AskAsThen(ctx, pong, ctx.Message(), then) })
+	require.LessOrEqual(t, testing.AllocsPerRun(1000, func() {
+		asker.Tell(struct{}{})
+		if err := <-answered; err != nil {
+			t.Error(err)
+		}
+	}), 1.0)
 }
 
 func TestAskCostsFewAllocations(t *testing.T) {

@@ -83,6 +83,9 @@ func (s *System) askLimit(limit *askTimeoutContext, now, deadline time.Time, lim
 // askWait returns how long an ask that starts at now with ctx may wait for its answer. It returns
 // an error if ctx is done or no time is left.
 func (s *System) askWait(ctx context.Context, now time.Time) (time.Duration, error) {
+	if own, ok := ctx.(*Context); ok && !mayBeAsk(own.cell.from) && !own.cell.mailbox.isClosed() {
+		return s.askTimeout, nil // fast path: the handler has no deadline to pass on
+	}
 	limit := askTimeoutOf(ctx)
 	if own, inTurn := turnOf(ctx); inTurn && !own.cell.mailbox.isClosed() {
 		// Ask the cell, because own may belong to an earlier message.

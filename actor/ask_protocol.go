@@ -36,8 +36,8 @@ type RequestOf[M, R any] interface {
 //   - It passes on the [Trace] and the [Metadata] of the message being handled.
 //   - It is faster, because it schedules the receiver on the worker that runs the handler.
 //
-// The order of messages, dead letters and waiting are the same as for Ref.Tell. For a message that
-// doesn't embed [MessageOf], use Context.Tell.
+// The order of messages, dead letters and waiting are the same as for Ref.Tell. If the ref is a
+// [PID], or the message doesn't embed [MessageOf], use Context.Tell.
 func Tell[M any](ctx *Context, to Ref[M], msg Protocol[M]) { ctx.tell(to.p, msg) }
 
 // Call sends request and waits for the reply, like [Ask], but the compiler checks that request

@@ -53,7 +53,7 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 	a := &asyncAsk[R]{asker: c, request: msg, then: then}
 	a.begin(c.sys, to, termFrom(now, wait))
 	a.answerTo(a)
-	a.k = ctx.newContinuation(a.run)
+	a.k = ctx.newContinuation(a)
 	c.acceptWork(&a.k)
 	var request any
 	request, a.answered = c.sys.traceAsk(ctx, to, msg)

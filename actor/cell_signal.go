@@ -51,7 +51,7 @@ type continuation struct {
 	// forRead is set if the handler of a read-only request started this asynchronous work while the
 	// actor was waiting to move to another node.
 	forRead bool
-	fn      func()
+	fn      runnable
 	msg     any
 	from    *process
 	ctx     *Context // Context of the handler that scheduled the callback; may be nil
@@ -61,6 +61,15 @@ type continuation struct {
 	permit *asks.Permit
 	queued waitingSignal // preallocated queue entry for the signal that runs the callback
 }
+
+// runnable is the callback of a [continuation]. It is an interface, so that the state of an
+// [AskThen] can be its own callback; a function value would cost a further allocation.
+type runnable interface{ run() }
+
+// runFunc is a function that acts as a [runnable].
+type runFunc func()
+
+func (f runFunc) run() { f() }
 
 // abandon cleans up after the callback k, which will never run. It frees the ask's slot under the
 // OpenMax limit, ends the tracing span, and fails the ask if the actor has failed.

@@ -38,7 +38,7 @@ func visited(actor PID) *cell {
 
 func (visitor) Visit(actor PID, f func(lifecycle.Hosted[PID])) {
 	if c := visited(actor); c != nil {
-		c.signal(signal{kind: signalVisit, then: &continuation{fn: func() { f(hostedTurn{c}) }}})
+		c.signal(signal{kind: signalVisit, then: &continuation{fn: runFunc(func() { f(hostedTurn{c}) })}})
 	}
 }
 

@@ -86,7 +86,7 @@ func (c *Context) Log() *zerolog.Logger {
 }
 
 // Tell sends msg with the actor as its sender. See [Ref.Tell]. Prefer the function [Tell] for a
-// message that embeds [MessageOf], because the compiler checks it.
+// typed ref and a message that embeds [MessageOf], because the compiler checks it.
 func (c *Context) Tell(to Addressable, msg any) { c.tell(to.PID().p, msg) }
 
 // TellFrom sends msg with another actor as its sender, which receives the answer. If sender is nil,
@@ -108,14 +108,17 @@ func (c *Context) Forward(to Addressable) {
 }
 
 // tell sends msg to the ref to, which may be nil, with the actor as the sender. It has a fast path
-// for the most common case: the receiver is another local actor, and the sender has no optional
-// state ([extras]), so there is no observer or trace.
+// for the most common case: the receiver is another local actor, and there is no observer or trace.
 func (c *Context) tell(to *process, msg any) {
 	self := c.cell
-	if self.x == nil && to != nil {
+	if to != nil && self.sendsPlainly() {
 		if receiver, ok := to.t.(*cell); ok && receiver != self {
 			// A failed delivery is already a dead letter.
 			_ = receiver.deliverFrom(envelope{msg: msg, from: &self.process}, self.worker)
+			return
+		}
+		if _, ok := to.t.(*virtualTarget); !ok {
+			self.dispatch(to, envelope{msg: msg, from: &self.process})
 			return
 		}
 	}
@@ -134,27 +137,35 @@ func (c *Context) send(pid PID, msg any, from *process) {
 		c.cell.sys.drop(pid, msg, PID{p: from}, DropNoRecipient)
 		return
 	}
-	if to, ok := pid.p.t.(*cell); ok {
-		if to == c.cell && to.phase == starting && to.begin(envelope{msg: c.carry(msg), from: from}) {
-			return
-		}
-		if mayBeAsk(from) { // saves the call
-			noteQueued(from)
-		}
-		// A failed delivery is already a dead letter.
-		_ = to.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
-		return
-	}
-	if r, ok := pid.p.t.(*reply); ok {
-		// A failed delivery is already a dead letter.
-		_ = r.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
-		return
-	}
 	if v, ok := pid.p.t.(*virtualTarget); ok && v.picker != nil && c.sendToPicked(v, msg, from) {
 		return
 	}
-	// A failed delivery is already a dead letter.
-	_ = pid.p.tell(envelope{msg: c.carry(msg), from: from}, false, c.cell.worker)
+	c.cell.dispatch(pid.p, envelope{msg: c.carry(msg), from: from})
+}
+
+// sendsPlainly reports whether the actor's messages can skip the work of [Context.send] that serves
+// an observer, a trace or metadata.
+func (c *cell) sendsPlainly() bool {
+	return c.x == nil || c.sys.observer == nil && c.x.carried.IsZero()
+}
+
+// dispatch delivers env on the actor's turn, so that a local receiver runs on the same worker. It
+// ignores errors, because a failed delivery is already a dead letter.
+func (c *cell) dispatch(to *process, env envelope) {
+	switch receiver := to.t.(type) {
+	case *cell:
+		if receiver == c && c.phase == starting && c.begin(env) {
+			return
+		}
+		if mayBeAsk(env.from) { // saves the call
+			noteQueued(env.from)
+		}
+		_ = receiver.deliverFrom(env, c.worker)
+	case *reply:
+		_ = receiver.deliverFrom(env, c.worker)
+	default:
+		_ = to.tell(env, false, c.worker)
+	}
 }
 
 // sendToPicked asks the virtual ref v, such as a router, to pick a receiver, and sends msg directly

@@ -4,7 +4,7 @@ package actor
 // that the worker could do, a spare worker takes over its queue.
 func (w *worker) blocking() {
 	q := w.queue
-	if q == nil {
+	if q == nil || q.owner.Load() != w { // an earlier wait of this turn may have given the queue away
 		return
 	}
 	if q.next.Load() != nil || w.p.available() {

@@ -47,6 +47,14 @@ func TestAWorkerThatAnnouncesBlockingDoesNotDelayTheMonitor(t *testing.T) {
 	require.Zero(t, p.workerMonitor.requested.Load())
 }
 
+func TestATurnThatHasLostItsQueueCreatesNoSpareWorkerWhenItBlocksAgain(t *testing.T) {
+	p, q := stuckWorkers(1)
+	blocked, spare := q.owner.Load(), p.spare[0]
+	blocked.blocking()
+	require.Zero(t, testing.AllocsPerRun(10, blocked.blocking))
+	require.Same(t, spare, q.owner.Load())
+}
+
 func TestSpareWorkerRunsACellAside(t *testing.T) {
 	p, q := stuckWorkers(1)
 	spare, waiting := p.spare[0], q.ready.cells[0]

@@ -70,7 +70,7 @@ func (c *Context) SetTrace(t Trace) {
 
 // carry adds the current trace and metadata to a message that the actor sends.
 func (c *Context) carry(msg any) any {
-	if x := c.cell.x; x != nil {
+	if x := c.cell.x; x != nil && !x.carried.IsZero() { // saves copying x.carried
 		return x.carried.On(msg)
 	}
 	return msg

@@ -220,6 +220,10 @@ type Record struct{ word atomic.Uint64 }
 // Load returns the current state.
 func (r *Record) Load() State { return State(r.word.Load()) }
 
+// MarkAnswered records the event [Answer]. It is cheaper than [Record.Apply], because that event
+// only sets a flag.
+func (r *Record) MarkAnswered() { r.word.Or(uint64(answered)) }
+
 // Apply records an event, and returns the states before and after the event.
 func (r *Record) Apply(e Event, by Handler) (before, after State) {
 	for stored := false; !stored; {

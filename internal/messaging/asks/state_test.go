@@ -36,6 +36,10 @@ func TestEveryEventKeepsTheInvariantsInEveryState(t *testing.T) {
 	for open := []history{{}}; len(open) > 0; open = open[1:] {
 		before := open[0]
 		holders[before.Location()] = true
+		var record Record
+		record.word.Store(uint64(before.State))
+		record.MarkAnswered()
+		require.Equal(t, before.Step(Answer, Nobody), record.Load(), "MarkAnswered must equal the event Answer")
 		for e := range events {
 			for _, by := range []Handler{first, restarted, second} {
 				after := before.step(e, by)
