@@ -109,7 +109,11 @@ func noteUnqueued(from *process) { track(from, asks.Dequeue, asks.Nobody) }
 
 // notePassedOn records that a request has gone to a stash, or to a virtual ref that may buffer it.
 // It does nothing if the sender from is nil or isn't an ask.
-func notePassedOn(from *process) { track(from, asks.Buffer, asks.Nobody) }
+func notePassedOn(from *process) {
+	if mayBeAsk(from) { // saves the call
+		track(from, asks.Buffer, asks.Nobody)
+	}
+}
 
 // untrack records that several actors may answer the ask p, so that one handler's failure no longer
 // fails the ask. It does nothing if p is nil or isn't an ask.

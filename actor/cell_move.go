@@ -118,7 +118,7 @@ func (c *cell) undoUnstash() {
 	}
 	front := c.takeFront(min(l.unstashed, c.mailbox.length()))
 	c.x.stash = append(front, c.x.stash...)
-	c.sys.counters.stashed.Add(int64(len(front)))
+	c.countStashed(len(front))
 }
 
 func isMarker(msg any) bool {

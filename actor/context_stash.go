@@ -42,8 +42,13 @@ func (c *Context) Stash() error {
 		x.stashedAt = discarded
 		return nil
 	}
+	if l := x.load; x.stash == nil && l != nil && l.unstashed > 0 {
+		// The actor stashes again while unstashed messages wait. They will probably follow, so
+		// allocate for them at once instead of growing the stash step by step.
+		x.stash = make([]envelope, 0, min(l.unstashed+2, maxSegment))
+	}
 	x.stash, x.stashedAt = append(x.stash, envelope{msg: cell.saved(), from: cell.from}), inStash
-	cell.sys.counters.stashed.Add(1)
+	cell.countStashed(1)
 	return nil
 }
 
@@ -54,7 +59,7 @@ func (c *cell) chargeStash() bool {
 	if c.x.origin != nil || !c.sys.limited {
 		return true
 	}
-	size, l := c.sys.sizeOf(c.msg), c.ownLoad()
+	size, l := c.sizeOf(c.msg), c.ownLoad()
 	if len(c.x.stash) == 0 && !l.exempt && l.backlog == 0 {
 		l.backlog = c.mailbox.charged()
 		l.exempt = l.backlog > 0
@@ -72,7 +77,7 @@ func (c *cell) chargeStash() bool {
 // unstashed records that n messages have left the stash. Individual sizes aren't stored, so it
 // releases a proportional share of the stash's bytes.
 func (c *cell) unstashed(n int) {
-	c.sys.counters.stashed.Add(-int64(n))
+	c.countStashed(-n)
 	if c.x.load == nil || n == 0 {
 		return
 	}
@@ -269,7 +274,7 @@ func (c *cell) purgeStash(cancelled func(origin) bool) {
 		x.stashedAt = discarded
 	}
 	x.stash = slices.DeleteFunc(x.stash, obsolete)
-	c.sys.counters.stashed.Add(int64(len(x.stash) - before))
+	c.countStashed(len(x.stash) - before)
 	// Purged ticks weren't charged, so release bytes only once the stash is empty.
 	if len(x.stash) == 0 && x.load != nil {
 		c.sys.account.Release(&x.load.stash, x.load.stash.Held())

@@ -42,6 +42,33 @@ func TestCountsTrackStashedAndUnhandledMessagesRestartsLogsAndTimeouts(t *testin
 	synctest.Test(t, checkCounts)
 }
 
+func TestStashedAddsUpTheStashesOfManyActorsAsTheyRestashAndStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := newSystem(t)
+		var all []actor.PID
+		for range 40 { // more than the counter has stripes
+			pid := spawn(t, sys, "", func(ctx *actor.Context) {
+				if ctx.Message() == "again" {
+					ctx.UnstashAll()
+				} else {
+					ctx.Fail(ctx.Stash())
+				}
+			})
+			for _, msg := range []string{"one", "two", "three", "again"} {
+				pid.Tell(msg)
+			}
+			all = append(all, pid)
+		}
+		synctest.Wait()
+		require.Equal(t, 3*40, sys.Counts().Stashed)
+
+		for _, pid := range all[:25] {
+			require.NoError(t, actor.GracefulStop(t.Context(), pid))
+		}
+		require.Equal(t, 3*15, sys.Counts().Stashed)
+	})
+}
+
 func checkCounts(t *testing.T) {
 	log := zerolog.New(io.Discard).Level(zerolog.InfoLevel)
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &log})
