@@ -42,7 +42,7 @@ type block struct {
 
 func (s *Sizes) planOf(t reflect.Type) *plan {
 	id := reflect.ValueOf(t).Pointer()
-	slot := &s.recent[uint8(id>>5^id>>13)]
+	slot := s.recentSlot(id)
 	if p := concurrent.Load(slot); p != nil && p.id == id {
 		return p
 	}
@@ -52,6 +52,23 @@ func (s *Sizes) planOf(t reflect.Type) *plan {
 	}
 	concurrent.Store(slot, known.(*plan))
 	return known.(*plan)
+}
+
+// planFor returns the plan of the type of msg, which must not be nil. It is faster than planOf,
+// because it uses no reflection for a recent type. Mailboxes call it for every message whose type
+// differs from that of its predecessors.
+func (s *Sizes) planFor(msg any) *plan {
+	id := typeWordOf(msg)
+	if p := concurrent.Load(s.recentSlot(id)); p != nil && p.id == id {
+		return p
+	}
+	return s.planOf(reflect.TypeOf(msg))
+}
+
+// recentSlot returns the place in the cache of recent plans for the type whose descriptor has the
+// address id.
+func (s *Sizes) recentSlot(id uintptr) *concurrent.Pointer[plan] {
+	return &s.recent[uint8(id>>5^id>>13)]
 }
 
 func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {

@@ -69,7 +69,7 @@ func (s *Sizes) ShapeOf(msg any) *Shape {
 	if msg == nil {
 		return nil
 	}
-	return s.planOf(reflect.TypeOf(msg)).shape
+	return s.planFor(msg).shape
 }
 
 // IsFixed reports whether the estimated size of every value of type t is simply t.Size().
@@ -81,7 +81,7 @@ func (s *Sizes) Of(msg any) int64 {
 	if msg == nil {
 		return 0
 	}
-	p := s.planOf(reflect.TypeOf(msg))
+	p := s.planFor(msg)
 	if p.shape != nil {
 		return p.shape.SizeOf(msg) - MessageOverhead
 	}
