@@ -3,6 +3,8 @@ package actor
 import (
 	"fmt"
 	"reflect"
+
+	"github.com/troupe-go/troupe/internal/base/assertion"
 )
 
 // Actor handles messages, one at a time.
@@ -97,6 +99,13 @@ func (t *typed[M]) PostStop(ctx *Context) {
 
 func (t *typed[M]) Receive(ctx *Context) {
 	msg := ctx.Message()
+	if assertion.Helps[M]() { // fast path for the assertion below
+		if m, ok := assertion.Recall[M](&ctx.cell.sys.assertions, msg); ok {
+			t.r.Receive(ctx, m)
+			return
+		}
+		assertion.Learn[M](&ctx.cell.sys.assertions, msg)
+	}
 	if m, ok := msg.(M); ok {
 		t.r.Receive(ctx, m)
 		return

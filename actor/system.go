@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/base/assertion"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/load/overload"
@@ -88,6 +89,8 @@ type System struct {
 	// standIns maps the *process of an actor to that of its stand-in, the virtual ref through which
 	// programs address the actor.
 	standIns concurrent.Map
+	// assertions speeds up the check that a message belongs to the protocol of a [Receiver].
+	assertions assertion.Cache
 }
 
 // wiring holds the network address and the link factory that remoting has passed to

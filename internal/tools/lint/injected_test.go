@@ -6,7 +6,7 @@ func core(dir string) bool {
 	for _, tree := range []string{
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence",
-		"internal/actors", "internal/base/concurrent", "internal/base/ending",
+		"internal/actors", "internal/base/assertion", "internal/base/concurrent", "internal/base/ending",
 		"internal/base/secret", "internal/clustered/crossing", "internal/clustered/ended",
 		"internal/clustered/owner", "internal/clustered/phi", "internal/failure/clusterclass",
 		"internal/failure/contain", "internal/failure/crashloop", "internal/failure/errclass",
@@ -111,6 +111,7 @@ var injected = []implementation{
 	{"testkit/simtest/watchdog.go", machine, "ends a seed that takes too much memory; nothing inside the world sees it"},
 	{"testkit/simtest/wall.go", allocation, "package time can't make an instant with a changed wall clock"},
 	{"internal/load/overload/plan.go", allocation, "package reflect reads a length in a way that the race detector reports"},
+	{"internal/base/assertion/assertion.go", allocation, "it builds an interface value from a cached method table"},
 	{"internal/actors/mistake/request.go", allocation, "it compares two requests byte by byte, because == may panic"},
 	{"testkit/simtest/strand.go", goroutine, "a strand is a coroutine: exactly one of them runs"},
 }
