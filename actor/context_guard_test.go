@@ -42,6 +42,7 @@ func TestAContextOutsideOfItsTurnIsNamed(t *testing.T) {
 	uses := map[string]func(ctx *actor.Context){
 		"Context.Message":  func(ctx *actor.Context) { ctx.Message() },
 		"Context.Tell":     func(ctx *actor.Context) { ctx.Tell(actor.PID{}, "to nobody") },
+		"Tell":             func(ctx *actor.Context) { actor.Tell(ctx, actor.Ref[postal]{}, postcard{}) },
 		"Context.Every":    func(ctx *actor.Context) { ctx.Every(time.Hour, "tick").Cancel() },
 		"Context.Children": func(ctx *actor.Context) { ctx.Children() },
 		"Go": func(ctx *actor.Context) {
