@@ -87,7 +87,22 @@ func (c *Context) Log() *zerolog.Logger {
 
 // Tell sends msg with the actor as its sender. See [Ref.Tell]. Prefer the function [Tell] for a
 // typed ref and a message that embeds [MessageOf], because the compiler checks it.
-func (c *Context) Tell(to Addressable, msg any) { c.tell(to.PID().p, msg) }
+func (c *Context) Tell(to Addressable, msg any) {
+	self, pid := c.cell, to.PID()
+	if pid.p == nil || !self.sendsPlainly() {
+		c.send(pid, msg, &self.process)
+		return
+	}
+	if receiver, ok := pid.p.t.(*cell); ok && receiver != self { // the most common case saves a call
+		// A failed delivery is already a dead letter.
+		_ = receiver.deliverFrom(envelope{msg: msg, from: &self.process}, self.worker)
+		return
+	}
+	if v, ok := pid.p.t.(*virtualTarget); ok && v.picker != nil && c.sendToPicked(v, msg, &self.process) {
+		return
+	}
+	self.dispatch(pid.p, envelope{msg: msg, from: &self.process})
+}
 
 // TellFrom sends msg with another actor as its sender, which receives the answer. If sender is nil,
 // a nil pointer or the zero Ref, the message has no sender.
@@ -105,24 +120,6 @@ func (c *Context) Forward(to Addressable) {
 	c.onTurn()
 	c.cell.beginForward()
 	c.send(to.PID(), c.cell.msg, c.cell.from)
-}
-
-// tell sends msg to the ref to, which may be nil, with the actor as the sender. It has a fast path
-// for the most common case: the receiver is another local actor, and there is no observer or trace.
-func (c *Context) tell(to *process, msg any) {
-	self := c.cell
-	if to != nil && self.sendsPlainly() {
-		if receiver, ok := to.t.(*cell); ok && receiver != self {
-			// A failed delivery is already a dead letter.
-			_ = receiver.deliverFrom(envelope{msg: msg, from: &self.process}, self.worker)
-			return
-		}
-		if _, ok := to.t.(*virtualTarget); !ok {
-			self.dispatch(to, envelope{msg: msg, from: &self.process})
-			return
-		}
-	}
-	c.send(PID{p: to}, msg, &self.process)
 }
 
 // send sends msg to pid, with from as the sender. It handles every kind of sender and receiver. The

@@ -34,7 +34,7 @@ func (c *Context) answer(to *process, msg any) {
 	if c.cell.spec.consumer != nil {
 		c.cell.reportAnswer(to, msg)
 	}
-	c.tell(to, msg)
+	c.Tell(PID{p: to}, msg)
 }
 
 // answerAfterTurn sends msg to the asker to when the Context is used outside its turn. It avoids
