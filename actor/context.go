@@ -122,8 +122,8 @@ func (c *Context) Forward(to Addressable) {
 	c.send(to.PID(), c.cell.msg, c.cell.from)
 }
 
-// send sends msg to pid, with from as the sender. It handles every kind of sender and receiver. The
-// onTurn check is here, so that its callers stay small enough to be inlined.
+// send sends msg to pid, with from as the sender. It handles every kind of sender and receiver.
+// [Context.Tell] and sendAsk skip its first steps when those would do nothing.
 func (c *Context) send(pid PID, msg any, from *process) {
 	c.onTurn()
 	if from != &c.cell.process {
