@@ -38,7 +38,7 @@ type RequestOf[M, R any] interface {
 //
 // The order of messages, dead letters and waiting are the same as for Ref.Tell. If the ref is a
 // [PID], or the message doesn't embed [MessageOf], use Context.Tell.
-func Tell[M any](ctx *Context, to Ref[M], msg Protocol[M]) { ctx.Tell(PID{p: to.p}, msg) }
+func Tell[M any](ctx *Context, to Ref[M], msg Protocol[M]) { ctx.Tell(PID(to), msg) }
 
 // Call sends request and waits for the reply, like [Ask], but the compiler checks that request
 // belongs to the ref's protocol. If M has methods besides those of [Protocol], their presence is

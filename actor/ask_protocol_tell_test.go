@@ -72,7 +72,7 @@ func TestTellToAZeroOrStoppedRefMakesADeadLetter(t *testing.T) {
 	withAndWithoutObserver(t, func(t *testing.T, sys *actor.System) {
 		stopped := spawn(t, sys, "stopped", func(*actor.Context) {})
 		require.NoError(t, actor.GracefulStop(t.Context(), stopped))
-		letters := testkit.Listen[actor.DeadLetter](t, sys)
+		letters := testkit.NewEventProbe[actor.DeadLetter](t, sys)
 		sender := spawn(t, sys, "sender", func(ctx *actor.Context) {
 			actor.Tell(ctx, actor.Ref[postal]{}, postcard{N: 1})
 			actor.Tell(ctx, actor.Narrow[postal](stopped), postcard{N: 2})
