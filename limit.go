@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/load/permit"
 	"github.com/troupe-go/troupe/internal/messaging/courier"
+	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding/remember"
 )

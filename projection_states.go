@@ -9,8 +9,8 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/storage/reading"
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/reading"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
 )

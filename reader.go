@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/storage/reading"
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/reading"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )

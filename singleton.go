@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/singleton"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
-	"github.com/troupe-go/troupe/internal/load/workpool"
+	"github.com/troupe-go/troupe/internal/workers/workpool"
 	"github.com/troupe-go/troupe/router"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/await"
-	"github.com/troupe-go/troupe/internal/load/workpool"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
+	"github.com/troupe-go/troupe/internal/workers/workpool"
 	"github.com/troupe-go/troupe/router"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/internal/actors/await"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // unacked tracks the tells that were written to one connection and that the gateway hasn't

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/client/gateway"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/stream"

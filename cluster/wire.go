@@ -10,9 +10,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/clustered/crossing"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/internal/zones/crossing"
 )
 
 // heartbeat asks a node to show that it is alive, by replying with a heartbeatAck that repeats Seq.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/load/overload"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
 )
 
 // capacityWait is how long Sink.Deliver waits for a full buffer to drain before it pauses the

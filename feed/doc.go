@@ -49,7 +49,7 @@ package feed
 // assigned partition, and commits their progress periodically. The actor decodes records and puts
 // them into its window, a state machine without I/O that sorts them into one queue (a "lane") for
 // each entity. Each lane sends one batch at a time. On the entity's node, package
-// internal/messaging/relay passes the batch to the entity record by record.
+// internal/durablemessages/relay passes the batch to the entity record by record.
 //
 // An entity detects duplicates by the highest position that it has confirmed, so it must never
 // receive a record ahead of an earlier one. If a record can't be decoded, its entity is unknown,

@@ -3,7 +3,7 @@ package feed
 import (
 	"math/bits"
 
-	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 )
 
 // entry is a buffered record with its processing state. It duplicates the fields that are needed to

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 )
 
 // A batch for one entity has at most batchRecords records. No more records are added once its size

@@ -16,7 +16,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"

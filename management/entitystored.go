@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/actors/component"
-	"github.com/troupe-go/troupe/internal/load/permit"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/readers/reading"
+	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/internal/storage/journals"
-	"github.com/troupe-go/troupe/internal/storage/reading"
-	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -6,9 +6,9 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
-	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/repair"
 )

@@ -2,7 +2,7 @@ package management
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/readers/reading"
 )
 
 // ofFollowers adds the metrics of this node's followers (calls of Reader.Follow and

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
-	"github.com/troupe-go/troupe/internal/storage/reading"
+	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"

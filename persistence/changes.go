@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/storage/journals"
-	"github.com/troupe-go/troupe/internal/storage/states"
 	"github.com/troupe-go/troupe/persistence/internal/pageread"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
 // cursor implements [states.Cursor]. It rebuilds an entity's state as a recovery does, but doesn't

@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
 // History implements [states.Cursor].

@@ -8,7 +8,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
 // Limits of the events in a [states.Tail]. Its newest event may exceed maxTailBytes.

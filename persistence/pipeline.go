@@ -8,10 +8,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/failure/contain"
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
 )
 
 // A command passes through up to seven stages, all on the actor's turns:

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 )

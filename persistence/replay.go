@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/storage/journals"
-	"github.com/troupe-go/troupe/internal/storage/states"
 )
 
 // recovered is the result of a recovery.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )

@@ -82,7 +82,7 @@
 //     processes.
 package pubsub
 
-// This package is a typed layer over package internal/messaging/directory, which stores the
+// This package is a typed layer over package internal/receptionist/directory, which stores the
 // subscriptions and sends the messages. Only Stream has state of its own. It subscribes a virtual
 // ref that appends to a bounded queue, guarded by Stream.mu. Once a stream has ended it queues
 // nothing more, so a reader never sees a message that follows an overflow.

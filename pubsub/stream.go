@@ -13,8 +13,8 @@ import (
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // Errors of a [Stream]. Test for them with errors.Is.

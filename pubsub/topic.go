@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/internal/actors/access"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

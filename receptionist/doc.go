@@ -36,7 +36,7 @@ package receptionist
 
 // # Design
 //
-// Package internal/messaging/directory holds each node's table of registrations and sends the
+// Package internal/receptionist/directory holds each node's table of registrations and sends the
 // messages. This package replicates that table through distributed data (package ddata), with two
 // actors on each node. The replicator writes the local changes and applies those of other nodes. It
 // owns all state of this package, so there are no locks. The relayActor passes publications from

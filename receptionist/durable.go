@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // Registrations of entities and singletons belong to no node. They are hashed to a fixed number of

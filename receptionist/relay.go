@@ -3,7 +3,7 @@ package receptionist
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // relayActor passes the publications of other nodes to the subscribers on this node. It does nothing

@@ -9,7 +9,7 @@ import (
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // The names and paths of the receptionist's two actors. Other nodes address them by these paths.

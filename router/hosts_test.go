@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/load/workpool"
+	"github.com/troupe-go/troupe/internal/workers/workpool"
 	"github.com/troupe-go/troupe/testkit"
 )
 

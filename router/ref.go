@@ -12,10 +12,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
-	"github.com/troupe-go/troupe/internal/load/workpool"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/internal/workers/workpool"
 )
 
 // routingRef is the virtual ref of a router. It routes on the senders' goroutines, using a table

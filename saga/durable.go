@@ -7,10 +7,10 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
-	"github.com/troupe-go/troupe/internal/load/permit"
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )

@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/load/permit"
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )

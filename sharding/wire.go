@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/core"

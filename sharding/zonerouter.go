@@ -13,8 +13,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/clustered/crossing"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/zones/crossing"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 

@@ -46,7 +46,7 @@ package stream
 //
 // User code may block or panic at any time, while the protocol must keep acknowledging and
 // retransmitting. Each side of a stream therefore has its own actor below /system, the endpoint,
-// which runs the state machine of package internal/messaging/flow and never calls user code.
+// which runs the state machine of package internal/streams/flow and never calls user code.
 // Elements are encoded and decoded on the user's goroutines. Flow control is based on credit: the
 // consumer tells the producer how many elements and bytes it may send in total.
 //

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/secret"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // systemState holds the state that all streams of an actor system share. The first stream creates

@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // Errors of streams. errors.Is recognises them on every node.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/stream"
 	"github.com/troupe-go/troupe/testkit/memnet"

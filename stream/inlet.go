@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/load/overload"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // inlet is the consumer's side of a stream. It buffers the batches that the endpoint actor has

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // nodeWatchers sends one shared heartbeat to each node with which this system has dormant (idle)

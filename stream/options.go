@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // Option configures a stream. It is a [Window] or an [ExpireAfter]. An invalid option makes the

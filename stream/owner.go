@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/failure/callback"
 	"github.com/troupe-go/troupe/internal/failure/contain"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // owner determines the lifetime of one side of a stream. Normally the stream is interrupted when

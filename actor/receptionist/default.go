@@ -5,8 +5,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // receptionist is the default receptionist actor. The registrations are kept in the system's

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // ServiceKey is a name under which actors that accept messages of type M can be found. Keys with

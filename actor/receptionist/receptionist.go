@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // These types are the protocol of a receptionist. The methods of [ServiceKey] use them to call a

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

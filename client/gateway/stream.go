@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // streams holds the gateway's state for relaying streams (package stream). A client can reach a

@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // tunnel is an actor on the gateway's node that acts as the proxy for one actor of a client. It

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/load/overload"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
 )
 
 func TestEachFloodLeavesRoomForTheOtherQueues(t *testing.T) {

@@ -25,7 +25,7 @@ import (
 	"github.com/troupe-go/troupe/internal/load/loadshed"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/courier"
-	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/management/internal/health"

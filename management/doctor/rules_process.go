@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/troupe-go/troupe/internal/messaging/directory"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // minOpenFiles is the file descriptor limit below which the doctor warns. It is enough for a node

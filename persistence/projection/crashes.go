@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
 )
 
 // This file keeps an event from crashing one host after another; see package crashloop.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 )
 
 // frequent lists the type name prefixes of routine protocol messages, such as heartbeats. They are

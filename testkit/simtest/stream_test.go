@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/stream"
 	"github.com/troupe-go/troupe/testkit/simtest"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/messaging/flow"
+	"github.com/troupe-go/troupe/internal/streams/flow"
 )
 
 // RefTo returns the target that addresses the actor at the given location. Clients use it for refs

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/persistence"
 )
 

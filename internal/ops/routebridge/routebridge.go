@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/storage/reading"
-	"github.com/troupe-go/troupe/internal/storage/states"
+	"github.com/troupe-go/troupe/internal/readers/reading"
+	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
 // HasInspect reports whether states of the given type have an Inspect method.

@@ -7,12 +7,12 @@ func core(dir string) bool {
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence",
 		"internal/actors", "internal/base/assertion", "internal/base/concurrent", "internal/base/ending",
-		"internal/base/secret", "internal/clustered/crossing", "internal/clustered/ended",
-		"internal/clustered/owner", "internal/clustered/phi", "internal/failure/clusterclass",
+		"internal/base/secret", "internal/clustered/ended", "internal/clustered/owner",
+		"internal/clustered/phi", "internal/durablemessages", "internal/failure/clusterclass",
 		"internal/failure/contain", "internal/failure/crashloop", "internal/failure/errclass",
-		"internal/load/overload", "internal/load/workpool", "internal/messaging",
-		"internal/ops/logging", "internal/roster", "internal/stopping", "internal/storage",
-		"internal/warm", "internal/wire",
+		"internal/load/overload", "internal/messaging", "internal/ops/logging", "internal/readers",
+		"internal/receptionist", "internal/roster", "internal/stopping", "internal/storage",
+		"internal/streams", "internal/warm", "internal/wire", "internal/workers", "internal/zones",
 	} {
 		if within(dir, tree) {
 			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode") &&

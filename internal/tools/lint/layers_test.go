@@ -92,23 +92,23 @@ const (
 )
 
 // mechanisms assigns packages in internal to entries of layers. Those packages are grouped by
-// subject, so a folder doesn't determine their layer. A package that is in neither table has layer
+// feature or subject, so a folder doesn't determine their layer. A package that is in neither table has layer
 // 0.
 var mechanisms = map[string][]string{
 	// These packages lie between actor and the packages in its folder.
 	"actor": {
-		"actors/access", "actors/await", "failure/contain", "messaging/directory",
-		"messaging/forward", "messaging/ref",
+		"actors/access", "actors/await", "failure/contain", "messaging/forward", "messaging/ref",
+		"receptionist",
 	},
 	nodeMechanisms: {
-		"actors/component", "clustered/ended", "failure/crashloop", "failure/errclass",
-		"load/workpool", "local/errclass", "messaging/flow", "messaging/outbox", "messaging/relay",
-		"stopping/transit", "storage/retention", "storage/states",
+		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
+		"failure/errclass", "local/errclass", "readers/states", "stopping/transit",
+		"storage/retention", "streams", "workers",
 	},
 	clusterMechanisms: {
-		"clustered/certificate", "clustered/courier", "clustered/crossing", "clustered/failover",
-		"clustered/owner", "clustered/suspicion", "load/permit", "messaging/courier",
-		"storage/erasures", "storage/reading", "storage/storehealth",
+		"clustered/certificate", "clustered/courier", "clustered/failover", "clustered/owner",
+		"clustered/suspicion", "messaging/courier", "readers/reading", "sagas", "storage/erasures",
+		"storage/storehealth", "zones",
 	},
 }
 
@@ -224,7 +224,7 @@ var foreign = map[string][]string{
 	"github.com/vmihailenco/msgpack/v5":           {"codec", "actor", "stream", "persistence/internal/fields"},
 	"github.com/vmihailenco/tagparser/v2":         {"codec"}, // msgpack needs it anyway
 	"github.com/rs/zerolog":                       {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/ops/logging", "internal/stopping/shutdown", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
-	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/load/loadshed", "internal/ops/logging", "internal/storage/reading"},
+	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/load/loadshed", "internal/ops/logging", "internal/readers/reading"},
 	"github.com/cespare/xxhash/v2":                {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
 	"github.com/stretchr/testify":                 {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
 	"github.com/anishathalye/porcupine":           {"testkit/simtest"}, // only tests import the simulator

@@ -49,7 +49,7 @@ var bridging = area{
 		new:    "p.bridge.settles = false",
 		breaks: "the last instance of a singleton stops before it receives the messages that a proxy held back",
 	}, {
-		name: "keys-leave-a-suspect", file: "internal/load/workpool/hosts.go",
+		name: "keys-leave-a-suspect", file: "internal/workers/workpool/hosts.go",
 		old:    "case h.suspected && !byKey:",
 		new:    "case h.suspected:",
 		breaks: "routers disagree about the worker of a key",

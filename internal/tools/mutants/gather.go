@@ -99,7 +99,7 @@ var gather = area{
 		new:    `return false`,
 		breaks: "an entity waits for an append that never starts",
 	}, {
-		name: "message-overtakes", file: "internal/messaging/relay/early.go",
+		name: "message-overtakes", file: "internal/durablemessages/relay/early.go",
 		old:    `return s.run.next < s.index`,
 		new:    `return false`,
 		breaks: "a durable message is lost, because a later one is stored first",

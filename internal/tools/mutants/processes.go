@@ -139,7 +139,7 @@ var feed = area{
 		new:    `clusterclass.Of(err) == ""`,
 		breaks: "an outage of a service rejects valid records",
 	}, {
-		name: "relay-forgets-confirmations", file: "internal/messaging/relay/inlet.go",
+		name: "relay-forgets-confirmations", file: "internal/durablemessages/relay/inlet.go",
 		old:    `c.confirmed, c.begun = at, true`,
 		new:    `c.confirmed, c.begun = at, false`,
 		breaks: "an entity in memory gets a confirmed record again",

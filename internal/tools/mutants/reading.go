@@ -2,13 +2,13 @@ package main
 
 import "time"
 
-const readingDir = "internal/storage/reading/"
+const readingDir = "internal/readers/reading/"
 
 // reading holds the mutants for projections that rebuild entity states. They break the rules for
 // retrying, for discarding a cached state, and for skipping a state.
 var reading = area{
 	name:   "reading",
-	checks: []check{{"./internal/storage/reading", time.Minute}},
+	checks: []check{{"./internal/readers/reading", time.Minute}},
 	mutants: []mutant{{
 		name: "outage-counts-against-the-event", file: readingDir + "projector.go",
 		old:    "\t\tif err != nil {\n\t\t\treturn projection.Outage(err)",

@@ -3,8 +3,8 @@ package limittest
 import (
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/load/permit"
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/sagas/permit"
 )
 
 // This part of the referee checks that a limit stores each message of a saga exactly once, and in

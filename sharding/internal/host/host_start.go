@@ -5,8 +5,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 )
 
 // send delivers, forwards, buffers or drops a message. cached points to the sender's cache of the

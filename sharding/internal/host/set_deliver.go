@@ -2,8 +2,8 @@ package host
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/load/overload"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/failure/callback"
 	"github.com/troupe-go/troupe/internal/failure/clusterclass"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
-	"github.com/troupe-go/troupe/internal/messaging/relay"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 

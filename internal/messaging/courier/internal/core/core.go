@@ -4,7 +4,7 @@ import (
 	"container/list"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 )
 
 // Limits bound the work of a courier.

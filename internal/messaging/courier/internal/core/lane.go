@@ -4,7 +4,7 @@ import (
 	"container/list"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 )
 
 // delivery is the sending state of a lane, the queue of messages for one receiver.

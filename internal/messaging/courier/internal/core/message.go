@@ -3,7 +3,7 @@ package core
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 )
 
 // Input is an event that the caller reports to [Core.Step].

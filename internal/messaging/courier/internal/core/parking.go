@@ -3,7 +3,7 @@ package core
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 )
 
 // parkTroubled parks the messages that have waited in memory for too long because their receiver

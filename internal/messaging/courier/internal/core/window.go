@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/messaging/outbox"
+	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 )
 
 // entry is a message that the courier holds in memory until it is delivered or parked.
