@@ -22,18 +22,17 @@ func ExampleRun() {
 	defer stop()
 	options := troupe.Options{Args: []string{"-listen", "127.0.0.1:0", "-management", "none", "-log", "error"}}
 	err := troupe.Run(ctx, "hello", options, func(n *troupe.Node) error {
-		troupe.MustSucceed(n.Register(troupe.Named[Where]("hello.Where.v1")))
-		clerk := troupe.Must(troupe.Singleton(n, "clerk", newLocator))
+		troupe.MustSucceed(registerLikes(n))
+		total := troupe.Must(troupe.Singleton(n, "total", func() actor.Receiver[Like] { return &Counter{} }))
 		return n.OnUp(func(ctx context.Context) error {
-			where, err := actor.Ask(ctx, clerk, Where{})
-			fmt.Println(where == n.Cluster().Self().Addr, err)
+			fmt.Println(actor.Call(ctx, total, Like{}))
 			stop()
 			return nil
 		})
 	})
 	fmt.Println(err)
 	// Output:
-	// true <nil>
+	// 1 <nil>
 	// <nil>
 }
 
@@ -48,7 +47,7 @@ func (s *settings) flags(flags *flag.FlagSet) {
 
 func (s *settings) setup(n *troupe.Node) error {
 	n.Log().Info("payments go to the provider", "url", s.Payments.URL)
-	return setup(n)
+	return registerLikes(n)
 }
 
 // The application's settings come from the same file, environment and command line as those of the node.
@@ -58,33 +57,34 @@ func ExampleSettings() {
 }
 
 func ExampleEntityConfig() {
-	troupe.Main("bank", troupe.Options{}, func(n *troupe.Node) error {
-		troupe.MustSucceed(register(n))
-		var cfg troupe.EntityConfig[Account, Command]
-		cfg.Sharding.Role = "ledger"
+	troupe.Main("likes", troupe.Options{}, func(n *troupe.Node) error {
+		troupe.MustSucceed(registerLikes(n))
+		var cfg troupe.EntityConfig[int, Like]
+		cfg.Sharding.Role = "backend"
 		cfg.Persistence.SnapshotEvery = 100
-		troupe.Must(troupe.EventSourced(n, "account", Accounts{}, cfg))
+		troupe.Must(troupe.EventSourced(n, "post", Posts{}, cfg))
 		return nil
 	})
 }
 
 // A handler for server-sent events ends when its client disconnects or the node stops.
 func ExampleNode_Stream() {
-	troupe.Main("bank", troupe.Options{}, func(n *troupe.Node) error {
-		troupe.MustSucceed(register(n))
-		changes := troupe.Must(troupe.Topic[Changed](n, "changes"))
+	type Published struct{ Post string }
+	troupe.Main("news", troupe.Options{}, func(n *troupe.Node) error {
+		troupe.MustSucceed(n.Register(troupe.Named[Published]("news.Published.v1")))
+		news := troupe.Must(troupe.Topic[Published](n, "news"))
 		return n.Serve(n.Stream(func(w http.ResponseWriter, r *http.Request) {
-			stream, err := changes.Stream(r.Context())
+			stream, err := news.Stream(r.Context())
 			if err != nil {
 				troupe.Statuses{}.Respond(w, r, nil, err)
 				return
 			}
 			w.Header().Set("Content-Type", "text/event-stream")
-			for changed, err := range stream.All() {
+			for published, err := range stream.All() {
 				if err != nil {
 					return
 				}
-				fmt.Fprintf(w, "data: %d\n\n", changed.By)
+				fmt.Fprintf(w, "data: %q\n\n", published.Post)
 				_ = http.NewResponseController(w).Flush()
 			}
 		}))
@@ -102,10 +102,10 @@ func ExampleStart() {
 
 		var s troupe.Settings
 		s.System.Logger, s.Cluster.Seeds = slog.Default(), strings.Fields(*seeds)
-		var locators *troupe.Entities[Where]
-		node, err := troupe.Start(ctx, "bank", troupe.Options{Settings: &s}, func(n *troupe.Node) error {
-			troupe.MustSucceed(n.Register(namedWhere()))
-			locators = troupe.Must(troupe.Sharded(n, "locator", func(*troupe.Entity) actor.Receiver[Where] { return locator{} }))
+		var counters *troupe.Entities[Like]
+		node, err := troupe.Start(ctx, "likes", troupe.Options{Settings: &s}, func(n *troupe.Node) error {
+			troupe.MustSucceed(registerLikes(n))
+			counters = troupe.Must(troupe.Sharded(n, "counter", func(*troupe.Entity) actor.Receiver[Like] { return &Counter{} }))
 			return nil
 		})
 		if err != nil {
@@ -114,9 +114,9 @@ func ExampleStart() {
 
 		mux := http.NewServeMux()
 		mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) { troupe.Statuses{}.Respond(w, r, "ready", node.Ready()) })
-		mux.HandleFunc("GET /where/{id}", func(w http.ResponseWriter, r *http.Request) {
-			where, err := actor.Ask(r.Context(), locators.Ref(r.PathValue("id")), Where{})
-			troupe.Statuses{}.Respond(w, r, where, err)
+		mux.HandleFunc("POST /posts/{id}/likes", func(w http.ResponseWriter, r *http.Request) {
+			likes, err := actor.Call(r.Context(), counters.Ref(r.PathValue("id")), Like{})
+			troupe.Statuses{}.Respond(w, r, likes, err)
 		})
 		server := &http.Server{Addr: *addr, Handler: mux}
 		if err := node.Adopt(server); err != nil {
