@@ -1,10 +1,7 @@
 package simtest_test
 
 import (
-	"errors"
 	"flag"
-	"io"
-	"syscall"
 	"testing"
 	"time"
 
@@ -14,7 +11,6 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/remote"
-	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -104,35 +100,6 @@ func TestALifelineThroughAProxyProvesNothing(t *testing.T) {
 		require.Equal(w.T(), lifeline.Indirect, m.keepers[m.a].Reports()[0].State)
 		require.Zero(w.T(), m.proofs)
 	}, 1, 2, 3)
-}
-
-func TestFirewallsAndProxiesEndConnections(t *testing.T) {
-	for title, c := range map[string]struct {
-		fault   func(*simtest.World, *simtest.Node, time.Duration)
-		orderly bool
-	}{"firewall": {(*simtest.World).Reject, false}, "proxy": {(*simtest.World).KillProxy, true}} {
-		t.Run(title, func(t *testing.T) {
-			simtest.Run(t, 10, func(w *simtest.World) {
-				a, b := w.Node("a"), w.Node("b", simtest.BehindProxy{})
-				src, dst := connect(w, a, b, 100)
-				dial := func() (outcome error) {
-					a.Transport().Dial(b.Addr(), func(_ transport.Conn, err error) { outcome = err })
-					w.Run(time.Second)
-					return outcome
-				}
-				w.Run(time.Second)
-				c.fault(w, b, 2*time.Minute)
-				w.Run(90 * time.Second)
-				for _, closed := range [][]error{src.closed, dst.closed} {
-					require.Len(w.T(), closed, 1)
-					require.Equal(w.T(), c.orderly, errors.Is(closed[0], io.EOF))
-				}
-				require.ErrorIs(w.T(), dial(), syscall.ECONNREFUSED)
-				w.Run(30 * time.Second)
-				require.NoError(w.T(), dial())
-			})
-		})
-	}
 }
 
 func TestTheOracleNoticesAFalseProof(t *testing.T) {

@@ -2,6 +2,9 @@ package simtest_test
 
 import (
 	"encoding/binary"
+	"errors"
+	"io"
+	"syscall"
 	"testing"
 	"time"
 
@@ -184,4 +187,33 @@ func TestDialling(t *testing.T) {
 		w.Run(time.Minute)
 		require.Len(w.T(), errs, 5)
 	})
+}
+
+func TestFirewallsAndProxiesEndConnections(t *testing.T) {
+	for title, c := range map[string]struct {
+		fault   func(*simtest.World, *simtest.Node, time.Duration)
+		orderly bool
+	}{"firewall": {(*simtest.World).Reject, false}, "proxy": {(*simtest.World).KillProxy, true}} {
+		t.Run(title, func(t *testing.T) {
+			simtest.Run(t, 10, func(w *simtest.World) {
+				a, b := w.Node("a"), w.Node("b", simtest.BehindProxy{})
+				src, dst := connect(w, a, b, 100)
+				dial := func() (outcome error) {
+					a.Transport().Dial(b.Addr(), func(_ transport.Conn, err error) { outcome = err })
+					w.Run(time.Second)
+					return outcome
+				}
+				w.Run(time.Second)
+				c.fault(w, b, 2*time.Minute)
+				w.Run(90 * time.Second)
+				for _, closed := range [][]error{src.closed, dst.closed} {
+					require.Len(w.T(), closed, 1)
+					require.Equal(w.T(), c.orderly, errors.Is(closed[0], io.EOF))
+				}
+				require.ErrorIs(w.T(), dial(), syscall.ECONNREFUSED)
+				w.Run(30 * time.Second)
+				require.NoError(w.T(), dial())
+			})
+		})
+	}
 }

@@ -196,3 +196,22 @@ func TestMeasuringOutsideOfTests(t *testing.T) {
 	require.ErrorContains(t, err, "seed 7")
 	require.Equal(t, time.Second, at, "a failed assertion ends the script")
 }
+
+func TestInstants(t *testing.T) {
+	simtest.Run(t, 3, func(w *simtest.World) {
+		n := w.Node("a")
+		before := n.Clock().Now()
+		require.Equal(w.T(), w.Now().UnixNano(), before.UnixNano())
+		require.Contains(w.T(), before.String(), " m=+", "both clocks are read")
+		for _, set := range []time.Duration{time.Hour, -2 * time.Hour, time.Nanosecond, 20 * 365 * 24 * time.Hour} {
+			before, shown := n.Clock().Now(), n.Clock().Now().UnixNano()
+			w.SetWall(n, set)
+			w.Run(1500 * time.Millisecond)
+			after := n.Clock().Now()
+			require.Equal(w.T(), 1500*time.Millisecond, after.Sub(before))
+			require.True(w.T(), after.After(before))
+			require.Equal(w.T(), int64(set+1500*time.Millisecond), after.UnixNano()-shown)
+			require.Equal(w.T(), after.Add(time.Second).UnixNano(), after.UnixNano()+int64(time.Second))
+		}
+	})
+}
