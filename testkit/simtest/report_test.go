@@ -1,10 +1,14 @@
 package simtest_test
 
 import (
+	"cmp"
 	"flag"
+	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +18,10 @@ import (
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
-var flagFlaws = flag.Int("flaws", 0, "find, shrink and print each flaw of the kiosk so many times, under a long load")
+var (
+	flagFlaws = flag.Int("flaws", 0, "find, shrink and print each flaw of the kiosk so many times, under a long load")
+	flagFail  = flag.Bool("flaws.fail", false, "let each flaw of the kiosk fail its test; the test sets this for its child processes")
+)
 
 func TestSagasAndProjectionsSurviveChaos(t *testing.T) {
 	short.Skip(t, "it is a campaign with random faults")
@@ -49,10 +56,14 @@ func TestAReportShowsTheCauseOfAFlaw(t *testing.T) {
 			`(?s)not linearizable.*the story of shelf-.*!! .*stores #\d+ adjusted`},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if *flagFail {
+				simtest.Run(t, 100, c.script)
+				return
+			}
 			var sizes []int
 			for round := range rounds {
 				began := time.Now()
-				text := simtest.FirstFailure(t, uint64(1+100*round), c.script)
+				text := firstFailure(t, 1+100*round)
 				t.Logf("after %v: %s", time.Since(began).Round(time.Second/10), text)
 				require.Regexp(t, c.shows, text)
 				events := regexp.MustCompile(`shrunk from \d+ events to (\d+)`).FindStringSubmatch(text)
@@ -67,6 +78,49 @@ func TestAReportShowsTheCauseOfAFlaw(t *testing.T) {
 	}
 }
 
+// firstFailure searches for a failing seed of the test t, from the seed first on, and returns its
+// report. It also checks that the report fits one screen, and that the command in it replays the
+// failure.
+func firstFailure(t *testing.T, first int) string {
+	t.Helper()
+	const screenLines = 42
+	text := failureReport(t, "-sim.first="+strconv.Itoa(first), "-sim.budget=1h")
+	require.LessOrEqual(t, strings.Count(text, "\n"), screenLines, text)
+
+	replay := []string{"-sim.quiet"}
+	for word := range strings.FieldsSeq(strings.Split(text, "\n")[1]) {
+		if strings.HasPrefix(word, "-sim.") {
+			replay = append(replay, word)
+		}
+	}
+	_, want, _ := strings.Cut(text, "broken:")
+	_, got, _ := strings.Cut(failureReport(t, replay...), "broken:")
+	require.NotEmpty(t, want)
+	require.Equal(t, want, got, "the replay of\n%s", text)
+	return text
+}
+
+// reportInOutput matches the simulator's report in the output of a failed test: the line before
+// the replay command, and all indented lines after it.
+var reportInOutput = regexp.MustCompile(`.*\n +replay: .*(\n .*)*`)
+
+// failureReport runs the test t with the given flags in a child process, where it may fail without
+// failing t, and returns the simulator's report.
+func failureReport(t *testing.T, flags ...string) string {
+	t.Helper()
+	program, err := os.Executable()
+	require.NoError(t, err)
+	pages := cmp.Or(flag.Lookup("sim.pages").Value.String(), t.TempDir())
+	// One processor runs the seeds in order, so the report names no other seeds that fail.
+	flags = append(flags, "-test.cpu=1", "-test.run=^"+t.Name()+"$", "-sim.pages="+pages,
+		"-flaws.fail", "-flaws="+strconv.Itoa(*flagFlaws))
+	output, err := exec.CommandContext(t.Context(), program, flags...).Output()
+	require.Error(t, err, "the flaw had to fail the test:\n%s", output)
+	report := reportInOutput.Find(output)
+	require.NotEmpty(t, report, "the output has no report:\n%s", output)
+	return string(report)
+}
+
 // BenchmarkFiveNodes measures how much faster than real time a cluster runs under load: five nodes with persistent
 // entities, 20 operations a second for five minutes, and the check of the history.
 func BenchmarkFiveNodes(b *testing.B) {
@@ -74,7 +128,6 @@ func BenchmarkFiveNodes(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			var virtual time.Duration
 			script := restocking(flawless, 5, simtest.Load{Rate: 20, For: 5 * time.Minute}, faults)
-			before := simtest.CPUTime()
 			for seed := uint64(1); b.Loop(); seed++ {
 				require.NoError(b, simtest.Measure(seed, func(w *simtest.World) {
 					script(w)
@@ -82,9 +135,6 @@ func BenchmarkFiveNodes(b *testing.B) {
 				}))
 			}
 			b.ReportMetric(virtual.Seconds()/b.Elapsed().Seconds(), "x-real-time")
-			if cpu := simtest.CPUTime() - before; cpu > 0 {
-				b.ReportMetric(virtual.Seconds()/cpu.Seconds(), "x-cpu-time")
-			}
 		})
 	}
 }

@@ -95,6 +95,3 @@ func FirstFailure(t *testing.T, first uint64, script func(w *World)) string {
 	require.Equal(t, want, got, "the replay of\n%s", text)
 	return text
 }
-
-// CPUTime lets benchmarks measure on a busy machine.
-func CPUTime() time.Duration { return cpuTime() }
