@@ -54,9 +54,9 @@ concurrent() {
 	racing | grep -Ev -e '/internal/(core|proto|assoc|crdt|treap|clustered/phi|wire|tools/[a-z]+)$' -e '/cluster/(membership|downing)$'
 }
 
-# racing lists the library and the command, without the simulator.
+# racing lists the library and the command, without the simulator and its scenarios.
 racing() {
-	go list ./... ./persistence/sqlite/... ./persistence/postgres/... ./persistence/cassandra/... ./telemetry/otel/... ./cluster/lease/etcdv3/... ./kafka/... ./httpapi/... | grep -v '/testkit/simtest$'
+	go list ./... ./persistence/sqlite/... ./persistence/postgres/... ./persistence/cassandra/... ./telemetry/otel/... ./cluster/lease/etcdv3/... ./kafka/... ./httpapi/... | grep -Ev '/(testkit/simtest|internal/testing/scenarios)$'
 }
 
 section_gofmt() {
@@ -322,14 +322,14 @@ section_multinode() {
 # blocked by a bug that it didn't cause. --seeds tries new ones.
 section_simulation() {
 	local chaos='^TestClustersSurviveChaos$'
-	if ! grep -q "$chaos" <<<"$(go test -vet=off -list "$chaos" ./testkit/simtest)"; then
-		echo "testkit/simtest has no $chaos any more: name its successor here" >&2
+	if ! grep -q "$chaos" <<<"$(go test -vet=off -list "$chaos" ./internal/testing/scenarios)"; then
+		echo "internal/testing/scenarios has no $chaos any more: name its successor here" >&2
 		false
 	fi
-	go test -vet=off -timeout 400m -v ./testkit/simtest -run "$chaos" -sim.seeds="$chaos_seeds" | grep -Ev '^=== '
+	go test -vet=off -timeout 400m -v ./internal/testing/scenarios -run "$chaos" -sim.seeds="$chaos_seeds" | grep -Ev '^=== '
 	# shellcheck disable=SC2046
 	go test -vet=off -timeout 400m -v $(simulated | sort -u) -skip "$chaos" -sim.times="$sim_times" | grep -Ev '^=== |^ *--- PASS.*/lane'
-	go test -vet=off -timeout 60m ./testkit/simtest -run 'EntitiesSurviveChaos|LongWorkSurviveChaos' -sim.decoders=8 -sim.times="$sim_times"
+	go test -vet=off -timeout 60m ./internal/testing/scenarios -run 'EntitiesSurviveChaos|LongWorkSurviveChaos' -sim.decoders=8 -sim.times="$sim_times"
 	go test -vet=off -timeout 60m -v ./cluster/membership -run '^(TestBytesOfGossip|TestStorm)$' -gossip.thousand -storms=$((20 * sim_times)) | grep -Ev '^=== '
 	go test -vet=off -timeout 60m ./sharding/internal/core -run 'Histories|NoMessageIsLost|LeasesAlone|ARollbackRuns' -histories=$((25 * sim_times))
 }
@@ -338,7 +338,7 @@ section_simulation() {
 section_racebuild() {
 	need_c_compiler
 	# shellcheck disable=SC2046
-	with_cgo compile_tests -race $(concurrent) ./testkit/simtest
+	with_cgo compile_tests -race $(concurrent) ./internal/testing/scenarios
 }
 
 section_race() {
@@ -347,7 +347,7 @@ section_race() {
 	# shellcheck disable=SC2046
 	with_cgo go test -race -vet=off -p 4 -timeout 40m -skip '^TestANewServiceWorks$' $(concurrent)
 	# A world runs on one thread; two worlds at once show whether they share anything.
-	with_cgo go test -race -vet=off ./testkit/simtest -run '^Test(ShardedPersistentEntities|ServicesAndTopics)SurviveChaos$' -sim.seeds=2
+	with_cgo go test -race -vet=off ./internal/testing/scenarios -run '^Test(ShardedPersistentEntities|ServicesAndTopics)SurviveChaos$' -sim.seeds=2
 }
 
 # The race detector on the pure packages and on all simulated scenarios too.
@@ -355,7 +355,7 @@ section_fullrace() {
 	need_race
 	# shellcheck disable=SC2046
 	with_cgo go test -race -timeout 40m $(racing)
-	with_cgo go test -race -timeout 40m ./testkit/simtest -sim.seeds=3
+	with_cgo go test -race -timeout 40m ./testkit/simtest ./internal/testing/scenarios -sim.seeds=3
 }
 
 # Starts and stops nodes a thousand times.

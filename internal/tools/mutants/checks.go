@@ -61,5 +61,5 @@ var (
 // scenarios returns a check that runs the simulator tests matching the regular expression tests,
 // each with the given number of seeds.
 func scenarios(seeds int, tests string) check {
-	return check{fmt.Sprintf("./testkit/simtest -run ^(%s)$ -sim.seeds=%d", tests, seeds), 3 * time.Minute}
+	return check{fmt.Sprintf("./internal/testing/scenarios -run ^(%s)$ -sim.seeds=%d", tests, seeds), 3 * time.Minute}
 }
