@@ -4,13 +4,18 @@ import (
 	"context"
 	"log"
 	"strings"
+	"testing"
 	"time"
+
+	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // withNode stands in for troupe.Main in the examples. It starts a node that has the role "images"
 // and an in-memory store, calls use, and stops the node.

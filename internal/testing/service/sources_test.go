@@ -1,0 +1,182 @@
+package service_test
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+func fileWith(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "bank.yaml")
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func TestTheSecretVariableOverridesNoExplicitPlaintext(t *testing.T) {
+	t.Setenv("CLUSTER_SECRET", "0123456789abcdefghijklmnopqrstuv")
+	plaintext := func(args ...string) bool {
+		var s troupe.Settings
+		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Args: args}), errSeen)
+		return s.Cluster.Remote.Plaintext
+	}
+	require.True(t, plaintext())
+	require.False(t, plaintext("-config", fileWith(t, "cluster: {remote: {plaintext: no}}")))
+	t.Setenv("TROUPE_CLUSTER_REMOTE", "{plaintext: off}")
+	require.False(t, plaintext())
+}
+
+func TestTheFileOfTheApplicationsConfigFlagAppliesIfItHasOnlySettings(t *testing.T) {
+	for text, want := range map[string]string{
+		"store: {url: bank.db}":                          "bank.db",
+		"store: {url: cache.db}\npayments: {retries: 3}": "",
+	} {
+		var s troupe.Settings
+		own := func(flags *flag.FlagSet) { flags.String("config", "", "the application's file") }
+		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Flags: own, Args: []string{"-config", fileWith(t, text)}}), errSeen)
+		require.Equal(t, want, s.Store.URL)
+	}
+}
+
+func TestThePipeOfTheApplicationsConfigFlagIsLeftToTheApplication(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no /dev/fd")
+	}
+	reader, writer, err := os.Pipe()
+	require.NoError(t, err)
+	defer reader.Close()
+	_, err = writer.WriteString("retries = 3")
+	require.NoError(t, err)
+	require.NoError(t, writer.Close())
+	path := fmt.Sprint("/dev/fd/", reader.Fd())
+	own := func(flags *flag.FlagSet) { flags.String("config", "", "the application's file") }
+	require.ErrorIs(t, load(t, troupe.Options{Flags: own, Args: []string{"-config", path}}), errSeen)
+	text, err := io.ReadAll(reader)
+	require.NoError(t, err)
+	require.Equal(t, "retries = 3", string(text))
+}
+
+func TestAFlagOfTheApplicationMeansNothingToTheNode(t *testing.T) {
+	own := func(flags *flag.FlagSet) {
+		flags.String("config", "missing.toml", "")
+		flags.String("data", "", "")
+	}
+	for _, args := range [][]string{nil, {"-config", fileWith(t, "[table]\nkey = 1"), "-data", ""}} {
+		_, err := troupe.Check("bank", troupe.Options{Flags: own, Args: args, Drivers: make([]persistence.Driver, 1)})
+		require.NoError(t, err)
+	}
+}
+
+func TestAnEmptyStoreIsAWarningIfTheProgramSupportsOnlyFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("TROUPE_STORE_URL", "")
+	warnings, err := troupe.Check("bank", troupe.Options{Drivers: []persistence.Driver{anyStore{}}})
+	require.NoError(t, err)
+	require.Contains(t, strings.Join(warnings, "\n"), "TROUPE_STORE_URL is empty, so the node creates bank.db")
+}
+
+// serverOnly is a driver that opens no files.
+type serverOnly struct{ persistence.Driver }
+
+func (serverOnly) Accepts(url string) bool { return strings.Contains(url, "://") }
+
+func TestAnEmptyStoreNeverBecomesANewFileInsteadOfADatabase(t *testing.T) {
+	t.Chdir(t.TempDir())
+	check := func(args ...string) error {
+		_, err := troupe.Check("bank", troupe.Options{Args: args, Drivers: []persistence.Driver{anyStore{}, serverOnly{}}})
+		return err
+	}
+	require.NoError(t, check())
+	require.ErrorContains(t, check("-data", " "), "-data is empty")
+	require.ErrorContains(t, check("-config", fileWith(t, `store: {url: "${UNSET:-}"}`)), "store.url is empty")
+	require.NoError(t, check("-data", "", "-config", fileWith(t, "store: {url: other.db}")))
+	t.Setenv("TROUPE_STORE_URL", "")
+	require.ErrorContains(t, check(), "TROUPE_STORE_URL is empty")
+	require.NoError(t, check("-data", "other.db"))
+	require.NoError(t, os.WriteFile("bank.db", nil, 0o600))
+	require.NoError(t, check("-data", ""), "a node that has run this way keeps its data")
+}
+
+func TestTheNodeKeepsDoubtfulSettingsAndLogsWarnings(t *testing.T) {
+	t.Setenv("troupe_cluster_name", "other")
+	logs := testkit.NewLogs(t)
+	var s troupe.Settings
+	s.System.Logger = logs.Logger()
+	s.System.Shutdown = map[actor.Phase]actor.PhaseConfig{actor.PhaseServiceUnbind: {Timeout: time.Second}}
+	require.ErrorIs(t, troupe.Run(t.Context(), "bank", troupe.Options{Settings: &s, Args: anywhere("-log", "warn")}, func(n *troupe.Node) error {
+		require.Equal(t, time.Second, n.System().PhaseTimeout(actor.PhaseServiceUnbind))
+		return errSeen
+	}), errSeen)
+	for _, warning := range []string{"troupe_cluster_name: ignored", "may cut requests off"} {
+		require.Equal(t, 1, logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: warning}), warning)
+	}
+}
+
+func TestRunReportsLostLastWork(t *testing.T) {
+	for name, c := range map[string]struct {
+		last    func(ctx context.Context, released <-chan struct{}) error
+		timeout time.Duration
+		want    string
+	}{
+		"only the end": {func(ctx context.Context, _ <-chan struct{}) error { return fmt.Errorf("poll: %w", ctx.Err()) }, time.Minute, ""},
+		"its cause":    {func(ctx context.Context, _ <-chan struct{}) error { return context.Cause(ctx) }, time.Minute, ""},
+		"an error":     {func(context.Context, <-chan struct{}) error { return errOverdrawn }, time.Minute, errOverdrawn.Error()},
+		"a panic":      {func(ctx context.Context, _ <-chan struct{}) error { panic(ctx.Err()) }, time.Minute, "panic"},
+		"too slow":     {func(_ context.Context, released <-chan struct{}) error { <-released; return nil }, time.Millisecond, "hasn't returned"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var s troupe.Settings
+			s.System.Shutdown = map[actor.Phase]actor.PhaseConfig{actor.PhaseServiceStop: {Timeout: c.timeout}}
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			err := troupe.Run(ctx, "bank", troupe.Options{Settings: &s, Args: anywhere("-log", "fatal")}, func(n *troupe.Node) error {
+				released := make(chan struct{})
+				n.Cluster().Ended().Notify(func() { close(released) })
+				return n.OnUp(func(ctx context.Context) error {
+					stop()
+					<-ctx.Done()
+					return c.last(ctx, released)
+				})
+			})
+			if c.want == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.want)
+			}
+		})
+	}
+}
+
+func TestTheFlagOpenAPINeedsNoSettingsAndStartsNoNode(t *testing.T) {
+	errDescribed, errConfigured := errors.New("described"), errors.New("configured")
+	setup := func(*troupe.Node) error { return errors.New("a node has started") }
+	o := troupe.Options{Args: []string{"-openapi"}, Configure: func(*troupe.Settings) error { return errConfigured }}
+	require.ErrorContains(t, troupe.Run(t.Context(), "bank", o, setup), "flag provided but not defined")
+
+	own := o
+	own.Flags = func(flags *flag.FlagSet) { flags.Bool("openapi", false, "the program's own flag") }
+	require.ErrorContains(t, troupe.Run(t.Context(), "bank", own, setup), errConfigured.Error())
+
+	o.OpenAPI = func() ([]byte, error) { return nil, errDescribed }
+	require.ErrorIs(t, troupe.Run(t.Context(), "bank", o, setup), errDescribed)
+	_, err := troupe.Start(t.Context(), "bank", o, setup)
+	require.ErrorContains(t, err, "-openapi starts no node")
+
+	o.Args = []string{"-openapi=false"}
+	require.ErrorContains(t, troupe.Run(t.Context(), "bank", o, setup), errConfigured.Error())
+}
