@@ -143,7 +143,9 @@ func (c *Cluster) start(name string, program Program, onLine func(*Process, stri
 	cmd, err := program.command(c.environment(name))
 	c.check(err)
 	p := &Process{t: c.t, timeout: c.cfg.Timeout, name: name, label: label, program: program, events: c.events, stdout: newStream(label), stderr: newStream(label)}
-	start := func() error { return p.start(cmd, func(text string) { onLine(p, text) }) }
+	start := func() error {
+		return p.start(cmd, func(text string) { onLine(p, text) }, func() { c.stopListening(p) })
+	}
 	c.events.add("start " + label)
 	if c.isRole(name) {
 		err = c.net.within(name, func() error {
@@ -203,18 +205,22 @@ const (
 func (c *Cluster) setListening(p *Process) {
 	c.t.Helper()
 	c.netMu.Lock()
-	c.listeners[p.name] = p
-	err := c.net.setListening(p.name, true)
-	c.netMu.Unlock()
-	c.check(err)
-	go func() {
-		<-p.done
-		c.netMu.Lock()
-		defer c.netMu.Unlock()
-		if c.net != nil && c.listeners[p.name] == p {
-			_ = c.net.setListening(p.name, false) // closing a port doesn't fail
-		}
-	}()
+	defer c.netMu.Unlock()
+	select {
+	case <-p.exited: // stopListening may have run already, and nothing would close the port
+	default:
+		c.listeners[p.name] = p
+		c.check(c.net.setListening(p.name, true))
+	}
+}
+
+// stopListening makes the network refuse connections for the role of p, which has exited.
+func (c *Cluster) stopListening(p *Process) {
+	c.netMu.Lock()
+	defer c.netMu.Unlock()
+	if c.net != nil && c.listeners[p.name] == p {
+		_ = c.net.setListening(p.name, false) // closing a port doesn't fail
+	}
 }
 
 // Process returns the process that was last started under a name.

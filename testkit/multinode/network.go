@@ -96,6 +96,7 @@ func serve(l net.Listener, handle func(net.Conn)) *acceptor {
 }
 
 func (a *acceptor) close() {
+	stopAccepting(a.listener)
 	_ = a.listener.Close()
 	a.handlers.Wait()
 }

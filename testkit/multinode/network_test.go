@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -122,6 +123,19 @@ func TestADeadNodeRefusesConnections(t *testing.T) {
 		p.tell("a", "dial", "b", p.Addr("b"))
 		p.Process("a").Line("dialed b .*connection refused")
 	})
+}
+
+func TestThePortOfANodeIsClosedBeforeKillReturns(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("elsewhere, a process that a parallel test starts can keep the port open for a moment")
+	}
+	c := multinode.New(t, multinode.Config{Roles: []string{"a"}})
+	for range 20 {
+		c.Start("a", multinode.Self("peer")).Kill()
+		_, err := net.Dial("tcp", c.Addr("a"))
+		require.ErrorIs(t, err, syscall.ECONNREFUSED)
+	}
 }
 
 func TestDelayAndThrottleSlowDownTheChosenLink(t *testing.T) {

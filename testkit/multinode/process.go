@@ -47,8 +47,9 @@ type Process struct {
 	killed bool // set once Kill has killed the process group
 }
 
-// start starts cmd. Lines of the standard output go to onLine.
-func (p *Process) start(cmd *exec.Cmd, onLine func(string)) (err error) {
+// start starts cmd. Lines of the standard output go to onLine. When the process has ended, onEnd
+// runs before any wait for that end returns.
+func (p *Process) start(cmd *exec.Cmd, onLine func(string), onEnd func()) (err error) {
 	p.cmd, p.exited, p.drained, p.done = cmd, make(chan struct{}), make(chan struct{}), make(chan struct{})
 	outR, outW, outErr := os.Pipe()
 	errR, errW, errErr := os.Pipe()
@@ -83,6 +84,7 @@ func (p *Process) start(cmd *exec.Cmd, onLine func(string)) (err error) {
 		close(p.exited)
 		closedWithin(p.drained, drainTimeout)
 		p.events.add(fmt.Sprintf("%s has ended: %v", p.label, cmd.ProcessState))
+		onEnd()
 		close(p.done)
 	}()
 	return nil

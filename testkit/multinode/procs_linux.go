@@ -120,3 +120,13 @@ func groupRuns(id int) bool {
 	}
 	return false
 }
+
+// stopAccepting makes the port of l refuse connections at once. Closing l isn't enough: a child that
+// is being forked holds a copy of the socket, which would accept connections and then reset them.
+func stopAccepting(l net.Listener) {
+	if tcp, ok := l.(*net.TCPListener); ok {
+		if raw, err := tcp.SyscallConn(); err == nil {
+			_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RD) })
+		}
+	}
+}

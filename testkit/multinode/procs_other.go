@@ -36,3 +36,6 @@ func dialerGroup(c net.Conn, _ []int) int {
 // groupRuns always returns false on this platform. The Linux version reports whether a process
 // group still has running threads, but other systems don't show the state of each thread.
 func groupRuns(int) bool { return false }
+
+// stopAccepting does nothing on this platform, because only Linux can shut down a listening socket.
+func stopAccepting(net.Listener) {}
