@@ -33,9 +33,11 @@ func TestANewServiceWorks(t *testing.T) {
 	sums, err := os.ReadFile(filepath.Join(repository, "go.work.sum"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.work.sum"), sums, 0o644))
-	for _, args := range [][]string{{"gofmt", "-l", "."}, {"go", "vet", "."}, {"go", "test", "."}} {
+	troupe, err := os.Executable() // with asProgram, the test binary runs main
+	require.NoError(t, err)
+	for _, args := range [][]string{{"gofmt", "-l", "."}, {"go", "vet", "."}, {troupe, "vet"}, {"go", "test", "."}} {
 		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOWORK="+filepath.Join(dir, "go.work"))
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOWORK="+filepath.Join(dir, "go.work"), asProgram+"=1")
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s: %s", args, out)
 		require.NotContains(t, string(out), ".go\n", "gofmt -l lists files")
