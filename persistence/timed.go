@@ -17,9 +17,14 @@ import (
 // The actor sets Now just before each call of Decide, so Decide stays a pure function. A test that
 // calls Decide, or persistencetest.Play, sets Now itself. Now is never encoded, so a command may
 // gain Timed in a rolling update.
+//
+// Now is the time of Decide, not the time at which the command was sent or arrived. The difference
+// matters for deadlines: a command may first wait for earlier commands, for the entity's recovery
+// or for a failover, and a stashed command receives a new time when it is decided again. If the
+// arrival counts, let the sender put that time into a field of its own.
 type Timed struct {
-	// Now is the time by the clock of the actor's system, in UTC. The clocks of an entity's
-	// successive hosts may differ.
+	// Now is the time of the call of Decide, by the clock of the actor's system, in UTC. The clocks
+	// of an entity's successive hosts may differ.
 	Now time.Time `msgpack:"-" json:"-"`
 }
 
