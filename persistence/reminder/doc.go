@@ -38,11 +38,13 @@
 //
 // # Limits
 //
-// Reminders are for minutes to years; for shorter delays, use the timers of package actor. Times
-// follow the nodes' clocks. A reminder that is due soon after it was set can be up to ten seconds
-// late, if the notification to its worker is lost. A reminder that is cancelled during its delivery
-// may still arrive. A delivery counts as begun up to 100 ms before it is due, although the message
-// isn't sent early.
+// Reminders suit delays from seconds to years. The section "Precision" of docs/guides/reminders.md
+// states how late they arrive, normally and after a fault. Each reminder costs several writes to
+// the store, so use the timers of package actor for a delay that needn't survive its actor.
+//
+// Times follow the nodes' clocks. A reminder that is cancelled during its delivery may still
+// arrive. A delivery counts as begun up to 100 ms before it is due, although the message isn't sent
+// early.
 //
 // An entity that doesn't answer occupies one of the [Config].InFlightMax slots for each of its due
 // reminders, until the ask times out. An entity therefore shouldn't have thousands of reminders.
