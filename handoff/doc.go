@@ -25,4 +25,7 @@
 // Register the type of the state with the system's codec registry. Treat the transfer as an
 // optimisation: after a crash, or when one of the two nodes runs a release without this package,
 // the successor starts cold. Persist any state that must not be lost.
+//
+// This package is unrelated to the internal package sharding/internal/handoff, which is the state
+// machine that decides how a shard leaves its host.
 package handoff

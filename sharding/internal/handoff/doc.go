@@ -1,4 +1,6 @@
-// Package handoff defines how a shard leaves its host, as a pure state machine.
+// Package handoff defines how a shard leaves its host, as a pure state machine. It is unrelated
+// to the public package [github.com/troupe-go/troupe/handoff], which transfers an actor's in-memory
+// state to its successor.
 //
 // The host reports each [Event] to [State.Step], together with the [Facts] that the decision depends
 // on. It performs the [Effects] that Step returns, and then reports the event that Step has asked for,
@@ -43,6 +45,12 @@
 //   - A shard doesn't become a linger group after it has reported that it is busy, because the region
 //     may then cancel the hand-off.
 //
-// The file deadline.go has the timers of a hand-off, and decides what happens when they expire. The
-// table in step_test.go lists every transition.
+// # Files
+//
+// Two files decide the deadlines of a hand-off, so a change to one usually concerns the other:
+//
+//   - deadline.go has the timers of a shard, and decides what happens when they expire.
+//   - ../move/entity.go sets and enforces a separate deadline for each entity that moves by itself.
+//
+// The table in step_test.go lists every transition.
 package handoff
