@@ -22,6 +22,10 @@ const (
 // For the rest, huma would need the request as a tree of maps, which costs more than decoding it.
 // Such a tree also keeps only one of two fields with the same name, whereas encoding/json uses both,
 // so the other would reach the command without being validated.
+//
+// Add no further keywords of JSON Schema. Each one is a part of the standard that Troupe must
+// maintain beside huma's validator, and keep correct and cheap for hostile requests. A program can
+// check any other rule in its own code.
 type checker struct {
 	scanner
 	schemas  *schemas

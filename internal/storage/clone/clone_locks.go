@@ -17,6 +17,10 @@ var locking sync.Mutex
 // map is read during a write, so Clone locks the mutexes that are stored with the data before it
 // copies that data. It never waits for a mutex, because its caller might hold it. A mutex that is
 // already locked shows that the data doesn't belong to the state alone, so the copy shares the data.
+//
+// These rules are frozen: don't extend them to further ways of locking. Reflection can only guess
+// which data a mutex guards, and can never see a package-level mutex. Teach this rule instead: keep
+// objects that other goroutines modify in the behaviour, not in the state.
 type heldLocks struct {
 	cloner *Cloner
 	// acquired records whether each mutex could be locked. Several parts of a value may lead to one
