@@ -194,6 +194,7 @@ func (e *entity) nextAction(want rows, now time.Time) (_ idleAction, again time.
 	// stay last, because the wanted rows have to be stored before sharding forgets the saga.
 	switch {
 	case p.busy:
+		// The rows are uncertain during a call to the store. Its result causes a new decision.
 	case p.retry.After(now):
 		return stay, p.retry
 	case !p.rows.equal(p.rows.shared(want)), len(p.orphans) > 0 && want.entry == entry{}:
@@ -201,7 +202,10 @@ func (e *entity) nextAction(want rows, now time.Time) (_ idleAction, again time.
 	case e.parking != "" && !stored: // the index counts the saga even while a waiter keeps it in memory
 		return storeWanted, time.Time{}
 	case e.attempt != nil || len(e.waiters) > 0 || due(want.wake, now.Add(stayFor)):
+		// A running attempt and waiting callers exist only in memory, and a short wait needs no
+		// reminder.
 	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && !e.awaitsPermit() && e.version > maxReplay:
+		// A recovery would lose repeatAt, which isn't stored, or replay a long history for each retry.
 	case p.unasked && p.used.Add(stayFor).After(now):
 		return stay, p.used.Add(stayFor)
 	case p.used.Add(idleFor).After(now):
