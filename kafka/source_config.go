@@ -118,8 +118,10 @@ func (c SourceConfig) checkOptions() error {
 	case slices.Contains(client.OptValues(kgo.TransactionalID), any(true)):
 		option, why = "TransactionalID", "the source uses no transactions"
 	case c.DeadLetterTopic == "":
-	// Also catches weaker RequiredAcks, which need this option.
+		// The remaining options affect only producing, and the source produces only dead letters.
 	case client.OptValue(kgo.DisableIdempotentWrite) == true:
+		// RequiredAcks needs no case of its own: kgo.NewClient accepts a setting below "all in-sync
+		// replicas" only together with DisableIdempotentWrite.
 		option, why = "DisableIdempotentWrite", "with fewer than all acknowledgements, a failover could lose dead letters"
 	case client.OptValue(kgo.DefaultProduceTopicAlways) == true:
 		option, why = "DefaultProduceTopicAlways", "it would override DeadLetterTopic"

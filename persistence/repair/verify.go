@@ -152,8 +152,11 @@ func (v *verification) verify(ctx context.Context, id string) error {
 	if !beyond.IsZero() && now.Highest == head.Highest {
 		v.report(Problem{id, BeyondHead, head.Highest + 1, fmt.Errorf("the journal believes that event %d is the last", head.Highest), "rebuild"})
 	}
-	// Rebuild deletes the unusable snapshots, which helps only if the entity can do without them.
-	// If events are stored beyond the head, Rebuild first makes their snapshots usable again.
+	// The usual advice for a snapshot that is damaged, or ahead of the journal, is Rebuild, which
+	// deletes it. That advice is wrong if the entity's early events were deleted and no other snapshot
+	// replaces them: the case is then hopeless without a backup. The check is skipped if events are
+	// stored beyond the head, because Rebuild first advances the head to include them, after which
+	// the snapshot may no longer be ahead.
 	hopeless := false
 	if beyond.IsZero() && (snap.Skipped > 0 || snap.Seq > now.Highest) {
 		err := recoverable(ctx, v.Store, id, now, now.Highest)
