@@ -149,6 +149,7 @@ type conversation struct {
 	undeclared bool
 	retired    string // a type that setup leaves out
 	faults     journalFaults
+	journal    repair.Store // replaces the node's journal, unless it is nil
 	config     troupe.OutboxConfig
 	busyMax    map[string]int // BusyMax of the outboxes, by the type of their receivers
 }
@@ -168,7 +169,10 @@ func (c *conversation) setup(n *troupe.Node) (err error) {
 	var logs, states troupe.EntityConfig[words, wordCommand]
 	logs.Persistence = persistence.Config[words]{SnapshotEvery: 2, SnapshotsKept: 1, DeleteEvents: true, RememberCommands: 10}
 	states.Persistence.RememberCommands = 10
-	journal := faultyJournal{n.Backend().Store.(repair.Store), &c.faults}
+	journal := c.journal
+	if journal == nil {
+		journal = faultyJournal{n.Backend().Store.(repair.Store), &c.faults}
+	}
 	logs.Persistence.Journal, logs.Persistence.Snapshots, states.Persistence.Journal = journal, journal, journal
 	if c.retired != "log" {
 		c.types["log"], err = troupe.EventSourced[words, wordCommand, words](n, "log", c.speakers, logs)

@@ -7,7 +7,6 @@ import (
 	"iter"
 	"time"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/messaging/courier/internal/core"
@@ -22,12 +21,8 @@ type StoredQueue struct {
 	id    string
 }
 
-// NewStoredQueue returns the queue with the given persistence id in cfg.Journal. The queue writes
-// with epoch, so the journal rejects its writes once a courier with a later epoch has claimed it.
-func NewStoredQueue(sys *actor.System, cfg Config, epoch actor.Epoch, id string) StoredQueue {
-	return store{sys: sys, cfg: cfg, epoch: epoch}.queue(id)
-}
-
+// queue returns the queue with the given persistence id. The queue writes with the store's epoch, so
+// the journal rejects its writes once a courier with a later epoch has claimed it.
 func (s store) queue(id string) StoredQueue { return StoredQueue{s, id} }
 
 // Numbered is a message together with its sequence number in a [StoredQueue].

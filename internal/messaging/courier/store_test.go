@@ -3,57 +3,69 @@ package courier_test
 import (
 	"context"
 	"fmt"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
-	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/testkit"
+	"github.com/troupe-go/troupe/persistence/repair"
+	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
-// cramped is a journal that accepts at most three events in one append, and fails at the event failsAt.
+// cramped is a journal that accepts at most three parked messages in one append. The first append
+// that contains the parked message failsAt fails.
 type cramped struct {
-	persistence.Journal
-	failsAt uint64
+	repair.Store
+	failsAt atomic.Uint64
 }
 
-func (*cramped) CheckAppendLimits(_ string, events []persistence.Event) error {
-	if len(events) > 3 {
+func isParked(id string) bool { return strings.HasPrefix(id, outbox.ParkedIDs("log")) }
+
+func (*cramped) CheckAppendLimits(id string, events []persistence.Event) error {
+	if isParked(id) && len(events) > 3 {
 		return fmt.Errorf("%w: too many", persistence.ErrInvalid)
 	}
 	return nil
 }
 
 func (j *cramped) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
-	if len(events) > 0 && events[0].Seq <= j.failsAt && j.failsAt <= events[len(events)-1].Seq {
-		return persistence.ErrUnavailable
-	}
 	if err := j.CheckAppendLimits(id, events); err != nil {
 		return err
 	}
-	return j.Journal.Append(ctx, id, epoch, events)
+	for _, e := range events {
+		if isParked(id) && j.failsAt.CompareAndSwap(e.Seq, 0) {
+			return persistence.ErrUnavailable
+		}
+	}
+	return j.Store.Append(ctx, id, epoch, events)
 }
 
 func TestParkingKeepsToTheJournalsOwnLimits(t *testing.T) {
-	journal := &cramped{persistence.NewMemory(), 12}
-	queue := courier.NewStoredQueue(testkit.New(t), courier.Config{Journal: journal}, actor.Epoch{}, "parked")
-	var messages []*outbox.Posted
-	for i := range uint64(20) {
-		m := &outbox.Posted{}
-		m.Offset.Commit = i + 1
-		messages = append(messages, m)
-	}
-	_, err := queue.Append(t.Context(), messages)
-	require.ErrorIs(t, err, persistence.ErrUnavailable)
-	journal.failsAt = 0
-	extent, err := queue.Append(t.Context(), messages)
-	require.NoError(t, err)
-	require.EqualValues(t, 20, extent.Last)
-	for stored, err := range queue.Messages(t.Context(), 1, 20) {
+	synctest.Test(t, func(t *testing.T) {
+		c, journal := newConversation(t), &cramped{Store: persistence.NewMemory()}
+		journal.failsAt.Store(12)
+		c.journal = journal
+		c.treatment.Store("temporary")
+		c.Node = troupetest.Start(t, c.setup)
+		var sent []string
+		for i := range 20 {
+			sent = append(sent, fmt.Sprint("?", i))
+		}
+		c.send("log", "state", "receiver", false, sent...)
+		c.pass(time.Minute)
+		require.Zero(t, journal.failsAt.Load(), "an append has failed after earlier parts were stored")
+		head, err := journal.ReadHead(t.Context(), outbox.ParkedID("log", outbox.Address{Type: "state", ID: "receiver"}))
 		require.NoError(t, err)
-		require.Equal(t, stored.Seq, stored.Message.Offset.Commit)
-	}
+		require.EqualValues(t, len(sent), head.Highest, "each message is parked once")
+
+		c.treatment.Store("accept")
+		c.pass(2 * time.Minute)
+		require.Equal(t, sent, c.wordsOf("state", "receiver"))
+	})
 }
