@@ -92,7 +92,7 @@ func step(r *endpoint, op, arg byte, said []byte) []byte {
 	case 8:
 		return proto.AppendMessage(nil, h.From, proto.BareForm, actor.Location{Path: "/user/x"}, actor.Location{}, 0, "m")
 	case 9:
-		return proto.AppendSystem(nil, proto.SystemFrame{Seq: uint64(arg), ToPath: "/user/x"})
+		return proto.SystemFrame{ToPath: "/user/x"}.Body().AppendFrame(nil, uint64(arg))
 	case 10:
 		return []byte(proto.Magic)
 	}

@@ -210,7 +210,7 @@ func TestTheHandshakeRefusesPeersWithoutTheSecret(t *testing.T) {
 			return proto.EndFrame(proto.AppendMessage(nil, proto.Identity{}, proto.BareForm, actor.Location{Path: "/user/x"}, actor.Location{}, 0, "m"), 0)
 		}},
 		{title: "a system message instead of a proof", answer: func(exchange) []byte {
-			return proto.AppendSystem(nil, proto.SystemFrame{Seq: 1, Kind: wire.SystemTerminated, ToPath: "/user/x"})
+			return proto.SystemFrame{Kind: wire.SystemTerminated, ToPath: "/user/x"}.Body().AppendFrame(nil, 1)
 		}},
 		{title: "another hello instead of a proof", answer: func(e exchange) []byte { return proto.AppendHello(nil, e.hello)[len(proto.Magic):] }},
 		{title: "a goodbye instead of a proof", answer: func(exchange) []byte { return proto.AppendBare(nil, proto.KindGoodbye) }},

@@ -92,7 +92,7 @@ func goldenGreetings() map[string]goldenFrame {
 func goldenStreams() map[string]goldenFrame {
 	message := EndFrame(append(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/a"}, actor.Location{}, 0, "m"), 0, 0), 0)
 	return map[string]goldenFrame{
-		"system message": {AppendSystem(nil, SystemFrame{Seq: 1, Kind: wire.SystemTerminated, After: 2, ToUID: 3, ToPath: "/t", ToID: 4, FromPath: "/f", FromID: 5, Lane: 6, AfterLarge: 7}),
+		"system message": {encodeSystem(SystemFrame{Seq: 1, Kind: wire.SystemTerminated, After: 2, ToUID: 3, ToPath: "/t", ToID: 4, FromPath: "/f", FromID: 5, Lane: 6, AfterLarge: 7}),
 			"000000170b0103020000000000000003022f740400022f66050607"},
 		"part": {AppendPart(nil, message[HeaderSize:], 0, len(message)-HeaderSize), "0000000d1203" + "0a0a" + "00022f6100016d0000"},
 	}
@@ -117,3 +117,6 @@ func goldenMessages() map[string]goldenFrame {
 		"with a trace":   {EndFrame(append(AppendExtras(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/p"}, actor.Location{}, 0, "m"), "00-ab", 0), 0xaa, 0xbb), 0), "000000120a80022f7000016d" + "07010530302d6162" + "aabb"},
 	}
 }
+
+// encodeSystem returns the complete frame of a system message.
+func encodeSystem(s SystemFrame) []byte { return s.Body().AppendFrame(nil, s.Seq) }

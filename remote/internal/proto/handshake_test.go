@@ -81,7 +81,7 @@ func TestAHandshakeIsRefusedForAWrongVersionAddressClusterOrSelfDial(t *testing.
 
 func FuzzProtocol(f *testing.F) {
 	f.Add(AppendHello(nil, Hello{Version: 1, Oldest: 1, From: goldenSelf, To: "b"})[len(Magic)+HeaderSize+1:])
-	f.Add(AppendSystem(nil, SystemFrame{Seq: 1, ToPath: "/t"})[HeaderSize+1:])
+	f.Add(encodeSystem(SystemFrame{Seq: 1, ToPath: "/t"})[HeaderSize+1:])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bound.Allocation(t, 3*len(b), func() { // each decoder reads the input once
 			_, _ = ReadHello(b)
@@ -93,7 +93,7 @@ func FuzzProtocol(f *testing.F) {
 			require.Equal(t, h, again)
 		}
 		if s, err := ReadSystem(b); err == nil {
-			again, err := ReadSystem(AppendSystem(nil, s)[HeaderSize+1:])
+			again, err := ReadSystem(encodeSystem(s)[HeaderSize+1:])
 			require.NoError(t, err)
 			require.Equal(t, s, again)
 		}

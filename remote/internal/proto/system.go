@@ -27,9 +27,6 @@ type SystemFrame struct {
 	AfterLarge uint64
 }
 
-// AppendSystem appends the frame of a system message.
-func AppendSystem(b []byte, s SystemFrame) []byte { return s.Body().AppendFrame(b, s.Seq) }
-
 // SystemBody is an encoded system message without its sequence number.
 type SystemBody string
 

@@ -5,7 +5,7 @@ package core
 //
 // A host can "yield", that is, give up the singleton without leaving the cluster. It then counts as
 // younger than the host that replaces it. The main changes of phase and their causes are shown
-// below; [transitions] has the complete list.
+// below; the table transitions in sim_test.go has the complete list.
 //
 //	start        → younger | becomingOldest | oldest   this node is Up
 //	younger      → becomingOldest | oldest             no older host is Up any more
@@ -35,20 +35,6 @@ const (
 	phaseStopping
 	phaseEnded
 )
-
-// transitions lists the phases that may follow each phase. A test checks random histories against
-// it.
-var transitions = map[phase][]phase{
-	phaseStart:          {phaseYounger, phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseEnded},
-	phaseYounger:        {phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseEnded},
-	phaseBecomingOldest: {phaseYounger, phaseOldest, phaseHandingOver, phaseEnded},
-	phaseOldest:         {phaseYounger, phaseBecomingOldest, phaseWasOldest, phaseHandingOver, phaseReverted, phaseStopping, phaseEnded},
-	phaseWasOldest:      {phaseHandingOver, phaseStopping, phaseEnded},
-	phaseHandingOver:    {phaseStopping, phaseEnded},
-	phaseReverted:       {phaseYounger, phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseStopping, phaseEnded},
-	phaseStopping:       {phaseEnded},
-	phaseEnded:          {},
-}
 
 var phaseNames = map[phase]string{
 	phaseStart: "start", phaseYounger: "younger", phaseBecomingOldest: "becoming oldest", phaseOldest: "oldest",

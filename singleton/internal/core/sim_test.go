@@ -14,6 +14,20 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/short"
 )
 
+// transitions lists the phases that may follow each phase. The simulation checks every change
+// of phase against it.
+var transitions = map[phase][]phase{
+	phaseStart:          {phaseYounger, phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseEnded},
+	phaseYounger:        {phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseEnded},
+	phaseBecomingOldest: {phaseYounger, phaseOldest, phaseHandingOver, phaseEnded},
+	phaseOldest:         {phaseYounger, phaseBecomingOldest, phaseWasOldest, phaseHandingOver, phaseReverted, phaseStopping, phaseEnded},
+	phaseWasOldest:      {phaseHandingOver, phaseStopping, phaseEnded},
+	phaseHandingOver:    {phaseStopping, phaseEnded},
+	phaseReverted:       {phaseYounger, phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseStopping, phaseEnded},
+	phaseStopping:       {phaseEnded},
+	phaseEnded:          {},
+}
+
 // simMargin is the margin of the simulated cluster. A living node that is declared dead
 // learns of it sooner.
 const simMargin = 3 * time.Second
