@@ -222,7 +222,7 @@ func TestADownedNodeDropsNothing(t *testing.T) {
 
 // A minority that downs itself stops all at once: the member that decides notifies the others, so they
 // don't have to detect it themselves.
-func TestTheMinorityGoesTogether(t *testing.T) {
+func TestAllMembersOfADownedMinorityStopAtOnce(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1", "f:1", "g:1")
 		minority, majority := nodes[:3], nodes[3:]
@@ -276,7 +276,7 @@ func TestRunnerRestartsADownedNodeWithANewUID(t *testing.T) {
 	})
 }
 
-func TestRunnerReturnsWhy(t *testing.T) {
+func TestRunnerReturnsTheErrorThatStoppedItsNode(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		a := w.Start("a:1", "b:1")[0]
 		quiet := zerolog.Nop()
@@ -335,7 +335,7 @@ func TestRunnerReturnsWhy(t *testing.T) {
 }
 
 // The same over sockets: the deciding member's last message must be sent before its system stops.
-func TestTheMinorityGoesTogetherOverTCP(t *testing.T) {
+func TestAllMembersOfADownedMinorityStopAtOnceOverTCP(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	quiet := zerolog.Nop()

@@ -75,7 +75,7 @@ func TestStartWaitsUntilUp(t *testing.T) {
 	})
 }
 
-func TestStartSaysWhyNot(t *testing.T) {
+func TestStartReturnsTheCauseOfAFailedJoinOrAnInvalidConfig(t *testing.T) {
 	open := func(w *clustertest.World, cfg cluster.Config) error {
 		quiet := zerolog.Nop()
 		sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
@@ -353,7 +353,7 @@ func TestShortPartitionDoesNoHarm(t *testing.T) {
 	}
 }
 
-func TestSleeperIsShutOut(t *testing.T) {
+func TestANodeRemovedDuringALongStallStopsWhenItsLinksRecover(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1")
 		c := nodes[2]

@@ -190,7 +190,7 @@ func TestNodesCompareWhatTheyDeclare(t *testing.T) {
 	}
 }
 
-func TestEveryNodeOfManyHearsOfTheOddOne(t *testing.T) {
+func TestAllNodesOfALargeClusterDetectOneNodesDifferentSetting(t *testing.T) {
 	parts := make([]part, 30)
 	for i := range parts {
 		parts[i].declares = []Declaration{sharded("ent", "", "128")}
@@ -221,7 +221,7 @@ func TestEveryNodeOfManyHearsOfTheOddOne(t *testing.T) {
 	}
 }
 
-func TestADifferenceThatEndsIsToldOnce(t *testing.T) {
+func TestBothNodesReportThatTheirSettingsAgreeAgain(t *testing.T) {
 	all, differs := compareAll(t, part{declares: []Declaration{sharded("ent", "", "128")}}, part{declares: []Declaration{sharded("ent", "", "64")}})
 	require.Len(t, differs[1], 1)
 	require.NoError(t, all[1].declare(sharded("ent", "", "128")))

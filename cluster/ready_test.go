@@ -132,7 +132,7 @@ func TestTheOnlySeedIsThisNodeHoweverItIsWritten(t *testing.T) {
 	})
 }
 
-func TestANodeThatWaitsToBeToldSaysSo(t *testing.T) {
+func TestReadyReportsThatANodeWaitsForJoinOrForTheMinimumOfMembers(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		late := w.Open("x:1", func(c *clustertest.Config) { c.JoinLater = true })
 		require.ErrorContains(t, late.Ready(), "it waits to be told which to join")

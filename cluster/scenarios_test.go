@@ -39,7 +39,7 @@ func TestWatchesSurviveABrokenLink(t *testing.T) {
 	})
 }
 
-func TestOnlyTheEndsOfABrokenLinkAccuse(t *testing.T) {
+func TestOnlyTheTwoEndsOfABrokenLinkReportEachOtherUnreachable(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) { c.Downing = downing.Off{} }
 		nodes := w.Start("a:1", "b:1", "c:1")

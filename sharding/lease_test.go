@@ -51,7 +51,7 @@ func leased(all lease.Store) (*slowStore, func(*sharding.Config[command])) {
 
 // No shard is hosted while a node that isn't a member holds a lease, because it could be a host of
 // another cluster.
-func TestShardsWaitForStrangers(t *testing.T) {
+func TestNoShardStartsWhileANonMemberHoldsALease(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		all := lease.NewMemory()
 		_, with := leased(all)

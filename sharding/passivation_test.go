@@ -17,7 +17,7 @@ import (
 
 // The least recently used entities stop, none of their messages is lost, and the shards
 // of a node share the limit.
-func TestNoMoreEntitiesRunThanMay(t *testing.T) {
+func TestEntitiesMaxPassivatesTheLeastRecentlyUsedAndLosesNoMessage(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		one := func(c *sharding.Config[command]) { c.Shards, c.EntitiesMax = 1, 10 }
 		a := w.start("a:1", one)
@@ -46,7 +46,7 @@ func TestNoMoreEntitiesRunThanMay(t *testing.T) {
 
 // An entity has to stop but is still busy. It gets messages meanwhile, and then other entities do.
 // The entity starts again, handles its messages and stops.
-func TestAnEntityThatHasToGoTwiceDoesNotStay(t *testing.T) {
+func TestAnEntityEvictedAgainWhileItStopsHandlesItsMessagesAndThenStops(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		gate := make(chan struct{})
 		a := w.start("a:1", func(c *sharding.Config[command]) {
@@ -135,7 +135,7 @@ func TestUserFunctionsChooseTheShardAndTheID(t *testing.T) {
 	})
 }
 
-func TestOddIDsAreIDs(t *testing.T) {
+func TestEntityIDsMayContainSlashesControlCharactersAndInvalidUTF8(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1")
 		for _, id := range []string{" ", "/", "..", ".", "%2E", "a\x00b", "\xff\xfe", "日本語", "a\nb", "*", strings.Repeat("/", 170)} {

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-func TestTheSumOfAllTypesIsEven(t *testing.T) {
+func TestNodesHostEqualNumbersOfShardsAcrossAllEntityTypes(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		types := map[*node][]*sharding.Sharding[command]{}
 		grow := func(addrs ...string) {

@@ -62,7 +62,7 @@ func slowToGo(s *scripted) {
 	}
 }
 
-func TestOnlyTheLastWordOfARememberedEntityCounts(t *testing.T) {
+func TestAPassivatedEntityStaysRememberedOnlyIfItReceivesAnotherMessage(t *testing.T) {
 	for name, leavesAfter := range map[string]time.Duration{"during a hand-off": time.Second / 2, "just before a hand-off": time.Second + time.Millisecond, "at rest": 5 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, w *world) {

@@ -111,7 +111,7 @@ func (m *managed) see(older ...membership.Node) {
 // An older host comes into view, so the instance has to stop. That host gives up the singleton at once,
 // and the next instance starts here. Whatever was scheduled to stop the first instance must not stop
 // the second.
-func TestTheNextInstanceHasItsOwnTime(t *testing.T) {
+func TestTheStopTimersOfAnInstanceDoNotStopItsSuccessor(t *testing.T) {
 	manage(t, nil, func(t *testing.T, m *managed) {
 		m.see()
 		time.Sleep(2 * simMargin)

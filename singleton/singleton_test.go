@@ -276,7 +276,7 @@ func TestAnInstanceThatFailsIsReplaced(t *testing.T) {
 	})
 }
 
-func TestMessagesWaitUntilItIsFound(t *testing.T) {
+func TestAProxyBuffersTheNewestMessagesUntilAnInstanceRuns(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		web := w.start("web:1", func(c *singleton.Config[any]) { c.BufferMax = 3 }, "web")
 		for i := range 5 {
@@ -314,7 +314,7 @@ func TestConfigIsValidated(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestStartingTwiceGivesTheSame(t *testing.T) {
+func TestASecondStartReturnsTheSameRefOrRejectsOtherSettings(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		n := w.start("a:1", nil)
 		cfg := singleton.Config[any]{Name: "clerk", Role: "work", New: func() actor.Receiver[any] { return &clerk{w: w, node: "twice"} }}

@@ -80,10 +80,10 @@ func TestFreeCPUFreeMemoryAndResponsivenessFallWithLoadButNotToZero(t *testing.T
 	}
 }
 
-// TestWorkSettlesWhereThereIsRoom shows why Room multiplies its figures, and why Every is one second.
+// This test shows why Room multiplies its figures, and why Every is one second.
 // With the mean of the figures, a busy node would keep more work than it can do. With a sample every
 // three seconds, work would oscillate between nodes that are almost full.
-func TestWorkSettlesWhereThereIsRoom(t *testing.T) {
+func TestRoutedWorkConvergesToEachNodesShareOfFreeCapacity(t *testing.T) {
 	sys := testkit.New(t, actor.Config{})
 	for title, c := range map[string]struct {
 		other []float64 // each node's unrelated load, as a fraction of its processors

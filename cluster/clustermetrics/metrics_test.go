@@ -70,7 +70,7 @@ func (n *measured) knows() string {
 }
 
 // Every node knows the load of all, and forgets nodes that have gone.
-func TestAllKnowAll(t *testing.T) {
+func TestEveryNodeKnowsTheLoadsOfAllReachableMembers(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		var nodes []*measured
 		for _, addr := range []string{"a:1", "b:1", "c:1", "d:1", "e:1"} {

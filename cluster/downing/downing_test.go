@@ -197,7 +197,7 @@ func TestEachStrategyKeepsOnlyTheNodesThatItsRuleSelects(t *testing.T) {
 	}
 }
 
-func TestNothingIsDecidedWhileAllTalk(t *testing.T) {
+func TestNoStrategyDownsAnyoneWhileAllActiveMembersAreReachable(t *testing.T) {
 	for _, s := range []Strategy{KeepMajority{}, KeepOldest{}, StaticQuorum{Size: 3}, All{}, Off{}} {
 		require.Equal(t, Decision{}, s.Decide(view(t, sides("{a b c}"), 0, "", "")))
 		require.Equal(t, Decision{}, s.Decide(view(t, sides("{a b cd}"), 0, "", "ac")), "c is down already")
@@ -270,7 +270,7 @@ func dumbLargest(g *graph) []bool {
 	return best
 }
 
-func TestLargestAgreesWithItsTwin(t *testing.T) {
+func TestTheLargestConnectedGroupMatchesABruteForceSearch(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 2000 {
 		n := r.IntN(9) + 1
@@ -305,7 +305,7 @@ func TestLargePartitionIsDecidedAtOnce(t *testing.T) {
 	require.Len(t, KeepMajority{}.Decide(v).Down, 80)
 }
 
-func TestSearchWithoutEndDownsAll(t *testing.T) {
+func TestAllMembersAreDownedIfTooManyLinksAreBrokenToFindTheLargestGroup(t *testing.T) {
 	// A ring of broken links has a huge number of largest groups.
 	var members []membership.Member
 	var cut [][2]membership.Node
@@ -512,7 +512,7 @@ func TestResolver(t *testing.T) { // SB-3
 	})
 }
 
-func TestAJoiningMemberDoesNotOutliveAllThatCount(t *testing.T) { // SB-5
+func TestAJoiningMemberDownsItselfWhenADecisionDownsAllUpMembers(t *testing.T) { // SB-5
 	for _, c := range []struct {
 		title         string
 		strategy      Strategy

@@ -161,7 +161,7 @@ func TestResolverAndTheLease(t *testing.T) {
 	})
 }
 
-func TestASideThatDoesNotCountDoesNotAsk(t *testing.T) {
+func TestASideWithoutEligibleMembersDownsItselfWithoutAskingForTheLease(t *testing.T) {
 	d := LeaseMajority{}.Decide(view(t, sides("{a b} | {cj dw}"), 1, "", ""))
 	require.Equal(t, DownOwn, d.Verdict)
 	require.Equal(t, "cd", addrs(d.Down))

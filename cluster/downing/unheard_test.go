@@ -33,7 +33,7 @@ func unheard(dead byte) membership.View {
 
 // A member that is down but not removed may still count on the other side. Otherwise both
 // sides could conclude that they have a majority.
-func TestAMemberThatIsDownHereMayCountThere(t *testing.T) { // SB-1
+func TestStrategiesAssumeThatTheOtherSideMayStillCountADownedMember(t *testing.T) { // SB-1
 	t.Run("{a d} has downed e, {b c e} don't know: 2 of 4 isn't enough", func(t *testing.T) {
 		d := KeepMajority{}.Decide(unheard('e'))
 		require.Equal(t, DownAll, d.Verdict, "%v", d)

@@ -322,7 +322,7 @@ func (s slowStore) Swap(ctx context.Context, name string, old, next lease.Record
 	return s.Store.Swap(ctx, name, old, next)
 }
 
-func TestAReleaseEndsWhatIsAcquiredMeanwhile(t *testing.T) {
+func TestAReleaseDuringAnAcquireLeavesTheLeaseUnheld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		l, err := lease.New(sys, slowStore{lease.NewMemory()}, lease.Settings{Name: "x", Owner: "a"})

@@ -22,7 +22,7 @@ func carry(t testing.TB, d Delta) Delta {
 }
 
 // For any two views of a cluster, in either direction, the delta between them turns one into the other.
-func TestADeltaLeadsToTheValueItNames(t *testing.T) {
+func TestADeltaTurnsItsBaseStateIntoTheStateWithItsDigest(t *testing.T) {
 	a, b := Node{"x:1", 1}, Node{"y:1", 2}
 	for seed := range uint64(short.Count(400)) {
 		r := rand.New(rand.NewPCG(seed, 11))

@@ -192,7 +192,7 @@ func TestOnlyTheLeaderOfAConvergedViewPromotesToUpOrRemovesMembers(t *testing.T)
 
 // In any history, of all members that have the same value, at most one finds that it leads and that
 // all members that count have seen the value.
-func TestOneLeaderActsOnAValue(t *testing.T) { // MB-2
+func TestNoTwoMembersActAsLeaderOnTheSameState(t *testing.T) { // MB-2
 	acted := 0
 	for seed := range uint64(short.Count(3000)) {
 		for _, s := range history(rand.New(rand.NewPCG(seed, 6)), 4, 60) {

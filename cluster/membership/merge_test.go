@@ -122,7 +122,7 @@ func dumbMerge(a, b State) map[Node]Member {
 	return out
 }
 
-func TestMergeAgreesWithItsTwin(t *testing.T) {
+func TestMergeMatchesANaiveImplementation(t *testing.T) {
 	for seed := range uint64(300) {
 		s := history(rand.New(rand.NewPCG(seed, 6)), 3, 40)
 		merged := Merge(s[0], s[1])

@@ -62,7 +62,7 @@ func TestEntitySetsObeyTheCRDTMergeLaws(t *testing.T) {
 	})
 }
 
-func TestARollForgetsWhatHasStopped(t *testing.T) {
+func TestAnEntitySetKeepsABoundedNumberOfStoppedEntities(t *testing.T) {
 	r := entitySet{}.replaced(epochOf(1), []string{"stays"})
 	most := 0
 	for i := range 3000 {

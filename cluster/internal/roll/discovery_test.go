@@ -193,7 +193,7 @@ func TestMembersHaveTimeToRestoreARollThatAnOutageHasLost(t *testing.T) {
 	require.False(t, w.formed)
 }
 
-func TestAStrayCallsLessOften(t *testing.T) {
+func TestANodeThatIsInvitedButNeverJoinsAsksForInvitationsLessOften(t *testing.T) {
 	w := discovering()
 	w.start("b:1", members("b:1"))
 	w.start("stray:1", alone)

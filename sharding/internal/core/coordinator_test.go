@@ -95,7 +95,7 @@ func at[M any](effects []Effect) int {
 	})
 }
 
-func TestNothingIsGrantedBeforeTheDeadAreKnown(t *testing.T) {
+func TestANewCoordinatorGrantsNoShardWhileADeadHostMayStillRun(t *testing.T) {
 	t.Run("a host died just before this node joined", func(t *testing.T) {
 		self := three()[2]
 		self.UpNumber = 5 // one of the four before it is missing
@@ -184,7 +184,7 @@ func TestARegionThatLeavesIsGrantedNothing(t *testing.T) {
 	require.Equal(t, []Node{b}, sentTo[HostShard](effects), "though c hosts nothing")
 }
 
-func TestAShardMovesForBalanceOnlyWhenEveryoneHoldsBack(t *testing.T) {
+func TestARebalanceStopsAShardOnlyAfterAllRegionsBufferItsMessages(t *testing.T) {
 	s, a, b, c := settled(t)
 	effects := s.after(10 * time.Second) // b has two shards, the others none
 	require.ElementsMatch(t, []Node{a, b, c}, sentTo[BeginHandOff](effects))
@@ -270,7 +270,7 @@ func TestAnOperatorMovesAShard(t *testing.T) {
 	require.Equal(t, c, moved[0].Owner)
 }
 
-func TestALeavingRegionCanKeepNothing(t *testing.T) {
+func TestALeavingRegionCannotCancelAHandOff(t *testing.T) {
 	s, _, b, _ := settled(t)
 	s.gets(Register{Header: s.from(b), Shards: s.Shards, Leaving: true, Hosted: []Hosted{{Grant: grant(2)}}})
 	s.gets(Kept{Header: s.from(b), Grant: grant(2)})
@@ -317,7 +317,7 @@ func TestRegionsWithAnotherNumberOfShardsTakeNoPart(t *testing.T) {
 
 // The only region that hosts shards is configured with a different number of shards than the others,
 // and dies. If its number still counted, the coordinator would refuse all other regions.
-func TestTheNumberOfShardsFollowsThoseThatAreLeft(t *testing.T) {
+func TestTheShardCountOfADeadHostNoLongerAppliesAfterTheMargin(t *testing.T) {
 	all := three()
 	s := newScene(t, roster.New("", all[0].Node), all[0].Node)
 	s.see(all)
@@ -337,7 +337,7 @@ func TestTheNumberOfShardsFollowsThoseThatAreLeft(t *testing.T) {
 	require.NotEmpty(t, sends[HostShard](s.gets(GetHomes{Header: s.from(all[0].Node), Shards: []uint32{7}})))
 }
 
-func TestAMisfitComesBackWhenItFits(t *testing.T) {
+func TestARegionReportsAShardCountMismatchOnceAndClearsItWhenAccepted(t *testing.T) {
 	s := newStaleRegion(t)
 	effects := s.gets(Refused{Header: s.at(3), Shards: 64})
 	require.Contains(t, effects, ShardCountMismatch{Shards: 64})
@@ -365,7 +365,7 @@ func TestARegionResumesAShardThatDoesNotStop(t *testing.T) {
 	require.Empty(t, s.Take(), "another node has a newer grant, or this node leaves")
 }
 
-func TestARegionHoldsBeforeItSaysSo(t *testing.T) {
+func TestARegionBuffersAShardsMessagesBeforeItAcknowledgesAHandOff(t *testing.T) {
 	s := newStaleRegion(t)
 	s.gets(Homes{Header: s.at(2), Homes: []Home{{Shard: 1, Node: s.c, Epoch: grant(1).Epoch}}})
 	effects := s.gets(BeginHandOff{Header: s.at(2), ID: 1, Owner: s.c, Shards: []uint32{1}})
@@ -404,7 +404,7 @@ func TestNobodyHearsWhereAShardIsWhileItMoves(t *testing.T) {
 }
 
 // A leaving region reports that it hosts a shard, and another region waits for that shard.
-func TestAHoldFollowsTheHome(t *testing.T) {
+func TestAWaitingRegionLearnsAShardsHostBeforeItsHandOffBegins(t *testing.T) {
 	s, a, _, c := settled(t)
 	granted := s.gets(GetHomes{Header: s.from(a), Shards: []uint32{6}})
 	s.gets(GetHomes{Header: s.from(c), Shards: []uint32{6}})

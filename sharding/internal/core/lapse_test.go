@@ -206,7 +206,7 @@ func TestARegionWithoutItsLeaseTurnsGrantsDown(t *testing.T) {
 	require.Empty(t, sends[Stopped](gets(used, 1)), "its entities are still stopping")
 }
 
-func TestTheNextEndIsThatOfTheOldestRenewal(t *testing.T) {
+func TestNextEndReturnsTheEarliestFutureExpiryOfAHeldLease(t *testing.T) {
 	t0 := time.Unix(1000, 0)
 	a, b := lease.Record{Version: 1, Owner: "a", TTL: 3 * time.Second}, lease.Record{Version: 1, Owner: "b", TTL: 3 * time.Second}
 	var l Leases

@@ -43,7 +43,7 @@ func (l *layout) counts() (c []int) {
 	return c
 }
 
-func TestAllocateTakesTheFewest(t *testing.T) {
+func TestLeastShardsAllocatesToTheUpToDateHostWithTheFewestShards(t *testing.T) {
 	require.Equal(t, 2, LeastShards{}.Allocate(0, layoutOf(1, 1, 0).hosts))
 	require.Equal(t, 0, LeastShards{}.Allocate(0, layoutOf(1, 1).hosts), "ties go by address")
 	require.Equal(t, -1, LeastShards{}.Allocate(0, nil))
@@ -90,7 +90,7 @@ func TestNothingMovesBetweenVersions(t *testing.T) {
 	require.Empty(t, LeastShards{}.Rebalance(l.owners, l.hosts))
 }
 
-func TestOtherShardsMoveInPlaceOfThoseThatCan(t *testing.T) {
+func TestRebalanceSkipsAShardThatCannotMoveAndPicksOthers(t *testing.T) {
 	l := layoutOf(4, 0)
 	l.owners[0] = -1
 	require.Equal(t, []int{1, 2}, LeastShards{Relative: 1}.Rebalance(l.owners, l.hosts))
@@ -124,7 +124,7 @@ func TestRebalancingEndsWithShardCountsThatDifferByAtMostOne(t *testing.T) {
 
 // When a host joins, only the shards that it takes over move. A shard is on the same node for every
 // entity type.
-func TestConsistentHashingMovesOnlyWhatIsTaken(t *testing.T) {
+func TestConsistentHashingMovesShardsOnlyToTheHostThatJoins(t *testing.T) {
 	s := ConsistentHashing{Limit: 1000}
 	l := layoutOf(1000, 0, 0, 0)
 	l.apply(s, s.Rebalance(l.owners, l.hosts))
@@ -143,7 +143,7 @@ func TestConsistentHashingMovesOnlyWhatIsTaken(t *testing.T) {
 	require.Len(t, ConsistentHashing{}.Rebalance(make([]int, 1000), l.hosts), 10, "ten at a time")
 }
 
-func TestExternalFollowsWhatItIsTold(t *testing.T) {
+func TestExternalPlacesShardsOnTheNodesThatLocateReturns(t *testing.T) {
 	where := map[int]string{0: "b:1", 1: "nobody:1"}
 	s := External{Locate: func(shard int) string { return where[shard] }}
 	l := layoutOf(3, 0)

@@ -32,7 +32,7 @@ func TestAdmissionKeepsTheOrderOfEachSenderAndServesAllDependents(t *testing.T) 
 	}
 }
 
-func TestADependentBringsNoAskFromOutsideAlong(t *testing.T) {
+func TestServingADependentDeliversEarlierTellsButSkipsAsksOfNonActorsIfOrderAllows(t *testing.T) {
 	outside, tell, dependent := Request{1, ServeAll, true}, Request{1, ServeAll, false}, Request{1, ServeDependents, false}
 	require.Equal(t, []bool{true, false, true}, ServeReads.Select([]Request{tell, outside, dependent}))
 	require.Equal(t, []bool{true, true, true}, ServeReads.Select([]Request{outside, tell, dependent}), "the tell may be from that asker")

@@ -151,7 +151,7 @@ func TestAProxyFollowsNoLateNews(t *testing.T) {
 	})
 }
 
-func TestAPromiseOfTheOldHostIsGivenOnlyWhenItIsTrue(t *testing.T) {
+func TestOnlyALiveHostWhoseInstanceHasStoppedConfirmsAHandOver(t *testing.T) {
 	s := newStale(t, nodeA)
 	require.Empty(t, s.gets(HandOverToMe{From: nodeB}), "it runs the instance")
 	s.set(nodeA, membership.Leaving)
@@ -171,7 +171,7 @@ func TestAPromiseOfTheOldHostIsGivenOnlyWhenItIsTrue(t *testing.T) {
 	require.Empty(t, down.gets(HandOverToMe{From: nodeB}))
 }
 
-func TestAnInstanceWaitsForAllThatItsPredecessorsSaw(t *testing.T) {
+func TestAnInstanceStartsOnlyOnceItsHostKnowsAllMembersThatThePreviousHostKnew(t *testing.T) {
 	s := newStale(t, nodeB)
 	s.set(nodeA, membership.Exiting)
 	require.False(t, does[StartInstance](s.gets(HandOverDone{From: nodeA, UpTo: 4})), "the last host knew a member that this node hasn't seen")
@@ -261,7 +261,7 @@ func TestOnlyOlderHostsThatLiveAreAskedToHandOver(t *testing.T) {
 
 // An older host was hidden for a long time and comes back. The younger one stops its instance,
 // and completes the stop even if the older one disappears again.
-func TestAHostThatGivesUpDoesSoToTheEnd(t *testing.T) {
+func TestAHostFinishesStoppingItsInstanceEvenIfTheOlderHostDisappearsAgain(t *testing.T) {
 	s := &stale{t: t, now: time.Unix(1000, 0)}
 	a := membership.Member{Node: nodeA, Status: membership.Up, UpNumber: 1}
 	b := membership.Member{Node: nodeB, Status: membership.Up, UpNumber: 2}

@@ -140,7 +140,7 @@ func TestWithoutLookupsNothingIsFormed(t *testing.T) {
 	require.Equal(t, []string{point(1)}, c.Points(now))
 }
 
-func TestTheMarginBeginsAgain(t *testing.T) {
+func TestARestartedContactPointRestartsTheWaitBeforeFormingACluster(t *testing.T) {
 	c, now := core.New(core.Config{Self: node(1), Cluster: "shop", Required: 2, Margin: margin, Fresh: fresh}), time.Unix(1000, 0)
 	second := func(other core.Answer) core.Decision {
 		now = now.Add(time.Second)
