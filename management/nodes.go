@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/internal/sched"
@@ -39,7 +40,9 @@ func (h nodesHandler) figures(w http.ResponseWriter, r *http.Request) {
 	asks := askStatsOf(sys)
 	for _, region := range sharding.Regions(sys) {
 		s := region.Stats()
-		body.Types = append(body.Types, typeFiguresOf(region.Name(), s, asks))
+		figures := typeFiguresOf(region.Name(), s, asks)
+		figures.BuiltIn = component.IsBuiltInEntityType(sys, region.Name())
+		body.Types = append(body.Types, figures)
 		body.Shards, body.Entities, body.Waiting = body.Shards+s.Shards, body.Entities+s.Entities, body.Waiting+s.Waiting
 	}
 	for reason := actor.DropStopped; reason <= actor.DropOverloaded; reason++ {

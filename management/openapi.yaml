@@ -769,6 +769,7 @@ components:
       properties:
         type: {type: string}
         entities: {type: integer}
+        builtIn: {type: boolean, description: "True if Troupe runs these entities for its own purposes, such as the workers of reminders"}
         delivered: {type: integer, description: Messages to entities on this node}
         failed: {type: integer, description: Failures of entities on this node}
         asksFailed: {type: integer, description: "Asks of this node that timed out, were not delivered, or were answered with a failure"}
@@ -848,6 +849,7 @@ components:
         shardsStarted: {type: integer}
         shardsStopped: {type: integer}
         shardsStuck: {type: integer}
+        builtIn: {type: boolean, description: "True if Troupe runs these entities for its own purposes, such as the workers of reminders"}
     Hosts:
       type: object
       required: [type, coordinator, active, nodes]

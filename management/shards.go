@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/internal/sched"
 	"github.com/troupe-go/troupe/sharding"
@@ -57,7 +58,7 @@ func (h shardsHandler) regions(w http.ResponseWriter, _ *http.Request) {
 		body.Types = append(body.Types, adminapi.Region{
 			Type: region.Name(), Coordinator: coordinator.Addr, Registered: registered, Shards: s.Shards, Entities: s.Entities, Waiting: s.Waiting,
 			Activated: s.Activated, Passivated: s.Passivated, Failed: s.Failed, ShardsStarted: s.ShardsStarted, ShardsStopped: s.ShardsStopped,
-			ShardsStuck: s.ShardsStuck,
+			ShardsStuck: s.ShardsStuck, BuiltIn: component.IsBuiltInEntityType(h.cl.System(), region.Name()),
 		})
 	}
 	writeJSON(w, http.StatusOK, body)

@@ -2,6 +2,9 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +19,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/management"
+	"github.com/troupe-go/troupe/persistence/reminder"
+	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -38,6 +43,60 @@ func TestTopPrintsTablesOfNodesEntityTypesAndActors(t *testing.T) {
 		require.Contains(t, enter(s.managements, "troupe top -every 1ms"), "at least 500ms\nexit status 2\n")
 		require.Contains(t, enter(handlers{}, "troupe top"), "connection refused\nexit status 4\n")
 	})
+}
+
+func TestTopShowsTroupesOwnEntitiesApart(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		cl := s.nodes[0]
+		// The program's own daemon has a name that looks like one of Troupe's.
+		_, err := sharding.StartDaemon(cl, sharding.DaemonConfig[add]{
+			Name: "reminders-sent", Count: 2, New: func(sharding.Worker) runtime.Receiver[add] { return &cart{} },
+		})
+		require.NoError(t, err)
+		reminders, err := reminder.New(cl.System(), reminder.Config[any]{Name: "cart", Store: &reminder.Memory{}, Workers: 3})
+		require.NoError(t, err)
+		require.NoError(t, reminders.Start(cl, func(string) runtime.Ref[any] { return runtime.Ref[any]{} }))
+		entities := func() (all int) {
+			for _, region := range sharding.Regions(cl.System()) {
+				all += region.Stats().Entities
+			}
+			return all
+		}
+		carts := sharding.Regions(cl.System())[0].Stats().Entities
+		require.Eventually(t, func() bool { return entities() == carts+2+3 }, time.Minute, 100*time.Millisecond)
+
+		got := enter(s.managements, "troupe top")
+		require.Regexp(t, fmt.Sprintf(`(?m)^10\.0\.0\.1:2551 +[\d.]+.iB +\S+B +%d `, carts+2), got)
+		require.Regexp(t, `(?m)^cart .*\nreminders-sent +2 +2 +0\nreminders-cart \(Troupe's own\) +3 +3 +0$`, got)
+
+		answer := httptest.NewRecorder()
+		request := httptest.NewRequest("GET", "http://10.0.0.1:8558/api/v1/figures", nil)
+		request.Header.Set("Authorization", "Bearer "+token)
+		s.managements["10.0.0.1:8558"].ServeHTTP(answer, request)
+		require.Equal(t, 200, answer.Code, answer.Body.String())
+		var figures adminapi.Figures
+		require.NoError(t, json.Unmarshal(answer.Body.Bytes(), &figures))
+		require.Equal(t, carts+2+3, figures.Entities, "the API counts all entities")
+	})
+}
+
+func TestTopAppliesTheMarkOfOneNodeToOlderNodes(t *testing.T) {
+	node := func(name string, marks bool) adminapi.Node[*adminapi.Figures] {
+		return adminapi.Node[*adminapi.Figures]{Node: name, Figures: &adminapi.Figures{
+			Entities: 14, Types: []adminapi.TypeFigures{{Type: "reminders-trip", Entities: 4, BuiltIn: marks}, {Type: "trip", Entities: 10}},
+		}}
+	}
+	p := page{now: sample{of: "old:1", sort: "oldest"}}
+	p.now.types.Types = []adminapi.Region{{Type: "reminders-trip", Entities: 4}, {Type: "trip", Entities: 10}}
+	p.now.nodes.Nodes = append(p.now.nodes.Nodes, node("old:1", false))
+	got := strings.Join(p.text(40), "\n")
+	require.Regexp(t, `(?m)^old:1 +0B +0B +14 `, got, "a name alone doesn't make a type Troupe's own")
+	require.NotContains(t, got, "Troupe's own")
+
+	p.now.nodes.Nodes = append(p.now.nodes.Nodes, node("new:1", true), adminapi.Node[*adminapi.Figures]{Node: "lost:1", Error: "no answer"})
+	got = strings.Join(p.text(40), "\n")
+	require.Regexp(t, `(?m)^old:1 +0B +0B +10 .*\nnew:1 +0B +0B +10 `, got)
+	require.Regexp(t, `(?m)^trip +0 +10 +0\nreminders-trip \(Troupe's own\) +0 +4 +0$`, got)
 }
 
 func TestThePageFitsTheTerminal(t *testing.T) {

@@ -109,6 +109,8 @@ func (s *service) start(cl *cluster.Cluster, entity func(id string) actor.PID) e
 	if err != nil {
 		return fmt.Errorf("reminders %q: %w", s.cfg.Name, err)
 	}
+	// Mark the name only now: if the start has failed, it may belong to a type of the program.
+	component.MarkBuiltInEntityType(cl.System(), name)
 	s.daemon.Store(daemon)
 	return nil
 }

@@ -22,3 +22,24 @@ func IsBuiltIn(sys *actor.System, singleton string) bool {
 	_, marked := registry.Get(singleton)
 	return marked
 }
+
+// builtInEntityType is the registry entry of an entity type that belongs to Troupe itself.
+type builtInEntityType struct{}
+
+// MarkBuiltInEntityType records that Troupe has started the named entity type for its own purposes,
+// as it does for the workers of reminders. The dashboard and "troupe top" show such entities apart
+// from the program's. Sagas and the program's daemons aren't built in.
+func MarkBuiltInEntityType(sys *actor.System, name string) {
+	// If Put fails, the entities are merely counted among the program's.
+	_ = Put(sys, name, builtInEntityType{})
+}
+
+// IsBuiltInEntityType reports whether [MarkBuiltInEntityType] was called for the named entity type.
+func IsBuiltInEntityType(sys *actor.System, name string) bool {
+	registry, err := RegistryOf[builtInEntityType](sys)
+	if err != nil {
+		return false
+	}
+	_, marked := registry.Get(name)
+	return marked
+}

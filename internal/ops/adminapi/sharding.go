@@ -51,6 +51,9 @@ type Region struct {
 	ShardsStarted uint64 `json:"shardsStarted"`
 	ShardsStopped uint64 `json:"shardsStopped"`
 	ShardsStuck   uint64 `json:"shardsStuck"`
+	// BuiltIn is set if Troupe runs the entities for its own purposes. Nodes of release 0.8 and
+	// earlier never set it.
+	BuiltIn bool `json:"builtIn,omitempty"`
 }
 
 // Regions lists the regions of a node.
@@ -95,6 +98,8 @@ type TypeFigures struct {
 	// is a histogram of this node's asks, without the empty buckets.
 	AsksFailed uint64          `json:"asksFailed"`
 	Latency    []LatencyBucket `json:"latency"`
+	// BuiltIn has the same meaning as [Region].BuiltIn.
+	BuiltIn bool `json:"builtIn,omitempty"`
 }
 
 // LatencyBucket is one bucket of a latency histogram. It counts the sampled asks with a latency

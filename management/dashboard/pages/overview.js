@@ -32,9 +32,21 @@ export async function load({ signal, staying }) {
 	const [nodes, events] = await Promise.all([get("api/v1/nodes", {}, signal), get("api/v1/events", { limit: 30 }, signal)]);
 	const now = new Map();
 	for (const n of nodes.nodes) if (n.figures) now.set(n.node, { ...n.figures, ...rates(last.get(n.node), n.figures) });
+	separateBuiltIn([...now.values()]);
 	last = now;
 	sample([...now.values()]);
 	return { first: samples.length === 1, nodes, now, events: events.events.filter((e) => !e.role).slice(0, 8) };
+}
+
+// separateBuiltIn splits each node's entities into the program's and those that Troupe runs for its
+// own purposes. Nodes of release 0.8 don't mark Troupe's types, so a mark from any node applies to all.
+function separateBuiltIn(nodes) {
+	const builtIn = new Set(nodes.flatMap((n) => n.types ?? []).filter((t) => t.builtIn).map((t) => t.type));
+	for (const n of nodes) {
+		for (const t of n.types ?? []) t.builtIn = builtIn.has(t.type);
+		n.builtInEntities = sum(n.types?.filter((t) => t.builtIn) ?? [], "entities");
+		n.programEntities = n.entities - n.builtInEntities;
+	}
 }
 
 // rates returns the changes per second between two samples of a node.
@@ -60,7 +72,8 @@ const sum = (all, name) => all.reduce((total, n) => total + (n[name] ?? 0), 0);
 function sample(all) {
 	if (samples.length && Date.now() - samples.at(-1).at > pause) samples.length = 0;
 	samples.push({
-		at: Date.now(), entities: sum(all, "entities"), messages: sum(all, "receivedRate"), letters: sum(all, "lettersRate"),
+		at: Date.now(), entities: sum(all, "programEntities"), builtIn: sum(all, "builtInEntities"),
+		messages: sum(all, "receivedRate"), letters: sum(all, "lettersRate"),
 		heap: sum(all, "heapBytes"), queued: sum(all, "queuedBytes"), lettersTotal: sum(all, "deadLetters"),
 	});
 	if (samples.length > samplesMax) samples.shift();
@@ -129,7 +142,7 @@ function condition(c, cluster) {
 function typeTotals(now) {
 	const all = new Map();
 	for (const t of [...now.values()].flatMap((n) => n.types ?? [])) {
-		const total = all.get(t.type) ?? { key: t.type, entities: 0, latencies: new Map() };
+		const total = all.get(t.type) ?? { key: t.type, builtIn: t.builtIn, entities: 0, latencies: new Map() };
 		total.entities += t.entities;
 		for (const name of ["deliveredRate", "failedRate", "asksFailedRate"]) if (t[name] !== undefined) total[name] = (total[name] ?? 0) + t[name];
 		for (const [bound, n] of t.latencies ?? []) total.latencies.set(bound, (total.latencies.get(bound) ?? 0) + n);
@@ -144,9 +157,9 @@ function quantile(latencies, share) {
 	return [...latencies].sort(([a], [b]) => a - b).find(([, n]) => n > 0 && (left -= n) <= 0)?.[0];
 }
 
-function types(now) {
+function types(name, rows) {
 	const failures = (n) => h("span", { class: n > 0 ? "bad" : undefined }, rate(n));
-	return table("Entity types", [
+	return table(name, [
 		{ head: "Type", class: "first", cell: (t) => h("a", { href: "#shards?" + new URLSearchParams({ type: t.key }) }, t.key) },
 		{ head: "Entities", class: "n", cell: (t) => count(t.entities) },
 		{ head: "Requests/s", class: "n", cell: (t) => rate(t.deliveredRate) },
@@ -154,7 +167,7 @@ function types(now) {
 		{ head: "Failed entities/s", class: "n", cell: (t) => failures(t.failedRate) },
 		{ head: "Half of asks within", class: "n", cell: (t) => latency(quantile(t.latencies, 0.5)) },
 		{ head: "99 % within", class: "n", cell: (t) => latency(quantile(t.latencies, 0.99)) },
-	], typeTotals(now), "No node has started a type of entities.");
+	], rows, "No node has started a type of entities.");
 }
 
 // projections renders the projections that most need attention: failing ones first, then by lag.
@@ -179,7 +192,7 @@ function figures() {
 	const now = samples.at(-1);
 	const past = (name) => samples.slice(1).map((s) => s[name]); // the first sample has no rates
 	return h("dl", { class: "figures" },
-		figure("Entities", count(now.entities), "running", past("entities")),
+		figure("Entities", count(now.entities), now.builtIn > 0 ? `running, and ${count(now.builtIn)} of Troupe's own` : "running", past("entities")),
 		figure("Messages", samples.length > 1 ? rate(now.messages) : "–", "a second, between nodes", past("messages")),
 		figure("Dead letters", samples.length > 1 ? rate(now.letters) : "–", `a second, ${count(now.lettersTotal)} so far`, past("letters")),
 		figure("Waiting to be sent", bytes(now.queued), "", past("queued")),
@@ -193,7 +206,7 @@ function members(now, cluster) {
 			m.address === cluster.leader && tag("leader"), m.address === cluster.oldest && tag("oldest"), m.address === cluster.self && tag("this node")] },
 		{ head: "Status", cell: (m) => status(m, cluster) },
 		{ head: "Roles", cell: (m) => m.roles.join(", ") || "–" },
-		{ head: "Entities", class: "n", cell: (m) => count(now.get(m.address)?.entities) },
+		{ head: "Entities", class: "n", cell: (m) => count(now.get(m.address)?.programEntities) },
 		{ head: "In mailboxes", class: "n", cell: (m) => count(now.get(m.address)?.mailboxMessages) },
 		{ head: "Sent/s", class: "n", cell: (m) => rate(now.get(m.address)?.sentRate) },
 		{ head: "Received/s", class: "n", cell: (m) => rate(now.get(m.address)?.receivedRate) },
@@ -213,11 +226,13 @@ function roles(cluster) {
 
 export function view(data, { cluster }) {
 	const all = conditions(data, cluster);
+	const totals = typeTotals(data.now), builtIn = totals.filter((t) => t.builtIn);
 	return [
 		headline(all, cluster),
 		all.length > 0 && h("section", { class: "concerns", "aria-label": "Conditions" }, h("ul", {}, all.map((c) => condition(c, cluster)))),
 		figures(),
-		h("section", {}, h("h2", {}, "Entity types"), types(data.now)),
+		h("section", {}, h("h2", {}, "Entity types"), types("Entity types", totals.filter((t) => !t.builtIn))),
+		builtIn.length > 0 && h("section", { key: "built-in" }, h("h2", {}, "Troupe's own entities"), types("Troupe's own entities", builtIn)),
 		projections(lag),
 		h("section", {}, h("h2", {}, "Members"), members(data.now, cluster),
 			data.nodes.next && h("p", { class: "soft" }, `Figures are those of the first ${data.nodes.next} members.`)),

@@ -15,8 +15,9 @@ const movesMax = 100;
 const highlighted = 6000; // how long a moved shard is highlighted, in ms
 
 export async function load({ query, signal }) {
-	const types = (await get("cluster/shards", {}, signal)).entityTypeKeys;
-	const type = types.includes(query.type) ? query.type : types[0];
+	// Troupe's own types come last, so that the page opens with one of the program's.
+	const types = (await get("api/v1/shards", {}, signal)).types.toSorted((a, b) => !b.builtIn - !a.builtIn);
+	const { type, builtIn } = types.find((t) => t.type === query.type) ?? types[0] ?? {};
 	if (!type) return { types };
 	const name = encodeURIComponent(type);
 	const [map, found] = await Promise.all([
@@ -25,7 +26,7 @@ export async function load({ query, signal }) {
 	]);
 	if (memory.type !== type) memory = fresh(type);
 	remember(map);
-	return { types, type, map, found };
+	return { types, type, builtIn, map, found };
 }
 
 // remember records each shard's current host, and detects the moves since the last refresh.
@@ -201,15 +202,16 @@ function finder({ query, go }, found) {
 		found && h("p", { role: "status" }, found.shard === undefined ? found.why : [`Shard ${found.shard}`, found.node && [" on ", h("code", {}, found.node)], `: ${found.why}. `, h("a", { href: entityHref(found) }, "Show the entity")]));
 }
 
-export function view({ types, type, map, found }, context) {
+export function view({ types, type, builtIn, map, found }, context) {
 	const { cluster, go } = context;
 	if (!type) return [h("h1", {}, "Shards"), h("p", {}, "No type of entities has been started on this node.")];
 	const entities = [...memory.homes.values()].reduce((sum, s) => sum + s.entities, 0);
 	const homeless = memory.slots.get("").length;
 	return [
 		h("div", { class: "head" }, h("h1", {}, type), h("p", { class: "soft" }, `${plural(memory.homes.size, "shard")}, ${plural(entities, "entity", "entities")}`,
-			homeless > 0 && `, ${plural(homeless, "shard")} without a host`, !map.active && ", the coordinator is starting"),
-			types.length > 1 && h("label", {}, "Type ", h("select", { onchange: (e) => go({ type: e.target.value, id: undefined }) }, types.map((t) => h("option", { selected: t === type }, t))))),
+			builtIn && " of Troupe's own", homeless > 0 && `, ${plural(homeless, "shard")} without a host`, !map.active && ", the coordinator is starting"),
+			types.length > 1 && h("label", {}, "Type ", h("select", { onchange: (e) => go({ type: e.target.value, id: undefined }) },
+				types.map((t) => h("option", { value: t.type, selected: t.type === type }, t.builtIn ? `${t.type} (Troupe's own)` : t.type))))),
 		h("div", { class: "split" }, h("div", { class: "picture" }, picture(map, cluster, found)),
 			h("div", { class: "side" }, finder(context, found), h("section", {}, h("h2", {}, "Moves"), moves(cluster)))),
 		h("section", {}, h("h2", {}, "Hosts"), hosts(map, cluster)),
