@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/ops/logging"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 func reasonOf(err error) DropReason {
@@ -142,12 +143,37 @@ const maxBrief = 512
 // brief shortens and escapes a ref for logs, because another node may have made up its
 // path.
 func brief(pid PID) string {
-	text, more := pid.String(), ""
+	text, more := describeRef(pid), ""
 	if len(text) > maxBrief {
 		text, more = text[:maxBrief], "…"
 	}
 	q := strconv.Quote(text)
 	return q[1:len(q)-1] + more
+}
+
+// describeRef returns the text for pid in a log line. It describes an ask in words, because the
+// number in an ask's path is random and identifies nothing that a reader could look up. The same
+// goes for any temporary ref whose number is the sentinel tempOver.
+func describeRef(pid PID) string {
+	at := pid.Location()
+	var text string
+	switch {
+	case pid.IsZero():
+		return pid.String()
+	case wire.IsAskPath(at.Path):
+		text = "an ask"
+	case isTemp(at.Path) && at.ID == tempOver:
+		text = "a temporary receiver"
+	default:
+		return at.String()
+	}
+	if at.Addr != "" {
+		text += " on " + at.Addr
+	}
+	if at.ID == tempOver {
+		text += " that has ended"
+	}
+	return text
 }
 
 func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {

@@ -89,6 +89,32 @@ func TestDeadLettersAreLogged(t *testing.T) {
 	require.Subset(t, lines[1], map[string]any{"type": "int", "total": 2.0})
 }
 
+func TestDeadLettersDescribeAsksInWords(t *testing.T) {
+	sys, j := loggedSystem(t)
+	askers := make(chan actor.PID, 1)
+	silent := spawn(t, sys, "silent", func(ctx *actor.Context) { askers <- ctx.Sender() })
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var asker actor.PID
+	var received sync.WaitGroup
+	received.Go(func() { asker = <-askers; cancel() })
+	_, err := actor.AskAs[int](ctx, silent, any("question"))
+	require.ErrorIs(t, err, context.Canceled)
+	received.Wait()
+
+	asker.Tell(7)
+	_, err = actor.AskAs[int](t.Context(), sys.RefAt("", "/user/nobody"), any("question"))
+	require.ErrorIs(t, err, actor.ErrDeadLetter)
+	lines := j.about("dead letter")
+	require.Len(t, lines, 2)
+	require.Subset(t, lines[0], map[string]any{"to": "an ask that has ended", "reason": "late reply"})
+	require.Subset(t, lines[1], map[string]any{"to": "troupe://test/user/nobody", "from": "an ask"})
+
+	parsed, err := sys.ParseRef(asker.String())
+	require.NoError(t, err, "only the log describes the ref in words")
+	require.Equal(t, asker.Location(), parsed.Location())
+}
+
 // After ten lines, dead letters aren't logged for a while. The next line has their count.
 func TestDeadLettersDoNotFloodTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
