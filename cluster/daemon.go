@@ -504,7 +504,7 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	event := last.event()
 	concurrent.Store(&d.c.last, last) // from here on, the heartbeat actor neither sends nor answers
 	d.heartbeats.Tell(actor.PoisonPill{})
-	logEvent(ctx, event)
+	logEnd(ctx, event, len(d.core.View().Members()) > 0)
 	d.tell(Change{View: d.c.emptyView(), Events: []membership.Event{event}})
 	if reason == membership.Downed {
 		d.c.lastReceipt = d.remover.announceStop(d.core.View())

@@ -148,17 +148,29 @@ func endOf(events []membership.Event) []membership.Event {
 // logEvent logs a cluster event, at a level that reflects its importance to operators.
 func logEvent(ctx *actor.Context, e membership.Event) {
 	level := zerolog.InfoLevel
-	switch e := e.(type) {
+	switch e.(type) {
 	case membership.UnreachableMember, membership.MemberDowned, membership.OtherCluster, membership.UnreachableZone:
 		level = zerolog.WarnLevel
 	case membership.LeaderChanged, membership.RoleLeaderChanged, membership.ZoneEvent:
 		level = zerolog.DebugLevel
-	case membership.Ended:
-		if e.Reason != membership.Left {
-			level = zerolog.ErrorLevel
-		}
 	}
 	ctx.Log().WithLevel(level).Msg(e.String())
+}
+
+// logEnd logs the end of this node's membership. hasMembers indicates whether the node's last view
+// lists any member. A requested stop is logged as a sentence, because the event's own text reads
+// like a failure. That text stays, because programs receive it as [actor.System.StopReason].
+func logEnd(ctx *actor.Context, e membership.Ended, hasMembers bool) {
+	switch {
+	case e.Reason != membership.Left:
+		ctx.Log().Error().Msg(e.String())
+	case e.Detail == "":
+		ctx.Log().Info().Msg("this node has left the cluster")
+	case !hasMembers:
+		ctx.Log().Info().Msg("this node stops before it has joined a cluster")
+	default:
+		ctx.Log().Info().Msg("this node stops before it has finished leaving the cluster: " + e.Detail)
+	}
 }
 
 type (

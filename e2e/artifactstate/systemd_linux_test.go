@@ -87,5 +87,5 @@ func TestSystemdRuns(t *testing.T) {
 	})
 	systemctl("stop", "artifactstate")
 	require.Equal(t, "Result=success\nExecMainStatus=0", systemctl("show", "--property=Result,ExecMainStatus", "artifactstate"))
-	require.Contains(t, p.do(t, "exec", "machine", "journalctl", "--unit=artifactstate", "--output=cat"), "ended: left")
+	require.Contains(t, p.do(t, "exec", "machine", "journalctl", "--unit=artifactstate", "--output=cat"), "this node has left the cluster")
 }
