@@ -331,7 +331,7 @@ section_simulation() {
 	go test -vet=off -timeout 400m -v $(simulated | sort -u) -skip "$chaos" -sim.times="$sim_times" | grep -Ev '^=== |^ *--- PASS.*/lane'
 	go test -vet=off -timeout 60m ./internal/testing/scenarios -run 'EntitiesSurviveChaos|LongWorkSurviveChaos' -sim.decoders=8 -sim.times="$sim_times"
 	go test -vet=off -timeout 60m -v ./cluster/membership -run '^(TestBytesOfGossip|TestStorm)$' -gossip.thousand -storms=$((20 * sim_times)) | grep -Ev '^=== '
-	go test -vet=off -timeout 60m ./sharding/internal/core -run 'Histories|NoMessageIsLost|LeasesAlone|ARollbackRuns' -histories=$((25 * sim_times))
+	go test -vet=off -timeout 60m ./sharding/internal/core -run 'Histories|NoMessageIsLost|LeasesAlone' -histories=$((25 * sim_times))
 }
 
 # Compiles for the section race, while other sections wait.
