@@ -28,7 +28,8 @@ const endID = "end"
 // event then has the type "end". A browser's EventSource reconnects once more, receives the status
 // 204, and stops. A new client still receives the final state. Unlike a [View], final receives the
 // whole state, even if that has an Inspect method. It must not block, because the clients of an
-// entity share its calls unless the route has a View.
+// entity share its calls unless the route has a View. It should depend only on the state: nothing
+// calls it when time passes, and a new client may receive a result that is up to a second old.
 func Until[S any](final func(state troupe.State[S]) bool) Option {
 	end := &streamEnd{state: reflect.TypeFor[S](), final: func(state any) bool { return final(state.(troupe.State[S])) }}
 	return end.option(final != nil)
