@@ -7,7 +7,7 @@ replace github.com/troupe-go/troupe => ../..
 require (
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270103153245-9271d4ba92ad
+	github.com/troupe-go/troupe v0.0.0-20270104163203-2b570004874f
 	go.opentelemetry.io/contrib/exporters/autoexport v0.72.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.72.0
 	go.opentelemetry.io/otel v1.48.0
