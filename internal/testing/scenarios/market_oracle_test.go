@@ -81,7 +81,7 @@ func (l *jobLog) Deliver(event any, _ actor.PID) error {
 
 // isProtocolMessage reports whether only Troupe can send values of a type, and they carry no message of the application.
 func isProtocolMessage(t reflect.Type) bool {
-	if t == nil || t.Kind() != reflect.Struct || strings.Contains(t.PkgPath(), "/testkit/") {
+	if t == nil || t.Kind() != reflect.Struct || strings.HasSuffix(t.PkgPath(), "_test") || strings.Contains(t.PkgPath(), "/testkit/") {
 		return false
 	}
 	carries := slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Type == reflect.TypeFor[any]() })
@@ -89,7 +89,7 @@ func isProtocolMessage(t reflect.Type) bool {
 }
 
 // carrierPackages leaves out delivery and ddata, whose orders and elements have the type of a job.
-var carrierPackages = regexp.MustCompile(`/(singleton|receptionist|sharding|client)\b`)
+var carrierPackages = regexp.MustCompile(`/(troupe|actor)/(singleton|receptionist|sharding|client)\b`)
 
 // jobIn returns the id of a job, or of the job in a carrier between nodes, which a full mailbox drops as a whole. It
 // returns 0 for other messages.
