@@ -225,14 +225,24 @@ func TestAStoppingNodeSendsTheLastSharedStateFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, _ := start(t, func(c *charity, api *httpapi.API) {
 			httpapi.Live(api, "GET /shared/{id}", c.reader, centsAfter(func(int) { time.Sleep(50 * time.Millisecond) }))
-			httpapi.Live(api, "GET /own/{id}", c.reader, smallAmounts)
+			// The stop reads the last state and cancels the requests concurrently. This View stays busy
+			// with an earlier state until its request is cancelled, which fixes the order.
+			httpapi.Live(api, "GET /own/{id}", c.reader, httpapi.View(func(r *http.Request, f PublicFund) (int, error) {
+				if f.Cents > 0 {
+					<-r.Context().Done()
+				}
+				return f.Cents, nil
+			}))
 		})
 		shared, own := openStreams(t, node, "/shared/a", 5, "0"), openStreams(t, node, "/own/a", 5, "0")
-		donateCents(t, node, 5)
+		donateCents(t, node, 2)
+		requireNextData(t, shared, "2")
+		time.Sleep(time.Second) // each View receives that state
+
+		donateCents(t, node, 3)
 		node.System().BeginStop("test")
-		for _, s := range shared {
-			require.Equal(t, "5", s.Next().Data)
-		}
+		requireNextData(t, shared, "5")
+		requireNextData(t, own, "2")
 		for _, s := range append(shared, own...) {
 			require.Regexp(t, `"status":503.*"retryable":true`, s.Next().Data)
 		}
