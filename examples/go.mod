@@ -14,7 +14,7 @@ require (
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
 	github.com/troupe-go/troupe v0.0.0-20270104171418-8200c361d7be
-	github.com/troupe-go/troupe/httpapi v0.0.0-20270104171419-92c024abd946
+	github.com/troupe-go/troupe/httpapi v0.0.0-20270104173721-423ed65f791d
 	github.com/troupe-go/troupe/kafka v0.0.0-20270104171419-92c024abd946
 	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270104171419-92c024abd946
 	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270104171419-92c024abd946
