@@ -172,10 +172,7 @@ func (g *Gate) evictOldest() time.Duration {
 	}
 	g.idle.Remove(oldest)
 	g.evicted++
-	conn := c.conn
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn()
-	}
+	conn := withoutTLS(c.conn)
 	// Only the reading half is closed at first, so that a request that has just arrived gets an answer.
 	// On Windows, that wouldn't wake the reader.
 	grace := evictionGrace
@@ -184,6 +181,14 @@ func (g *Gate) evictOldest() time.Duration {
 	}
 	c.idle, c.closing = nil, time.AfterFunc(grace, func() { _ = conn.Close() })
 	return evictAfter
+}
+
+// withoutTLS returns the connection that carries conn if that uses TLS, and otherwise conn.
+func withoutTLS(conn net.Conn) net.Conn {
+	if secure, ok := conn.(*tls.Conn); ok {
+		return secure.NetConn()
+	}
+	return conn
 }
 
 // pressure returns the two reasons for refusing a request on this connection. evicted reports that

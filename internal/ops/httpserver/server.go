@@ -95,8 +95,20 @@ func Start(server *http.Server, port *Port, failed func(error)) (*Server, error)
 func newServer(server *http.Server, from connSource) *Server {
 	s := &Server{http: server, connSource: from, conns: conns{open: map[net.Conn]bool{}}}
 	s.hijacked.ending, s.hijacked.end = context.WithCancelCause(context.Background())
-	handler, observer := server.Handler, server.ConnState
+	handler, extend, observer := server.Handler, server.ConnContext, server.ConnState
+	server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
+		if extend != nil {
+			ctx = extend(ctx, conn)
+		}
+		return context.WithValue(ctx, sendQueueKey{}, &sendQueue{conn: conn})
+	}
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor > 1 {
+			if q, ok := r.Context().Value(sendQueueKey{}).(*sendQueue); ok {
+				q.add(1, 0)
+				defer q.add(-1, 0)
+			}
+		}
 		if isUpgrade(r) { // the response must have "Connection: Upgrade", not "close"
 			s.hijacked.serve(w, r, handler)
 			return
