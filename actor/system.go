@@ -74,6 +74,7 @@ type System struct {
 	askLimits   askLimits
 	suspended   suspendedActors
 	shutdown    *shutdown.Coordinator
+	calls       shutdown.Calls
 	gone        Latch
 	// life is cancelled when the system has stopped, after the latch of [System.Stopped] has
 	// opened.

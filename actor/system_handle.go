@@ -12,7 +12,7 @@ type runtimeOf struct{ sys *System }
 func (s *System) registerHandle() {
 	h := &handle.System[PID]{
 		Refs: runtimeOf{s}, Asks: runtimeOf{s}, Supervision: runtimeOf{s}, Visitor: visitor{},
-		Account: s.account, Gates: &s.gates.Node, Budget: s.shutdown.Budget(), Mistakes: &s.mistakes.Reporter,
+		Account: s.account, Gates: &s.gates.Node, Budget: s.shutdown.Budget(), Calls: &s.calls, Mistakes: &s.mistakes.Reporter,
 	}
 	if s.sendable != nil {
 		h.Sendable = s.checkSent

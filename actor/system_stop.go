@@ -70,9 +70,17 @@ func (s *System) awaitStop(ctx context.Context) error {
 		return fmt.Errorf("stop system %s: %w; still there: %v", s.name, s.stopLate(ctx), s.alive(10))
 	}
 	if s.own != nil && !s.waitFor(ctx, d.Budget().Allow(s.clock.Now(), s.stopTimeout), s.own.close()) {
-		return fmt.Errorf("stop system %s: %w; the actors have stopped, but work they started with actor.Go goes on without heeding its context", s.name, s.stopLate(ctx))
+		return fmt.Errorf("stop system %s: %w; the actors have stopped, but %s", s.name, s.stopLate(ctx), s.describeUnfinishedWork())
 	}
 	return d.Status().Failure
+}
+
+// describeUnfinishedWork explains what still runs on the executor after all actors have stopped.
+func (s *System) describeUnfinishedWork() string {
+	if calls := s.calls.Running(); len(calls) > 0 {
+		return "these functions, which must not block, haven't returned: " + strings.Join(calls, "; ")
+	}
+	return "work they started with actor.Go goes on without heeding its context"
 }
 
 // waitFor waits for g until d has passed or ctx is done, and reports whether g is open.

@@ -29,6 +29,8 @@ type System[PID any] struct {
 	Gates *loadshed.Node
 	// Budget divides the time for the system's shutdown among the phases.
 	Budget *shutdown.Budget
+	// Calls names the program's functions that would delay the end of the shutdown if they blocked.
+	Calls *shutdown.Calls
 
 	// Mistakes reports the programming errors that the runtime detects in user actors.
 	Mistakes *mistake.Reporter
