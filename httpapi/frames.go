@@ -45,10 +45,24 @@ func (rt *route) followFrames(r *http.Request, id string, yield func(*frame, err
 	render := func(state any, seq uint64, deleted bool) (any, error) {
 		return rt.render(nil, rt.target.stateOf(id, state, seq, deleted))
 	}
-	routebridge.FollowShared(r.Context(), rt.target.reader, id, rt, render)(func(shared any, err error) bool {
+	// Only a SharedView promises to ignore the time. Inspect, MarshalJSON and Until may read the clock.
+	renderer := routebridge.Renderer{Key: rt, Render: render, Name: rt.describeRendering(), DependsOnlyOnState: rt.view != nil}
+	routebridge.FollowRendered(r.Context(), rt.target.reader, id, renderer)(func(shared any, err error) bool {
 		f, _ := shared.(*frame) // nil with an error
 		return yield(f, err)
 	})
+}
+
+// describeRendering names the program's functions that the rendering of a shared frame calls.
+func (rt *route) describeRendering() string {
+	functions := "Inspect or MarshalJSON"
+	if rt.until != nil {
+		functions = "Until, " + functions
+	}
+	if rt.view != nil {
+		functions = "SharedView, " + functions
+	}
+	return functions + " in the route " + rt.pattern.text
 }
 
 // render returns the frame of a state. r is nil if the frame is shared.

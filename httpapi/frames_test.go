@@ -1,19 +1,23 @@
 package httpapi_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/httpapi"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
@@ -58,11 +62,12 @@ func TestTheViewersOfARouteAndEntityShareEachRendering(t *testing.T) {
 			httpapi.Live(api, "GET /plain/{id}", c.reader, counted)
 		})
 		shared, plain := openStreams(t, node, "/shared/a", 20, "0"), openStreams(t, node, "/plain/a", 20, `{"cents":0,"donor":""}`)
+		untils.Store(0) // the plain route has rendered the first state again for each new viewer
 		donateCents(t, node, 5)
 		requireNextData(t, shared, "5")
 		requireNextData(t, plain, `{"cents":5,"donor":""}`)
 		openStreams(t, node, "/shared/a", 1, "5")
-		require.Equal(t, []int64{2, 2}, []int64{views.Load(), untils.Load()})
+		require.Equal(t, []int64{2, 1}, []int64{views.Load(), untils.Load()})
 		openStreams(t, node, "/shared/b", 1, "0")
 
 		node.Request("DELETE", "/funds/a", "")
@@ -90,6 +95,63 @@ func TestEachViewerOfASharedViewIsAuthorizedAndBeginsWithACurrentRendering(t *te
 		time.Sleep(time.Hour)
 		require.Equal(t, "[5,1]", ada.Events("/shared/a").Next().Data)
 	})
+}
+
+func TestARouteWithoutAViewRendersTheStateAgainForNewViewers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var untils atomic.Int64
+		closesAt := time.Now().Add(time.Hour)
+		node, _ := start(t, func(c *charity, api *httpapi.API) {
+			httpapi.Live(api, "GET /plain/{id}", c.reader, httpapi.Until(func(troupe.State[Fund]) bool {
+				untils.Add(1)
+				defer time.Sleep(10 * time.Millisecond)
+				return time.Now().After(closesAt)
+			}))
+		})
+		time.Sleep(time.Until(closesAt) - 100*time.Millisecond)
+		node.Events("/plain/a").Next()
+		time.Sleep(200 * time.Millisecond)
+
+		var viewers sync.WaitGroup
+		for range 100 {
+			viewers.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				response := httptest.NewRecorder()
+				node.Handler().ServeHTTP(response, httptest.NewRequestWithContext(ctx, "GET", "/plain/a", nil))
+				assert.Contains(t, response.Body.String(), "event: end")
+			})
+		}
+		viewers.Wait()
+		require.LessOrEqual(t, untils.Load(), int64(3), "viewers that arrive together share a rendering")
+	})
+}
+
+func TestTheErrorOfAStopNamesTheRouteWhoseFunctionBlocks(t *testing.T) {
+	for name, option := range map[string]func(block func()) httpapi.Option{
+		"SharedView": func(block func()) httpapi.Option { return centsAfter(func(int) { block() }) },
+		"Until": func(block func()) httpapi.Option {
+			return httpapi.Until(func(troupe.State[Fund]) bool { block(); return false })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				release := make(chan struct{})
+				defer close(release)
+				node, _ := start(t, func(c *charity, api *httpapi.API) {
+					httpapi.Live(api, "GET /blocked/{id}", c.reader, option(func() { <-release }))
+					httpapi.Live(api, "GET /healthy/{id}", c.reader, option(func() {}))
+				})
+				node.Events("/healthy/a").Next()
+				go node.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/blocked/a", nil))
+				synctest.Wait()
+				err := node.Stop(t.Context())
+				require.ErrorIs(t, err, actor.ErrTimeout)
+				require.Regexp(t, name+".* in the route GET /blocked/{id}", err.Error())
+				require.NotRegexp(t, "healthy|actor.Go", err.Error())
+			})
+		})
+	}
 }
 
 func TestASharedViewWorksOnRoutesWithoutAStream(t *testing.T) {

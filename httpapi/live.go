@@ -9,6 +9,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/internal/ops/routebridge"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -28,8 +29,8 @@ const endID = "end"
 // event then has the type "end". A browser's EventSource reconnects once more, receives the status
 // 204, and stops. A new client still receives the final state. Unlike a [View], final receives the
 // whole state, even if that has an Inspect method. It must not block, because the clients of an
-// entity share its calls unless the route has a View. It should depend only on the state: nothing
-// calls it when time passes, and a new client may receive a result that is up to a second old.
+// entity share its calls unless the route has a View. It should depend only on the state, because
+// nothing calls it when time passes. On a route with a [SharedView], it must.
 func Until[S any](final func(state troupe.State[S]) bool) Option {
 	end := &streamEnd{state: reflect.TypeFor[S](), final: func(state any) bool { return final(state.(troupe.State[S])) }}
 	return end.option(final != nil)
@@ -73,6 +74,8 @@ func (rt *route) serveLive(w http.ResponseWriter, r *http.Request, id string) (e
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
 		r = r.WithContext(ctx)
+		// A client skips states only while a write blocks, but the kernel would first accept megabytes.
+		defer routebridge.LimitUnsent(ctx)()
 		stream := &eventStream{node: rt.service.node, w: w, cancel: cancel}
 		defer stream.close()
 		if r.Method != http.MethodHead {

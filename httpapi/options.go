@@ -133,6 +133,11 @@ func View[T, V any](convert func(r *http.Request, value T) (V, error)) Option {
 // ends all their streams, and a call that blocks delays them all. convert may change the value that
 // it receives, and runs concurrently for different entities. A route has one view: the last View or
 // SharedView among its options.
+//
+// On a Live route, convert must depend only on the state, and so must the state's Inspect method and
+// the function of [Until]. A new client may receive a result that was computed for an earlier one,
+// and keeps it until the state changes. If the result should change at a certain time, store that
+// change, for example with a reminder, or use a View.
 func SharedView[T, V any](convert func(value T) (V, error)) Option {
 	v := &view{from: reflect.TypeFor[T](), to: reflect.TypeFor[V](), shared: true, convert: func(_ *http.Request, value any) (any, error) {
 		typed, _ := value.(T) // encode has checked the type; a nil interface becomes the zero T

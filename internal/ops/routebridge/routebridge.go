@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
+	"github.com/troupe-go/troupe/internal/ops/httpserver"
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/readers/states"
 )
@@ -20,12 +21,34 @@ func Redact(state any) (any, error) { return reading.Redact(state) }
 // Reader is a troupe.Reader with any type arguments.
 type Reader = reading.Reader
 
-// FollowShared is like the method Follow of reader, but yields the result of render for a copy of each
-// state, or its error. The callers on a node that pass the same reader, id and key share one call of
-// render for each state, and must not change its result.
-func FollowShared(ctx context.Context, reader Reader, id string, key any, render func(state any, seq uint64, deleted bool) (any, error)) iter.Seq2[any, error] {
-	return reading.TypeOf(reader).FollowShared(ctx, id, key, func(s states.State) (any, error) { return render(s.Value, s.Seq, s.Deleted) })
+// Renderer converts the states of an entity for the clients of one route.
+type Renderer struct {
+	// Key identifies the route.
+	Key any
+	// Render converts a copy of a state.
+	Render func(state any, seq uint64, deleted bool) (any, error)
+	// Name describes the program's functions that Render calls, for the error of a stop that they delay.
+	Name string
+	// DependsOnlyOnState lets a new client receive a result that is up to a second old.
+	DependsOnlyOnState bool
 }
+
+// FollowRendered is like the method Follow of reader, but yields the result of r.Render for each state,
+// or its error. The callers on a node that pass the same reader, id and r.Key share those results, and
+// must not change them.
+func FollowRendered(ctx context.Context, reader Reader, id string, r Renderer) iter.Seq2[any, error] {
+	render := func(s states.State) (any, error) { return r.Render(s.Value, s.Seq, s.Deleted) }
+	return reading.TypeOf(reader).FollowShared(ctx, id, reading.Renderer{Key: r.Key, Render: render, Name: r.Name, DependsOnlyOnState: r.DependsOnlyOnState})
+}
+
+// FollowShared is the form of [FollowRendered] that module httpapi of release 0.9 calls.
+func FollowShared(ctx context.Context, reader Reader, id string, key any, render func(state any, seq uint64, deleted bool) (any, error)) iter.Seq2[any, error] {
+	return FollowRendered(ctx, reader, id, Renderer{Key: key, Render: render, Name: "SharedView or Until of a Live route", DependsOnlyOnState: true})
+}
+
+// LimitUnsent keeps the kernel from queueing much data for the client of the request with the context
+// ctx. The limit ends with ctx, or at the call of lift, which must precede the handler's return.
+func LimitUnsent(ctx context.Context) (lift func()) { return httpserver.LimitUnsent(ctx) }
 
 // RemembersCommands reports whether a receiver recognises repeated commands. receiver is the name of
 // an entity type, or the path of a singleton's ref. known is false unless package troupe has started

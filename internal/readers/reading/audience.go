@@ -14,20 +14,29 @@ import (
 	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
-// reuseFor is how long new followers receive an existing rendering of the current state. A rendering
-// may depend on the time, but a crowd that arrives together should still share one.
+// reuseFor is how long new followers may receive an existing rendering of the current state, if
+// [Renderer].DependsOnlyOnState is set.
 const reuseFor = time.Second
 
 var errGoexit = errors.New("a function that renders the state has called runtime.Goexit")
 
-// Render converts a state, which it may change, into the value that followers receive.
-type Render func(states.State) (any, error)
+// Renderer describes how the followers that share their renderings of an entity obtain them.
+type Renderer struct {
+	// Key identifies the followers that share their renderings.
+	Key any
+	// Render converts a state, which it may change, into the value that followers receive.
+	Render func(states.State) (any, error)
+	// Name describes the program's functions that Render calls, for the error of a stop that they delay.
+	Name string
+	// DependsOnlyOnState lets a new follower receive a rendering from before it joined. Otherwise it
+	// waits for a new one, because the result may have changed with the time.
+	DependsOnlyOnState bool
+}
 
 // audience is the set of an entity's followers that share their renderings. It keeps only the newest
 // rendering, and makes one at a time. followers.mu guards its fields.
 type audience struct {
-	key       any
-	render    Render
+	Renderer
 	followers int
 	joined    uint64 // number of the refresh request that the newest follower has made
 
@@ -38,7 +47,7 @@ type audience struct {
 	endPause    *actor.Latch // opened to end the wait for notBefore; may be nil
 }
 
-// rendering is the result of one call of a [Render] function. The zero value stands for none.
+// rendering is the result of one call of [Renderer].Render. The zero value stands for none.
 type rendering struct {
 	state    states.State // the sequence number of the rendered state, and the rendered value
 	err      error
@@ -46,19 +55,19 @@ type rendering struct {
 	finished time.Time
 }
 
-// FollowShared is like [Type.Follow], but yields the result of render for each state, or its error.
-// All followers of the entity that pass the same key share one call of one of their functions, and
+// FollowShared is like [Type.Follow], but yields the result of r.Render for each state, or its error.
+// All followers of the entity that pass the same r.Key share one call of one of their functions, and
 // must not change its result. The call has its own goroutine, so it depends on no follower.
-func (t *Type) FollowShared(ctx context.Context, entityID string, key any, render Render) iter.Seq2[any, error] {
+func (t *Type) FollowShared(ctx context.Context, entityID string, r Renderer) iter.Seq2[any, error] {
 	return func(yield func(any, error) bool) {
-		t.follow(ctx, entityID, &audience{key: key, render: render}, func(s states.State, err error) bool { return yield(s.Value, err) })
+		t.follow(ctx, entityID, &audience{Renderer: r}, func(s states.State, err error) bool { return yield(s.Value, err) })
 	}
 }
 
 // joinAudience adds the newest follower of v to the audience that has the key of wanted, which is
 // wanted itself if there is none yet. The caller must hold followers.mu.
 func (v *followedEntity) joinAudience(wanted *audience) *audience {
-	i := slices.IndexFunc(v.audiences, func(a *audience) bool { return a.key == wanted.key })
+	i := slices.IndexFunc(v.audiences, func(a *audience) bool { return a.Key == wanted.Key })
 	if i < 0 {
 		i, v.audiences = len(v.audiences), append(v.audiences, wanted)
 	}
@@ -93,7 +102,8 @@ func (all *followers) updateRendering(v *followedEntity, a *audience) {
 		return
 	}
 	r, now := &a.rendering, all.of.sys.Clock().Now()
-	hasNewFollower, isReusable := r.served < min(a.joined, v.served), r.err == nil && now.Sub(r.finished) < reuseFor
+	hasNewFollower := r.served < min(a.joined, v.served)
+	isReusable := a.DependsOnlyOnState && r.err == nil && now.Sub(r.finished) < reuseFor
 	if r.served > 0 && r.state.Seq == v.latest.Seq && (isReusable || !hasNewFollower) {
 		r.served = v.served
 		return
@@ -129,7 +139,8 @@ func (all *followers) renderLatest(v *followedEntity, a *audience) {
 	defer contain.PanicAs(&r.err)
 	state, _ = all.of.detach(state)
 	turn.Leave()
-	r.state.Value, r.err = a.render(state)
+	defer all.of.calls.Begin(a.Name)()
+	r.state.Value, r.err = a.Render(state)
 }
 
 // awaitTurn joins l in the group with the given key, and waits until turn is admitted. The caller must

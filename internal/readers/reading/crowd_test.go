@@ -134,6 +134,81 @@ func TestOnlyALargeStateIsRefreshedAfterAPause(t *testing.T) {
 	}
 }
 
+// crowdSize is the number of followers that [onBusyNode] starts.
+const crowdSize = 20
+
+// onBusyNode starts a crowd of followers with the context ctx, and changes their state while all work
+// seems slow. A line then admits one follower at a time, with a gap after each. Each follower calls
+// received for the changed state. onBusyNode returns when all have done so, or have failed.
+func onBusyNode(ctx context.Context, t *testing.T, word string, shared bool, received func()) *service {
+	s, clock := &service{}, &racingClock{}
+	var cfg troupetest.Config
+	cfg.Settings.System.Clock = clock
+	s.node = troupetest.Start(t, s.setup, cfg)
+	s.count(t, "a", word)
+	proceed := func(seq uint64, err error) bool {
+		if seq == 2 {
+			received()
+		}
+		return err == nil && seq < 2
+	}
+	var crowd sync.WaitGroup
+	for range crowdSize {
+		crowd.Go(func() {
+			if !shared {
+				s.reader.Follow(ctx, "a")(func(state troupe.State[tally], err error) bool { return proceed(state.Seq, err) })
+				return
+			}
+			renderer := reading.Renderer{Key: "key", Render: func(state states.State) (any, error) { return state.Seq, nil }}
+			reading.TypeOf(s.reader).FollowShared(ctx, "a", renderer)(func(rendered any, err error) bool {
+				seq, _ := rendered.(uint64)
+				return proceed(seq, err)
+			})
+		})
+	}
+	synctest.Wait()
+	s.count(t, "a", "x") // the search is pausing, so the refresh comes later
+	clock.isRacing.Store(true)
+	crowd.Wait()
+	clock.isRacing.Store(false)
+	return s
+}
+
+func TestOnABusyNodeEachKindOfFollowerWaitsInItsLine(t *testing.T) {
+	const smallGap, largeGap = 2 * time.Millisecond, 100 * time.Microsecond
+	for name, c := range map[string]struct {
+		word   string
+		shared bool
+		gap    time.Duration
+	}{
+		"copies of a small state":      {"small", false, smallGap},
+		"copies of a large state":      {bulkyWord, false, largeGap},
+		"a rendering of a large state": {bulkyWord, true, smallGap},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				times := make(chan time.Time, crowdSize)
+				onBusyNode(t.Context(), t, c.word, c.shared, func() { times <- time.Now() })
+				require.Len(t, times, crowdSize)
+				for range crowdSize - 2 {
+					<-times
+				}
+				secondLast, last := <-times, <-times
+				require.Equal(t, c.gap, last.Sub(secondLast))
+			})
+		})
+	}
+}
+
+func TestFollowersThatGiveUpInALineDoNotBlockIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, giveUp := context.WithCancel(t.Context())
+		defer giveUp()
+		s := onBusyNode(ctx, t, "small", false, giveUp)
+		require.Equal(t, 2, s.follow(t, "a").next().Value.Total)
+	})
+}
+
 func TestTheLastStateArrivesBeforeTheErrorOfAStop(t *testing.T) {
 	afterSlowCopy(t, bulkyWord, func(t *testing.T, s *service, f follower) {
 		s.count(t, "a", "y")
@@ -187,7 +262,7 @@ func TestARenderingOfALostStateIsDiscarded(t *testing.T) {
 			}
 			return words, nil
 		}
-		go reading.TypeOf(s.reader).FollowShared(t.Context(), "a", "key", render)(func(words any, err error) bool {
+		go reading.TypeOf(s.reader).FollowShared(t.Context(), "a", reading.Renderer{Key: "key", Render: render})(func(words any, err error) bool {
 			return err == nil && last.Swap(words) == nil
 		})
 		private := s.follow(t, "a")

@@ -6,11 +6,13 @@ import (
 	"iter"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/stopping/shutdown"
 	"github.com/troupe-go/troupe/internal/storage/clone"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -43,6 +45,7 @@ type Type struct {
 	// running is cancelled only when the actor system has stopped, so reads still work while HTTP
 	// requests are drained.
 	running   context.Context
+	calls     *shutdown.Calls
 	cloner    clone.Cloner
 	changes   changeSource
 	followers followers
@@ -80,7 +83,7 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 		return nil, err
 	}
 	running := ending.New()
-	t := &Type{cfg: cfg, sys: sys, running: running}
+	t := &Type{cfg: cfg, sys: sys, running: running, calls: access.System(sys).Calls}
 	t.followers = followers{of: t, lines: lines, cachedEntities: map[followedKey]*followedEntity{}}
 	if cfg.Hosts != nil {
 		c := &client{sys: sys, typeName: cfg.Name, hosts: cfg.Hosts}
