@@ -26,6 +26,7 @@ import (
 //
 // The projection rebuilds states from events, so StateProjection returns an error for an entity
 // type with DeleteEvents. Recent states are cached in memory, up to [ProjectionConfig].StateBytes.
+// Each event costs a copy of the state, so use [Projection] if states have thousands of entries.
 func StateProjection[S any](n *Node, name string, of sharding.Region, handle func(ctx context.Context, state State[S], event projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
 	p := stateProjection{name: name, of: of, state: reflect.TypeFor[S]()}

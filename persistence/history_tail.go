@@ -2,17 +2,34 @@ package persistence
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
-// Limits of the events in a [states.Tail]. Its newest event may exceed maxTailBytes.
-const maxTailEvents, maxTailBytes = 128, 64 << 10
+// extent is a limit on the number of events and on the size of their payloads.
+type extent struct{ events, bytes int }
+
+// A [states.Tail] normally holds at most the first of these extents, which a journal reads with one
+// query. After a burst it may hold the second, because a shared append alone exceeds the first. In both
+// cases, the newest event may exceed the limit on bytes.
+const (
+	quietTailEvents, quietTailBytes = 128, 64 << 10
+	burstTailEvents, burstTailBytes = AppendMax, 4 * maxGatheredBytes
+)
+
+// burstKeptFor is how long a tail keeps the events of a burst, so that readers that are still busy with
+// an earlier tail needn't query the journal.
+const burstKeptFor = time.Second
+
+// errTooMany reports that an entity has more new events than a read was to add to a tail.
+var errTooMany = errors.New("the new events don't fit")
 
 // ReadTail implements [states.Cursor].
 func (c *cursor) ReadTail(ctx context.Context, earlier states.Tail) (states.Tail, error) {
@@ -26,10 +43,12 @@ func (s *storage) readTail(l *idleTimeout, earlier states.Tail) (states.Tail, er
 	if err != nil || highest == 0 {
 		return states.Tail{Fingerprints: []states.Fingerprint{{}}}, err
 	}
-	end := earlier.End().Seq
-	if len(earlier.Fingerprints) > 0 && end <= highest && highest-end <= maxTailEvents {
-		tail, err := s.extendTail(l, earlier, highest)
-		if !errors.Is(err, errReplaced) && !errors.Is(err, ErrCorrupt) {
+	if len(earlier.Fingerprints) > 0 && earlier.End().Seq <= highest {
+		tail, err := s.extendTail(l, s.cfg.Journal, earlier, highest, extent{quietTailEvents, quietTailBytes})
+		if errors.Is(err, errTooMany) {
+			tail, err = s.extendTailByBurst(l, earlier, highest)
+		}
+		if !errors.Is(err, errTooMany) && !errors.Is(err, errReplaced) && !errors.Is(err, ErrCorrupt) {
 			return tail, err
 		}
 	}
@@ -40,41 +59,70 @@ func (s *storage) readTail(l *idleTimeout, earlier states.Tail) (states.Tail, er
 	return states.Tail{Fingerprints: []states.Fingerprint{{Seq: highest, Sum: last.Sum}}}, nil
 }
 
-// extendTail returns a copy of earlier that has the events up to highest, and has dropped its oldest
-// events as needed. It returns errReplaced if events were lost or deleted, or if the new ones don't
-// fit. Reading more would take several queries, between which the journal could lose events.
-func (s *storage) extendTail(l *idleTimeout, earlier states.Tail, highest uint64) (states.Tail, error) {
+// extendTailByBurst is like extendTail, for more events than one query reads. The journal could lose
+// events between two queries, and the tail would then join the lost history to the new one. So the last
+// event is read first, and the replay must end with it.
+func (s *storage) extendTailByBurst(l *idleTimeout, earlier states.Tail, highest uint64) (states.Tail, error) {
+	last, err := s.fingerprintAt(l, highest)
+	if err != nil || last.Seq == 0 {
+		return states.Tail{}, cmp.Or(err, errReplaced)
+	}
+	return s.extendTail(l, s.expecting(last), earlier, highest, extent{burstTailEvents, burstTailBytes})
+}
+
+// extendTail returns a copy of earlier that has the events of journal up to highest, and has dropped its
+// oldest events as needed. It returns errReplaced if events were lost or deleted, and errTooMany if the
+// new ones exceed most.
+func (s *storage) extendTail(l *idleTimeout, journal Journal, earlier states.Tail, highest uint64, most extent) (states.Tail, error) {
 	end := earlier.End()
-	events := s.replayAfter(l, s.cfg.Journal, end, highest)
+	events := s.replayAfter(l, journal, end, highest)
 	switch {
+	case highest-end.Seq > uint64(most.events):
+		return states.Tail{}, errTooMany
 	case end.Sum == 0 && end.Seq == highest:
 		return states.Tail{}, errReplaced // the event may have been repaired, and have a fingerprint now
 	case end.Sum == 0:
-		events = s.cfg.Journal.Replay(l, s.cfg.ID, end.Seq+1, highest)
+		events = journal.Replay(l, s.cfg.ID, end.Seq+1, highest)
 	}
-	tail, size := states.Tail{Events: slices.Clone(earlier.Events), Fingerprints: slices.Clone(earlier.Fingerprints)}, 0
+	var added states.Tail
+	size := 0
 	for e, err := range events {
-		if err != nil {
+		switch {
+		case err != nil:
 			return states.Tail{}, err
+		case e.Seq != end.Seq+1 || e.Name == DeletedName:
+			return states.Tail{}, errReplaced
+		case size >= most.bytes:
+			return states.Tail{}, errTooMany
 		}
-		if e.Seq != tail.End().Seq+1 || e.Name == DeletedName || size >= maxTailBytes {
-			break
-		}
-		tail.Events = append(tail.Events, states.StoredEvent{Seq: e.Seq, Epoch: e.Epoch, Time: e.Time, Name: e.Name, Payload: e.Payload})
-		tail.Fingerprints, size = append(tail.Fingerprints, s.fingerprint(e)), size+len(e.Payload)
+		end, size = s.fingerprint(e), size+len(e.Payload)
+		added.Events = append(added.Events, states.StoredEvent{Seq: e.Seq, Epoch: e.Epoch, Time: e.Time, Name: e.Name, Payload: e.Payload})
+		added.Fingerprints = append(added.Fingerprints, end)
 		l.progress()
 	}
-	if tail.End().Seq != highest {
+	if end.Seq != highest {
 		return states.Tail{}, errReplaced
 	}
-	dropped := len(earlier.Events)
-	for ; dropped > 0 && len(tail.Events)-dropped < maxTailEvents; dropped-- {
-		size += len(tail.Events[dropped-1].Payload)
-		if size > maxTailBytes {
-			break
+	first := firstKept(earlier.Events, extent{len(added.Events), size}, l.progress())
+	return states.Tail{
+		Events: slices.Concat(earlier.Events[first:], added.Events), Fingerprints: slices.Concat(earlier.Fingerprints[first:], added.Fingerprints),
+	}, nil
+}
+
+// firstKept returns the index of the oldest event in earlier that a tail keeps at the time now, if it
+// also holds the newer events of the extent held.
+func firstKept(earlier []states.StoredEvent, held extent, now time.Time) int {
+	for i, e := range slices.Backward(earlier) {
+		most := extent{quietTailEvents, quietTailBytes}
+		if now.Sub(e.Time).Abs() < burstKeptFor { // the writer's clock may be ahead
+			most = extent{burstTailEvents, burstTailBytes}
+		}
+		held = extent{held.events + 1, held.bytes + len(e.Payload)}
+		if held.events > most.events || held.bytes > most.bytes {
+			return i + 1
 		}
 	}
-	return states.Tail{Events: slices.Delete(tail.Events, 0, dropped), Fingerprints: tail.Fingerprints[dropped:]}, nil
+	return 0
 }
 
 // EventsAfter implements [states.Cursor].
@@ -91,7 +139,7 @@ func (s *storage) eventsAfter(ctx context.Context, at *states.Fingerprint, tail 
 	if at.Sum == 0 && at.Seq == end.Seq {
 		*at = end
 	}
-	if i := slices.Index(tail.Fingerprints, *at); i >= 0 {
+	if i := tail.Index(*at); i >= 0 {
 		for ; i < len(tail.Events); i++ {
 			e := eventOf(tail.Events[i])
 			e.Payload = bytes.Clone(e.Payload) // a decoded value may refer to it, and the tail is shared

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -172,6 +173,63 @@ func TestAThousandListenersMakeTheQueriesOfOne(t *testing.T) {
 	idle, _ = measure(1000, 1000)
 	require.InDelta(t, idleOne.searches, idle.searches, 2)
 	require.LessOrEqual(t, idle.reads, int64(6*1001), "each entity is checked for lost events once in 10 s")
+}
+
+func TestListenersShareTheirQueriesDuringABurst(t *testing.T) {
+	for name, words := range map[string][]string{"many events": numbered(600), "large events": repeated(strings.Repeat("x", 4000), 50)} {
+		t.Run(name, func(t *testing.T) {
+			const listeners, appends = 20, 5
+			s := &service{}
+			journal := s.useSpy()
+			s.run(t, func(t *testing.T) {
+				s.count(t, "a", "first")
+				var all []listener
+				for range listeners {
+					all = append(all, s.listen(t, 0))
+					all[len(all)-1].expect("first")
+				}
+				before := journal.replays.Load()
+				for range appends { // the listeners are busy meanwhile
+					s.count(t, "a", words...)
+					time.Sleep(50 * time.Millisecond)
+				}
+				for _, l := range all {
+					l.expect(slices.Repeat(words, appends)...)
+				}
+				require.LessOrEqual(t, journal.replays.Load()-before, int64(3*appends))
+			})
+		})
+	}
+}
+
+func TestTheEventsOfABurstAreNotCachedForLong(t *testing.T) {
+	s := &service{}
+	journal := s.useSpy()
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "first")
+		l := s.listen(t, 0)
+		l.expect("first")
+		s.count(t, "a", numbered(600)...)
+		time.Sleep(8 * time.Second) // includes a periodic refresh
+		before := journal.replays.Load()
+		l.expect(numbered(600)...)
+		require.Greater(t, journal.replays.Load(), before, "the listener has read the journal itself")
+	})
+}
+
+// The journal loses events in the middle of the replay that reads a burst, as it may between two pages.
+func TestABurstNeverJoinsLostEventsToNewOnes(t *testing.T) {
+	s := &service{}
+	journal := s.useSpy()
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "kept")
+		l := s.listen(t, 0)
+		l.expect("kept")
+		lose := func() { replace(t, s, 1, repeated("new", 600)...) }
+		journal.betweenPages.Store(&lose)
+		s.count(t, "a", repeated("lost", 600)...)
+		l.expect(repeated("new", 600)...)
+	})
 }
 
 func TestEventsFailsBeyondTheEndOfTheJournal(t *testing.T) {

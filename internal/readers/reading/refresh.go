@@ -134,10 +134,13 @@ func readTail(ctx context.Context, cursor states.Cursor, r *refresh) error {
 		}
 	}
 	tail, err := cursor.ReadTail(ctx, known)
-	if err != nil || wasRead && tail.End() == known.End() {
+	if err != nil {
 		return err
 	}
-	r.state = states.State{Value: tail, Seq: r.state.Seq + 1}
+	r.state.Value = tail // even without new events, because it may have dropped those of a burst
+	if !wasRead || tail.End() != known.End() {
+		r.state.Seq++
+	}
 	return nil
 }
 

@@ -186,6 +186,7 @@ type spy struct {
 	failEvery         atomic.Int64           // every n-th replay fails
 	perEvent          atomic.Int64           // delay of each event
 	beforeReplay      atomic.Pointer[func()] // called once
+	betweenPages      atomic.Pointer[func()] // called once, after a replay has yielded 200 events
 	damaged           sync.Map               // has a key for each uint64 number whose event fails its checksum
 	hang              atomic.Bool            // replays of ids that end in "hung" block until their context is done
 	hanging           atomic.Int64           // number of blocked replays
@@ -222,6 +223,13 @@ func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[
 		j.open.Add(1)
 		defer j.open.Add(-1)
 		j.Memory.Replay(ctx, id, from, to)(func(e persistence.Event, err error) bool {
+			if e.Seq == from+200 {
+				if between := j.betweenPages.Swap(nil); between != nil {
+					(*between)()
+					j.Memory.Replay(ctx, id, e.Seq, to)(yield)
+					return false
+				}
+			}
 			if _, damaged := j.damaged.Load(e.Seq); damaged {
 				yield(persistence.Event{}, persistence.ErrCorrupt)
 				return false

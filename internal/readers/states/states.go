@@ -81,6 +81,16 @@ func (t Tail) End() Fingerprint {
 	return t.Fingerprints[len(t.Fingerprints)-1]
 }
 
+// Index returns the index of event in t.Fingerprints, or -1 if it isn't there.
+func (t Tail) Index(event Fingerprint) int {
+	if later := t.End().Seq - event.Seq; later < uint64(len(t.Fingerprints)) {
+		if i := len(t.Fingerprints) - 1 - int(later); t.Fingerprints[i] == event {
+			return i
+		}
+	}
+	return -1
+}
+
 // ErrGone means that the journal lacks the events needed to rebuild the requested state: they were
 // deleted, or aren't stored yet.
 var ErrGone = errors.New("the events of that state aren't in the journal")
