@@ -110,6 +110,10 @@ const levelsPerStack = 4096
 // detach turns the shallow copy in variable v into a deep copy, by replacing everything that v
 // refers to with copies.
 func (w *walk) detach(v reflect.Value) {
+	if v.Kind() == reflect.String { // this frequent case needs no look-up of the type
+		w.bytes += v.Len()
+		return
+	}
 	if w.isOpaque(v.Type()) {
 		return
 	}
@@ -128,8 +132,6 @@ func (w *walk) detach(v reflect.Value) {
 
 func (w *walk) detachParts(v reflect.Value) {
 	switch v.Kind() {
-	case reflect.String:
-		w.bytes += v.Len()
 	case reflect.Array:
 		w.detachElements(v)
 	case reflect.Struct:
@@ -261,11 +263,7 @@ func (w *walk) copyReferent(v reflect.Value) reflect.Value {
 		w.setElementsWithoutMutexes(copied, v)
 		w.detachElements(copied)
 	default:
-		copied := reflect.MakeMapWithSize(t, v.Len())
-		w.copies[key] = copied
-		for entry := v.MapRange(); entry.Next(); {
-			copied.SetMapIndex(w.copyOf(entry.Key()), w.copyOf(entry.Value()))
-		}
+		w.copyMap(v, key)
 	}
 	return w.copies[key]
 }

@@ -162,6 +162,31 @@ func TestConcurrentContainersAreCopied(t *testing.T) {
 	require.Empty(t, original.Guarded.counts)
 }
 
+func TestLargeMapsAreCopiedAndMeasuredLikeSmallOnes(t *testing.T) {
+	type ballots map[string]string
+	type poll struct {
+		Ballots, Same ballots
+		votes         map[string]int
+		Comments      map[string][]string
+	}
+	sizeOf := func(voters int) int {
+		original := poll{Ballots: ballots{}, votes: map[string]int{}, Comments: map[string][]string{}}
+		original.Same = original.Ballots
+		for i := range voters {
+			voter := fmt.Sprintf("%04d", i)
+			original.Ballots[voter], original.votes[voter], original.Comments[voter] = "soup", i, []string{voter}
+		}
+		value, bytes := new(clone.Cloner).Clone(original)
+		copied := value.(poll)
+		require.Equal(t, original, copied)
+		copied.Ballots["0001"], copied.votes["0001"], copied.Comments["0001"][0] = "pizza", -1, "changed"
+		require.Equal(t, []any{"soup", 1, "0001"}, []any{original.Ballots["0001"], original.votes["0001"], original.Comments["0001"][0]})
+		require.Equal(t, "pizza", copied.Same["0001"], "two fields with one map still share it")
+		return bytes
+	}
+	require.Equal(t, 2000*(sizeOf(3)-sizeOf(2)), sizeOf(2002)-sizeOf(2))
+}
+
 func TestTheSizeIncludesStrings(t *testing.T) {
 	_, bytes := new(clone.Cloner).Clone(&node{names: []string{strings.Repeat("x", 1<<20)}})
 	require.InDelta(t, 1<<20, bytes, 200)
