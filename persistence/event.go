@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"math"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -96,10 +97,15 @@ func (s Snapshot) Checksum() uint32 {
 	return checksum(s.PersistenceID, s.Seq, s.Epoch, s.Name, s.Time, s.Payload)
 }
 
+// checksumBuffers saves the allocation of a buffer for each event. A buffer fits all but very long ids.
+var checksumBuffers = sync.Pool{New: func() any { return new([256]byte) }}
+
 func checksum(id string, seq uint64, epoch actor.Epoch, name string, at time.Time, payload []byte) uint32 {
 	// Put all fields before the payload into one buffer, because package crc32 makes each argument
 	// escape to the heap.
-	b := make([]byte, 0, 5*8+4+len(id)+4+len(name)+4)
+	buffer := checksumBuffers.Get().(*[256]byte)
+	defer checksumBuffers.Put(buffer)
+	b := buffer[:0]
 	for _, v := range [...]uint64{seq, epoch.Cluster, epoch.Node, epoch.Count, uint64(checksumTime(at))} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}

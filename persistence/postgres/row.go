@@ -214,9 +214,11 @@ func (r *eventReader) event(id string, row [][]byte) (persistence.Event, error) 
 		Payload: r.keep(row[3]), Time: decodeTime(pgtype.Int8{Int64: number(at), Valid: at != nil}),
 	}
 	if tags := row[5]; tags != nil {
-		if err := r.types.Scan(pgtype.TextArrayOID, pgtype.BinaryFormatCode, tags, &e.Tags); err != nil {
+		var decoded []string // scanning into e.Tags would allocate each event on the heap, even without tags
+		if err := r.types.Scan(pgtype.TextArrayOID, pgtype.BinaryFormatCode, tags, &decoded); err != nil {
 			return persistence.Event{}, fmt.Errorf("event %d of %q: %w: tags: %w", seq, id, persistence.ErrCorrupt, err)
 		}
+		e.Tags = decoded
 	}
 	if sum := e.Checksum(); int64(sum) != crc {
 		return persistence.Event{}, fmt.Errorf("event %d of %q: %w: checksum is %08x, stored is %08x",

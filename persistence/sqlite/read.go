@@ -52,6 +52,10 @@ func (s *Store) page(ctx context.Context, id string, from, to uint64, most int) 
 		if err != nil {
 			return paging.Page{}, err
 		}
+		if p.Events == nil { // growing the slice step by step would be half of what a long replay allocates
+			later := max(min(to, p.Highest), e.Seq) - e.Seq
+			p.Events = make([]persistence.Event, 0, min(later+1, uint64(most)))
+		}
 		p.Events = append(p.Events, e)
 		bytes += len(e.Payload)
 	}

@@ -9,6 +9,7 @@ import (
 // stateful lists the package variables that may change, or that only look as if they did, each with its reason.
 var stateful = map[string]string{
 	"actor.segments":                      "a pool of memory without contents",
+	"persistence.checksumBuffers":         "a pool of memory without contents",
 	"actor.noOptions":                     "the defaults, which never change",
 	"actor.signalsShut":                   "a sentinel, which never changes",
 	"actor.plainStop":                     "a sentinel, which never changes",
