@@ -80,6 +80,26 @@ func TestAQueryDoesntWaitForAnIdleConnectionThatIsSilent(t *testing.T) {
 	until(t, "a query has used another connection", answers)
 }
 
+func TestTheErrorOfAQueryBehindAFullPoolerNamesTheSettingThatLetsItWait(t *testing.T) {
+	t.Parallel()
+	pooler := pgtest.StartPoolerOfSize(t, pgtest.Database(t), 1)
+	c, err := pgxpool.ParseConfig(pooler.URL())
+	require.NoError(t, err)
+	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return true } // as after a second without use
+	db, err := postgres.Driver{PoolConfig: c, Config: postgres.Config{Timeout: time.Second}}.OpenDB(persistence.Location{})
+	require.NoError(t, err)
+	defer func() { _ = db.Close() }() // on a busy machine, closing may take longer than Timeout
+	until(t, "the first connection is open", func() bool { return db.Ping() == nil })
+
+	other, err := pgconn.Connect(t.Context(), pooler.URL())
+	require.NoError(t, err)
+	defer other.Close(context.Background())
+	require.NoError(t, other.Exec(t.Context(), "BEGIN").Close()) // occupies the pooler's only server connection
+	_, err = db.Exec("SELECT 1")
+	require.ErrorContains(t, err, "pool_ping_timeout")
+	require.True(t, outage.Database(err), "%v", err)
+}
+
 func TestATransactionTimeoutIsAnOutageOfTheDatabase(t *testing.T) {
 	t.Parallel()
 	require.True(t, outage.Database(&pgconn.PgError{Severity: "FATAL", Code: "25P04"}))

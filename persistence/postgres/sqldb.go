@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -84,6 +85,12 @@ func (c poolConnector) Connect(ctx context.Context) (conn driver.Conn, err error
 		}
 		return markConnectError(ctx, err)
 	})
+	// Behind a pooler without a free server connection, the pool gives up each idle connection after its
+	// ping, and a new connection then times out too. The advice is useless if it was already followed.
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil && !c.pool.borrowed && c.pool.Config().PingTimeout <= c.cfg.timeout() {
+		err = fmt.Errorf("%w; if a pooler is paused or fully occupied, and queries should wait for it, "+
+			"add pool_ping_timeout=5m to the database's URL", err)
+	}
 	return conn, err
 }
 
