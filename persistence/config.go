@@ -24,7 +24,8 @@ type Config[S any] struct {
 	// Snapshots stores snapshots. Without it recovery replays every event.
 	Snapshots SnapshotStore
 	// SnapshotEvery is the number of events between two snapshots. Default 0: none are made.
-	// A lower number makes recoveries faster and writes more.
+	// A lower number makes recoveries faster, but writes more, and the actor pauses while it encodes
+	// each snapshot. Register a state of more than 1 MiB with codec.MaxSize([SnapshotMax]).
 	SnapshotEvery int
 	// SnapshotsKept is the number of readable snapshots to keep, plus one with DeleteEvents.
 	// Default 2. More snapshots survive more damage and take more space.
@@ -73,7 +74,7 @@ type Config[S any] struct {
 	// attempt of one command. A higher value takes more memory, and makes snapshots larger. Enable
 	// the setting only when all nodes that may run the actor support it, because older releases
 	// can't read the stored ids. With every change, a durable state stores 20 bytes for each
-	// remembered command, and only the last reply.
+	// remembered command, and only the replies of its last append.
 	RememberCommands int
 	// CommandsPerAppend is the largest number of commands that may share one append to the journal.
 	// Set it, for example to 256, if one entity receives commands faster than the store commits. Only
@@ -87,7 +88,8 @@ type Config[S any] struct {
 	// commands fail.
 	//
 	// A command with [Effect.Then] is the last of its append. The node logs a warning if the setting
-	// has no effect, as with an actor.Mailbox that has a Priority.
+	// has no effect, as with an actor.Mailbox that has a Priority, and if RememberCommands is set but
+	// doesn't exceed it. With VerifyOwner, commands without events can join an append, but don't begin one.
 	CommandsPerAppend int
 	// Reminders lets effects set and cancel reminders; see [Effect.Remind]. Pass the result of
 	// reminder.Service.Of. Default: such effects are refused.

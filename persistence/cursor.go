@@ -448,8 +448,7 @@ func (c *cursor) Snapshot() (name string, payload []byte, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	isDeclared := c.store.cfg.SnapshotEvery > 0 || c.store.behaviour.signature().snapshotter
-	if !isDeclared && !reflect.DeepEqual(read.state, c.current.state) {
+	if !c.store.takesSnapshots() && !reflect.DeepEqual(read.state, c.current.state) {
 		return "", nil, fmt.Errorf("a decoded %T differs from the original, as it does with unexported fields or local times", state.Value)
 	}
 	return snap.Name, snap.Payload, nil

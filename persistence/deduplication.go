@@ -150,6 +150,16 @@ func (w *dedupWindow) setErased(record outcome) {
 	}
 }
 
+// restoreReplies gives the remembered commands the replies in records, which is keyed by hashed keys.
+func (w *dedupWindow) restoreReplies(records map[string]outcome) {
+	for _, known := range w.all() { // adding all commands again keeps their order
+		if o, ok := records[digested(known.Key)]; ok && o.Number == known.Number {
+			known.Values = o.Values
+		}
+		w.commands.Add(known.Key, known)
+	}
+}
+
 // find reports whether the command id is a duplicate, and returns its stored outcome. The outcome
 // has no replies if a command with a higher number from the same sender has replaced it.
 func (w *dedupWindow) find(id CommandID) (o outcome, ok bool) {

@@ -47,7 +47,8 @@
 //     The former owner stops when it learns of the replacement.
 //   - With [Config].RememberCommands, commands are deduplicated: a duplicate of a recent command
 //     has no second effect, even after a crash or on another node. The duplicate's sender receives
-//     the stored reply, or else [ErrRepeated]; a durable state stores only its last reply.
+//     the stored reply, or else [ErrRepeated]; a durable state stores only the replies of its
+//     last append.
 //   - A record from a feed (package feed) takes effect once, however often it is delivered, because
 //     its position in the feed is stored with its events.
 //   - A reminder that an effect sets or cancels ([Effect.Remind]) changes if and only if the

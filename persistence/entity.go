@@ -47,6 +47,7 @@ type entity struct {
 	reminders reminderSet
 	snapshots snapshotter
 	states    wholeStates
+	history   historyMeter
 
 	// gathering holds the commands that share an append, until that is confirmed. While it isn't nil,
 	// the fields above include their changes.
@@ -84,6 +85,7 @@ func (e *entity) start(ctx *actor.Context) error {
 	e.store.checkHooks()
 	e.store.checkEpoch(ctx.Self())
 	e.store.checkMailbox(ctx)
+	e.store.checkRemembered()
 	begin := func(c context.Context, done func(*recovered, error)) {
 		e.store.beginRecovery(provisional.With(c, &e.claim), done)
 	}
@@ -122,6 +124,7 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	e.states = wholeStates{store: store, original: r.original, last: r.whole}
 	e.snapshots = newSnapshotter(store, r.snapshot, r.omissions)
 
+	e.history.add(ctx, store, r.weight)
 	e.snapshots.warnOfIgnored(ctx)
 	store.logFields(ctx, zerolog.InfoLevel, r.obsolete, obsoleteMessage)
 	store.logLost(ctx, r.lost, r.lostBy)

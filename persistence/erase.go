@@ -50,7 +50,7 @@ func (r *recovery) reset(deletion uint64) {
 	}
 	r.state, r.window = r.store.behaviour.initialState(), newDedupWindow(r.store.cfg.RememberCommands)
 	r.snapshot, r.deletion, r.reminders, r.whole = 0, deletion, nil, storedState{}
-	r.omissions, r.lost, r.original = omissions{}, nil, nil
+	r.omissions, r.lost, r.original, r.weight = omissions{}, nil, nil, 0
 }
 
 // completeErasure erases the events and snapshots that an unfinished [Effects.Delete] has left

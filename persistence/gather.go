@@ -339,7 +339,12 @@ func (g *gathering) committed(ctx *actor.Context) {
 	e.gathering = nil
 	g.forgetEnd()
 	g.release(nil)
-	e.states.dropOutdated(ctx, g.last.batch.events)
+	if e.commands != nil { // a recovery needs the replies of all commands; see recovery.restoreReplies
+		e.states.dropOutdated(ctx, g.events)
+	} else {
+		e.states.dropOutdated(ctx, g.last.batch.events)
+	}
+	e.history.grow(ctx, &e.store, g.events)
 	if g.damaged {
 		return
 	}

@@ -58,6 +58,17 @@ func (s *storage) checkMailbox(ctx *actor.Context) {
 	}
 }
 
+// checkRemembered warns if the commands of one shared append can fill the window of remembered commands.
+// Each retry after a write in doubt would then evict the id of another command that is being retried.
+func (s *storage) checkRemembered() {
+	remembered, shared := s.cfg.RememberCommands, s.cfg.CommandsPerAppend
+	if shared > 1 && remembered > 0 && remembered <= shared && !s.readOnly() {
+		s.counts.mistakes.Report(mistake.CommandID, reflect.TypeOf(s.hooks),
+			"%q remembers only %d commands, but %d can share an append, so retries after a failed append may take effect twice: "+
+				"raise RememberCommands to several times CommandsPerAppend", s.cfg.ID, remembered, shared)
+	}
+}
+
 // maxUnshared is the number of appends in a row that an entity with Config.CommandsPerAppend may make
 // for single commands, although others are waiting, before it warns.
 const maxUnshared = 100

@@ -304,6 +304,7 @@ func (e *entity) apply(ctx *actor.Context, w *write) {
 	e.adopt(w)
 	e.reminders.apply(ctx, w.tokens)
 	e.states.dropOutdated(ctx, w.batch.events)
+	e.history.grow(ctx, &e.store, w.batch.events)
 	if e.snapshots.due(w.batch.after, e.seq, e.state, w.events) {
 		e.saveSnapshot(ctx)
 	}
@@ -330,6 +331,7 @@ func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
 	e.reminders.applyDeletion()
 	e.snapshots.applyDeletion(e.erased)
 	e.states.applyDeletion(e.erased)
+	e.history.applyDeletion(&e.store)
 	e.publish(ctx, e.seq, nil)
 }
 

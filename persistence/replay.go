@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 )
@@ -21,6 +22,7 @@ type recovered struct {
 	skipped  int    // number of corrupt or unreadable snapshots that were skipped
 	unread   error  // why the newest intact snapshot can't be read
 	replayed uint64 // number of events replayed after the snapshot
+	weight   int64  // cost of replaying those events; see weightOf
 	erase    uint64 // sequence number up to which an unfinished erasure must delete, or 0
 	deletion uint64 // sequence number of the last replayed deletion event, or 0
 	whole    storedState
@@ -103,7 +105,10 @@ func (r *recovery) restoreOnce() error {
 	if err != nil {
 		return err
 	}
-	return r.replay(tail)
+	if err := r.replay(tail); err != nil {
+		return err
+	}
+	return r.restoreReplies()
 }
 
 // loadSnapshot initialises the recovery from the newest usable snapshot, if there is one. It skips
@@ -244,6 +249,7 @@ func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 		}
 		r.evolving, r.seq = "", stored.Seq
 		r.replayed++
+		r.weight += weightOf(&stored)
 		now := r.limit.progress()
 		if now.Sub(loggedAt) >= progressLogEvery {
 			loggedAt = now
@@ -315,7 +321,10 @@ func (r *recovery) missing(next uint64) error {
 		why = "; they were deleted, and no sound snapshot contains them"
 	}
 	err := fmt.Errorf("%w: events %d to %d are not in the journal%s", ErrCorrupt, r.seq+1, next-1, why)
-	if r.unread != nil {
+	switch {
+	case errors.Is(r.unread, codec.ErrTooLarge):
+		err = fmt.Errorf("%w; %w: register the state with the codec.MaxSize that it had when the snapshot was saved", err, r.unread)
+	case r.unread != nil:
 		err = fmt.Errorf("%w; %w: register the type that it has, or its old name with codec.Alias, so that it can be read", err, r.unread)
 	}
 	return err

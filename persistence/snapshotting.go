@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/base/ending"
@@ -212,6 +213,10 @@ func (t snapshotTask) check(ctx context.Context) (omissions, error) {
 // encodeSnapshot returns the snapshot of the state after the event seq, without its time.
 func (s *storage) encodeSnapshot(state statePointer, seq uint64) (Snapshot, error) {
 	name, payload, err := s.cfg.Adapters.Encode(s.sys.Scope(), reflect.ValueOf(state).Elem().Interface())
+	if errors.Is(err, codec.ErrTooLarge) {
+		return Snapshot{}, fmt.Errorf("encode snapshot: %w; register the state with codec.MaxSize(persistence.SnapshotMax), "+
+			"and split the entity before its state reaches those %d MiB", err, SnapshotMax>>20)
+	}
 	if err != nil {
 		return Snapshot{}, fmt.Errorf("encode snapshot: %w", err)
 	}

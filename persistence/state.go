@@ -19,7 +19,7 @@ import (
 type StateBehaviour[S, C any] interface {
 	// Decide returns the effect of a command in a state. It must not change the state, not
 	// even through a map, a pointer or a slice in it. If it then stores nothing, the next command
-	// stores the change; the test kits report that.
+	// stores the change; the test kits report that for states of up to 4 KiB.
 	Decide(state S, command C) Effect[S, S]
 }
 
@@ -101,7 +101,13 @@ type wholeStates struct {
 	dropped  uint64 // sequence number up to which outdated states are deleted
 	last     storedState
 	dropping bool // whether a background deletion of outdated states is running
+	// skipsCheck is set if the current state is too large for the check of state_check.go, or can't be
+	// encoded.
+	skipsCheck bool
 }
+
+// skipCheck turns the check of state_check.go off until the next state is stored.
+func (w *wholeStates) skipCheck() { w.skipsCheck = true }
 
 // keepUnknown returns the payload of the next durable state, with the unknown fields of the stored
 // state. A state of another registered type starts without them.
@@ -134,15 +140,16 @@ func (w *wholeStates) apply(stored []Event) {
 	}
 	last := &stored[len(stored)-1]
 	w.last = storedState{last.Name != HandledName, last.Tags}
+	w.skipsCheck = len(last.Payload) > maxCheckedBytes
 	if w.original != nil {
 		w.original = w.store.ifUnknownFields(last)
 	}
 }
 
-// dropOutdated is called with the events of the newest stored command. It deletes the states before
-// them once staleMax events have accumulated.
+// dropOutdated is called with the newest stored events that a recovery needs. It deletes the states
+// before them once staleMax events have accumulated.
 func (w *wholeStates) dropOutdated(ctx *actor.Context, stored []Event) {
-	if w.store.durableState && !w.dropping && stored[len(stored)-1].Seq >= w.dropped+staleMax {
+	if w.store.durableState && !w.dropping && stored[0].Seq > 1 && stored[len(stored)-1].Seq >= w.dropped+staleMax {
 		w.drop(ctx, stored[0].Seq-1)
 	}
 }
@@ -150,7 +157,7 @@ func (w *wholeStates) dropOutdated(ctx *actor.Context, stored []Event) {
 // applyDeletion forgets the stored state after the entity has erased its data up to the sequence
 // number to.
 func (w *wholeStates) applyDeletion(to uint64) {
-	w.original, w.last, w.dropped = nil, storedState{}, to
+	w.original, w.last, w.dropped, w.skipsCheck = nil, storedState{}, to, false
 }
 
 // drop deletes the outdated states up to the sequence number to, in the background.

@@ -13,10 +13,18 @@ import (
 // test, the entity therefore encodes its state before each Decide. Comparing the stored form lets a
 // cache in a field that isn't stored change freely.
 
+// maxCheckedBytes is the size of the largest stored state that is checked. The mistake shows in a small
+// state too, whereas encoding a large one would take a thousand times as long as a query.
+const maxCheckedBytes = 4 << 10
+
 // decideInTest calls the Decide of a durable state, and checks the state if the effect stores none.
 func (e *entity) decideInTest(ctx *actor.Context, c *command) {
-	if before, ok := e.encodeState(); ok {
-		c.stateBefore = &before
+	if !e.states.skipsCheck {
+		if before, ok := e.encodeState(); ok && len(before.Payload) <= maxCheckedBytes {
+			c.stateBefore = &before
+		} else {
+			e.states.skipCheck()
+		}
 	}
 	c.plan = e.store.behaviour.decide(e.state)
 	if len(c.plan.events) == 0 && !c.plan.deletes {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -168,4 +169,52 @@ func TestATestPassesIfDecideLeavesNoUnstoredChange(t *testing.T) {
 		require.Empty(t, reportsOf(t, testkit.Config{}, stockkeeper{size: math.NaN()}, read))
 		require.Empty(t, reportsOf(t, testkit.Config{}, stockkeeper{size: math.NaN()}, read, codec.WithSerializer(codec.JSON{})))
 	})
+}
+
+func TestOnlySmallStatesAreChecked(t *testing.T) {
+	withKeeper := func(k stockkeeper, s stockroom, bytes int) stockEffect {
+		s.Keeper = new(strings.Repeat("x", bytes))
+		return k.Persist(s)
+	}
+	for name, c := range map[string]struct {
+		aisles  aisleList
+		stored  []int // sizes of the states that the first commands store
+		reports int
+	}{
+		"a large initial state":   {aisles: aisleList{strings.Repeat("x", 5000)}},
+		"a state that has grown":  {stored: []int{10, 5000}},
+		"a state that has shrunk": {stored: []int{5000, 3000}, reports: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			reports := reportsOf(t, testkit.Config{}, stockkeeper{aisles: c.aisles}, func(k stockkeeper, s stockroom) stockEffect {
+				if len(c.stored) == 0 {
+					return countAndRefuse(k, s)
+				}
+				defer func() { c.stored = c.stored[1:] }()
+				return withKeeper(k, s, c.stored[0])
+			})
+			require.Len(t, reports, c.reports)
+		})
+	}
+}
+
+// countedEncoding is JSON that counts how often it encodes a value.
+type countedEncoding struct {
+	codec.Serializer
+	count *int
+}
+
+func (countedEncoding) ID() uint32 { return 1000 }
+
+func (c countedEncoding) Append(s codec.Scope, b []byte, v any) ([]byte, error) {
+	*c.count++
+	return c.Serializer.Append(s, b, v)
+}
+
+func TestQueriesOfALargeStateEncodeItOnlyOnce(t *testing.T) {
+	var encodings int
+	read := func(k stockkeeper, _ stockroom) stockEffect { return k.None() }
+	large := stockkeeper{aisles: aisleList{strings.Repeat("x", 5000)}}
+	reportsOf(t, testkit.Config{}, large, read, codec.WithSerializer(countedEncoding{codec.JSON{}, &encodings}))
+	require.Equal(t, 1, encodings)
 }

@@ -56,7 +56,7 @@ func (s *storage) check() error {
 	if err := s.checkRegistered(types.event); err != nil {
 		return err
 	}
-	if types.snapshotter || s.cfg.SnapshotEvery > 0 {
+	if s.takesSnapshots() {
 		return s.checkRegistered(types.state)
 	}
 	return nil
@@ -77,6 +77,11 @@ func (s *storage) checkRegistered(t reflect.Type) error {
 // readOnly reports whether the actor only shows a past state, and stores nothing; see
 // Config.RecoverTo.
 func (s *storage) readOnly() bool { return s.cfg.RecoverTo > 0 }
+
+// takesSnapshots reports whether the config or the behaviour asks for snapshots.
+func (s *storage) takesSnapshots() bool {
+	return s.cfg.SnapshotEvery > 0 || s.behaviour.signature().snapshotter
+}
 
 // readsTail reports whether a recovery reads only the entity's last few events, as it does for a
 // durable state and with Config.SkipRecovery.

@@ -112,6 +112,8 @@ type work struct {
 	leaseStores, dataStores, reminderStores, singletons []string
 	// Descriptions of cluster components that aren't running on a member that should host them.
 	absent []string
+	// Descriptions of the running entities that have a long history and take no snapshots.
+	longHistories []string
 	// Reason why event deletions are delayed, or nil.
 	deletions error
 	// These lists describe the feeds that can't use their broker, have stopped partitions or are
@@ -171,6 +173,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, component.FeedSourceDown), faultsOf(board, component.FeedStopped)
 	f.work.workers = faultsOf(board, component.WorkersFailing)
 	f.work.neverIdleEntities = faultsOf(board, component.EntitiesNeverIdle)
+	f.work.longHistories = faultsOf(board, component.LongHistory)
 	f.work.feedsBehind = faultsOf(board, component.FeedLagging)
 	if gate, err := retention.Of(sys); err == nil {
 		f.work.deletions = gate.Err()

@@ -121,6 +121,9 @@ var workRules = []rule{
 		func(f *facts) string {
 			return listed("busy entities haven't followed their shards", f.work.neverIdleEntities)
 		}},
+	{"long-history", false, "register the type of their state, and set SnapshotEvery in their persistence config", func(f *facts) string {
+		return listed("entities will be unavailable for seconds when they move or restart, because they replay a long history", f.work.longHistories)
+	}},
 	{"deletions-waiting", false, "repair or resume the projection; troupe projection list shows its state", func(f *facts) string {
 		if f.work.deletions == nil {
 			return ""

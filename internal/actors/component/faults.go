@@ -29,6 +29,7 @@ const (
 	WorkersFailing                     // no worker of a pool can start; keyed by the workers' name
 	EntitiesNeverIdle                  // entities have no idle moment; keyed by entity type
 	RemindersFailing                   // reminders keep failing; keyed by the name of their service
+	LongHistory                        // an entity has a long history and no snapshots; keyed by its persistence id
 	kinds
 )
 

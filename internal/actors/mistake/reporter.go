@@ -22,6 +22,7 @@ const (
 	Unfenced        Kind = "unfenced"
 	ChangedState    Kind = "changed-state"
 	UnsharedAppends Kind = "unshared-appends"
+	LongHistory     Kind = "long-history"
 )
 
 // Reporter reports each kind of mistake once per type, so its memory is bounded by the program's

@@ -148,8 +148,9 @@ type fixture struct {
 	// sharesState makes the replies refer to the entity's state. Only a gathering copies them, so the
 	// test must then send no command after one that is the last of its append.
 	sharesState bool
-	eventsMax   int           // if positive, the journal refuses larger appends
-	failures    map[int]error // errors of the appends, which are numbered from 1
+	eventsMax   int                                           // if positive, the journal refuses larger appends
+	failures    map[int]error                                 // errors of the appends, which are numbered from 1
+	wrapJournal func(persistence.Journal) persistence.Journal // may be nil
 
 	t       *testing.T
 	sys     *actor.System
@@ -194,6 +195,9 @@ func (f *fixture) run(t *testing.T, test func(t *testing.T)) {
 func (f *fixture) spawn() actor.PID {
 	cfg, store := f.config, journal{f.memory, f}
 	cfg.ID, cfg.Journal = entityID, store
+	if f.wrapJournal != nil {
+		cfg.Journal = f.wrapJournal(store)
+	}
 	if cfg.CommandsPerAppend == 0 {
 		cfg.CommandsPerAppend = 100
 	}

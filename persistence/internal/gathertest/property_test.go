@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +28,9 @@ var commands = strings.Fields("add add add add add add add add two at read read 
 type outcome struct {
 	answers, decided, reminders []string
 	events                      []persistence.Event
+	// restoresReplies is set for a durable state that remembers commands. If it shares appends, it can
+	// answer more duplicates after a restart.
+	restoresReplies bool
 }
 
 // runProgram sends an entity random commands at random times. The seed determines those, and all
@@ -61,8 +65,18 @@ func runProgram(t *testing.T, seed uint64, commandsPerAppend int) (o outcome, sh
 		e.Time = time.Time{}
 		o.events = append(o.events, e)
 	}
-	o.decided, o.reminders = f.decided, f.reminders
+	o.decided, o.reminders, o.restoresReplies = f.decided, f.reminders, f.durableState && f.config.RememberCommands > 0
 	return o, shared
+}
+
+// withoutRestored returns answers without those that want lacks, and that repeat an earlier answer.
+func withoutRestored(answers, want []string) (kept []string) {
+	for _, answer := range answers {
+		if isWanted := len(kept) < len(want) && want[len(kept)] == answer; isWanted || !slices.Contains(kept, answer) {
+			kept = append(kept, answer)
+		}
+	}
+	return kept
 }
 
 func TestTheSettingChangesNeitherTheRepliesNorTheJournal(t *testing.T) {
@@ -72,6 +86,9 @@ func TestTheSettingChangesNeitherTheRepliesNorTheJournal(t *testing.T) {
 			want, _ := runProgram(t, seed, 1)
 			got, shared := runProgram(t, seed, []int{2, 5, 256}[seed%3])
 			require.Equal(t, want.decided, got.decided, "the calls of Decide")
+			if got.restoresReplies {
+				got.answers = withoutRestored(got.answers, want.answers)
+			}
 			require.Equal(t, want.answers, got.answers, "the replies")
 			require.Equal(t, want.events, got.events, "the journal")
 			require.Equal(t, want.reminders, got.reminders, "the reminders")
