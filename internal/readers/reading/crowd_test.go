@@ -3,6 +3,7 @@ package reading_test
 import (
 	"context"
 	"iter"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -245,6 +246,48 @@ func TestAStoppingNodeWaitsOnlyBrieflyForALastState(t *testing.T) {
 		s.node.System().BeginStop("test")
 		require.ErrorIs(t, f.end(), actor.ErrStopped)
 		require.Equal(t, 500*time.Millisecond, time.Since(began))
+	})
+}
+
+// followBlocked follows the entity "a" with a rendering that blocks until the test ends. The result
+// receives the follower's error.
+func (s *service) followBlocked(t *testing.T, key int) <-chan error {
+	failure := make(chan error, 1)
+	renderer := reading.Renderer{Key: key, Render: func(states.State) (any, error) {
+		<-t.Context().Done()
+		return nil, nil
+	}}
+	go reading.TypeOf(s.reader).FollowShared(t.Context(), "a", renderer)(func(_ any, err error) bool {
+		failure <- err
+		return false
+	})
+	synctest.Wait()
+	return failure
+}
+
+func TestBlockedRenderingsOccupyNoTurns(t *testing.T) {
+	s := &service{}
+	s.run(t, func(t *testing.T) {
+		for key := range runtime.GOMAXPROCS(0) { // as many as the line has turns
+			s.followBlocked(t, key)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		s.reader.Follow(ctx, "b")(func(_ troupe.State[tally], err error) bool {
+			require.NoError(t, err)
+			return false
+		})
+	})
+}
+
+func TestAStoppingNodeWaitsOnlyBrieflyForARendering(t *testing.T) {
+	s := &service{}
+	s.run(t, func(t *testing.T) {
+		failure := s.followBlocked(t, 0)
+		s.node.System().BeginStop("test")
+		time.Sleep(time.Second)
+		require.Len(t, failure, 1)
+		require.ErrorIs(t, <-failure, actor.ErrStopped)
 	})
 }
 

@@ -116,6 +116,6 @@ var followers = area{
 		name: "stop-waits-for-ever", file: readingDir + "drain.go",
 		old:    "return all.draining != nil && all.lastStates.Err() != nil",
 		new:    "return false",
-		breaks: "a store that hangs keeps the streams of a stopping node open",
+		breaks: "a view that blocks keeps the streams of a stopping node open",
 	}},
 }
