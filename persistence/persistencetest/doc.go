@@ -21,8 +21,10 @@
 // # Guarantees
 //
 // A journal that passes [Journal], or a snapshot store that passes [Snapshots], fulfils the
-// contract of package persistence as far as one process can test it. [Reopened] adds checks of
-// durability. A failing check names the broken rule.
+// contract of package persistence as far as one open store can show it. That includes the size
+// limits, such as appends of 16 MiB and snapshots of 64 MiB. [Reopened] adds checks of durability,
+// and of two stores that share a database. A failing check names the broken rule. The checks of
+// concurrent calls provoke real races, so a faulty store may occasionally pass them.
 //
 // If a check needs an optional feature that the store lacks, it is reported as skipped, with the
 // reason. With a *testing.T its subtest is skipped; with any other testing.TB the reason is logged.
@@ -37,6 +39,8 @@ package persistencetest
 //
 // A conformance suite is a table of checks, each of which pairs a rule of the contract with a
 // function that tests it. runAll opens a new store for each check, so the checks are independent.
+// Only the checks of two stores share one pair, because finding out whether a store can be opened
+// twice may take seconds (pair.go).
 // Events and snapshots are generated from their id and sequence number, so a check can compute what
 // it expects to read. Play, Versions and Faulty are independent of the suites, and have one file
 // each.

@@ -1,12 +1,9 @@
 package persistencetest
 
 import (
-	"bytes"
 	"context"
-	"fmt"
 	"math"
 	"math/rand/v2"
-	"sort"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +30,8 @@ var journalChecks = []check[persistence.Journal]{
 	{"deleted events are gone and their numbers are not used again", deletion},
 	{"ids that look alike are different ids", independentIDs},
 	{"arguments outside the contract are refused", invalidArguments},
-	{"the largest arguments of the contract are accepted", largest},
+	{"the largest event of the contract is stored", largestEventStored},
+	{"the largest append of the contract is stored", largestAppend},
 	{"Append agrees with the journal's own CheckAppendLimits", ownLimits},
 	{"an ended context ends the call and stores nothing", endedContext},
 	{"the journal keeps no slice of the caller", ownSlices},
@@ -148,9 +146,7 @@ func deletion(t testing.TB, j persistence.Journal) {
 	mustAppend(t, j, id, epoch(1), 1, 5)
 	mustDelete := func(seq uint64) {
 		t.Helper()
-		if err := j.DeleteTo(ctx, id, epoch(1), seq); err != nil {
-			t.Fatalf("delete to %d: %v", seq, err)
-		}
+		mustDeleteTo(t, j, id, epoch(1), seq)
 	}
 	mustDelete(3)
 	for _, w := range []struct{ from, to, first, last uint64 }{
@@ -171,17 +167,6 @@ func deletion(t testing.TB, j persistence.Journal) {
 	wantError(t, "append of a deleted number", j.Append(ctx, id, epoch(1), Events(id, epoch(1), 1, 1)), persistence.ErrConflict)
 	mustAppend(t, j, id, epoch(1), 7, 8)
 	wantStored(t, j, id, Events(id, epoch(1), 7, 8))
-}
-
-func independentIDs(t testing.TB, j persistence.Journal) {
-	ids := []string{"a", "A", "a ", " a", "a|1", "a|10", "a\x01", "a\x01b", "á", "a\u0301", "1", "01", "1.0", strings.Repeat("a", persistence.IDMax)}
-	for i, id := range ids {
-		mustAppend(t, j, id, epoch(uint64(i)), 1, uint64(i+1))
-	}
-	for i, id := range ids {
-		wantStored(t, j, id, Events(id, epoch(uint64(i)), 1, uint64(i+1)))
-		wantHighest(t, j, id, uint64(i+1))
-	}
 }
 
 func invalidArguments(t testing.TB, j persistence.Journal) {
@@ -231,71 +216,6 @@ func wantReplayError(t testing.TB, j persistence.Journal, ctx context.Context, i
 	}
 	if pairs != 1 {
 		t.Fatalf("a failing replay yielded %d pairs, want the error alone", pairs)
-	}
-}
-
-func largest(t testing.TB, j persistence.Journal) {
-	id := strings.Repeat("i", persistence.IDMax)
-	e := persistence.Event{
-		PersistenceID: id, Epoch: epoch(1), Seq: 1, Time: base,
-		Name:    strings.Repeat("n", persistence.NameMax),
-		Payload: bytes.Repeat([]byte{0xfe}, persistence.PayloadMax),
-	}
-	for range persistence.TagsMax {
-		e.Tags = append(e.Tags, strings.Repeat("t", persistence.NameMax))
-	}
-	var refusals []string
-	if err := ownCheck(j, id, []persistence.Event{e}); err != nil {
-		refusals = append(refusals, "the largest event")
-	} else if err := j.Append(context.Background(), id, epoch(1), []persistence.Event{e}); err != nil {
-		t.Fatalf("append of the largest event: %v", err)
-	} else {
-		wantStored(t, j, id, []persistence.Event{e})
-	}
-	if err := ownCheck(j, "many", Events("many", epoch(1), 1, persistence.AppendMax)); err != nil {
-		refusals = append(refusals, "the longest append")
-	} else {
-		mustAppend(t, j, "many", epoch(1), 1, persistence.AppendMax)
-		wantSeqs(t, j, "many", 1, persistence.SeqMax, 1, persistence.AppendMax)
-	}
-	if len(refusals) > 0 {
-		skip(t, "the journal's CheckAppendLimits refuses "+strings.Join(refusals, " and "))
-	}
-}
-
-// ownCheck checks events against j's own size limits if j is a [persistence.AppendChecker], and
-// otherwise returns nil.
-func ownCheck(j persistence.Journal, id string, events []persistence.Event) error {
-	if checker, ok := j.(persistence.AppendChecker); ok {
-		return checker.CheckAppendLimits(id, events)
-	}
-	return nil
-}
-
-// ownLimits verifies that Append agrees with a [persistence.AppendChecker], by appending just
-// within and just beyond its limits, with small and with large events.
-func ownLimits(t testing.TB, j persistence.Journal) {
-	if _, ok := j.(persistence.AppendChecker); !ok {
-		skip(t, "the journal isn't a persistence.AppendChecker")
-		return
-	}
-	for _, size := range []int{1, 64 << 10} {
-		id, payload := fmt.Sprint("limit|", size), bytes.Repeat([]byte{0xfe}, size)
-		events := Events(id, epoch(1), 1, uint64(min(persistence.AppendMax, persistence.AppendBytesMax/size)))
-		for i := range events {
-			events[i].Payload = payload
-		}
-		most := sort.Search(len(events), func(n int) bool { return ownCheck(j, id, events[:n+1]) != nil })
-		if most < len(events) {
-			what := fmt.Sprintf("%d events of %d bytes", most+1, size)
-			wantError(t, "CheckAppendLimits of "+what, ownCheck(j, id, events[:most+1]), persistence.ErrInvalid)
-			wantError(t, "append of "+what+", which CheckAppendLimits refuses", j.Append(context.Background(), id, epoch(1), events[:most+1]), persistence.ErrInvalid)
-			wantHighest(t, j, id, 0)
-		}
-		if err := j.Append(context.Background(), id, epoch(1), events[:most]); err != nil {
-			t.Fatalf("append of %d events of %d bytes, which CheckAppendLimits accepts: %v", most, size, err)
-		}
-		wantStored(t, j, id, events[:most])
 	}
 }
 

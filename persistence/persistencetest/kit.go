@@ -91,6 +91,13 @@ func mustClaim(t testing.TB, j persistence.EventWriter, id string, e actor.Epoch
 	}
 }
 
+func mustDeleteTo(t testing.TB, j persistence.EventWriter, id string, e actor.Epoch, seq uint64) {
+	t.Helper()
+	if err := j.DeleteTo(context.Background(), id, e, seq); err != nil {
+		t.Fatalf("delete of the events of %q up to %d: %v", id, seq, err)
+	}
+}
+
 func wantError(t testing.TB, what string, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
@@ -165,11 +172,17 @@ func differ(got, want persistence.Event) string {
 	case got.Name != want.Name:
 		return fmt.Sprintf("name is %q, want %q", got.Name, want.Name)
 	case !bytes.Equal(got.Payload, want.Payload):
-		return fmt.Sprintf("payload is %.100q, want %.100q", got.Payload, want.Payload)
+		return differentPayloads(got.Payload, want.Payload)
 	case got.Time != want.Time:
 		return fmt.Sprintf("time is %v, want %v", got.Time, want.Time)
 	case !slices.Equal(got.Tags, want.Tags):
 		return fmt.Sprintf("tags are %q, want %q", got.Tags, want.Tags)
 	}
 	return ""
+}
+
+// differentPayloads describes two payloads that differ. It quotes only their beginnings, because
+// they can have many megabytes.
+func differentPayloads(got, want []byte) string {
+	return fmt.Sprintf("payload of %d bytes is %.100q, want %d bytes, %.100q", len(got), got, len(want), want)
 }

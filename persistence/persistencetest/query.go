@@ -23,6 +23,7 @@ func ReadJournal(t testing.TB, open func(t testing.TB) ReadableJournal) {
 	t.Helper()
 	runAll(t, open, []check[ReadableJournal]{
 		{"events of all ids come in the order of their commits", commitOrder},
+		{"the largest event of the contract can be read", largestEventRead},
 		{"filters select what they say, and their parts cover everything once", filters},
 		{"deleted events are left out", deletedInQueries},
 		{"the offset of an event can be looked up", offsets},
@@ -253,13 +254,20 @@ func notified(t testing.TB, j ReadableJournal) {
 		default:
 		}
 	})
-	mustAppend(t, j, "x", epoch(1), 1, 1)
-	<-told
-	stop()
-	stop()
-	for len(told) > 0 {
-		<-told
+	forget := func() {
+		for len(told) > 0 {
+			<-told
+		}
 	}
+	forget() // a call before the append doesn't announce it
+	mustAppend(t, j, "x", epoch(1), 1, 1)
+	_, ok = receive(told, visibleWithin)
+	stop()
+	if !ok {
+		t.Fatalf("the journal is a persistence.Notifier, but hasn't called its listener within %v after an append", visibleWithin)
+	}
+	stop()
+	forget()
 	mustAppend(t, j, "x", epoch(1), 2, 2)
 	if len(told) > 0 {
 		t.Fatal("told after it had stopped to listen")

@@ -11,18 +11,20 @@ import (
 )
 
 var raceChecks = []check[persistence.Journal]{
-	{"of concurrent appends of one number exactly one is stored", oneWinner},
+	{"of concurrent appends of one number exactly one is stored", func(t testing.TB, j persistence.Journal) { oneWinner(t, j, j) }},
 	{"concurrent appends to many ids are all stored", manyIDs},
-	{"after a claim has returned, no older write is stored", claimAgainstWriter},
+	{"after a claim has returned, no older write is stored", func(t testing.TB, j persistence.Journal) { claimAgainstWriter(t, j, j) }},
 	{"appends that nobody waits for take effect in order", submitted},
 }
 
-func oneWinner(t testing.TB, j persistence.Journal) {
+// oneWinner divides its writers between a and b, which are one journal or two on the same database.
+func oneWinner(t testing.TB, a, b persistence.Journal) {
 	const id, writers, rounds = "contended", 4, 25
 	won := make([]int, rounds+1)
 	var wonMu sync.Mutex
 	var group sync.WaitGroup
-	for range writers {
+	for w := range writers {
+		j := []persistence.Journal{a, b}[w%2]
 		group.Go(func() {
 			for seq := uint64(1); seq <= rounds; seq++ {
 				err := j.Append(context.Background(), id, epoch(1), Events(id, epoch(1), seq, seq))
@@ -42,7 +44,8 @@ func oneWinner(t testing.TB, j persistence.Journal) {
 			t.Errorf("event %d was acknowledged %d times, want once", seq, won[seq])
 		}
 	}
-	wantStored(t, j, id, Events(id, epoch(1), 1, rounds))
+	mustClaim(t, a, id, epoch(1), rounds) // until a claim, a may lag behind b
+	wantStored(t, a, id, Events(id, epoch(1), 1, rounds))
 }
 
 func manyIDs(t testing.TB, j persistence.Journal) {
@@ -66,17 +69,23 @@ func manyIDs(t testing.TB, j persistence.Journal) {
 	}
 }
 
-func claimAgainstWriter(t testing.TB, j persistence.Journal) {
+// claimAgainstWriter moves an id back and forth between j and other, which are one journal or two
+// on the same database.
+func claimAgainstWriter(t testing.TB, j, other persistence.Journal) {
 	const id, owners = "handed", 6
+	const appendsMax = 500 // ends a writer that a faulty journal never fences
 	var group sync.WaitGroup
+	defer group.Wait() // a writer must not report a failure after the test has ended
 	var highest uint64
 	for owner := uint64(1); owner <= owners; owner++ {
-		mustClaim(t, j, id, epoch(owner), 0+highest)
+		writer := j
+		j, other = other, j
+		mustClaim(t, writer, id, epoch(owner), highest)
 		next := highest + 1
 		started := make(chan struct{})
 		group.Go(func() { // writes until it is fenced
-			for seq := next; ; seq++ {
-				err := j.Append(context.Background(), id, epoch(owner), Events(id, epoch(owner), seq, seq))
+			for seq := next; seq < next+appendsMax; seq++ {
+				err := writer.Append(context.Background(), id, epoch(owner), Events(id, epoch(owner), seq, seq))
 				if seq == next {
 					close(started)
 				}
@@ -127,13 +136,21 @@ func submitted(t testing.TB, j persistence.Journal) {
 			results <- j.Append(ctx, id, epoch(1), Events(id, epoch(1), seq, seq))
 		}
 	}
+	result := func() error {
+		t.Helper()
+		err, ok := receive(results, answeredWithin)
+		if !ok {
+			t.Fatalf("the journal is a persistence.Submitter, but hasn't reported the result of an append within %v", answeredWithin)
+		}
+		return err
+	}
 	for seq := uint64(1); seq <= events; seq++ {
 		for i := range ids {
 			submit(context.Background(), fmt.Sprint("submitted|", i), seq)
 		}
 	}
 	for range ids * events {
-		if err := <-results; err != nil {
+		if err := result(); err != nil {
 			t.Fatalf("submitted append: %v", err)
 		}
 	}
@@ -142,11 +159,11 @@ func submitted(t testing.TB, j persistence.Journal) {
 		wantStored(t, j, id, Events(id, epoch(1), 1, events))
 	}
 	submit(context.Background(), "submitted|0", events+2)
-	wantError(t, "submitted append after a gap", <-results, persistence.ErrConflict)
+	wantError(t, "submitted append after a gap", result(), persistence.ErrConflict)
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	submit(ended, "submitted|0", events+1)
-	if err := <-results; err == nil {
+	if err := result(); err == nil {
 		t.Fatal("an append whose context has ended was acknowledged")
 	}
 	wantHighest(t, j, "submitted|0", events)
@@ -156,7 +173,7 @@ func submitted(t testing.TB, j persistence.Journal) {
 		if highest, err := j.Claim(context.Background(), id, epoch(1)); err != nil || highest != events+1 {
 			t.Fatalf("claim after a submitted append: highest %d, %v", highest, err)
 		}
-		if err := <-results; err != nil {
+		if err := result(); err != nil {
 			t.Fatalf("submitted append before a claim: %v", err)
 		}
 	}

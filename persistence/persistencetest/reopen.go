@@ -19,6 +19,22 @@ type Store interface {
 
 // Reopened checks that a store keeps its data when it is closed and opened again, and that a closed
 // store refuses calls. Every call of open must open the same storage, which must be empty at first.
+//
+// Reopened also opens two stores at once, as two nodes do. Fences and sequence numbers must hold
+// across them. If they implement [persistence.ReadJournal], their readers must miss none of each
+// other's events. Each store must show the other's writes within 10 seconds, and after a Claim it
+// must replay that id's events at once.
+//
+// These checks are skipped, with the message that the store suits one node only, if the second call
+// of open:
+//
+//   - fails or skips the testing.TB that it receives, or panics;
+//   - blocks for 5 seconds, or longer if the first store was slow too;
+//   - returns the first store again; or
+//   - leaves only one of the two stores able to write.
+//
+// So open must report failures to its own argument, and not to the enclosing test. Under package
+// testing/synctest, it must not block on a mutex or a file lock, because that stops the clock.
 func Reopened(t testing.TB, open func(t testing.TB) Store) {
 	t.Helper()
 	run(t, "everything is there after reopening", func(t testing.TB) {
@@ -57,6 +73,7 @@ func Reopened(t testing.TB, open func(t testing.TB) Store) {
 		_, err = s.LoadSnapshot(ctx, "x", 1)
 		wantError(t, "load", err, persistence.ErrClosed)
 	})
+	run(t, "two stores share one database", func(t testing.TB) { twoStores(t, open) })
 }
 
 func mustClose(t testing.TB, s Store) {

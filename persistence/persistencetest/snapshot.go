@@ -24,6 +24,8 @@ var snapshotChecks = []check[persistence.SnapshotStore]{
 	{"snapshots are deleted by range", deleteSnapshots},
 	{"a snapshot with the same number takes the place of the old one", overwrite},
 	{"a snapshot comes back as it was saved", snapshotFidelity},
+	{"ids that look alike are different ids", independentSnapshots},
+	{"the largest snapshot of the contract is stored", largestSnapshot},
 	{"snapshots outside the contract are refused", invalidSnapshots},
 	{"the store keeps no slice of the caller", ownSnapshot},
 	{"an ended context ends the call and stores nothing", endedSnapshotContext},
@@ -58,9 +60,18 @@ func wantSnapshot(t testing.TB, s persistence.SnapshotStore, id string, toSeq ui
 	if err != nil {
 		t.Fatalf("load of the snapshot of %q up to %d: %v", id, toSeq, err)
 	}
-	if got.Seq != want.Seq || got.Seq > 0 && (got.PersistenceID != want.PersistenceID || got.Epoch != want.Epoch ||
-		got.Name != want.Name || !bytes.Equal(got.Payload, want.Payload) || !got.Time.Equal(want.Time) || got.Skipped != want.Skipped) {
-		t.Fatalf("snapshot of %q up to %d is %.300v, want %.300v", id, toSeq, got, want)
+	if got.Seq == 0 && want.Seq == 0 {
+		return
+	}
+	// A snapshot has the fields of an event, but its time may come back in any zone.
+	asEvent := func(s persistence.Snapshot) persistence.Event {
+		return persistence.Event{PersistenceID: s.PersistenceID, Seq: s.Seq, Epoch: s.Epoch, Name: s.Name, Payload: s.Payload, Time: s.Time.UTC()}
+	}
+	if diff := differ(asEvent(got), asEvent(want)); diff != "" {
+		t.Fatalf("snapshot of %.100q up to %d: %s", id, toSeq, diff)
+	}
+	if got.Skipped != want.Skipped {
+		t.Fatalf("snapshot of %.100q up to %d: Skipped is %d, want %d", id, toSeq, got.Skipped, want.Skipped)
 	}
 }
 
