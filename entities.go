@@ -466,8 +466,8 @@ func refuseUnstorable(ctx *actor.Context, msg any, cause error) {
 // need [StoreSettings].SQL.
 func Reminders[M any](n *Node, name string, message func(d reminder.Delivery) M, cfg ...reminder.Config[M]) (*reminder.Service[M], error) {
 	c, err := componentConfig(n, cfg)
-	if c.Store == nil {
-		c.Store = n.backend.Reminders
+	if err == nil && c.Store == nil {
+		c.Store, err = n.reminders()
 	}
 	t := n.types[name]
 	switch {

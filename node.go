@@ -32,6 +32,7 @@ type Node struct {
 	cluster   *cluster.Cluster
 	settings  *Settings
 	backend   Backend
+	dialects  dialects
 	life      *ending.Context
 	types     map[string]*entityType
 	hosted    []hostedType
@@ -134,8 +135,15 @@ func (n *Node) Log() *slog.Logger { return n.System().Slog() }
 // not be changed after that.
 func (n *Node) Settings() *Settings { return n.settings }
 
-// Backend returns the node's stores, for components that the application starts itself.
-func (n *Node) Backend() Backend { return n.backend }
+// Backend returns the node's stores, for components that the application starts itself. If
+// both the store and the driver's SQL pool could hold offsets or reminders, the first call may wait
+// up to two seconds to learn the pool's dialect; see [persistence.Driver].
+func (n *Node) Backend() Backend {
+	if n.dialects.choose != nil {
+		return n.dialects.choose()
+	}
+	return n.backend
+}
 
 // DB returns the database for the application's tables, or an error if the node has none. With
 // PostgreSQL it is the journal's database, and with SQLite it is a second file. If the store

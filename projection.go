@@ -53,7 +53,8 @@ func (n *Node) atLeastOnce(handle func(ctx context.Context, events []projection.
 	case n.backend.Offsets == nil:
 		return nil, errors.New("the node's store keeps no progress of projections, so that needs a SQL database: " + sqlAdvice)
 	}
-	return projection.AtLeastOnce(n.backend.Offsets, handle), nil
+	offsets, err := n.offsets()
+	return projection.AtLeastOnce(offsets, handle), err
 }
 
 // SQLProjection starts a [Projection] that writes to the tables of [Node.DB]. The transaction that
@@ -69,6 +70,9 @@ func (n *Node) inTransaction(handle func(ctx context.Context, tx *sql.Tx, events
 		return nil, errNoHandler
 	}
 	db, err := n.DB()
+	if err == nil {
+		err = n.dialects.application.require(db)
+	}
 	return projection.InTransaction(db, handle), err
 }
 

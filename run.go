@@ -210,7 +210,10 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 	// The runner checks ctx only after setup has returned, but setup may be blocked until the
 	// node's context is cancelled. So begin the stop from here.
 	defer context.AfterFunc(ctx, func() { cl.System().BeginStop("it was asked to stop during setup") })()
-	n, err := Attach(cl, p.storage.backend(cl.System()), *p.settings, p.setup)
+	n, err := Attach(cl, p.storage.backend(cl.System()), *p.settings, func(n *Node) error {
+		n.dialects = p.storage.dialects(n)
+		return p.setup(n)
+	})
 	if err == nil && ctx.Err() != nil {
 		return nil
 	}

@@ -47,7 +47,10 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 		*journal = n.backend.Store
 	}
 	if *reminders == nil {
-		*reminders = n.backend.Reminders
+		var err error
+		if *reminders, err = n.reminders(); err != nil {
+			return err
+		}
 	}
 	switch {
 	case *journal == nil:

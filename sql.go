@@ -28,6 +28,8 @@ type pools struct {
 	// runtime is the pool for reminders and projection offsets. If it is nil, they use the
 	// application's pool.
 	runtime *sql.DB
+	// knownDialect is set if the pools come from one of Troupe's own drivers.
+	knownDialect bool
 }
 
 // runtimeDriver is implemented by drivers that offer a separate pool for Troupe's own tables, so
@@ -48,6 +50,7 @@ func openPools(driver persistence.Driver, at persistence.Location) (p pools, err
 	if p.application == nil {
 		return pools{}, errors.Join(err, p.close())
 	}
+	p.knownDialect = ownDriver(driver)
 	return p, nil
 }
 

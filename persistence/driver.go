@@ -65,6 +65,11 @@ type Driver interface {
 	// then implement projection.OffsetsProvider and reminder.StoreProvider. A node's -sql flag may
 	// also name a separate SQL database, which another driver opens without a call of its
 	// OpenStore.
+	//
+	// Troupe's own statements are for PostgreSQL and SQLite. With a pool for another database, the
+	// node uses those two interfaces too, and refuses the components that would need the pool. It
+	// recognises the database by a query. While that query fails, so do projections and reminders,
+	// but the node starts; it stops if it learns later that a component can't work.
 	OpenDB(at Location) (*sql.DB, error)
 }
 

@@ -1,6 +1,7 @@
 // Package sqltable creates and writes tables for stores that use database/sql with either
 // PostgreSQL or SQLite, such as those of reminders and projection offsets. A [Table] locates or
-// creates a table on first use, and a [Writer] runs the writes.
+// creates a table on first use, and a [Writer] runs the writes. A [Dialect] recognises other
+// databases, to which these statements must not be sent.
 //
 // # Guarantees
 //
@@ -25,7 +26,7 @@ package sqltable
 // the kind of database with a query, and applies PostgreSQL's settings separately in each
 // transaction. database/sql hides the server's warning that a wait for a standby was cancelled, so
 // a Writer checks pg_stat_replication after each replicated commit. There are no locks: Table and
-// Writer cache their findings in atomics, and concurrent first calls just repeat the work. The
-// package is tested by the stores' conformance tests and by the tests of persistence/postgres.
+// Writer cache their findings in atomics, and concurrent first calls just repeat the work. Table
+// and Writer are tested by the stores' conformance tests and by the tests of persistence/postgres.
 //
 // Start reading with writer.go, then standby.go.

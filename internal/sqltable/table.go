@@ -104,7 +104,7 @@ func (t *Table) Find(ctx context.Context, db *sql.DB, schema, name string, state
 	err := db.QueryRowContext(ctx, findSQL, own, cmp.Or(schema, DefaultSchema), name).Scan(&hasOwn, &hasJoint)
 	if err != nil {
 		var version string // SQLite has no schemas, and no such functions
-		if db.QueryRowContext(ctx, "SELECT sqlite_version()").Scan(&version) != nil {
+		if db.QueryRowContext(ctx, sqliteSQL).Scan(&version) != nil {
 			return "", fmt.Errorf("look for the table %s: %w", own, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"fmt"
 	"math"
 	"strconv"
 	"sync/atomic"
@@ -52,10 +53,11 @@ func (w *Writer) Postgres(ctx context.Context, db *sql.DB) (bool, error) {
 	if known := w.postgres.Load(); known != nil {
 		return *known, nil
 	}
-	// PostgreSQL rounds and SQLite truncates. A function that only one of them has would leave an
-	// error in the server's log.
 	var n int
-	if err := db.QueryRowContext(ctx, "SELECT CAST(1.5 AS INTEGER)").Scan(&n); err != nil {
+	if err := db.QueryRowContext(ctx, castSQL).Scan(&n); err != nil {
+		if syntaxError(err) {
+			err = fmt.Errorf("%w; Troupe has statements only for PostgreSQL and SQLite", err)
+		}
 		return false, err
 	}
 	postgres := n == 2

@@ -54,9 +54,9 @@ type Offsets interface {
 	Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error
 }
 
-// OffsetsProvider is an optional interface for non-SQL stores that can hold the progress of
-// projections. A node uses it for the projections that don't run in a SQL transaction, even if the
-// node also has a SQL database.
+// OffsetsProvider is an optional interface for stores that can hold the progress of projections. A
+// node uses it for the projections that don't run in a SQL transaction, even if the flag -sql names
+// a database, unless the store's own driver returns a pool for PostgreSQL or SQLite.
 type OffsetsProvider interface {
 	// Offsets returns an [Offsets] backed by the store's database, or nil if the store provides
 	// none. The result is usable until the store is closed.

@@ -49,9 +49,9 @@ type Store interface {
 	Update(ctx context.Context, kind string, changes []Change) error
 }
 
-// StoreProvider is an optional interface for non-SQL journals that can also store reminders. A node
-// keeps the reminders of entities and sagas in that store, even if the node also has a SQL
-// database.
+// StoreProvider is an optional interface for journals that can also store reminders. A node keeps
+// the reminders of entities and sagas in that store, even if the flag -sql names a database, unless
+// the journal's own driver returns a pool for PostgreSQL or SQLite.
 type StoreProvider interface {
 	// Reminders returns a [Store] backed by the journal's database, or nil if the journal provides
 	// none. The result is usable until the journal is closed.
