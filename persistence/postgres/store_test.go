@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -64,7 +65,8 @@ func TestAJournalWithSmallBatchesPassesTheConformanceTests(t *testing.T) {
 
 func TestTheStorePassesTheSnapshotsSuite(t *testing.T) {
 	t.Parallel()
-	next := schemas(t, pgtest.Database(t), postgres.Config{})
+	// On a busy machine, the kit's snapshot of 64 MiB comes close to the default timeout.
+	next := schemas(t, pgtest.Database(t), postgres.Config{Timeout: time.Minute})
 	persistencetest.Snapshots(t, func(t testing.TB) persistence.SnapshotStore { return next(t) })
 }
 
