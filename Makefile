@@ -44,7 +44,7 @@ lint: ## vet, gofmt, staticcheck, and the rules of internal/tools/lint
 api: ## record the Go API, configuration keys, commands, routes and metrics in api/; what a release has can't be removed
 	go test ./internal/testing/service ./internal/tools/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
 
-pins: ## update what changed modules require of the others; ALL=1 includes unchanged modules; VERSION=v0.9.0 prepares tags
+pins: ## update what changed modules require of the others; ALL=1 includes unchanged modules; VERSION=v0.10.0 prepares tags
 	GOWORK=off go -C internal/tools/release run . pin $(if $(ALL),-all) $(VERSION)
 
 dist: ## write HEAD into dist/: a file GOPROXY, and the troupe binaries with checksums

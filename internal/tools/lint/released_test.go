@@ -28,6 +28,7 @@ var releasedImports = map[string]string{
 	"internal/pgtest":                      "",
 	"internal/sqltable":                    "Options Transact WithIdleTimeout Writer",
 	"internal/storage/sagalist":            "SagaIndexer SkipDeleted",
+	"internal/testing/appends":             "",
 	"internal/testing/bound":               "",
 	"internal/testing/cassandraserver":     "",
 	"internal/testing/clustertest":         "",
