@@ -207,6 +207,16 @@ func TestAnEpisodeEndsWhenItsCounterStandsStill(t *testing.T) {
 	}
 }
 
+func TestVersionsAreListedFromOldestToNewest(t *testing.T) {
+	f := healthy(three...)
+	for i, version := range []string{"0.10", "0.9", "0.8", "0.9.0", "0.9"} {
+		f.join([]string{"10.0.1." + strconv.Itoa(i+1) + ":2551"}, version)
+	}
+	findings := examine(f)
+	require.Len(t, findings, 1)
+	require.Equal(t, "three versions or more run at once: 0.8, 0.9, 0.9.0, 0.10", findings[0].Problem)
+}
+
 func TestAContainerWithoutGOMEMLIMITLearnsTheValueToSet(t *testing.T) {
 	f := healthy(three...)
 	f.process.memoryLimit, f.process.groupMemory = 0, 1000<<20

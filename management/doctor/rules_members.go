@@ -73,6 +73,7 @@ var memberRules = []rule{
 		if len(all) < 3 {
 			return ""
 		}
+		slices.SortStableFunc(all, membership.CompareVersions) // as text, 0.10 would come before 0.9
 		return "three versions or more run at once: " + strings.Join(all, ", ")
 	}},
 	{"pause-short", false, "leave Heartbeat.AcceptablePause 0 for 3 s", func(f *facts) string {
