@@ -15,12 +15,7 @@ func MarkBuiltIn(sys *actor.System, singleton string) {
 
 // IsBuiltIn reports whether [MarkBuiltIn] was called for the named singleton.
 func IsBuiltIn(sys *actor.System, singleton string) bool {
-	registry, err := RegistryOf[builtInSingleton](sys)
-	if err != nil {
-		return false
-	}
-	_, marked := registry.Get(singleton)
-	return marked
+	return isMarked[builtInSingleton](sys, singleton)
 }
 
 // builtInEntityType is the registry entry of an entity type that belongs to Troupe itself.
@@ -36,7 +31,12 @@ func MarkBuiltInEntityType(sys *actor.System, name string) {
 
 // IsBuiltInEntityType reports whether [MarkBuiltInEntityType] was called for the named entity type.
 func IsBuiltInEntityType(sys *actor.System, name string) bool {
-	registry, err := RegistryOf[builtInEntityType](sys)
+	return isMarked[builtInEntityType](sys, name)
+}
+
+// isMarked reports whether the registry for entries of type Mark has an entry with the name.
+func isMarked[Mark any](sys *actor.System, name string) bool {
+	registry, err := RegistryOf[Mark](sys)
 	if err != nil {
 		return false
 	}
