@@ -56,7 +56,7 @@ type tempStripe struct {
 // tempOver is stored as the number of a ref that was released before it was assigned a number. A
 // log line or a forwarded message may still request the ref's location later. tempOver prevents the
 // ref from being registered then, which would leak its slot.
-const tempOver = ^uint64(0)
+const tempOver = wire.EndedTempID
 
 type temp struct {
 	n uint64

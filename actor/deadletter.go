@@ -151,29 +151,13 @@ func brief(pid PID) string {
 	return q[1:len(q)-1] + more
 }
 
-// describeRef returns the text for pid in a log line. It describes an ask in words, because the
-// number in an ask's path is random and identifies nothing that a reader could look up. The same
-// goes for any temporary ref whose number is the sentinel tempOver.
+// describeRef returns the text for pid in a log line, which describes an ask in words.
 func describeRef(pid PID) string {
 	at := pid.Location()
-	var text string
-	switch {
-	case pid.IsZero():
-		return pid.String()
-	case wire.IsAskPath(at.Path):
-		text = "an ask"
-	case isTemp(at.Path) && at.ID == tempOver:
-		text = "a temporary receiver"
-	default:
-		return at.String()
+	if words := wire.DescribeTemp(at.Addr, at.Path, at.ID); words != "" {
+		return words
 	}
-	if at.Addr != "" {
-		text += " on " + at.Addr
-	}
-	if at.ID == tempOver {
-		text += " that has ended"
-	}
-	return text
+	return pid.String()
 }
 
 func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {

@@ -55,7 +55,10 @@ func (l *deadLetterLog) Deliver(event any, _ actor.PID) error {
 	if !l.allowNext(now) {
 		return nil
 	}
-	body := adminapi.DeadLetter{Time: now.UTC(), Reason: d.Reason.String(), Message: "nil", To: refName(d.To), From: refName(d.From)}
+	body := adminapi.DeadLetter{
+		Time: now.UTC(), Reason: d.Reason.String(), Message: "nil", To: refName(d.To), From: refName(d.From),
+		ToDescription: refDescription(d.To), FromDescription: refDescription(d.From),
+	}
 	if d.Message != nil {
 		body.Message = reflect.TypeOf(d.Message).String()
 	}

@@ -315,6 +315,36 @@ func TestDeadLettersAreListedNewestFirstAndAFloodIsRateLimited(t *testing.T) {
 	})
 }
 
+func TestDeadLettersDescribeAsksInWordsAndKeepTheirRefs(t *testing.T) {
+	inCluster(t, func(t *testing.T, nodes []*node) {
+		n := nodes[0]
+		askers := make(chan actor.PID, 1)
+		silent, err := n.sys.Spawn("silent", func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) { askers <- ctx.Sender() })
+		})
+		require.NoError(t, err)
+		_, err = actor.AskAs[int](t.Context(), silent, any("question"))
+		require.ErrorIs(t, err, actor.ErrTimeout)
+		asker := <-askers
+		latest := func() map[string]any {
+			return get[map[string]any](n, "/api/v1/dead-letters")["letters"].([]any)[0].(map[string]any)
+		}
+
+		asker.Tell(7)
+		late := latest()
+		require.Equal(t, "an ask on a:1 that has ended", late["toDescription"])
+		require.Equal(t, asker.String(), late["to"], "scripts may parse the ref")
+		require.NotContains(t, late, "fromDescription")
+
+		_, err = actor.AskAs[int](t.Context(), n.sys.RefAt("", "/user/gone"), any("question"))
+		require.ErrorIs(t, err, actor.ErrDeadLetter)
+		undelivered := latest()
+		require.Equal(t, "an ask on a:1", undelivered["fromDescription"])
+		require.Contains(t, undelivered["from"], "/temp/")
+		require.NotContains(t, undelivered, "toDescription", "an actor's ref needs no description")
+	})
+}
+
 func TestShardEndpointsAgreeOnEntityCountsAndLocateAnEntity(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		for i := range 20 {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // nodeName formats addr as troupe://CLUSTER@HOST:PORT, the form that tools written for Akka
@@ -67,6 +68,13 @@ func refName(p actor.PID) string {
 		return ""
 	}
 	return truncated(p.String())
+}
+
+// refDescription returns the words with which the log describes p, or "" if the log shows the ref
+// itself. The result is truncated, because another node may have made up the address.
+func refDescription(p actor.PID) string {
+	at := p.Location()
+	return truncated(wire.DescribeTemp(at.Addr, at.Path, at.ID))
 }
 
 func truncated(name string) string {

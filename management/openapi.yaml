@@ -831,7 +831,14 @@ components:
           items:
             type: object
             required: [time, reason, message, to]
-            properties: {time: {type: string}, reason: {type: string}, message: {type: string}, to: {type: string}, from: {type: string}}
+            properties:
+              time: {type: string}
+              reason: {type: string}
+              message: {type: string}
+              to: {type: string}
+              from: {type: string}
+              toDescription: {type: string, description: "The receiver in words, if it is an ask or a temporary receiver that has ended. The wording may change"}
+              fromDescription: {type: string, description: "The sender in words, as in toDescription"}
         skipped: {type: integer}
     Region:
       type: object

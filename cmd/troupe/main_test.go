@@ -205,6 +205,30 @@ func TestFollowPrintsLogsAndDeadLettersUntilTheNodeStopsOrRefuses(t *testing.T) 
 		enter(h, "troupe deadletters -follow -every 1ms"))
 }
 
+func TestDeadLettersShowAsksInWordsButPrintRefsAsNames(t *testing.T) {
+	const letters = `{"letters":[
+		{"time":"2026-01-02T03:04:06Z","reason":"late reply","message":"int","to":"/temp/1","toDescription":"an ask that has ended"},
+		{"time":"2026-01-02T03:04:05Z","reason":"actor stopped","message":"int","to":"/user/a","from":"/temp/2","fromDescription":"an ask"},
+		{"time":"2026-01-02T03:04:04Z","reason":"late reply","message":"int","to":"/temp/3","from":"/user/b"}]}`
+	run := func(command string) string {
+		answered := false
+		return enter(handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if answered { // a refusal ends -follow
+				http.Error(w, `{"detail":"enough"}`, http.StatusForbidden)
+				return
+			}
+			answered = true
+			_, _ = w.Write([]byte(letters))
+		})}, command)
+	}
+	table := run("troupe deadletters")
+	require.Regexp(t, `(?m)int +an ask that has ended\b`, table)
+	require.Regexp(t, `(?m)int +/user/a +an ask$`, table)
+	require.Regexp(t, `(?m)int +/temp/3 +/user/b$`, table, "an older node sends no descriptions")
+	require.Contains(t, run("troupe deadletters -follow -every 1ms"), "int  to  an ask that has ended\n")
+	require.Equal(t, "/temp/1\n/user/a\n/temp/3\n", run("troupe deadletters -o name"))
+}
+
 func TestTheOutputFlagSelectsNameYAMLTableOrJSONFormat(t *testing.T) {
 	h := handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte(`{"singletons":[{"name":"cashier","node":"10.0.0.1:2551","role":"true"},{"name":"clock","epoch":"1.2"}]}`))

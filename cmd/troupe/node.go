@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -42,7 +43,7 @@ func deadLetters(c *call, _ []string) error {
 	latest.add("")
 	latest.add("TIME", "REASON", "MESSAGE", "TO", "FROM")
 	for _, l := range all.Letters {
-		latest.add(l.Time.Format(time.RFC3339), l.Reason, l.Message, l.To, l.From)
+		latest.add(l.Time.Format(time.RFC3339), l.Reason, l.Message, cmp.Or(l.ToDescription, l.To), cmp.Or(l.FromDescription, l.From))
 	}
 	return latest.print(c.out)
 }
@@ -64,7 +65,7 @@ func (c *call) followDeadLetters(path string) error {
 				adminapi.DeadLetter
 				From string `json:"from"` // sender of the message; printed even if it is empty
 			}{l, l.From}
-			if err := c.printLine(printed, l.Time, l.Reason, l.Message, "to", l.To); err != nil {
+			if err := c.printLine(printed, l.Time, l.Reason, l.Message, "to", cmp.Or(l.ToDescription, l.To)); err != nil {
 				return err
 			}
 		}

@@ -1,5 +1,7 @@
 package wire
 
+import "strings"
+
 // TempPath is the path prefix of temporary receivers, which can be sent messages but aren't actors.
 // If such a receiver accepts more than one message, its name starts with LastingMark. All other
 // temporary receivers are asks.
@@ -7,6 +9,9 @@ const (
 	TempPath    = "/temp/"
 	LastingMark = "~"
 )
+
+// EndedTempID is the id in the ref of a temporary receiver that ended before it was given a number.
+const EndedTempID = ^uint64(0)
 
 const base36 = "0123456789abcdefghijklmnopqrstuvwxyz"
 
@@ -44,4 +49,27 @@ func putSixDigits(text *[6]byte, n uint32) {
 func IsAskPath[P string | []byte](path P) bool {
 	const n = len(TempPath) // a constant length lets the compiler compare without a call
 	return len(path) >= n && string(path[:n]) == TempPath && (len(path) == n || path[n] != LastingMark[0])
+}
+
+// DescribeTemp returns words for the ref with the given address, path and id, such as "an ask on
+// 10.0.0.1:2551 that has ended", or "" if the ref's own text is more useful. It describes all asks,
+// because the number in an ask's path is random and identifies nothing that a reader could look up.
+// The same goes for any temporary receiver whose id is [EndedTempID].
+func DescribeTemp(addr, path string, id uint64) string {
+	var text string
+	switch {
+	case IsAskPath(path):
+		text = "an ask"
+	case strings.HasPrefix(path, TempPath) && id == EndedTempID:
+		text = "a temporary receiver"
+	default:
+		return ""
+	}
+	if addr != "" {
+		text += " on " + addr
+	}
+	if id == EndedTempID {
+		text += " that has ended"
+	}
+	return text
 }

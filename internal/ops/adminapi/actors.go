@@ -59,6 +59,10 @@ type DeadLetter struct {
 	Message string    `json:"message"` // Go type of the undelivered message
 	To      string    `json:"to"`
 	From    string    `json:"from,omitempty"`
+	// ToDescription and FromDescription are the log's words for a ref that tells a reader nothing,
+	// such as "an ask that has ended". They are empty for other refs, and on nodes before 0.10.
+	ToDescription   string `json:"toDescription,omitempty"`
+	FromDescription string `json:"fromDescription,omitempty"`
 }
 
 // DeadLetters summarises the dead letters of a node.

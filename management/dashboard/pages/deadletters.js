@@ -25,10 +25,11 @@ export async function load({ cluster, query, signal }) {
 }
 
 // group merges dead letters with the same message type, recipient, reason and node into one row.
+// All asks with the same description count as one recipient, because their rows would look alike.
 function group(letters) {
 	const groups = new Map();
 	for (const l of letters.sort((a, b) => (a.time < b.time ? 1 : -1))) {
-		const key = [l.reason, l.message, l.to, l.node].join(" ");
+		const key = [l.reason, l.message, l.toDescription ?? l.to, l.node].join(" ");
 		if (!groups.has(key)) groups.set(key, { ...l, key, times: 0 });
 		groups.get(key).times++;
 	}
@@ -46,7 +47,7 @@ export function view({ counts, silent, groups, skipped }, context) {
 				{ head: "Last", cell: (l) => h("time", { datetime: l.time }, clock(l.time)) },
 				{ head: "Times", class: "n", cell: (l) => count(l.times) },
 				{ head: "Message", class: "first", cell: (l) => h("code", {}, l.message) },
-				{ head: "To", class: "long", cell: (l) => entityLink(l.to, place(l.to)) },
+				{ head: "To", class: "long", cell: (l) => l.toDescription ?? entityLink(l.to, place(l.to)) },
 				{ head: "Reason", cell: (l) => l.reason },
 				{ head: "Lost on", cell: (l) => h("code", {}, context.cluster.short(l.node)) },
 			], groups, "Those of Troupe's own protocols are counted, but not listed."),
