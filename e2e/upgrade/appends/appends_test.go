@@ -1,13 +1,9 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,7 +17,6 @@ import (
 	"github.com/troupe-go/troupe/e2e/internal/baseline"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
-	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
@@ -104,27 +99,10 @@ func (d *deployment) start(n *node, b build, seedTimeout string) {
 	await[persistence.Stats](n, "/stats", nil, nil)
 }
 
-// await repeats a request until it succeeds with an answer for which holds, if any, returns true.
-func await[Out any](n *node, path string, in any, holds func(Out) bool) (answer Out) {
+// await calls [baseline.Await] for a path of the node's current process.
+func await[Out any](n *node, path string, in any, holds func(Out) bool) Out {
 	n.t.Helper()
-	request, err := json.Marshal(in)
-	require.NoError(n.t, err)
-	client := http.Client{Timeout: patience}
-	defer client.CloseIdleConnections()
-	testkit.Eventually(n.t, patience, func() error {
-		time.Sleep(20 * time.Millisecond) // polling without a pause would take a core from the nodes
-		response, err := client.Post("http://"+n.endpoint+path, "", bytes.NewReader(request))
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		body, err := io.ReadAll(response.Body)
-		if err != nil || response.StatusCode != http.StatusOK || json.Unmarshal(body, &answer) != nil || holds != nil && !holds(answer) {
-			return fmt.Errorf("%s answers %s: %s", path, response.Status, body)
-		}
-		return nil
-	})
-	return answer
+	return baseline.Await(n.t, n.Process, patience, "http://"+n.endpoint+path, in, holds)
 }
 
 // untilShared calls burst once if n runs the release, and otherwise until commands have shared an

@@ -1,11 +1,7 @@
 package main
 
 import (
-	"encoding/json"
 	"flag"
-	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -18,7 +14,6 @@ import (
 
 	"github.com/troupe-go/troupe/e2e/internal/baseline"
 	"github.com/troupe-go/troupe/saga"
-	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
@@ -65,29 +60,10 @@ func (n *node) kill() (keys []string) {
 	return keys
 }
 
-// await repeats a request until it succeeds with an answer for which holds, if any, returns true.
-func await[T any](n *node, path string, holds func(T) bool) (answer T) {
+// await calls [baseline.Await] for a path of the node's current process.
+func await[Out any](n *node, path string, holds func(Out) bool) Out {
 	n.t.Helper()
-	client := http.Client{Timeout: patience}
-	testkit.Eventually(n.t, patience, func() error {
-		time.Sleep(100 * time.Millisecond)
-		select {
-		case <-n.Done():
-			n.t.Fatal("the process has ended")
-		default:
-		}
-		response, err := client.Post("http://"+n.endpoint+path, "", nil)
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		body, err := io.ReadAll(response.Body)
-		if err != nil || response.StatusCode != http.StatusOK || json.Unmarshal(body, &answer) != nil || holds != nil && !holds(answer) {
-			return fmt.Errorf("%s answers %s: %s", path, response.Status, body)
-		}
-		return nil
-	})
-	return answer
+	return baseline.Await(n.t, n.Process, patience, "http://"+n.endpoint+path, nil, holds)
 }
 
 func (n *node) awaitStatus(name string, want saga.Status) saga.Details {
