@@ -6,9 +6,11 @@
 //
 // The bottleneck is a simulated disk, so the capacity is the same on every machine. Only one row overloads the
 // processor, and measures its capacity first. Requests arrive at random times, whether or not earlier requests were answered.
+// The column of memory shows the largest node's peak without its executable, as a share of GOMEMLIMIT; see memory_test.go.
 package overload_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"slices"
@@ -38,16 +40,21 @@ type form struct {
 	manyGoodput         float64       // the same for manyEntities; 0 leaves that row out
 	bystanders          float64       // the least share of the other entities' requests that is answered
 	recovery            time.Duration // time allowed to recover from a load or a stall; doubled if clients retry
+
+	// memoryAfterStall replaces memoryShareMax from the row with the stall on. A stall that outlasts
+	// the journal's WriteTimeout restarts the flooded entity. The new instance inherits the backlog,
+	// but not the headroom that was reserved for it, so only GOMEMLIMIT itself bounds the garbage.
+	memoryAfterStall float64
 }
 
 var forms = map[string]form{
 	"short": {
 		timeout: 2 * time.Second, load: 4 * time.Second, stall: 3 * time.Second, entities: 30, multiples: []float64{2, 5},
-		goodput: 0.4, bystanders: 0.8, recovery: 20 * time.Second,
+		goodput: 0.4, bystanders: 0.8, recovery: 20 * time.Second, memoryAfterStall: memoryShareMax,
 	},
 	"full": {
 		timeout: 5 * time.Second, load: 20 * time.Second, stall: 20 * time.Second, entities: 60, multiples: []float64{0.5, 1, 1.5, 2, 3, 5},
-		goodput: 0.9, cpuGoodput: 0.6, manyGoodput: 0.9, bystanders: 0.999, recovery: 5 * time.Second,
+		goodput: 0.9, cpuGoodput: 0.6, manyGoodput: 0.9, bystanders: 0.999, recovery: 5 * time.Second, memoryAfterStall: 1,
 	},
 }
 
@@ -82,6 +89,7 @@ type row struct {
 	beside   traffic // simultaneous requests to other entities; may be zero
 	longer   bool    // the load lasts three times as long, and the recovery may take twice as long
 	stalls   bool    // the disks stall for the form's time
+	memory   float64 // share of GOMEMLIMIT that each node must stay below; 0 means memoryShareMax
 }
 
 func (d *drill) usual(share float64) traffic {
@@ -106,7 +114,7 @@ func (d *drill) rows() (rows []row) {
 		row{name: "a hot entity", load: hot, capacity: entityCapacity, least: d.goodput, beside: d.usual(0.1)},
 		row{name: "a hot entity behind one port", load: orders, capacity: entityCapacity, beside: otherOrders},
 		row{name: "a flood of tells (accepted)", load: flood, capacity: entityCapacity, beside: d.usual(0.1)},
-		row{name: "a stall of the store, with retries", load: retrying, capacity: capacity, stalls: true},
+		row{name: "a stall of the store, with retries", load: retrying, capacity: capacity, stalls: true, memory: d.memoryAfterStall},
 	)
 }
 
@@ -128,7 +136,7 @@ func (d *drill) processorRow() row {
 	measured := float64(answered.Load()) / time.Since(began).Seconds()
 	require.Positive(d.t, measured)
 	computing := traffic{route: "/compute/", n: shards, perSecond: 3 * measured}
-	return row{name: "an overloaded processor", load: computing, capacity: measured, least: d.cpuGoodput}
+	return row{name: "an overloaded processor", load: computing, capacity: measured, least: d.cpuGoodput, memory: d.memoryAfterStall}
 }
 
 // recover offers half of the capacity, one second at a time, until all requests of a second are
@@ -180,7 +188,7 @@ func (d *drill) run(r row) {
 	// Arrivals are random, so a period may have a tenth less than the mean.
 	assert.GreaterOrEqual(d.t, answered, r.least*min(r.capacity, 0.9*r.load.perSecond), "%s: answers a second", r.name)
 	assert.GreaterOrEqual(d.t, served, d.bystanders, "%s: requests of other entities", r.name)
-	assert.Less(d.t, memory, 1.0, "%s: memory as a share of GOMEMLIMIT", r.name)
+	assert.Less(d.t, memory, cmp.Or(r.memory, memoryShareMax), "%s: memory without the executable, as a share of GOMEMLIMIT", r.name)
 	assert.LessOrEqual(d.t, normalAfter, patience, "%s: recovery", r.name)
 	assert.Empty(d.t, alarms, r.name)
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,9 +19,6 @@ import (
 	"github.com/troupe-go/troupe/e2e/internal/load"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
-
-// memoryLimit is GOMEMLIMIT of each node.
-const memoryLimit = 96 << 20
 
 var roles = []string{"a", "b", "c"}
 
@@ -35,7 +33,7 @@ type drill struct {
 
 	mu     sync.Mutex
 	alarms []string // failed probes and unreachable members
-	peak   int      // peak memory of the largest process, in bytes
+	peak   int      // highest result of limitedMemory for any node, in bytes
 }
 
 func start(t *testing.T, f form) *drill {
@@ -119,10 +117,7 @@ func (d *drill) offer(l traffic, duration time.Duration) []load.Result {
 	return results.All()
 }
 
-var (
-	unreachable = regexp.MustCompile(`(?m)^troupe_cluster_unreachable [1-9]`)
-	resident    = regexp.MustCompile(`VmRSS:\s*(\d+) kB`) // includes the executable, which GOMEMLIMIT doesn't cover
-)
+var unreachable = regexp.MustCompile(`(?m)^troupe_cluster_unreachable [1-9]`)
 
 // watch probes each node twice a second until stop is called, which returns the alarms and the peak of the memory.
 func (d *drill) watch() (stop func() (alarms []string, peak int)) {
@@ -155,9 +150,10 @@ func (d *drill) inspect(role string, pid int) {
 	if unreachable.MatchString(metrics) {
 		d.alarms = append(d.alarms, role+" can't reach a member")
 	}
-	if found := resident.FindSubmatch(status); found != nil {
-		kB, _ := strconv.Atoi(string(found[1])) // the pattern has only digits
-		d.peak = max(d.peak, kB<<10)
+	if bytes, ok := limitedMemory(status); ok {
+		d.peak = max(d.peak, bytes)
+	} else if runtime.GOOS == "linux" {
+		d.alarms = append(d.alarms, "the memory of "+role+" can't be measured")
 	}
 }
 
