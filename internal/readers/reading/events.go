@@ -12,6 +12,10 @@ import (
 	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
+// eventsPerTail is how many events a follower yields from one tail before it turns to the newest one. A
+// slow follower would otherwise keep a large tail in memory, and yield all of it after a deletion.
+const eventsPerTail = 512
+
 // Events yields the events of an entity whose sequence numbers are greater than after, and then new
 // events as they are stored. The sequence continues until the caller stops or an error occurs; the
 // error is then yielded last.
@@ -57,12 +61,14 @@ func (f *eventFollower) follow(ctx context.Context, yield func(states.Event) boo
 	all := &f.of.followers
 	joined := all.add(ctx, followedKey{f.id, tailView}, nil)
 	defer all.remove(joined)
-	for {
-		latest, err := all.next(joined)
+	for hasMore := false; ; {
+		tail, err := all.tailFor(joined, hasMore)
 		if err != nil {
 			return false, errors.Join(err, f.outage.cause)
 		}
-		for e, err := range f.cursor.EventsAfter(ctx, &f.at, latest.Value.(states.Tail)) {
+		part := tail.After(f.at, eventsPerTail)
+		hasMore = part.End() != tail.End()
+		for e, err := range f.cursor.EventsAfter(ctx, &f.at, part) {
 			// The parts of a split event aren't interrupted: the caller would resume after their
 			// shared number, and miss the rest.
 			if ctx.Err() != nil && (err != nil || e.Seq != f.yielded) {
@@ -78,6 +84,19 @@ func (f *eventFollower) follow(ctx context.Context, yield func(states.Event) boo
 		}
 		f.outage = outage{}
 	}
+}
+
+// tailFor returns the newest tail for f. Unless f has more to yield from the previous tail, it first waits
+// for a change.
+func (all *followers) tailFor(f *follower, hasMore bool) (states.Tail, error) {
+	if !hasMore {
+		latest, err := all.next(f)
+		tail, _ := latest.Value.(states.Tail) // zero with an error
+		return tail, err
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return f.followedEntity.latest.Value.(states.Tail), nil
 }
 
 // failed notes that a read of this follower has failed with err. It reports whether to try again,

@@ -202,6 +202,22 @@ func TestListenersShareTheirQueriesDuringABurst(t *testing.T) {
 	}
 }
 
+func TestASlowListenerYieldsOnlyAPageOfABurstAfterADeletion(t *testing.T) {
+	s := &service{}
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "first")
+		l := s.listen(t, 0)
+		l.expect("first")
+		words := numbered(2000)
+		s.count(t, "a", words...)
+		l.expect(words[0])
+		s.send(t, "a", count{Delete: true})
+		time.Sleep(time.Second)
+		l.expect(words[1:512]...)
+		require.ErrorIs(t, l.end(), persistence.ErrEventsDeleted)
+	})
+}
+
 func TestTheEventsOfABurstAreNotCachedForLong(t *testing.T) {
 	s := &service{}
 	journal := s.useSpy()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -89,6 +90,21 @@ func (t Tail) Index(event Fingerprint) int {
 		}
 	}
 	return -1
+}
+
+// After returns the part of t that a reader needs in order to pass at most limit events after the event
+// at. If t doesn't reach back to at, that is only its end. The result doesn't keep more than limit events
+// in memory.
+func (t Tail) After(at Fingerprint, limit int) Tail {
+	first := t.Index(at)
+	switch {
+	case len(t.Events) <= limit:
+		return t
+	case first < 0:
+		return Tail{Fingerprints: []Fingerprint{t.End()}}
+	}
+	end := min(first+limit, len(t.Events))
+	return Tail{Events: slices.Clone(t.Events[first:end]), Fingerprints: slices.Clone(t.Fingerprints[first : end+1])}
 }
 
 // ErrGone means that the journal lacks the events needed to rebuild the requested state: they were
