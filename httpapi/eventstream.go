@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,6 +17,9 @@ const (
 	// writeTimeout limits each write to a client that has stopped reading. It must exceed
 	// keepAliveInterval, because HTTP/2 resets a stream at its deadline even if nothing is written.
 	writeTimeout = time.Minute
+	// writeMax is the size of the largest write. Each has its own deadline, so that a slow client that
+	// keeps reading receives even a state that takes it longer than writeTimeout.
+	writeMax = 64 << 10
 )
 
 // beginEvents writes the status and the headers of a stream of server-sent events.
@@ -74,22 +78,38 @@ func (s *eventStream) send(event []byte) {
 	if s.w == nil {
 		return
 	}
-	controller, now := http.NewResponseController(s.w), s.node.System().Clock().Now()
-	_ = controller.SetWriteDeadline(now.Add(writeTimeout)) // not every writer has deadlines
-	// That call may have replaced the short deadline that Node.Stream sets when the node stops.
-	if s.node.Context().Err() != nil {
-		_ = controller.SetWriteDeadline(now.Add(lastWriteTimeout))
-	}
 	if !s.opened {
 		s.opened = true
 		beginEvents(s.w)
 	}
-	if _, err := s.w.Write(event); err != nil || controller.Flush() != nil {
+	controller, isStopping := http.NewResponseController(s.w), false
+	for part := range slices.Chunk(event, writeMax) {
+		if !isStopping { // on a stopping node, one deadline covers the rest of the event
+			isStopping = s.renewDeadline(controller)
+		}
+		if _, err := s.w.Write(part); err != nil {
+			s.cancel()
+			return
+		}
+	}
+	if controller.Flush() != nil {
 		s.cancel()
 	}
 }
 
-// lastWriteTimeout limits a write on a stopping node, so that a client can't delay the shutdown.
+// renewDeadline sets the deadline of the next write, and reports whether the node is stopping.
+func (s *eventStream) renewDeadline(controller *http.ResponseController) (isStopping bool) {
+	now := s.node.System().Clock().Now()
+	_ = controller.SetWriteDeadline(now.Add(writeTimeout)) // not every writer has deadlines
+	// That call may have replaced the short deadline that Node.Stream sets when the node stops.
+	isStopping = s.node.Context().Err() != nil
+	if isStopping {
+		_ = controller.SetWriteDeadline(now.Add(lastWriteTimeout))
+	}
+	return isStopping
+}
+
+// lastWriteTimeout limits the writing of an event on a stopping node, so that a client can't delay the shutdown.
 const lastWriteTimeout = 500 * time.Millisecond
 
 func (s *eventStream) close() {

@@ -3,7 +3,10 @@ package httpapi_test
 import (
 	"context"
 	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -128,4 +131,50 @@ func TestAFullPortIsLoggedWithTheRouteButAStopIsNot(t *testing.T) {
 		require.Equal(t, 1, strings.Count(warnings, "\n"), warnings)
 		require.Contains(t, warnings, `"route":"GET /funds/{id}/live","count":1,"error":"the HTTP port is at its limit for streams"`)
 	})
+}
+
+// deadlineRecorder is a client that records how much is written under each write deadline.
+type deadlineRecorder struct {
+	*httptest.ResponseRecorder
+	beforeWrite func()
+
+	mu      sync.Mutex
+	written []int // bytes written after each call of SetWriteDeadline
+}
+
+func (c *deadlineRecorder) SetWriteDeadline(time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.written = append(c.written, 0)
+	return nil
+}
+
+func (c *deadlineRecorder) Write(data []byte) (int, error) {
+	c.beforeWrite()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.written[len(c.written)-1] += len(data)
+	return len(data), nil
+}
+
+// A slow client must receive a large state however long that takes, but must not delay a stop.
+func TestALargeStateGetsMoreTimeWithEachPartUnlessTheNodeStops(t *testing.T) {
+	const bytes, part = 1 << 20, 64 << 10
+	mostUnderOneDeadline := func(beforeWrite func(*troupetest.Node)) (most int) {
+		synctest.Test(t, func(t *testing.T) {
+			node, _ := start(t, func(c *charity, api *httpapi.API) {
+				large := httpapi.SharedView(func(PublicFund) (string, error) { return strings.Repeat("x", bytes), nil })
+				httpapi.Live(api, "GET /large/{id}", c.reader, large, httpapi.Until(func(troupe.State[Fund]) bool { return true }))
+			})
+			client := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder(), beforeWrite: sync.OnceFunc(func() { beforeWrite(node) })}
+			node.Handler().ServeHTTP(client, httptest.NewRequest("GET", "/large/a", nil))
+			most = slices.Max(client.written)
+		})
+		return most
+	}
+	require.Equal(t, part, mostUnderOneDeadline(func(*troupetest.Node) {}))
+	require.Greater(t, mostUnderOneDeadline(func(node *troupetest.Node) {
+		node.System().BeginStop("test")
+		synctest.Wait()
+	}), bytes-part)
 }

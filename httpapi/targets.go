@@ -87,9 +87,10 @@ func State[S, E any](api *API, pattern string, reader troupe.Reader[S, E], optio
 // for each state, and can end the stream with an error. [Until] ends it after a final state.
 //
 // Without a view, or with a [SharedView], the clients of an entity on a node share one copy and one
-// encoding of each state. Use a View only for few clients or a small state. In each case, clients take
-// turns so that they don't starve the entities. On a node whose processors are busy, thousands of them
-// therefore lag by seconds, even behind a small state; spread them over more nodes.
+// encoding of each state. Without a view, new clients cause another one. Use a View only for few
+// clients or a small state. In each case, clients take turns so that they don't starve the entities.
+// On a node whose processors are busy, thousands of them therefore lag by seconds, even behind a small
+// state; spread them over more nodes.
 //
 // A comment is sent every 15 s, even while an outage delays the first state, so that proxies keep
 // the connection open. A client that blocks a write for a minute is disconnected.
