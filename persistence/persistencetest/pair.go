@@ -50,12 +50,14 @@ func openPair(t testing.TB, open func(t testing.TB) Store) (pair, bool) {
 	})
 	_, ended := receive(tried, limit)
 	reason := tb.firstFailure()
-	if ended && reason == "" {
+	switch {
+	case !ended:
+		reason = fmt.Sprintf("opening it and writing to it didn't finish within %v", limit.Round(time.Second))
+	case reason == "" && len(opened) == 0:
+		reason = "open has failed another test; let it report failures to the testing.TB that it receives"
+	case reason == "":
 		tb.mute(false)
 		return pair{{first}, {<-opened}}, true
-	}
-	if !ended {
-		reason = fmt.Sprintf("opening it and writing to it didn't finish within %v", limit.Round(time.Second))
 	}
 	// Close the first store first, because that may release a lock for which the second is waiting.
 	cancel()

@@ -28,6 +28,9 @@ func twoStores(t testing.TB, open func(t testing.TB) Store) {
 		return
 	}
 	defer func() {
+		if t.Failed() {
+			t.Logf("if the store is meant for one node only, let it refuse to open a database that is already open; the kit then skips these checks")
+		}
 		if err := errors.Join(p[0].Close(), p[1].Close()); err != nil {
 			t.Errorf("close: %v", err)
 		}

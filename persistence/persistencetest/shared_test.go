@@ -107,6 +107,22 @@ func TestReopenedRefusesStoresThatWorkOnlyAlone(t *testing.T) {
 	}
 }
 
+func TestReopenedExplainsAnOpenThatFailsTheEnclosingTest(t *testing.T) {
+	database := persistence.NewMemory()
+	var latest *process
+	failures, log := inVirtualTime(t, func(enclosing testing.TB) {
+		persistencetest.Reopened(enclosing, func(testing.TB) persistencetest.Store {
+			if latest.isOpen() {
+				enclosing.Fatalf("the database is locked")
+			}
+			latest = newProcess(database)
+			return latest
+		})
+	})
+	require.Equal(t, "the database is locked", failures)
+	require.Contains(t, log, "report failures to the testing.TB that it receives")
+}
+
 func TestReopenedPassesStoresThatShareADatabase(t *testing.T) {
 	type memory = *persistence.Memory
 	for name, wrap := range map[string]func(memory) persistence.Store{
