@@ -61,6 +61,7 @@ type crowd struct {
 	viewers   int    // including the stuck ones
 	stuck     int    // viewers that request the whole state, and never read it
 	perAppend int
+	isSmall   bool          // whether the state has only the number of votes, and no ballots
 	pause     time.Duration // how long each voter waits between two votes
 	http      troupe.HTTPSettings
 }
@@ -69,8 +70,11 @@ var crowds = []crowd{
 	{name: "SharedView", route: "shared", viewers: 2000, stuck: 100, perAppend: 256},
 	{name: "View", route: "private", viewers: 2000, stuck: 100, perAppend: 256},
 	{name: "single-appends", route: "shared", viewers: 2000, stuck: 100, pause: 5 * time.Second},
-	{name: "viewers=10000", route: "shared", viewers: 10_000, perAppend: 256, http: troupe.HTTPSettings{RequestsMax: 10_000, ConnectionsMax: 20_000}},
+	{name: "viewers=10000", route: "shared", viewers: 10_000, perAppend: 256, http: largePort},
+	{name: "small-state", route: "shared", viewers: 10_000, isSmall: true, pause: 5 * time.Second, http: largePort},
 }
+
+var largePort = troupe.HTTPSettings{RequestsMax: 10_000, ConnectionsMax: 20_000}
 
 // An election keeps the choice of each member of its electorate.
 type (
@@ -86,10 +90,14 @@ type (
 	}
 	elections struct {
 		persistence.Effects[election, ballotCast]
+		isSmall bool
 	}
 )
 
-func (elections) InitialState() election {
+func (b elections) InitialState() election {
+	if b.isSmall {
+		return election{}
+	}
 	e := election{Ballots: map[string]int{}}
 	for member := range electorate {
 		e.Ballots[strconv.Itoa(member)] = 0
@@ -101,8 +109,10 @@ func (b elections) Decide(e election, c castBallot) persistence.Effect[election,
 	return persistence.Reply(b.Persist(ballotCast{c.Voter}), c, e.Votes+1)
 }
 
-func (elections) Evolve(e election, cast ballotCast) election {
-	e.Ballots[strconv.Itoa(cast.Voter)]++
+func (b elections) Evolve(e election, cast ballotCast) election {
+	if !b.isSmall {
+		e.Ballots[strconv.Itoa(cast.Voter)]++
+	}
 	e.Votes++
 	return e
 }
@@ -111,7 +121,7 @@ func (c crowd) setup(n *troupe.Node) error {
 	troupe.MustSucceed(n.Register(troupe.Named[castBallot]("bench.CastBallot.v1"), troupe.Named[ballotCast]("bench.BallotCast.v1")))
 	var cfg troupe.EntityConfig[election, castBallot]
 	cfg.Persistence.CommandsPerAppend = c.perAppend
-	all := troupe.Must(troupe.EventSourced(n, "election", elections{}, cfg))
+	all := troupe.Must(troupe.EventSourced(n, "election", elections{isSmall: c.isSmall}, cfg))
 	reader := troupe.Must(troupe.NewReader[election, ballotCast](n, all))
 	return httpapi.Serve(n, httpapi.Config{}, func(api *httpapi.API) {
 		httpapi.Command[castBallot](api, "POST /elections/{id}/votes", all)
@@ -225,8 +235,8 @@ func (all *browsers) vote(pause time.Duration) (latencies []time.Duration) {
 	return latencies
 }
 
-// BenchmarkViewers lets 1,000 voters vote over HTTP in an election with 6,000 ballots, while viewers
-// watch it. It measures for the time -voting, and ignores b.N.
+// BenchmarkViewers lets 1,000 voters vote over HTTP in an election, while viewers watch it. It
+// measures for the time -voting, and ignores b.N.
 func BenchmarkViewers(b *testing.B) {
 	for row, c := range crowds {
 		b.Run(c.name, func(b *testing.B) {
