@@ -13,12 +13,12 @@ import (
 	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
-// extent is a limit on the number of events and on the size of their payloads.
+// extent is a number of events, and the total size of their payloads.
 type extent struct{ events, bytes int }
 
-// A [states.Tail] normally holds at most the first of these extents, which a journal reads with one
-// query. After a burst it may hold the second, because a shared append alone exceeds the first. In both
-// cases, the newest event may exceed the limit on bytes.
+// A [states.Tail] normally stays within the quiet limits, so that a journal reads it with one query. A
+// single shared append can exceed those, so higher limits apply during a burst. In both cases, the newest
+// event may exceed the limit on bytes.
 const (
 	quietTailEvents, quietTailBytes = 128, 64 << 10
 	burstTailEvents, burstTailBytes = AppendMax, 4 * maxGatheredBytes
@@ -109,8 +109,8 @@ func (s *storage) extendTail(l *idleTimeout, journal Journal, earlier states.Tai
 	}, nil
 }
 
-// firstKept returns the index of the oldest event in earlier that a tail keeps at the time now, if it
-// also holds the newer events of the extent held.
+// firstKept returns the index of the oldest event in earlier that a tail keeps at the time now. held
+// measures the new events that follow earlier.
 func firstKept(earlier []states.StoredEvent, held extent, now time.Time) int {
 	for i, e := range slices.Backward(earlier) {
 		most := extent{quietTailEvents, quietTailBytes}

@@ -16,6 +16,7 @@
 //     asks.
 //   - Health probes are never refused, and an eighth of the connections is reserved for answering
 //     probes and refusing requests.
+//   - [LimitUnsent] affects only the request that calls it, even if others share its connection.
 package httpserver
 
 // Design

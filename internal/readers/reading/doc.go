@@ -56,7 +56,7 @@ package reading
 // the node's lines. And a large state is copied only after a pause (pace.go). A line's lock may be
 // taken while followers.mu is held, but not the other way round.
 //
-// The followers of an entity's events share a followedEntity too, which caches the newest few
+// The followers of an entity's events share a followedEntity too, which caches the newest
 // events, a states.Tail, in place of the state. Each follower keeps the fingerprint of the last
 // event that it has passed. If the tail contains that event, the follower needs no query. Otherwise
 // it reads the journal itself, as History does, and only that read reports a deletion or a loss.

@@ -62,7 +62,7 @@ type Event struct {
 	Time time.Time
 }
 
-// Tail is the end of an entity's history: its newest few stored events, including bookkeeping
+// Tail is the end of an entity's history: its newest stored events, including bookkeeping
 // records. They are consecutive, and none of them is a deletion. A Tail is never modified, so
 // readers can share it.
 type Tail struct {
