@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"math"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
@@ -15,9 +14,10 @@ type draining struct {
 	// is in the mailbox during that time.
 	waiting     bool
 	ignoreStash bool
-	// awaitsTimerWork is set if work started by timer ticks and Terminated messages also delays the
-	// stop.
-	awaitsTimerWork bool
+	// timerRule specifies whether work started by timer ticks and Terminated messages also delays the
+	// stop. Read it through cell.timerRule.
+	timerRule lifecycle.TimerRule
+	ticks     tickLimit
 	// rounds counts how many times in a row the stop request (lifecycle.Drain) was put back at the
 	// end of the mailbox because other messages were waiting.
 	rounds int
@@ -28,6 +28,9 @@ type draining struct {
 	// readWork counts the unfinished asynchronous calls that handlers of read-only requests have
 	// started while the actor was waiting to move to another node.
 	readWork int
+	// ignoredWork counts the unfinished asynchronous calls that the stop doesn't wait for, because of
+	// lifecycle.IgnoreTimerWork.
+	ignoredWork int
 	// repeat is the stop request that the actor sends itself in order to check again whether its
 	// work is finished. It shares the cancellation flag of the original request.
 	repeat lifecycle.Drain
@@ -82,6 +85,7 @@ func (c *cell) drain(m lifecycle.Drain) {
 func (c *cell) forgetCancelledDrain() {
 	if c.x != nil && c.x.drain != nil && c.x.drain.repeat.IsCancelled() {
 		c.x.drain.stop()
+		c.releaseTicks()
 		c.x.drain = nil
 	}
 }
@@ -108,7 +112,11 @@ func (c *cell) endDrain(within time.Duration) {
 }
 
 func (c *cell) beginDrain(m lifecycle.Drain) *draining {
-	d := &draining{repeat: lifecycle.Drain{Cancelled: m.Cancelled}}
+	d := &draining{repeat: lifecycle.Drain{Cancelled: m.Cancelled}, timerRule: lifecycle.LimitTimerWork}
+	if move := c.x.drain; move != nil { // the Drain replaces a move
+		c.releaseTicks()
+		d.ignoredWork = move.ignoredWork
+	}
 	c.x.drain = d
 	if m.Within > 0 {
 		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.Within, func() { c.endDrain(m.Within) }))
@@ -140,46 +148,18 @@ func (c *cell) hasAcceptedWork() bool {
 // actor has finished its outstanding work and its stash. If the actor is waiting to move to another
 // node, continueDrain instead asks its lifecycle.Host whether it may stop now.
 func (c *cell) continueDrain() {
-	if c.isMoving() {
+	switch {
+	case c.x == nil || c.x.drain == nil:
+		return
+	case c.isMoving():
 		c.reportToHost()
-		return
+	case c.x.drain.waiting && !c.hasAcceptedWork():
+		c.x.drain.waiting = false
+		_ = c.deliver(envelope{msg: c.x.drain.repeat}) // a stopped actor needs no Drain
 	}
-	if c.x == nil || c.x.drain == nil || !c.x.drain.waiting || c.hasAcceptedWork() {
-		return
-	}
-	c.x.drain.waiting = false
-	_ = c.deliver(envelope{msg: c.x.drain.repeat}) // a stopped actor needs no Drain
-}
-
-// refusesTimerWork reports whether the actor is draining, and its stop doesn't wait for new work
-// that timers and watches start.
-func (c *cell) refusesTimerWork() bool {
-	return c.x != nil && c.x.drain != nil && !c.x.drain.awaitsTimerWork
-}
-
-// acceptWork decides whether a Drain must wait for the work whose callback is k, and counts the
-// work if so. A Drain doesn't wait for background work: work that is started while the actor isn't
-// in the running phase (as in PreStart), by other background work, or by a timer or watch during
-// the drain.
-func (c *cell) acceptWork(k *continuation) {
-	k.background = c.background || c.phase != running || c.refusesTimerWork() && c.x.origin != nil
-	if !k.background {
-		c.countWork(k)
-	}
-}
-
-// countWork counts an asynchronous operation in c.accepted, so that a graceful stop (Drain) waits
-// for it. k is the operation's callback. If the counter is at its maximum, the operation is instead
-// marked as background work, for which a Drain doesn't wait.
-func (c *cell) countWork(k *continuation) {
-	k.background = c.accepted == math.MaxUint16 // a wider counter would enlarge every actor
-	if k.background {
-		return
-	}
-	c.accepted++
-	c.status.setWorking(true)
-	if c.isMoving() && !k.await {
-		c.noteWorkInMove(k)
+	// Held ticks return only after the report, or the host would take them for a backlog.
+	if d := c.x.drain; d != nil && len(d.ticks.held) > 0 && c.needsTicks() {
+		c.releaseTicks()
 	}
 }
 
@@ -206,13 +186,13 @@ func (c *cell) isFromFamily(env envelope) bool {
 
 // handUnhandledToHost closes the mailbox of a stopped actor. If last, the actor's final instance,
 // has a lifecycle.Host, the host may take the unhandled messages in order to deliver them
-// elsewhere. The remaining messages are returned.
-func (c *cell) handUnhandledToHost(last Actor) []envelope {
+// elsewhere. The remaining messages are returned. cancelledWork becomes lifecycle.End.CancelledWork.
+func (c *cell) handUnhandledToHost(last Actor, cancelledWork bool) []envelope {
 	host := hostOf(last)
 	if host == nil || host.HostKind() == lifecycle.SelfDraining {
 		return c.leftovers()
 	}
-	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0}
+	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0, CancelledWork: cancelledWork}
 	stashed := 0
 	if c.isMoving() {
 		c.undoUnstash()

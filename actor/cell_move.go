@@ -15,7 +15,7 @@ import (
 func (c *cell) beginMove(marker lifecycle.Drain) {
 	c.forgetCancelledDrain()
 	if c.extras().drain == nil {
-		c.x.drain = &draining{repeat: marker, awaitsTimerWork: true}
+		c.x.drain = &draining{repeat: marker, timerRule: lifecycle.AwaitTimerWork}
 	}
 }
 
@@ -56,29 +56,21 @@ func (c *cell) noteWorkInMove(k *continuation) {
 	d := c.x.drain
 	d.workBegan = c.sys.clock.Now()
 	if TraitsOf(c.msg).ReadOnly {
-		k.forRead = true
+		k.kind = readWork
 		d.readWork++
-	}
-}
-
-// endReadWork decrements a moving actor's count of outstanding work for read-only requests. It is
-// called when such work completes.
-func (c *cell) endReadWork() {
-	if c.isMoving() {
-		c.x.drain.readWork = max(c.x.drain.readWork-1, 0) // the work may be from a move that was called off
 	}
 }
 
 func (t hostedTurn) Report(marker lifecycle.Drain) {
 	if t.c.active() {
 		t.c.beginMove(marker)
-		t.c.reportToHost()
+		t.c.continueDrain()
 	}
 }
 
-func (t hostedTurn) IgnoreTimerWork(marker lifecycle.Drain) {
+func (t hostedTurn) SetTimerRule(marker lifecycle.Drain, rule lifecycle.TimerRule) {
 	t.c.beginMove(marker)
-	t.c.x.drain.awaitsTimerWork = false
+	t.c.x.drain.timerRule = rule
 }
 
 func (t hostedTurn) HasOnlyTicks() bool {

@@ -48,14 +48,12 @@ type continuation struct {
 	detached    bool // whether Detach has lifted the asker's deadline
 	// background is set if a graceful stop (lifecycle.Drain) needn't wait for this callback to run.
 	background bool
-	// forRead is set if the handler of a read-only request started this asynchronous work while the
-	// actor was waiting to move to another node.
-	forRead bool
-	fn      runnable
-	msg     any
-	from    *process
-	ctx     *Context // Context of the handler that scheduled the callback; may be nil
-	span    *activeSpan
+	kind       workKind // which of the actor's further counters includes this work
+	fn         runnable
+	msg        any
+	from       *process
+	ctx        *Context // Context of the handler that scheduled the callback; may be nil
+	span       *activeSpan
 	// permit is the ask's slot under OpenMax, the limit on asks in progress. It is nil unless this
 	// pending callback holds that slot.
 	permit *asks.Permit

@@ -325,7 +325,7 @@ func (c *cell) takeFailure() (err error) {
 }
 
 // unwrap turns an entry of the mailbox into the message that the actor handles. It
-// returns false if the entry is obsolete, such as the tick of a cancelled timer.
+// returns false if the entry is obsolete, such as the tick of a cancelled timer, or is held back.
 func (c *cell) unwrap(env envelope) (envelope, bool) {
 	c.x.endMessage()
 	c.x.load.begin()
@@ -334,11 +334,17 @@ func (c *cell) unwrap(env envelope) (envelope, bool) {
 	switch m := env.msg.(type) {
 	case *timer:
 		c.mailbox.ownGone()
+		if c.x.drain != nil && c.holdsTick(env) {
+			return envelope{}, false
+		}
 		return c.unwrapOwn(m.tick(c))
 	case *stashedOwn:
 		return c.unwrapOwn(m.due(c, env.from))
 	case *idleTick:
 		c.mailbox.ownGone()
+		if c.x.drain != nil && c.holdsTick(env) {
+			return envelope{}, false
+		}
 		return c.unwrapOwn(m.tick(c))
 	case *terminatedNote:
 		c.mailbox.ownGone()

@@ -76,6 +76,7 @@ func (t hostedTurn) Activity() lifecycle.Activity {
 	a.HasPriorities = c.mailbox.special != nil
 	if c.isMoving() {
 		a.WorksOnlyForReads = a.Works && c.x.drain.readWork == int(c.accepted)
+		a.DelayedByTimers = c.accepted > 0 && c.x.drain.ticks.delayed && !c.hasRequestWork()
 		a.WorkBegan = c.x.drain.workBegan
 	}
 	return a

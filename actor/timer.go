@@ -122,7 +122,7 @@ func (c *Context) CancelTimers() {
 type timers struct {
 	live    map[*timer]struct{}
 	byKey   map[any]*timer
-	started uint64
+	started uint32
 	handled *timer // fixed-delay timer to rearm when the current handler returns, or nil
 }
 
@@ -138,14 +138,17 @@ func (ts *timers) rearm() {
 // timer sends messages from an actor to itself, once or repeatedly. Only the actor's turn modifies
 // its fields. The clock's callback merely puts the timer into the mailbox.
 type timer struct {
-	cell     *cell
-	number   uint64 // sequence number among the timers that the actor has started
-	key      any
-	msg      any
-	carried  wire.Carried
-	every    time.Duration
-	due      time.Time // time of the next tick of a fixed-rate timer; otherwise zero
-	call     Timer
+	cell    *cell
+	key     any
+	msg     any
+	carried wire.Carried
+	every   time.Duration
+	due     time.Time // time of the next tick of a fixed-rate timer; otherwise zero
+	call    Timer
+	series  *timerSeries // nil unless the timer has been limited by a stop; see cell_ticks.go
+	// number is the sequence number among the timers that the actor has started. It only gives them
+	// a repeatable order, so it may wrap around.
+	number   uint32
 	finished bool // whether the timer will produce no more ticks
 	// cancelled is set once the timer has been cancelled. Its stashed ticks must then not be
 	// delivered.
@@ -185,6 +188,9 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 	ts.started++
 	msg, carried := wire.Split(s.inherit(c.x.carried).On(msg))
 	t := &timer{cell: c, number: ts.started, key: s.Key, msg: msg, carried: carried, every: s.Every}
+	if c.x.drain != nil {
+		t.series = c.seriesFor(msg)
+	}
 	if s.FixedRate {
 		t.due = c.sys.clock.Now().Add(s.First)
 	}

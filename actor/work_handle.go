@@ -67,9 +67,7 @@ func (w Work) outcome(err error) error {
 func (ctx *Context) prepareCancellableWork(opts WorkOptions) (w Work, k *continuation, release func()) {
 	values, k := ctx.prepareWork(false)
 	c := ctx.cell
-	if k.background && !c.refusesTimerWork() {
-		c.countWork(k)
-	}
+	c.acceptCancellableWork(k)
 	w.ctx = ending.WithValues(values)
 	if c.rareExtras().handles == nil {
 		c.x.rare.handles = ending.New()

@@ -43,6 +43,7 @@ type life struct {
 	name string
 	sys  *actor.System
 	pid  actor.PID // the instance's actor; used only during the manager's turn
+	late bool      // whether Config.StopTimeout has expired; used only during the manager's turn
 
 	// mu guards the fields life.started and life.stopped. The manager holds it while it checks them
 	// and sends to the singleton instance, so the instance's mailbox can't close between the check
@@ -56,11 +57,14 @@ type life struct {
 	// moves is set when the manager stops the instance so that it can start on another node.
 	moves atomic.Bool
 
-	// The fields inherited, state and unhandled belong to the instance's turn. The manager may read
+	// The fields from here on belong to the instance's turn. The manager may read
 	// them only after it has received Terminated for the instance.
 	inherited []byte // previous instance's encoded state; nil once decoded
 	state     warm.State
 	unhandled []envelope
+	// cancelledWork is set if the instance has stopped with unfinished work, so that state may be
+	// incomplete.
+	cancelledWork bool
 }
 
 // instanceStarted notifies the manager that the instance's PreStart has succeeded, so buffered
@@ -154,6 +158,7 @@ func (i *instance) PostStop(ctx *actor.Context) {
 // TakeUnhandled saves the stopped instance's unhandled messages, so that the manager can pass them
 // to the next instance.
 func (i *instance) TakeUnhandled(end lifecycle.End[actor.PID]) {
+	i.life.cancelledWork = end.CancelledWork
 	for n, m := range end.Messages {
 		if msg, _ := wire.Untrace(m.Msg); i.passes != nil && i.passes(msg) {
 			i.life.unhandled = append(i.life.unhandled, envelope{msg: m.Msg, from: m.From})
@@ -161,6 +166,9 @@ func (i *instance) TakeUnhandled(end lifecycle.End[actor.PID]) {
 		}
 	}
 }
+
+// PassesState implements lifecycle.Host.
+func (i *instance) PassesState() bool { return i.state != (warm.State{}) && i.Moves() }
 
 // Moves implements lifecycle.Host.
 func (i *instance) Moves() bool { return i.life.moves.Load() }

@@ -265,6 +265,7 @@ func (m *manager) forceStop(ctx *actor.Context) {
 	if m.proxy.life != nil {
 		ctx.Log().Warn().Str("singleton", m.name).Stringer("after", m.maxStop).
 			Msg("instance has not stopped in time; stopping it without handling its queued messages")
+		m.proxy.life.late = true
 		m.stop(ctx, true)
 	}
 }
@@ -516,7 +517,11 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	}
 	end := core.Termination{Failed: failure != nil, Forced: m.forced, LeaseLost: !m.leaser.mayRun(), HasUnhandled: len(l.unhandled) > 0}
 	s := succession{Token: m.leaser.hold.Token()}
-	if m.core.PassesState(end) {
+	switch passes := m.core.PassesState(end); {
+	case l.state != (warm.State{}) && (l.late || passes && l.cancelledWork):
+		ctx.Log().Warn().Str("singleton", m.name).
+			Msg("the next instance starts cold, because this one's work hasn't ended in time for the hand-over; " + warm.UnfinishedAdvice)
+	case passes:
 		var err error
 		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
 			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the state of the instance can't be passed on; the next instance starts cold")

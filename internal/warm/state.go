@@ -18,6 +18,10 @@ const (
 	Timeout      = 2 * time.Second
 )
 
+// UnfinishedAdvice ends the warning about an actor that starts cold because its work hasn't ended in
+// time for a move.
+const UnfinishedAdvice = "shorten the calls of its handlers and timers, or leave them to a child actor, which a move doesn't wait for (see package handoff)"
+
 // State refers to the variable that holds the state of an actor. The zero State refers to none.
 type State struct{ variable variable }
 

@@ -22,6 +22,9 @@ type Host[P any] interface {
 	MayFollow(turn Hosted[P], marker Drain, atMarker bool) bool
 	// Moves reports whether the actor is stopping in order to move to another node.
 	Moves() bool
+	// PassesState reports whether the actor has a warm state, and is stopping in order to pass it to
+	// a successor on another node; see [LimitTimerWork].
+	PassesState() bool
 	// TakeUnhandled lets the host forward the messages that the stopped actor didn't handle. It
 	// must set [Message.Taken] on each message that it forwards. It is called after PostStop, when
 	// the mailbox is closed, and before the parent is notified of the stop.
@@ -65,6 +68,9 @@ func (BaseHost[P]) MayFollow(Hosted[P], Drain, bool) bool { return false }
 
 // Moves returns false, which means that the actor isn't moving to another node.
 func (BaseHost[P]) Moves() bool { return false }
+
+// PassesState returns false, which means that the actor has no warm state.
+func (BaseHost[P]) PassesState() bool { return false }
 
 // TakeUnhandled does nothing, so the unhandled messages become dead letters.
 func (BaseHost[P]) TakeUnhandled(End[P]) {}

@@ -10,8 +10,8 @@ import (
 // stash. The actor handles further messages meanwhile, so stop sending to it first. A Drain can't
 // be sent to another node.
 //
-// Drain doesn't wait for background work, which is work started by PreStart, or by timers and
-// watches after the Drain has arrived.
+// Drain doesn't wait for background work, which is work started by PreStart. Work that timers and
+// watches start after the Drain has arrived is treated as described at [LimitTimerWork].
 type Drain struct {
 	// Within is how long the actor may keep running once the Drain has reached the head of its
 	// mailbox. With 0 there is no limit, and the sender has to stop the actor if it takes too long.
@@ -32,6 +32,21 @@ type Drain struct {
 // IsCancelled reports whether the sender has cancelled the Drain.
 func (d Drain) IsCancelled() bool { return d.Cancelled != nil && d.Cancelled.Load() }
 
+// TimerRule specifies how a stop or a move treats the asynchronous work that the actor's timers and
+// watches start after it has begun.
+type TimerRule uint8
+
+const (
+	// AwaitTimerWork waits for that work like for any other, even if it never ends.
+	AwaitTimerWork TimerRule = iota
+	// LimitTimerWork is for an actor that must stop soon. If [Host.PassesState] returns true, the
+	// stop waits for the work, and holds back the ticks that would keep starting more. Otherwise
+	// the rule is the same as IgnoreTimerWork.
+	LimitTimerWork
+	// IgnoreTimerWork doesn't wait for that work, so its callbacks may never run.
+	IgnoreTimerWork
+)
+
 // End describes why an actor stopped, and which messages it left unhandled. It is passed to
 // [Host.TakeUnhandled].
 type End[P any] struct {
@@ -42,6 +57,10 @@ type End[P any] struct {
 	// Done indicates that the actor called [Hosted.MarkDone], and handled no further message before
 	// it stopped. Timer ticks, and messages from the actor itself or its children, don't count.
 	Done bool
+	// CancelledWork indicates that the actor stopped before the callbacks of all its work had run, so
+	// its state may be incomplete. Background work that stems from PreStart doesn't count, nor does
+	// work that read-only requests started during a move.
+	CancelledWork bool
 	// Messages lists the unhandled messages: first the stash, then the mailbox. It omits messages
 	// for the actor's adapters and, unless the actor is an [Entity], messages that the actor sent
 	// to itself. Messages that [Host.TakeUnhandled] doesn't mark as Taken become dead letters.

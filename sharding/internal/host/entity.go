@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
@@ -108,8 +109,7 @@ func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 type observer interface {
 	started(ctx *actor.Context, r *record)
 	recovered(r *record)
-	moves() bool
-	savesStates() bool
+	handOff() handoff.State
 	mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool
 	stopped(r *record)
 	keepUnhandled(r *record, end lifecycle.End[actor.PID])

@@ -43,10 +43,21 @@ func (r *record) PostStop(ctx *actor.Context) {
 func (r *record) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	variable := r.home.states.release(r.id)
 	// r.Actor is still set if PostStop has panicked, and then the state may be incomplete.
-	if variable != (warm.State{}) && end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() && r.home.observer.savesStates() {
-		r.home.states.save(r.id, variable)
+	if variable != (warm.State{}) && end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
+		r.passState(variable, end.CancelledWork)
 	}
 	r.home.observer.keepUnhandled(r, end)
+}
+
+// passState saves the warm state of an entity that has stopped without a failure, if it is moving
+// and has finished its work in time.
+func (r *record) passState(variable warm.State, cancelledWork bool) {
+	switch handOff := r.home.observer.handOff(); {
+	case handOff.HasExpired() || handOff.IsClosed() && cancelledWork:
+		r.home.states.reportUnfinished(r.id)
+	case handOff.SavesStates() && !cancelledWork:
+		r.home.states.save(r.id, variable)
+	}
 }
 
 // HostKind implements lifecycle.Host.
@@ -59,7 +70,12 @@ func (r *record) SheddingGate() *loadshed.Gate { return r.home.gate }
 func (r *record) Recovered() { r.home.observer.recovered(r) }
 
 // Moves implements lifecycle.Host.
-func (r *record) Moves() bool { return r.home.observer.moves() }
+func (r *record) Moves() bool { return r.home.observer.handOff().IsClosed() }
+
+// PassesState implements lifecycle.Host.
+func (r *record) PassesState() bool {
+	return r.home.states.has(r.id) && r.home.observer.handOff().SavesStates()
+}
 
 // MayFollow implements lifecycle.Host.
 func (r *record) MayFollow(turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool {

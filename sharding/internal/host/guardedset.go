@@ -42,7 +42,7 @@ func (g guardedSet) formerHosts() (all formerHosts) {
 	return all
 }
 
-// The remaining methods implement observer.
+// The remaining methods, and handOff, implement observer.
 
 func (g guardedSet) started(ctx *actor.Context, r *record) {
 	g.with(func(s *entitySet) { s.started(ctx, r) })
@@ -57,10 +57,6 @@ func (g guardedSet) stopped(r *record) {
 func (g guardedSet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
 	g.with(func(s *entitySet) { s.keepUnhandled(r, end) })
 }
-
-func (g guardedSet) moves() bool { return g.handOff().IsClosed() }
-
-func (g guardedSet) savesStates() bool { return g.handOff().SavesStates() }
 
 func (g guardedSet) mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) (stop bool) {
 	g.with(func(s *entitySet) {

@@ -69,8 +69,12 @@ func (v *mover) observe(r *record, turn lifecycle.Hosted[actor.PID], atMarker, h
 	case effects.Has(move.Scan):
 		effects = v.step(r, now, move.Scanned{Portable: turn.IsBacklogPortable(v.buffer.isPortable)})
 	}
-	if v.handOff.Evacuates() || !v.moveOf(r).AwaitsTimerWork() {
-		turn.IgnoreTimerWork(v.marker)
+	rule := v.moveOf(r).TimerRule()
+	if v.handOff.Evacuates() { // the move is about to be forced
+		rule = lifecycle.LimitTimerWork
+	}
+	if rule != lifecycle.AwaitTimerWork {
+		turn.SetTimerRule(v.marker, rule)
 	}
 	return effects.Has(move.Stop)
 }

@@ -40,6 +40,10 @@ func (s *entitySet) cancelHandOff(on occasion) (pending []pendingEffects) {
 	s.mover.marker.Cancelled.Store(true)
 	s.stoppingShards.remove(s.pid)
 	for _, r := range s.sorted(wasToldToMove) {
+		if s.states.has(r.id) {
+			// The entity may be holding its ticks back, and might never run again without a message.
+			r.pid.Tell(s.mover.marker)
+		}
 		on.Deliverable = r.canServeLate()
 		pending = append(pending, s.step(r, life.StopWithdrawn, on))
 	}

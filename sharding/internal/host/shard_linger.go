@@ -39,24 +39,13 @@ func (sh *shard) advanceMoves(ctx *actor.Context, in move.Input) {
 		case step.effects.Has(move.Inspect):
 			sh.visitor.Visit(step.actor, func(turn lifecycle.Hosted[actor.PID]) { turn.Report(marker) })
 		case step.effects.Has(move.Cut):
-			sh.cut(ctx, step.id, step.actor)
+			ctx.Stop(step.actor) // if that cancels work, record.passState drops the warm state
 			late = append(late, step.id)
 		}
 	}
 	if len(late) > 0 {
 		sh.reportLate(ctx, len(late), late, now.Sub(sh.handOff().Began()).Round(time.Second))
 	}
-}
-
-// cut stops an entity after its current message. If that cancels work, the entity's warm state may be
-// incomplete, so it isn't passed on.
-func (sh *shard) cut(ctx *actor.Context, id string, entity actor.PID) {
-	sh.visitor.Visit(entity, func(turn lifecycle.Hosted[actor.PID]) {
-		if doing := turn.Activity(); doing.Awaits || doing.Works && !doing.WorksOnlyForReads {
-			sh.states.release(id)
-		}
-	})
-	ctx.Stop(entity)
 }
 
 // checkLingerGroup tells the shard's new host what has changed, and stops a linger group that no host

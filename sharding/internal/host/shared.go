@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
@@ -32,6 +33,7 @@ type shared struct {
 	store     *checkedStore   // nil unless the program has configured a store of remembered entities
 
 	stoppingShards   *stoppingShards
+	coldStarts       logging.Limiter       // limits the warnings about entities that lose their warm state
 	explainedHeldAsk atomic.Bool           // set once mover.explainHeldAsk has logged its advice
 	loopLogged       atomic.Int64          // when a forwarding loop was last logged, in Unix nanoseconds
 	excluded         atomic.Pointer[error] // why this node takes no part in the sharding; nil if it does

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -36,8 +37,10 @@ type (
 // states holds the warm states of one shard's entities under one grant. An encoded state is removed
 // when its entity starts, so it is never outdated. All methods are safe for concurrent use.
 type states struct {
-	sys  *actor.System
-	used atomic.Bool // set at the first state, so that other shards never take the lock
+	sys        *actor.System
+	name       string           // the name of the entity type
+	logLimiter *logging.Limiter // shared by all shards of the type
+	used       atomic.Bool      // set at the first state, so that other shards never take the lock
 
 	mu        sync.Mutex
 	token     lease.Token
@@ -65,6 +68,26 @@ func (s *states) restore(id string, variable warm.State) {
 	s.mu.Unlock()
 	if err := warm.Decode(s.sys, variable, encoded); err != nil {
 		s.sys.Log().Warn().Str("entity", id).Err(err).Msg("the state of the former entity can't be used; the entity starts cold")
+	}
+}
+
+// has reports whether a running entity has a warm state.
+func (s *states) has(id string) bool {
+	if !s.used.Load() {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, found := s.variables[id]
+	return found
+}
+
+// reportUnfinished logs that an entity's state isn't passed on because its work hasn't ended in
+// time. The rate is limited, because all entities of a type usually have the same problem.
+func (s *states) reportUnfinished(id string) {
+	if due, unlogged := s.logLimiter.Take(logging.Source{Kind: logging.Ends}, s.sys.Clock().Now()); due {
+		s.sys.Log().Warn().Str("sharding", s.name).Str("entity", id).Func(unlogged).
+			Msg("the entity starts cold on its next host, because its work hasn't ended in time for the move; " + warm.UnfinishedAdvice)
 	}
 }
 

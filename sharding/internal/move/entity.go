@@ -66,6 +66,10 @@ type Entity struct {
 	// the move has no deadline.
 	forcedAt time.Time
 	deadline time.Time // time by which the entity must stop in a forced move
+	// timerDelay is for how long, in total, the entity's activity has had DelayedByTimers set, up to
+	// steppedAt, the time of the latest input.
+	timerDelay time.Duration
+	steppedAt  time.Time
 }
 
 // Begin returns a voluntary move that starts at now. state must be Unmarked or Checking.
@@ -86,9 +90,22 @@ func (e *Entity) IsAnnounced() bool { return e.announced }
 // IsRunning reports whether the entity has started and the move hasn't stopped it yet.
 func (e *Entity) IsRunning() bool { return e.state == Checking || e.state == Working }
 
-// AwaitsTimerWork reports whether the move waits for background work that the entity's timers
-// start. Forced moves and the moves of a daemon's workers don't.
-func (e *Entity) AwaitsTimerWork() bool { return !e.IsForced() && !e.limits.Loops }
+// TimerRule returns how the move treats the work that the entity's timers and watches start.
+//
+// Timers can't keep a daemon's worker from moving, even in a voluntary move. But such a move has no
+// deadline, so if the work needed a tick that is held back, the worker would be paused forever.
+// After one HandOffTimeout, its ticks therefore return, and their new work is ignored.
+func (e *Entity) TimerRule() lifecycle.TimerRule {
+	switch {
+	case e.IsForced():
+		return lifecycle.LimitTimerWork
+	case !e.limits.Loops:
+		return lifecycle.AwaitTimerWork
+	case e.timerDelay < e.limits.HandOff:
+		return lifecycle.LimitTimerWork
+	}
+	return lifecycle.IgnoreTimerWork
+}
 
 // Service returns which messages the entity may currently receive.
 func (e *Entity) Service() Service {
@@ -108,6 +125,7 @@ func (e *Entity) Step(now time.Time, input Input) Effects {
 	if e.state == Cancelled {
 		return 0
 	}
+	e.countTimerDelay(now)
 	switch in := input.(type) {
 	case Started:
 		return e.check(now)
@@ -132,6 +150,16 @@ func (e *Entity) Step(now time.Time, input Input) Effects {
 		return e.cut()
 	}
 	return 0
+}
+
+func (e *Entity) countTimerDelay(now time.Time) {
+	if rule := e.TimerRule(); e.activity.DelayedByTimers {
+		e.timerDelay += now.Sub(e.steppedAt)
+		if e.TimerRule() != rule {
+			e.inspectAgain()
+		}
+	}
+	e.steppedAt = now
 }
 
 func (e *Entity) observe(now time.Time, in Observed) Effects {
@@ -234,8 +262,12 @@ func (e *Entity) force(now, from time.Time) {
 	if e.deadline.Before(now) {
 		e.deadline = now
 	}
-	// Inspect the entity again, so that it learns that work started by its timers no longer delays
-	// the move.
+	e.inspectAgain()
+}
+
+// inspectAgain makes the next Tick inspect the entity, so that it learns of a new TimerRule even if
+// it handles no message.
+func (e *Entity) inspectAgain() {
 	if e.observation == observed {
 		e.observation = unobserved
 	}
