@@ -14,11 +14,32 @@
 //   - A state is used once. An actor that starts again after a failure or after passivation starts
 //     cold.
 //   - A state is transferred only if the actor has stopped without a failure, and has finished its
-//     work in time.
+//     work in time. The state has then seen the callback of every call that a handler has started,
+//     including the handlers of ticks and of Terminated. Two kinds of work don't count: that of
+//     read-only requests, and that which PreStart starts with actor.Go or actor.CallThen. If other
+//     work doesn't end in time, the successor starts cold, and the log says so.
 //   - A move waits for a transfer as described at [Timeout], and longer only while the
 //     predecessor's node is still sending data.
 //   - An encoded state may be up to [SizeMax] bytes, and the states of one shard up to
 //     [ShardSizeMax] in total. A state that can't be transferred is reported in the log.
+//
+// # Timers
+//
+// Timers and watches don't move, so start them in PreStart. An actor that must stop for a move waits
+// for the calls that they start. To bring those calls to an end, it limits its timers:
+//
+//   - Each timer may start calls once more. Its later ticks are held back. They return if the work
+//     of a request or a stash may need them, or if the move is called off.
+//   - If a tick or one of its callbacks sets a timer whose message has the same type, the two count
+//     as one timer.
+//   - Timers that start no call keep ticking, and Terminated is never held back.
+//
+// A rebalance doesn't limit an entity's timers. So an entity whose ticks always have a call open
+// isn't rebalanced, unless its type has sharding.Config.LingerTimeout. A daemon's worker is: its
+// ticks are held back for at most 8 s in total, after which it moves cold if calls are still open.
+//
+// A move doesn't wait for an actor's children. If the calls of a timer are too slow for a move, leave
+// the timer and the calls to a child that sends the results to its parent.
 //
 // # Duties
 //

@@ -104,6 +104,7 @@ type Config[M any] struct {
 	// its most recently started work has run for HandOffTimeout. Default 0: no limit, so the entity
 	// stays until it is idle, or has received no message for WorkMax. A lower value relieves a busy
 	// host sooner, but interrupts more work; a value below HandOffTimeout counts as HandOffTimeout.
+	// Set it for entities whose ticks always have a call open, because they are never idle.
 	LingerTimeout time.Duration
 	// WholeShards makes a shard move only when all its entities have stopped, so that they are
 	// never split between two nodes. Use it if the entities of a shard share state, or if a store

@@ -50,7 +50,8 @@ func (r *tickingRoom) WarmState() handoff.State { return handoff.Of(&r.state) }
 func (r *tickingRoom) PreStart(ctx *actor.Context) error {
 	r.arena.arrived(r.id, r.state)
 	r.state.Starts++
-	switch period := r.arena.period; r.arena.timer {
+	period := r.arena.period
+	switch r.arena.timer {
 	case fixedRate:
 		ctx.AtFixedRate(period, roomEvent{IsTick: true})
 	case fixedDelay:

@@ -101,9 +101,6 @@ func TestCallsThatOverlapEndBeforeTheStateMoves(t *testing.T) {
 				}
 			}
 		},
-		"a callback sets the next timer, without a delay": func() program {
-			return func(s *subject, ctx *actor.Context, _ any) { s.call(ctx, 150*ms, func() { ctx.After(0, tick{}) }) }
-		},
 		"a tick's callback starts a second call": func() program {
 			return every(40*ms, func(s *subject, ctx *actor.Context) { s.call(ctx, 150*ms, func() { s.call(ctx, 150*ms) }) }, nil)
 		},
@@ -157,7 +154,8 @@ func TestTicksContinueWhileTheMoveNeedsThem(t *testing.T) {
 			left := -1
 			return every(50*ms, func(s *subject, ctx *actor.Context) {
 				s.call(ctx, 150*ms)
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					waiting.Cancel()
 				}
 			}, func(s *subject, ctx *actor.Context) { waiting, left = s.call(ctx, untilCancelled, flush(s)), 40 })
@@ -166,11 +164,13 @@ func TestTicksContinueWhileTheMoveNeedsThem(t *testing.T) {
 			left := -1
 			return every(100*ms, func(s *subject, ctx *actor.Context) {
 				s.call(ctx, 150*ms)
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					ctx.UnstashAll()
 				}
 			}, func(s *subject, ctx *actor.Context) {
-				if s.Flushed = left == 0; !s.Flushed {
+				s.Flushed = left == 0
+				if !s.Flushed {
 					left = 6
 					_ = ctx.Stash()
 				}
@@ -274,6 +274,13 @@ func TestSmallChangesKeepThoseActorsWarm(t *testing.T) {
 			return every(300*ms, func(s *subject, ctx *actor.Context) { ctx.After(time.Second, expired{s.call(ctx, untilCancelled)}) }, nil)
 		},
 		"a timer alternates between two values of one type": func() program { return alternating(phase(0), phase(1)) },
+		"each callback sets a timer for the next call": func() program {
+			return func(s *subject, ctx *actor.Context, msg any) {
+				if msg != (request{}) {
+					s.call(ctx, 150*ms, func() { ctx.After(0, tick{}) })
+				}
+			}
+		},
 	}, requireWarm)
 }
 

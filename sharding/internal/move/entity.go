@@ -153,7 +153,8 @@ func (e *Entity) Step(now time.Time, input Input) Effects {
 }
 
 func (e *Entity) countTimerDelay(now time.Time) {
-	if rule := e.TimerRule(); e.activity.DelayedByTimers {
+	if e.activity.DelayedByTimers {
+		rule := e.TimerRule()
 		e.timerDelay += now.Sub(e.steppedAt)
 		if e.TimerRule() != rule {
 			e.inspectAgain()

@@ -177,3 +177,24 @@ func TestTicksAndTheLoopsOfDaemonsOnlyPostponeAMove(t *testing.T) {
 	play(t, Limits{}, Checking, map[string][]line{"ticks": rounds(Observed{Activity: queued, AtMarker: true, OnlyTicks: true})})
 	play(t, Limits{Loops: true}, Checking, map[string][]line{"a daemon": rounds(marker(queued))})
 }
+
+func TestTimersDelayTheVoluntaryMoveOfAWorkerForOneHandOffTimeoutInTotal(t *testing.T) {
+	delayed := lifecycle.Activity{Works: true, DelayedByTimers: true}
+	e := Begin(at(0), &Limits{HandOff: 8 * time.Second, Loops: true}, Checking)
+	for i, step := range []struct {
+		seconds float64
+		input   Input
+		effects Effects
+		rule    lifecycle.TimerRule
+	}{
+		{0, marker(delayed), Announce | Serve, lifecycle.LimitTimerWork},
+		{5, seen(working), 0, lifecycle.LimitTimerWork}, // the time of a request's work doesn't count
+		{60, seen(delayed), 0, lifecycle.LimitTimerWork},
+		{62.9, Tick{}, 0, lifecycle.LimitTimerWork},
+		{63, Tick{}, Inspect, lifecycle.IgnoreTimerWork},
+		{64, Force{}, 0, lifecycle.LimitTimerWork},
+	} {
+		require.Equal(t, step.effects, e.Step(at(step.seconds), step.input), "the effects of step %d", i+1)
+		require.Equal(t, step.rule, e.TimerRule(), "the rule after step %d", i+1)
+	}
+}
