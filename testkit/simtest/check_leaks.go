@@ -137,13 +137,17 @@ func (w *World) leak(excused func(*strand) bool) string {
 		r := n.Resources()
 		var blocked []*strand
 		if w.busy {
-			r.Timers = 0
+			r.Timers, r.Names = 0, 0
 		} else {
 			blocked = n.proc.blocked(excused)
 		}
 		r.Blocked = len(blocked)
 		if excess := r.excess(n); excess != "" {
-			return fmt.Sprintf("%v has %s: %+v%s", n, excess, r, describeBlocked(blocked))
+			advice := describeBlocked(blocked)
+			if advice == "" && r.Names > 0 {
+				advice = "\nAn ask still waits for its reply. If the program is meant to keep asking, call World.StaysBusy."
+			}
+			return fmt.Sprintf("%v has %s: %+v%s", n, excess, r, advice)
 		}
 	}
 	return ""
@@ -187,6 +191,7 @@ func describeBlocked(all []*strand) string {
 	return "\nA function waits in:\n" + listFrames(frames, maxFrames) + "\nIf it is meant to keep running, call World.StaysBusy."
 }
 
-// StaysBusy declares that the script deliberately leaves functions running on the nodes when it
-// returns. The final leak check then ignores timers and blocked functions; see [World.AtRest].
+// StaysBusy declares that the script deliberately leaves work running on the nodes when it returns.
+// The final leak check then ignores timers, open asks and blocked functions. To check some nodes
+// for those leaks all the same, wait for [World.AtRest].
 func (w *World) StaysBusy() { w.busy = true }

@@ -37,9 +37,9 @@
 //   - membership: [World.Members]
 //   - the number of instances of an entity or singleton: [NewInstances]
 //   - database writes and reads: [NewWrites], [World.OnAppend]
-//   - leaked asks, memory, timers and connections: automatic; [World.StaysBusy] exempts timers and
-//     blocked functions. A script may end during a fault: work that finishes after [World.Heal], or
-//     waits for its node to join, is no leak
+//   - leaked asks, memory, timers and connections: automatic; [World.StaysBusy] exempts timers,
+//     open asks and blocked functions. A script may end during a fault: work that finishes after
+//     [World.Heal], or waits for its node to join, is no leak
 //   - availability: [World.Availability], [World.RequireMajority]
 //   - that some seed reaches a rare case: [World.Sometimes]
 //

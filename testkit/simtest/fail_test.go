@@ -339,3 +339,30 @@ func TestALeakFails(t *testing.T) {
 	require.Regexp(t, `simtest\.TestALeakFails\.func[\d.]+ \(fail_test\.go:\d+\)`, report)
 	require.NoError(t, Measure(1, func(w *World) { w.StaysBusy(); wait(w) }))
 }
+
+// An actor that asks at every tick may always have an ask open, although each ask ends.
+func TestStaysBusyExcusesOpenAsks(t *testing.T) {
+	keepAsking := func(w *World) *Node {
+		a, b := w.Node("a", Clustered{Seeds: []string{"a"}}), w.Node("b", Clustered{Seeds: []string{"a"}})
+		w.Until("both are Up", time.Minute, w.AllUp(a, b))
+		silent, err := b.System().Spawn("silent", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
+		require.NoError(w.T(), err)
+		asker, err := a.System().Spawn("asker", func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) {
+				actor.AskAsThen(ctx, ctx.System().RefOf(silent.Location()), any("question"), func(string, error) {})
+				ctx.After(time.Second, "tick")
+			})
+		})
+		require.NoError(w.T(), err)
+		asker.Tell("tick")
+		w.Run(time.Second)
+		return a
+	}
+	report := failing(t, func(w *World) { keepAsking(w) })
+	require.Contains(t, report, "names of asks")
+	require.Contains(t, report, "call World.StaysBusy")
+	require.NoError(t, Measure(1, func(w *World) {
+		w.StaysBusy()
+		require.Contains(w.T(), w.AtRest(keepAsking(w))(), "names of asks")
+	}))
+}

@@ -80,8 +80,8 @@ type World struct {
 	// mayRepeat is set once a process has started with the fault Swarm.Stale, which delivers
 	// protocol messages twice or late.
 	mayRepeat bool
-	// busy is set by [World.StaysBusy], and makes the final leak check ignore pending timers and
-	// blocked functions.
+	// busy is set by [World.StaysBusy], and makes the final leak check ignore pending timers, open
+	// asks and blocked functions.
 	busy   bool
 	failed bool
 	closed bool
