@@ -328,7 +328,7 @@ func (r *routingRef) toAll(t *table, e ref.Envelope, c sendPolicy) error {
 // noRoutee drops msg because there is no routee for it, and returns [ErrNoRoutee] or [ErrNoKey].
 func (r *routingRef) noRoutee(t *table, msg any, from actor.PID) error {
 	if len(t.routees) == 0 {
-		r.logStopDrops("no node with workers is left")
+		r.logNoWorkers()
 	}
 	if cause := r.missingRoleError(); cause != nil && len(t.routees) == 0 {
 		ref.Refuse(r.sys, r.self, withoutKey(msg), from, actor.DropNoRoutee, &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: cause})

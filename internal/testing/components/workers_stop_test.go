@@ -35,6 +35,7 @@ type stopRecord struct {
 	servicesAfter time.Duration // time from the call of recordStop until the phase service-stop
 	inTime        int           // chores that the node had finished before that phase
 	hints         int           // log lines that name StopBudget
+	roleHints     int           // log lines that advise keeping a node with the workers' role
 }
 
 func (s *workshop) recordStop(n *simtest.Node) *stopRecord {
@@ -46,6 +47,9 @@ func (s *workshop) recordStop(n *simtest.Node) *stopRecord {
 	n.System().FollowLog(n.System().LogLevel(""), func(l actor.LogLine) {
 		if strings.Contains(l.Message+string(l.Fields), "StopBudget") {
 			r.hints++
+		}
+		if strings.Contains(l.Message, "keep a node with the workers' role") {
+			r.roleHints++
 		}
 	})
 	return r
@@ -304,7 +308,9 @@ func TestAStopThatDropsJobsNamesStopBudget(t *testing.T) {
 				require.Positive(w.T(), host.hints)
 				require.Zero(w.T(), sender.hints)
 				s.tell(front, 1, 100, 0)
-				require.Equal(w.T(), 1, sender.hints, "one line for all jobs that find no host")
+				require.Equal(w.T(), 1, sender.roleHints, "one line for all jobs that find no host")
+				w.Until("the sender has stopped", 25*time.Second, w.Stop(front))
+				require.Zero(w.T(), sender.hints, "more time wouldn't help the sender")
 			})
 		})
 	}

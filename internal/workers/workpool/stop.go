@@ -11,8 +11,8 @@ import (
 // all still there to share those jobs.
 const StopWindow = time.Second
 
-// StopAdvice is appended to each log message about jobs that were dropped because a node is
-// stopping.
+// StopAdvice is appended to each log message about jobs that were dropped because a stopping
+// node ran out of time.
 const StopAdvice = "to give the workers more time, set or raise actor.Config.StopBudget (system.stopBudget)"
 
 // Pool is the interface through which a stopping node winds down its own worker pool. The methods
