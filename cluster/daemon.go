@@ -36,6 +36,7 @@ type daemon struct {
 	prover     *prover
 	admitter   admitter
 	roll       *rollKeeper
+	unmet      unmetNodes
 	cfg        Config
 	heartbeats actor.PID
 	tickAt     time.Time
@@ -84,6 +85,7 @@ const joinDeferLogEvery = 10 * time.Second
 func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
 	d := &daemon{c: c, core: core, cfg: cfg, comparer: comparer{c, newComparison(c.self)}}
 	d.admitter = admitter{c: c, core: core, applicant: &admission.Applicant{IsTooOld: c.isTooOld}, decide: d.decided}
+	d.unmet = unmetNodes{remote: c.remote, zoned: cfg.zoned()}
 	zones := cfg.zoneTable(c.self)
 	zones.Rand = c.sys.Rand("cluster/zones")
 	d.zones = membership.NewZoneTable(zones)
@@ -176,11 +178,15 @@ func (d *daemon) Receive(ctx *actor.Context) {
 			d.step(ctx, membership.Lost{Addr: m.Addr})
 		}
 	case remote.Connected:
+		d.unmet.forget(membership.Node{Addr: m.Addr, UID: m.UID})
 		d.step(ctx, membership.Met{Node: membership.Node{Addr: m.Addr, UID: m.UID}})
 	case remote.DeclaredDead:
 		d.step(ctx, membership.QuarantinedBy{Node: membership.Node{Addr: m.By, UID: m.UID}})
 	case remote.Gone:
+		d.unmet.forget(membership.Node{Addr: m.Addr, UID: m.UID})
 		d.step(ctx, membership.Quarantined{Node: membership.Node{Addr: m.Addr, UID: m.UID}})
+	case ended.Unmet, unmetDue:
+		d.unmet.receive(ctx, d.core.View(), d.others)
 	case declared:
 		d.comparer.declare(ctx, m.Declaration)
 	case profile:

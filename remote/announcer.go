@@ -28,6 +28,13 @@ func (a *announcer) met(who proto.Identity) {
 	a.queues.node.sys.Publish(Connected{Addr: a.queues.addr, UID: who.UID})
 }
 
+// unmet lets the cluster know that system messages wait for the incarnation uid, which has never
+// answered. Only the cluster can tell whether that incarnation has been removed.
+func (a *announcer) unmet(uid uint64) {
+	n, addr := a.queues.node, a.queues.addr
+	n.sys.Publish(ended.Unmet{Node: membership.Node{Addr: addr, UID: uid}, IsWatched: func() bool { return n.port.Watched(addr, uid) }})
+}
+
 // typesDiffer logs and publishes that the incarnation uid has other message types than this node.
 func (a *announcer) typesDiffer(uid uint64) {
 	a.queues.node.log().Info().Str("peer", a.queues.addr).Msg("that node has registered other message types than this one, which is normal during an upgrade, or if nodes have different tasks; types that can't be decoded are logged when they arrive")

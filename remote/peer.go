@@ -509,6 +509,8 @@ func (p *peer) announce(e assoc.Effect) {
 		p.owner.met(p.addr)
 	case assoc.Ended:
 		p.ended(e)
+	case assoc.Unmet:
+		p.unmet(e.UID)
 	case assoc.DeclaredDead:
 		p.declaredDead(e)
 	case assoc.Incompatible:

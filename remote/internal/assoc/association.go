@@ -44,6 +44,7 @@ type Association struct {
 	unsent      []proto.SystemFrame // system messages awaiting a handshake with their incarnation
 	unsentAt    time.Time           // when system messages started to wait for a handshake
 	unsentBytes int                 // estimated bytes of the system messages awaiting a handshake
+	unsentTo    map[uint64]bool     // incarnations to which the messages in unsent are addressed
 	held        []heldSystem        // received system messages that wait for earlier user messages
 
 	reached proto.Position // user messages read on each lane, as last passed to Progress

@@ -68,6 +68,9 @@ type (
 	}
 	// Met reports that Peer has become the known incarnation at the address.
 	Met struct{ Peer proto.Identity }
+	// Unmet reports that system messages have begun to wait for a first handshake with the
+	// incarnation UID. It is emitted only if failure detection is left to the cluster.
+	Unmet struct{ UID uint64 }
 	// Ended reports that an incarnation is permanently gone.
 	Ended struct {
 		UID   uint64 // incarnation that is gone; 0 if the address never answered
@@ -103,6 +106,7 @@ func (e Reply) text() string        { return fmt.Sprintf("reply %d %s", e.Conn, 
 func (e Welcome) text() string      { return fmt.Sprintf("welcome %d", e.Conn) }
 func (e Refuse) text() string       { return fmt.Sprintf("refuse %d code %d", e.Conn, e.Code) }
 func (e Met) text() string          { return fmt.Sprintf("peer %d", e.Peer.UID) }
+func (e Unmet) text() string        { return fmt.Sprintf("unmet %d", e.UID) }
 func (e Ended) text() string        { return fmt.Sprintf("gone %d: %v", e.UID, e.Why) }
 func (e Deliver) text() string      { return fmt.Sprintf("deliver %d", e.Message.Seq) }
 func (e DeclaredDead) text() string { return fmt.Sprintf("refused by %d", e.UID) }

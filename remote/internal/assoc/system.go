@@ -91,6 +91,9 @@ func (a *Association) keepUnsent(now time.Time, m proto.SystemFrame) {
 		a.endIncarnation(now, m.ToUID, Overflow)
 		return
 	}
+	if a.lim.Heartbeat == 0 && m.ToUID != 0 && !a.unsentTo[m.ToUID] {
+		a.emit(Unmet{UID: m.ToUID})
+	}
 	a.addUnsent(m)
 	if a.peer.UID == 0 {
 		a.Demand(now, proto.LaneControl)
@@ -100,6 +103,10 @@ func (a *Association) keepUnsent(now time.Time, m proto.SystemFrame) {
 }
 
 func (a *Association) addUnsent(m proto.SystemFrame) {
+	if a.unsentTo == nil {
+		a.unsentTo = map[uint64]bool{}
+	}
+	a.unsentTo[m.ToUID] = true
 	a.unsent = append(a.unsent, m)
 	a.unsentBytes += estimatedSize(m)
 }
@@ -108,7 +115,7 @@ func (a *Association) addUnsent(m proto.SystemFrame) {
 // uid, or to no particular incarnation.
 func (a *Association) takeUnsent(uid uint64) []proto.SystemFrame {
 	all := a.unsent
-	a.unsent, a.unsentBytes = nil, 0
+	a.unsent, a.unsentTo, a.unsentBytes = nil, nil, 0
 	taken := all[:0]
 	for _, m := range all {
 		if m.ToUID == 0 || m.ToUID == uid {
