@@ -29,80 +29,85 @@ type Act = Activity
 //go:fix inline
 type ActKind = ActivityKind
 
-// Deprecated: Renamed to [ActivityHandled].
+// These are former names of constants.
 //
-//go:fix inline
-const ActHandled = ActivityHandled
+// Deprecated: Use the name that each constant is defined as.
+const (
+	// Deprecated: Renamed to [ActivityHandled].
+	//
+	//go:fix inline
+	ActHandled = ActivityHandled
 
-// Deprecated: Renamed to [ActivityStashed].
-//
-//go:fix inline
-const ActStashed = ActivityStashed
+	// Deprecated: Renamed to [ActivityStashed].
+	//
+	//go:fix inline
+	ActStashed = ActivityStashed
 
-// Deprecated: Renamed to [ActivityDropped].
-//
-//go:fix inline
-const ActDropped = ActivityDropped
+	// Deprecated: Renamed to [ActivityDropped].
+	//
+	//go:fix inline
+	ActDropped = ActivityDropped
 
-// Deprecated: Renamed to [ActivityUnhandled].
-//
-//go:fix inline
-const ActUnhandled = ActivityUnhandled
+	// Deprecated: Renamed to [ActivityUnhandled].
+	//
+	//go:fix inline
+	ActUnhandled = ActivityUnhandled
 
-// Deprecated: Renamed to [ActivityWatched].
-//
-//go:fix inline
-const ActWatched = ActivityWatched
+	// Deprecated: Renamed to [ActivityWatched].
+	//
+	//go:fix inline
+	ActWatched = ActivityWatched
 
-// Deprecated: Renamed to [ActivityUnwatched].
-//
-//go:fix inline
-const ActUnwatched = ActivityUnwatched
+	// Deprecated: Renamed to [ActivityUnwatched].
+	//
+	//go:fix inline
+	ActUnwatched = ActivityUnwatched
 
-// Deprecated: Renamed to [ActivityTimerSet].
-//
-//go:fix inline
-const ActTimerSet = ActivityTimerSet
+	// Deprecated: Renamed to [ActivityTimerSet].
+	//
+	//go:fix inline
+	ActTimerSet = ActivityTimerSet
 
-// Deprecated: Renamed to [ActivityTimerCancelled].
-//
-//go:fix inline
-const ActTimerCancelled = ActivityTimerCancelled
+	// Deprecated: Renamed to [ActivityTimerCancelled].
+	//
+	//go:fix inline
+	ActTimerCancelled = ActivityTimerCancelled
 
-// Deprecated: Renamed to [ActivityReceiveTimeout].
-//
-//go:fix inline
-const ActReceiveTimeout = ActivityReceiveTimeout
+	// Deprecated: Renamed to [ActivityReceiveTimeout].
+	//
+	//go:fix inline
+	ActReceiveTimeout = ActivityReceiveTimeout
 
-// Deprecated: Renamed to [ActivityStop].
-//
-//go:fix inline
-const ActStop = ActivityStop
+	// Deprecated: Renamed to [ActivityStop].
+	//
+	//go:fix inline
+	ActStop = ActivityStop
 
-// Deprecated: Renamed to [ActivityFailed].
-//
-//go:fix inline
-const ActFailed = ActivityFailed
+	// Deprecated: Renamed to [ActivityFailed].
+	//
+	//go:fix inline
+	ActFailed = ActivityFailed
 
-// Deprecated: Renamed to [ActivityPublished].
-//
-//go:fix inline
-const ActPublished = ActivityPublished
+	// Deprecated: Renamed to [ActivityPublished].
+	//
+	//go:fix inline
+	ActPublished = ActivityPublished
 
-// Deprecated: Renamed to [ActivityAdapted].
-//
-//go:fix inline
-const ActAdapted = ActivityAdapted
+	// Deprecated: Renamed to [ActivityAdapted].
+	//
+	//go:fix inline
+	ActAdapted = ActivityAdapted
 
-// Deprecated: Renamed to [ActivityWork].
-//
-//go:fix inline
-const ActWork = ActivityWork
+	// Deprecated: Renamed to [ActivityWork].
+	//
+	//go:fix inline
+	ActWork = ActivityWork
 
-// Deprecated: Renamed to [DropNoRecipient].
-//
-//go:fix inline
-const DropNobody = DropNoRecipient
+	// Deprecated: Renamed to [DropNoRecipient].
+	//
+	//go:fix inline
+	DropNobody = DropNoRecipient
+)
 
 // Deprecated: Renamed to [ErrNoRecipient].
 var ErrNobody = ErrNoRecipient

@@ -70,7 +70,8 @@
 // Some names are exported only because Troupe's other packages need them: [Port], [Link] and
 // [System.Attach] for remoting; [VirtualRef], [System.Internal] and [System.RefEnded] for sharding,
 // singletons and clients; [Observer], [Activity] with its kinds and [System.TempNames] for the test
-// kits. They keep working like every other exported name, but get no new features.
+// kits; [Arrivals], [Receipt] and [TellOrRetry] for flow control and shutdown. They keep working
+// like every other exported name, but get no new features.
 package actor
 
 // # Design
