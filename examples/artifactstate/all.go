@@ -17,9 +17,8 @@ import (
 	"github.com/mattn/go-colorable"
 	"github.com/mattn/go-isatty"
 
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
+	"github.com/troupe-go/troupe/examples/internal/launch"
 )
 
 // runAll runs the launcher, which starts all five nodes as child processes. It returns the exit
@@ -65,7 +64,7 @@ func runAll(o options, stdout, stderr io.Writer) int {
 		// The launcher's default, plus the time that the endpoints spend draining.
 		LeaveWithin: 13*time.Second + o.drain,
 		Color:       color,
-		Formed: func(w io.Writer, took time.Duration, members []httpapi.Member) {
+		Formed: func(w io.Writer, took time.Duration, members []launch.Member) {
 			writeWelcome(w, nodes, data, took, members)
 			if o.dashboard != "" {
 				fmt.Fprintf(w, "To watch it, open http://%s/ and type the token %s\n", o.dashboard, token)
@@ -132,7 +131,7 @@ func nodesOf(o options, data string) []launch.Node {
 }
 
 // writeWelcome prints the running nodes and some sample commands for a new user.
-func writeWelcome(w io.Writer, nodes []launch.Node, data string, took time.Duration, members []httpapi.Member) {
+func writeWelcome(w io.Writer, nodes []launch.Node, data string, took time.Duration, members []launch.Member) {
 	first, second := "http://"+nodes[3].HTTP, "http://"+nodes[4].HTTP
 	fmt.Fprintf(w, "\nThe cluster formed in %.1f s.\n\n", took.Seconds())
 	_ = launch.WriteTable(w, nodes, members) // w never fails

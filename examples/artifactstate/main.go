@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
+	"github.com/troupe-go/troupe/examples/internal/launch"
 )
 
 // version is the version of the program. Release builds set it with a linker flag:

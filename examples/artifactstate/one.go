@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
+	"github.com/troupe-go/troupe/examples/internal/launch"
 )
 
 // runOne runs a single node in this process, and returns the exit code.
@@ -22,19 +22,7 @@ func runOne(o options, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(o)...)
 	defer stop()
 	if o.supervised {
-		// The terminal sends interrupts to this process as well as to its parent, but the
-		// parent decides in which order nodes leave. And if the parent dies, the broken
-		// pipe must not end this process before it has left the cluster.
-		signal.Ignore(syscall.SIGPIPE)
-		// With signal.Ignore, Windows would still terminate the process on Ctrl-C.
-		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
-		orphaned, cancel := context.WithCancel(ctx)
-		defer cancel()
-		ctx = orphaned
-		go func() {
-			_, _ = io.Copy(io.Discard, os.Stdin)
-			cancel()
-		}()
+		ctx = launch.Supervised(ctx)
 	} else {
 		// A second interrupt kills the process.
 		context.AfterFunc(ctx, func() { time.AfterFunc(time.Second/2, stop) })

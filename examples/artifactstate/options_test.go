@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
+	"github.com/troupe-go/troupe/examples/internal/launch"
 )
 
 func TestFlagsAndDefaultsDetermineListenHTTPAndSeedAddresses(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
 	"github.com/troupe-go/troupe/internal/testing/ports"
 )
 
@@ -104,7 +103,7 @@ func cast(t *testing.T, out io.Writer, parts ...string) Config {
 	c := Config{
 		Binary: binary, Env: append(os.Environ(), childVar+"=1", "GORACE=atexit_sleep_ms=0"), Out: out,
 		RestartMin: time.Millisecond, RestartMax: 4 * time.Millisecond,
-		Members: func(context.Context) ([]httpapi.Member, error) { return nil, nil },
+		Members: func(context.Context) ([]Member, error) { return nil, nil },
 	}
 	for i, part := range parts {
 		c.Nodes = append(c.Nodes, Node{Name: part, Listen: fmt.Sprint(i), Args: []string{part, filepath.Join(t.TempDir(), "seen")}})
@@ -112,11 +111,11 @@ func cast(t *testing.T, out io.Writer, parts ...string) Config {
 	return c
 }
 
-func up(c Config) func(context.Context) ([]httpapi.Member, error) {
-	return func(context.Context) ([]httpapi.Member, error) {
-		var members []httpapi.Member
+func up(c Config) func(context.Context) ([]Member, error) {
+	return func(context.Context) ([]Member, error) {
+		var members []Member
 		for _, n := range c.Nodes {
-			members = append(members, httpapi.Member{Address: n.Listen, Status: "up", Reachable: true})
+			members = append(members, Member{Address: n.Listen, Status: "up", Reachable: true})
 		}
 		return members, nil
 	}
@@ -127,7 +126,7 @@ func TestAllLeaveInOrder(t *testing.T) {
 	c := cast(t, out, "e1", "e2", "front")
 	c.LeaveOrder = [][]string{{"e2"}, {"e1"}}
 	c.Members = up(c)
-	c.Formed = func(w io.Writer, _ time.Duration, members []httpapi.Member) {
+	c.Formed = func(w io.Writer, _ time.Duration, members []Member) {
 		require.NoError(t, WriteTable(w, c.Nodes, members))
 		fmt.Fprintln(w, "FORMED")
 	}
@@ -145,6 +144,19 @@ func TestAllLeaveInOrder(t *testing.T) {
 		require.True(t, strings.Contains(line, " │ ") || strings.HasPrefix(line, "  ") || line == "FORMED\n", line)
 		require.True(t, strings.HasSuffix(line, "\n"))
 	}
+}
+
+func TestRestartLeftRestartsANodeThatHasLeft(t *testing.T) {
+	out := newOutput()
+	c := cast(t, out, "left")
+	c.Members, c.RestartLeft = up(c), true
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error)
+	go func() { done <- New(c).Run(ctx) }()
+	out.await(t, "left has left the cluster; it restarts", 1)
+	out.await(t, "started as left", 2)
+	cancel()
+	require.NoError(t, <-done)
 }
 
 func TestANodeThatFailsIsRestarted(t *testing.T) {
@@ -208,8 +220,8 @@ func TestTheErrorNamesTheNodesThatAreNotUp(t *testing.T) {
 	out := newOutput()
 	c := cast(t, out, "one", "two")
 	c.FormWithin = 100 * time.Millisecond
-	c.Members = func(context.Context) ([]httpapi.Member, error) {
-		return []httpapi.Member{{Address: "0", Status: "up", Reachable: true}, {Address: "1", Status: "joining", Reachable: true}}, errors.New("and something else")
+	c.Members = func(context.Context) ([]Member, error) {
+		return []Member{{Address: "0", Status: "up", Reachable: true}, {Address: "1", Status: "joining", Reachable: true}}, errors.New("and something else")
 	}
 	err := New(c).Run(context.Background())
 	require.ErrorContains(t, err, "not Up: two (and something else")

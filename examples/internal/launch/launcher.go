@@ -13,8 +13,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
 )
 
 // Node is one process of the cluster.
@@ -27,6 +25,15 @@ type Node struct {
 	// HTTP is the node's HTTP address, as host:port. It is empty if the node doesn't serve HTTP.
 	HTTP string
 	Args []string
+}
+
+// Member is a node's entry in the cluster's membership list.
+type Member struct {
+	// Address is the member's cluster address, as host:port.
+	Address string `json:"address"`
+	// Status is the member's status in lower case, such as "joining" or "up".
+	Status    string `json:"status"`
+	Reachable bool   `json:"reachable"`
 }
 
 // Config configures a launcher. Binary, Nodes and Out are required.
@@ -49,11 +56,13 @@ type Config struct {
 	// RestartMin and RestartMax limit the pause before a node is restarted. Defaults 1 s
 	// and 10 s. The pause doubles each time that the node has run for less than RestartMax.
 	RestartMin, RestartMax time.Duration
+	// RestartLeft also restarts a node that has left the cluster, as a rolling update would.
+	RestartLeft bool
 	// Members returns the members of the cluster. Default nil: the launcher fetches /members from
 	// the nodes that serve HTTP.
-	Members func(ctx context.Context) ([]httpapi.Member, error)
+	Members func(ctx context.Context) ([]Member, error)
 	// Formed writes a message for the user once all nodes are up.
-	Formed func(w io.Writer, took time.Duration, members []httpapi.Member)
+	Formed func(w io.Writer, took time.Duration, members []Member)
 }
 
 // Launcher starts, restarts and stops the node processes. Create one with [New].
@@ -137,6 +146,9 @@ func (l *Launcher) supervise(i int, n Node) {
 		}
 		switch p.code {
 		case ExitLeft:
+			if l.config.RestartLeft {
+				break
+			}
 			l.say("%s has left the cluster and isn't restarted", n.Name)
 			return
 		case ExitConfig:
@@ -151,9 +163,12 @@ func (l *Launcher) supervise(i int, n Node) {
 		if time.Since(p.started) > most {
 			pause = cmp.Or(l.config.RestartMin, time.Second)
 		}
-		if p.code == ExitDowned {
+		switch p.code {
+		case ExitLeft:
+			l.say("%s has left the cluster; it restarts in %v", n.Name, pause)
+		case ExitDowned:
 			l.say("%s was removed from the cluster (exit code %d); it restarts in %v", n.Name, p.code, pause)
-		} else {
+		default:
 			l.say("%s ended by itself (%s); it restarts in %v", n.Name, p.how, pause)
 		}
 		select {
@@ -277,10 +292,10 @@ func (l *Launcher) awaitFormed(ctx context.Context, began time.Time) {
 }
 
 // missing returns the names of the configured nodes that members doesn't list as up and reachable.
-func (l *Launcher) missing(members []httpapi.Member) []string {
+func (l *Launcher) missing(members []Member) []string {
 	var names []string
 	for _, n := range l.config.Nodes {
-		if !slices.ContainsFunc(members, func(m httpapi.Member) bool { return m.Address == n.Listen && m.Status == "up" && m.Reachable }) {
+		if !slices.ContainsFunc(members, func(m Member) bool { return m.Address == n.Listen && m.Status == "up" && m.Reachable }) {
 			names = append(names, n.Name)
 		}
 	}

@@ -10,23 +10,21 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
 )
 
 // askNodes fetches /members from every node that serves HTTP, and returns the list in which the
 // fewest nodes are up. The cluster therefore counts as formed only when all lists are complete.
 // askNodes returns an error if a request fails, or if a node with a complete list isn't ready.
-func (l *Launcher) askNodes(ctx context.Context) ([]httpapi.Member, error) {
+func (l *Launcher) askNodes(ctx context.Context) ([]Member, error) {
 	client := http.Client{Timeout: time.Second}
 	defer client.CloseIdleConnections()
-	var least []httpapi.Member
+	var least []Member
 	asked := false
 	for _, n := range l.config.Nodes {
 		if n.HTTP == "" {
 			continue
 		}
-		var members []httpapi.Member
+		var members []Member
 		if err := getJSON(ctx, &client, "http://"+n.HTTP+"/members", &members); err != nil {
 			return nil, fmt.Errorf("%s: %w", n.Name, err)
 		}
@@ -64,7 +62,7 @@ func getJSON(ctx context.Context, client *http.Client, url string, into any) err
 }
 
 // WriteTable writes a table of the nodes with their status in the cluster.
-func WriteTable(w io.Writer, nodes []Node, members []httpapi.Member) error {
+func WriteTable(w io.Writer, nodes []Node, members []Member) error {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "  node\trole\tstatus\taddress\thttp")
 	for _, n := range nodes {

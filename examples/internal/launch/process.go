@@ -2,11 +2,15 @@ package launch
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -20,6 +24,23 @@ const (
 	// as a member. After a restart it joins as a new member.
 	ExitDowned = 3
 )
+
+// Supervised prepares a child process for its launcher. The context that it returns is done when
+// ctx is, or when the launcher asks the process to leave the cluster by closing its standard input.
+func Supervised(ctx context.Context) context.Context {
+	// The terminal sends interrupts to this process as well as to its parent, but the
+	// parent decides in which order nodes leave. And if the parent dies, the broken
+	// pipe must not end this process before it has left the cluster.
+	signal.Ignore(syscall.SIGPIPE)
+	// With signal.Ignore, Windows would still terminate the process on Ctrl-C.
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		cancel()
+	}()
+	return ctx
+}
 
 // maxLine is the length in bytes at which an unfinished line of a node's output is split.
 const maxLine = 64 << 10

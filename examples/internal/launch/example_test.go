@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
+	"github.com/troupe-go/troupe/examples/internal/launch"
 )
 
 func Example() {
@@ -13,7 +12,7 @@ func Example() {
 		{Name: "entity-1", Role: "entity", Listen: "127.0.0.1:2551"},
 		{Name: "endpoint-1", Role: "endpoint", Listen: "127.0.0.1:2554", HTTP: "127.0.0.1:8082"},
 	}
-	members := []httpapi.Member{
+	members := []launch.Member{
 		{Address: "127.0.0.1:2551", Status: "up", Reachable: true},
 		{Address: "127.0.0.1:2554", Status: "joining", Reachable: true},
 	}

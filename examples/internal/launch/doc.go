@@ -1,4 +1,4 @@
-// Package launch runs the nodes of the artifactstate example as child processes of one parent.
+// Package launch runs the nodes of an example as child processes of one parent.
 //
 // Call [CheckListen] and [CheckFile] first, to detect occupied ports and unusable data files before
 // any node starts. Then call [New] and [Launcher.Run].
@@ -11,10 +11,11 @@
 //     leaves the cluster when the pipe closes.
 //   - The nodes are stopped in the configured order, and killed if they take too long.
 //   - A node that was downed or has crashed is restarted, with exponential backoff if it keeps
-//     failing. A node that has left, or that reports an invalid configuration, is not restarted.
+//     failing. A node that reports an invalid configuration is not restarted, nor by default one
+//     that has left.
 //
-// Each child process must leave the cluster when its standard input closes, ignore the interrupt
-// that a terminal also sends to it, and use the exit codes of this package.
+// Each child process must leave the cluster when the context from [Supervised] is done, and use the
+// exit codes of this package.
 package launch
 
 // One goroutine per node starts the process and restarts it when necessary. Launcher.mu is held
