@@ -1,0 +1,46 @@
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/testkit/multinode"
+)
+
+func TestMain(m *testing.M) { multinode.Main(m, main) }
+
+func TestTheDemoDoesWhatItAnnounces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts seven processes")
+	}
+	// The demo needs a range of ports, so it gets a loopback address that belongs to this process.
+	pid := os.Getpid()
+	host := fmt.Sprintf("127.%d.%d.%d", 128+pid>>16, pid>>8&255, pid&255)
+	demo := multinode.New(t, multinode.Config{Timeout: 2 * time.Minute}).Start("demo", multinode.Self("-host", host, "-port", "19400"))
+	world, err := strconv.Atoi(demo.Line(`^world-1 +│ process (\d+)`))
+	require.NoError(t, err)
+	conn, err := net.Dial("tcp", strings.Replace(demo.Line(`^  nc (.*)`), " ", ":", 1))
+	require.NoError(t, err)
+	defer conn.Close()
+	require.NoError(t, conn.SetDeadline(time.Now().Add(2*time.Minute)))
+	c := client{conn, t, bufio.NewScanner(conn)}
+	require.Equal(t, help, c.next())
+	require.Equal(t, "welcome, ada", c.ask(demo.Line(`^  (join .*)`)))
+	require.Contains(t, c.ask(demo.Line(`^  (go .*)`)), "order 1 ")
+	for !strings.Contains(c.next(), "bot0") {
+	}
+
+	require.NoError(t, syscall.Kill(world, syscall.SIGTERM))
+	demo.Line(`^world-1 +│ process`)
+	require.Contains(t, c.ask("go 1 1"), "order 2 ")
+	require.Equal(t, 0, demo.Stop(os.Interrupt))
+}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/testkit/simtest"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+// simulation is the game in the simulator, with one node of each role at first.
+type simulation struct {
+	*troupetest.Simulation
+	w                       *simtest.World
+	rooms                   map[*troupe.Node]*troupe.Entities[RoomMessage]
+	gateway, world, compute *simtest.Node
+}
+
+func simulate(w *simtest.World, cfg ...troupetest.Config) *simulation {
+	w.StaysBusy() // the rooms still tick when the test ends
+	s := &simulation{w: w, rooms: map[*troupe.Node]*troupe.Entities[RoomMessage]{}}
+	s.Simulation = troupetest.Simulate(w, func(n *troupe.Node) error {
+		s.rooms[n] = startRooms(n)
+		return nil
+	}, cfg...)
+	s.gateway, s.world, s.compute = s.Add("gateway1", "gateway"), s.Add("world1", "world"), s.Add("compute1", "compute")
+	w.Until("the cluster has formed", time.Minute, w.AllUp(s.gateway, s.world, s.compute))
+	return s
+}
+
+// add adds a node, and waits until it is a member.
+func (s *simulation) add(name, role string) *simtest.Node {
+	n := s.Add(name, role)
+	var alive []*simtest.Node
+	for _, other := range s.w.Nodes() {
+		if other.Alive() {
+			alive = append(alive, other)
+		}
+	}
+	s.w.Until(name+" has joined", time.Minute, s.w.AllUp(alive...))
+	return n
+}
+
+// A viewer holds the latest frame that a simulated player has seen.
+type viewer struct {
+	frame       string
+	tick, steps int
+}
+
+func (v *viewer) write(frame string) error {
+	v.frame = frame
+	_, err := fmt.Sscanf(frame, "tick %d: monster {%d %d} after %d", &v.tick, new(int), new(int), &v.steps)
+	return err
+}
+
+// sees holds once the latest frame contains text.
+func (v *viewer) sees(text string) simtest.Cond {
+	return v.until(func() bool { return strings.Contains(v.frame, text) })
+}
+
+func (v *viewer) until(holds func() bool) simtest.Cond {
+	return func() string {
+		if holds() {
+			return ""
+		}
+		return "the latest frame is " + v.frame
+	}
+}
+
+// play starts a session without a socket, whose player joins the lobby and walks to {7 7}.
+func (s *simulation) play(gateway *simtest.Node, name string) *viewer {
+	v := &viewer{}
+	var player actor.Ref[SessionMessage]
+	gateway.Do(func() {
+		player = troupe.Must(actor.SpawnTyped(gateway.System(), "", func() actor.Receiver[SessionMessage] {
+			return &session{rooms: s.rooms[s.Node(gateway)], write: v.write, fast: true}
+		}))
+		player.Tell(command{line: "join lobby " + name})
+	})
+	s.w.Until(name+" has joined", time.Minute, v.sees(name))
+	gateway.Do(func() { player.Tell(command{line: "go 7 7"}) })
+	s.w.Until(name+" has arrived", time.Minute, v.sees(name+" {7 7}"))
+	return v
+}
+
+func TestARollingUpdateKeepsTheRoom(t *testing.T) {
+	simtest.Run(t, 5, func(w *simtest.World) {
+		s := simulate(w)
+		ada := s.play(s.gateway, "ada")
+		s.add("world2", "world")
+		w.Until("world1 has stopped", time.Minute, w.Stop(s.world))
+		s.add("compute2", "compute")
+		w.Until("compute1 has stopped", time.Minute, w.Stop(s.compute))
+
+		steps := ada.steps
+		w.Until("the monster still moves", time.Minute, ada.until(func() bool { return ada.steps > steps+10 }))
+		w.Until("ada is where she was", time.Second, ada.sees("ada {7 7}"))
+	})
+}
+
+func TestThePlayersOfACrashedGatewayAreRemovedAlsoAfterAMove(t *testing.T) {
+	simtest.Run(t, 3, func(w *simtest.World) {
+		s := simulate(w)
+		other := s.add("gateway2", "gateway")
+		s.play(other, "bert")
+		ada := s.play(s.gateway, "ada")
+		s.add("world2", "world")
+		stopped := w.Stop(s.world)
+		w.Pause(other, 2*time.Second) // so that bert's session may not have joined again
+		w.Until("world1 has stopped", time.Minute, stopped)
+		w.Crash(other)
+		w.Until("bert has gone", 2*time.Minute, ada.until(func() bool { return !strings.Contains(ada.frame, "bert") }))
+	})
+}
+
+// With -v, this test prints the waiting times that the tutorial states. They are in virtual time.
+func TestPlayersReturnToAnEmptyRoomAfterACrash(t *testing.T) {
+	for name, limit := range map[string]time.Duration{"with proof of death": time.Second, "without": 14 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			var cfg troupetest.Config
+			cfg.Settings.Cluster.ProofOfDeath = name != "without"
+			simtest.Run(t, 3, func(w *simtest.World) {
+				s := simulate(w, cfg)
+				ada := s.play(s.gateway, "ada")
+				s.add("gateway2", "gateway")
+				other := s.add("world2", "world")
+				w.Run(15 * time.Second)
+				host := s.world
+				if rooms := s.rooms[s.Node(other)]; len(rooms.EntityIDs(rooms.ShardOf("lobby"))) > 0 {
+					host = other
+				}
+				crashed := w.Elapsed()
+				w.Crash(host)
+				w.Until("ada is back at the start", limit, ada.sees("ada {0 0}"))
+				t.Log("the player has waited for", w.Elapsed()-crashed)
+			})
+		})
+	}
+}
