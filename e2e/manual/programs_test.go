@@ -27,6 +27,7 @@ var patience = []string{"TROUPE_SYSTEM_ASK_TIMEOUT=2m", "TROUPE_CLUSTER_HEARTBEA
 const prebuilt = `go() {
 	case "$1 $2" in
 	"mod init" | "mod tidy") ;;
+	"install "*) command go build -o "$PWD/bin/" "${2%@*}" && PATH="$PWD/bin:$PATH" ;;
 	"run .") "$PROGRAM" "${@:3}" ;;
 	"build -o") ln -sf "$PROGRAM" "$3" ;;
 	*) command go "$@" ;;

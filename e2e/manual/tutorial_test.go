@@ -23,7 +23,7 @@ func TestTutorials(t *testing.T) {
 	}
 	env := installation(t)
 	addresses := newAddresses()
-	for _, name := range []string{"start/tutorial.md", "start/first-cluster.md", "start/hello.md"} {
+	for _, name := range []string{"start/game.md", "start/tutorial.md", "start/first-cluster.md", "start/hello.md"} {
 		t.Run(name, func(t *testing.T) {
 			p, dir := readPage(t, name, addresses), t.TempDir()
 			if !p.generates() {
