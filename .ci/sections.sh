@@ -13,7 +13,7 @@ first_sections='integration'
 waiting_sections='install openapi upgrade runbooks deploy kills discovery drill scaling aging kafka cassandra'
 computing_sections='troupevet workflows api msgpack racebuild simulation matrix'
 # ... and ends with those that need an idle machine.
-last_sections='race limits multinode overload manual'
+last_sections='race limits multinode overload game manual'
 # These run only if --only names them.
 named_sections='flaws cassandradrill fullrace cycles rollout kubelet newpostgres tutorial platforms windows arm64 vulnerabilities seeds'
 
@@ -309,6 +309,9 @@ section_cassandradrill() {
 
 # Three real processes under overload. Their load arrives in real time, so no other section runs meanwhile.
 section_overload() { go test -vet=off -count=1 ./e2e/overload -v -overload short; }
+
+# The example game is updated under 200 bots. Their frames arrive in real time, so no other section runs meanwhile.
+section_game() { go test -vet=off -count=1 -timeout 10m ./e2e/game -run '^TestARollingUpdate' -v -game; }
 
 # Workloads under events, in virtual time and with one seed.
 section_matrix() { go test -vet=off ./e2e/matrix -run '^TestMatrix$' -v -matrix short | grep -Ev '^=== |--- PASS'; }
