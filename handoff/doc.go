@@ -15,9 +15,10 @@
 //     cold.
 //   - A state is transferred only if the actor has stopped without a failure, and has finished its
 //     work in time. The state has then seen the callback of every call that a handler has started,
-//     including the handlers of ticks and of Terminated. Two kinds of work don't count: that of
-//     read-only requests, and that which PreStart starts with actor.Go or actor.CallThen. If other
-//     work doesn't end in time, the successor starts cold, and the log says so.
+//     including the handlers of ticks and of Terminated. Two kinds of work don't count: that which
+//     read-only requests start during the move, and that which PreStart starts with actor.Go or
+//     actor.CallThen. If other work doesn't end in time, the successor starts cold, and the log
+//     says so.
 //   - A move waits for a transfer as described at [Timeout], and longer only while the
 //     predecessor's node is still sending data.
 //   - An encoded state may be up to [SizeMax] bytes, and the states of one shard up to
@@ -31,8 +32,10 @@
 //   - Each timer may start calls once more. Its later ticks are held back. They return if the work
 //     of a request or a stash may need them, or if the move is called off.
 //   - If a tick or one of its callbacks sets a timer whose message has the same type, the two count
-//     as one timer.
+//     as one timer. So do all timeouts of a state machine of package fsm.
 //   - Timers that start no call keep ticking, and Terminated is never held back.
+//
+// An actor can't tell whether it will have a successor, so this also applies when the last node stops.
 //
 // A rebalance doesn't limit an entity's timers. So an entity whose ticks always have a call open
 // isn't rebalanced, unless its type has sharding.Config.LingerTimeout. A daemon's worker is: its

@@ -520,7 +520,7 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	switch passes := m.core.PassesState(end); {
 	case l.state != (warm.State{}) && (l.late || passes && l.cancelledWork):
 		ctx.Log().Warn().Str("singleton", m.name).
-			Msg("the next instance starts cold, because this one's work hasn't ended in time for the hand-over; " + warm.UnfinishedAdvice)
+			Msg("the instance has stopped with unfinished work, so its warm state is dropped and the next instance starts cold; " + warm.UnfinishedAdvice)
 	case passes:
 		var err error
 		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {

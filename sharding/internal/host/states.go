@@ -87,7 +87,7 @@ func (s *states) has(id string) bool {
 func (s *states) reportUnfinished(id string) {
 	if due, unlogged := s.logLimiter.Take(logging.Source{Kind: logging.Ends}, s.sys.Clock().Now()); due {
 		s.sys.Log().Warn().Str("sharding", s.name).Str("entity", id).Func(unlogged).
-			Msg("the entity starts cold on its next host, because its work hasn't ended in time for the move; " + warm.UnfinishedAdvice)
+			Msg("the entity has stopped with unfinished work, so its warm state is dropped and its next instance starts cold; " + warm.UnfinishedAdvice)
 	}
 }
 
