@@ -51,7 +51,7 @@ func TestProgramsPrintWhatTheirPagesShow(t *testing.T) {
 	}
 	module := t.TempDir()
 	env := slices.Concat(environment(), patience, newModule(t, module))
-	folder := func(p page) string { return strings.NewReplacer("/", "-", ".md", "").Replace(p.name) }
+	folder := func(p page) string { return strings.NewReplacer("../", "", "/", "-", ".md", "").Replace(p.name) }
 	pages := pagesWithFiles(t, regexp.MustCompile(*programs))
 	for _, p := range pages {
 		require.NoError(t, os.Mkdir(filepath.Join(module, folder(p)), 0o755))
@@ -86,7 +86,7 @@ func pagesWithFiles(t *testing.T, wanted *regexp.Regexp) (pages []page) {
 	paths, err := filepath.Glob(docs + "/*/*.md")
 	require.NoError(t, err)
 	addresses := newAddresses()
-	for _, path := range paths {
+	for _, path := range append(paths, docs+"/../README.md") {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		name := strings.TrimPrefix(path, docs+"/")

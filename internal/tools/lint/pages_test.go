@@ -18,7 +18,7 @@ var from = regexp.MustCompile(`^<!-- from (\S+) -->$`)
 // program is the comment above a block that is part of its page's own program, which e2e/manual builds and runs.
 var program = regexp.MustCompile(`^<!-- file \S+ -->$`)
 
-// programPages matches the pages in which e2e/manual looks for programs.
+// programPages matches the pages in which e2e/manual looks for programs, besides README.md.
 const programPages = "docs/*/*.md"
 
 // elision is a line in a block that stands for omitted lines.
@@ -120,7 +120,7 @@ func checkPage(name, text string, read func(string) (string, error), exists func
 	var out []finding
 	hasPrograms, _ := path.Match(programPages, name)
 	for _, s := range snippets(text) {
-		if s.built && hasPrograms {
+		if s.built && (hasPrograms || name == "README.md") {
 			continue
 		}
 		if s.from == "" {
