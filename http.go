@@ -261,15 +261,21 @@ func (n *Node) listenHTTP() error {
 
 // drainAtStop registers a stop task that drains server and shuts it down when the node stops.
 func (n *Node) drainAtStop(server *httpserver.Server) error {
-	h := n.settings.HTTP
 	return n.System().OnStop(actor.PhaseServiceUnbind, "stop HTTP", func(ctx context.Context) error {
-		drain := h.drain(server.IsLocal())
-		if n.cluster.Err() != nil || !n.cluster.Up().IsOpen() {
-			drain = 0 // a node that is out of its cluster can't answer, and must stop its entities soon
-		}
-		n.fail(server.Shutdown(ctx, drain, h.grace()))
+		drain, grace := n.stopTimes(server.IsLocal())
+		n.fail(server.Shutdown(ctx, drain, grace))
 		return nil
 	})
+}
+
+// stopTimes returns how long a port of a stopping node keeps accepting, and how long it then waits
+// for its handlers. local reports that no other machine can reach the port.
+func (n *Node) stopTimes(local bool) (drain, grace time.Duration) {
+	h := n.settings.HTTP
+	if n.cluster.Err() != nil || !n.cluster.Up().IsOpen() {
+		return 0, h.grace() // a node that is out of its cluster can't answer, and must stop its entities soon
+	}
+	return h.drain(local), h.grace()
 }
 
 // closeHTTP closes the node's HTTP server at once. It is needed if the start has failed, or if the

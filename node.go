@@ -26,8 +26,8 @@ import (
 // Node is one member of a service's cluster. [Main], [Run], [Start] and [Attach] create a Node and
 // pass it to the application's setup function.
 //
-// Call [Node.Serve], [Node.OnUp] and the functions that start a component only from the setup
-// function, and not concurrently. The other methods are safe for concurrent use.
+// Call [Node.Serve], [Node.ServeConns], [Node.OnUp] and the functions that start a component only
+// from the setup function, and not concurrently. The other methods are safe for concurrent use.
 type Node struct {
 	cluster   *cluster.Cluster
 	settings  *Settings
@@ -251,9 +251,9 @@ func callTask(ctx context.Context, task func(context.Context) error) (err error)
 	return task(ctx)
 }
 
-// Err returns the first failure of a [Node.OnUp] task, the HTTP server or the store, or nil if
-// there was none. That failure either caused the node to stop, or lost work during the stop. [Run]
-// returns it too.
+// Err returns the first failure of a [Node.OnUp] task, the HTTP server, a listener of
+// [Node.ServeConns] or the store, or nil if there was none. That failure either caused the node to
+// stop, or lost work during the stop. [Run] returns it too.
 func (n *Node) Err() error {
 	n.failureMu.Lock()
 	defer n.failureMu.Unlock()

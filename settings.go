@@ -81,7 +81,7 @@ type StoreSettings struct {
 }
 
 // HTTPSettings configure the server of [Node.Serve]. Drain, Grace and RequestsMax also apply to the
-// servers of [Node.Adopt].
+// servers of [Node.Adopt], and Drain and Grace to the listeners of [Node.ServeConns].
 type HTTPSettings struct {
 	// Listen is the address of the application's HTTP server. Default "127.0.0.1:8080". With
 	// [None], this node doesn't start the server.

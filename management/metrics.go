@@ -53,6 +53,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofFollowers(cl.System())
 	all.ofStreams(cl.System())
 	all.ofHTTP(cl.System())
+	all.ofListeners(cl.System())
 	all.ofData(cl.System())
 	all.ofLoad(cl)
 	if r := cl.Remote(); r != nil {

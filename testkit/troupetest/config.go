@@ -13,8 +13,8 @@ import (
 // Config configures [Start] and [Simulate]. The zero value suits a service without roles and without
 // SQL tables.
 type Config struct {
-	// Settings holds the settings of each node. Addresses, seed nodes and the sections Store, HTTP
-	// and Management are ignored. [Simulate] also ignores the section System.
+	// Settings holds the settings of each node. Addresses, seed nodes, HTTP.TLS and the sections
+	// Store and Management are ignored. [Simulate] also ignores the section System.
 	Settings troupe.Settings
 	// Roles lists roles that every node has, in addition to those in Settings. With [Start], list
 	// all roles of the service, because there is only one node.

@@ -5,6 +5,8 @@
 //
 //   - No port is opened, and neither flags nor the environment are read. Events, reminders and the
 //     progress of projections are in memory, and survive the restart of a node.
+//   - A setup function that passes its own listener to troupe.Node.ServeConns runs in both kits.
+//     [Start] can serve the listener; [Simulate] closes it.
 //   - As in production, setup runs before the node joins.
 //   - On one node, a message that couldn't go to another node fails the test.
 //

@@ -3,6 +3,7 @@ package troupetest
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/ops/connserver"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -51,6 +53,11 @@ const (
 // Start runs setup on a node that forms a cluster alone, and returns when the node is Up. The node
 // logs to the test and stops when the test ends. The test fails if setup fails, if the node fails
 // later, or if a message isn't registered.
+//
+// The node serves a listener that setup passes to troupe.Node.ServeConns, and closes it when it
+// stops. setup may run more than once, so it should open the listener itself. Inside synctest.Test,
+// a real socket would keep virtual time from advancing, so it is closed and not served; a listener
+// in memory, such as one that returns the ends of [net.Pipe], works there too.
 func Start(t testing.TB, setup func(n *troupe.Node) error, cfg ...Config) *Node {
 	t.Helper()
 	n := &Node{t: t, cfg: configOf(t, cfg), setup: setup}
@@ -116,6 +123,9 @@ func (n *Node) start() {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := connserver.Exclude(sys, stopsVirtualTime); err != nil {
+		t.Fatal(err)
+	}
 	node, err := troupe.Attach(cl, n.backend, s, n.setup)
 	if err != nil {
 		t.Fatal(err)
@@ -135,4 +145,20 @@ func (n *Node) start() {
 		t.Fatalf("the node isn't Up: %v", cl.Ready())
 	}
 	n.Node, n.created = node, cl.State().Created
+}
+
+// stopsVirtualTime reports whether the caller runs inside synctest.Test, and l is a real socket.
+// Virtual time doesn't advance while a goroutine waits for a socket, so the test would hang.
+func stopsVirtualTime(l net.Listener) bool {
+	// Only the clock inside synctest.Test has no monotonic reading for Round to remove.
+	if now := time.Now(); now != now.Round(0) {
+		return false
+	}
+	switch addr := l.Addr().(type) {
+	case *net.TCPAddr:
+		return addr.Port != 0
+	case *net.UnixAddr:
+		return true
+	}
+	return false
 }

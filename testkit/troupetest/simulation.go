@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/ops/connserver"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -31,7 +33,8 @@ type Simulation struct {
 // Simulate prepares a service to run in the simulated world w. Each node that is added to it runs
 // setup at every start. Events, reminders and projection offsets are stored in the world's
 // database, and are subject to its faults. The seed fails if setup fails, or if a node stops with
-// an error of its own.
+// an error of its own. The simulator has no sockets, so troupe.Node.ServeConns closes its listener,
+// and serves nothing.
 func Simulate(w *simtest.World, setup func(n *troupe.Node) error, cfg ...Config) *Simulation {
 	w.T().Helper()
 	s := &Simulation{world: w, cfg: configOf(w.T(), cfg), setup: setup, running: map[*simtest.Node]*troupe.Node{}}
@@ -94,6 +97,10 @@ func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {
 	backend := troupe.Backend{Store: store, Reminders: store.Reminders(), Offsets: store.Offsets(), DB: s.db}
 	if !s.cfg.hasStore(cl.Config().Roles...) {
 		backend = troupe.Backend{}
+	}
+	// A goroutine that accepts connections would run outside the simulator's control.
+	if err := connserver.Exclude(cl.System(), func(net.Listener) bool { return true }); err != nil {
+		return err
 	}
 	n, err := troupe.Attach(cl, backend, s.cfg.Settings, s.setup)
 	if err != nil {

@@ -39,7 +39,7 @@ type foreignListeners struct {
 func (f *foreignListeners) add(l net.Listener) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if isLocal(f.widest) {
+	if IsLocal(f.widest) {
 		f.widest = l.Addr()
 	}
 }
@@ -62,7 +62,7 @@ func (f *foreignListeners) drain(ctx context.Context, drain, grace time.Duration
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.shutDown, cancel)()
-	pause(ctx, drain)
+	Pause(ctx, drain)
 }
 
 // finish shuts the server down, and waits for its requests. If the program has already called

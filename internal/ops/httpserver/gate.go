@@ -172,7 +172,7 @@ func (g *Gate) evictOldest() time.Duration {
 	}
 	g.idle.Remove(oldest)
 	g.evicted++
-	conn := withoutTLS(c.conn)
+	conn := WithoutTLS(c.conn)
 	// Only the reading half is closed at first, so that a request that has just arrived gets an answer.
 	// On Windows, that wouldn't wake the reader.
 	grace := evictionGrace
@@ -183,8 +183,8 @@ func (g *Gate) evictOldest() time.Duration {
 	return evictAfter
 }
 
-// withoutTLS returns the connection that carries conn if that uses TLS, and otherwise conn.
-func withoutTLS(conn net.Conn) net.Conn {
+// WithoutTLS returns the connection that carries conn if that uses TLS, and otherwise conn.
+func WithoutTLS(conn net.Conn) net.Conn {
 	if secure, ok := conn.(*tls.Conn); ok {
 		return secure.NetConn()
 	}

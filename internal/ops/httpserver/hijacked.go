@@ -94,12 +94,22 @@ func (h *hijacked) open() (conns []net.Conn, handlers int) {
 // shutdown and can send a final message. If ctx is done first, drain closes the remaining
 // connections, and returns their number.
 func (h *hijacked) drain(ctx context.Context, readsEnd time.Time) int {
+	if InterruptReads(ctx, readsEnd, h.open) {
+		return 0
+	}
+	return h.close()
+}
+
+// InterruptReads waits until open reports neither connections nor running handlers, and returns
+// true. It returns false if ctx is done first. From the time readsEnd on, it keeps making the reads
+// on the open connections fail, while their writes still work.
+func InterruptReads(ctx context.Context, readsEnd time.Time, open func() (conns []net.Conn, handlers int)) bool {
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()
 	for {
-		conns, handlers := h.open()
+		conns, handlers := open()
 		if len(conns)+handlers == 0 {
-			return 0
+			return true
 		}
 		for _, conn := range conns {
 			if !time.Now().Before(readsEnd) { // repeated, because a handler may set its own deadline
@@ -109,7 +119,7 @@ func (h *hijacked) drain(ctx context.Context, readsEnd time.Time) int {
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return h.close()
+			return false
 		}
 	}
 }

@@ -44,7 +44,7 @@ type ownListener struct {
 func (o ownListener) addr() net.Addr { return o.listener.Addr() }
 
 func (o ownListener) drain(ctx context.Context, drain, _ time.Duration) {
-	pause(ctx, drain)
+	Pause(ctx, drain)
 	o.listener.end()
 	// Accept may be blocked at the connection limit, and must get through the remaining
 	// connections.
@@ -62,7 +62,8 @@ func (o ownListener) close() {
 	_ = o.listener.Close() // ServeTLS leaves the listener open if the TLS config is invalid
 }
 
-func pause(ctx context.Context, d time.Duration) {
+// Pause blocks for the duration d, or until ctx is done.
+func Pause(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -141,9 +142,10 @@ func (s *Server) serve(l net.Listener) error {
 func (s *Server) Addr() net.Addr { return s.connSource.addr() }
 
 // IsLocal reports whether no other machine can reach the server.
-func (s *Server) IsLocal() bool { return isLocal(s.Addr()) }
+func (s *Server) IsLocal() bool { return IsLocal(s.Addr()) }
 
-func isLocal(addr net.Addr) bool {
+// IsLocal reports whether no other machine can reach a listener with the address addr.
+func IsLocal(addr net.Addr) bool {
 	tcp, ok := addr.(*net.TCPAddr)
 	return !ok || tcp.IP.IsLoopback()
 }

@@ -47,8 +47,8 @@ func startLimited(t *testing.T, http2 bool) *limitedServer {
 		}
 	}))
 	s.Config.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
-		swapUnsentMax(withoutTLS(conn), ownUnsentMax)
-		s.conn <- withoutTLS(conn)
+		swapUnsentMax(WithoutTLS(conn), ownUnsentMax)
+		s.conn <- WithoutTLS(conn)
 		return ctx
 	}
 	Adopt(s.Config)

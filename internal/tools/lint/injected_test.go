@@ -103,6 +103,7 @@ var injected = []implementation{
 	{"testkit/probe.go", clock, "a probe waits on the test's goroutine, in real time"},
 	{"testkit/probe.go", choice, "a probe waits for a message or for its timeout"},
 	{"testkit/stepper.go", goroutine, "a turn of an actor alone may end its goroutine, which must not be the test's"},
+	{"testkit/troupetest/node.go", clock, "only the real clock shows whether the test runs inside synctest.Test"},
 	{"testkit/troupetest/events.go", clock, "a test waits for server-sent events in its own time"},
 	{"testkit/troupetest/events.go", choice, "a test waits for an event or for its timeout"},
 	{"testkit/troupetest/events.go", goroutine, "the handler of a stream runs while the test continues"},

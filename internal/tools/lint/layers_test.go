@@ -102,7 +102,7 @@ var mechanisms = map[string][]string{
 	},
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
-		"failure/errclass", "local/errclass", "readers/states", "stopping/transit",
+		"failure/errclass", "local/errclass", "ops/connserver", "readers/states", "stopping/transit",
 		"storage/retention", "streams", "workers",
 	},
 	clusterMechanisms: {

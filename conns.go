@@ -1,0 +1,60 @@
+package troupe
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"github.com/troupe-go/troupe/internal/ops/connserver"
+)
+
+// ConnsConfig configures one call of [Node.ServeConns].
+type ConnsConfig struct {
+	// ConnectionsMax is the maximum number of open connections of the listener. A further connection
+	// is closed at once, with a warning at a bounded rate. Default: one for each 128 KiB of the
+	// memory limit, and at most a quarter of the descriptor limit; negative means no limit. A higher
+	// value lets clients use up the memory and file descriptors that the cluster needs. Each
+	// listener has its own limit, so set it if the node has several.
+	ConnectionsMax int
+}
+
+// ServeConns serves the program's own protocol on l, which may be a TCP, TLS or Unix listener. Call
+// it in the setup function, once for each listener, and with at most one config. The node closes l
+// when it stops or fails to start, and if ServeConns returns an error.
+//
+// Once the node is ready (see [Node.Ready]), it calls handle on a new goroutine for each connection.
+// The port is open before that, so a load balancer should probe /ready instead of the port. handle
+// receives the listener's own connection, such as a *net.TCPConn or a *tls.Conn. When handle returns
+// or panics, the node cancels its context and closes the connection; a panic is logged. The node
+// sets no timeouts, not even for a TLS handshake, so use deadlines to drop silent clients.
+//
+// A stopping node drains all its listeners and its HTTP port together, with the times in
+// [HTTPSettings]. A short stop budget reduces those times.
+//
+//  1. The node reports that it isn't ready, and keeps accepting for the duration Drain.
+//  2. It closes l, which resets the connections that are still in the kernel's queue. It cancels the
+//     handlers' contexts, aborts unfinished TLS handshakes, and interrupts reads, even if a handler
+//     sets new deadlines. Writes still work, so a handler can say goodbye.
+//  3. It waits up to Grace for the handlers to return. Entities still answer, so a handler can stop
+//     its connection's actor with actor.GracefulStop and [context.WithoutCancel].
+//  4. It closes the remaining connections, and [Node.Err] reports that they were cut off.
+//
+// A handler that renews its deadline may still receive data that has already arrived. It should
+// therefore check its context too, if a client can send faster than the handler reads.
+//
+// The simulator has no sockets, so there ServeConns closes l, serves nothing and returns nil.
+// troupetest.Start serves l, unless it is a real socket and the test runs inside synctest.Test.
+func (n *Node) ServeConns(l net.Listener, handle func(ctx context.Context, conn net.Conn), cfg ...ConnsConfig) error {
+	c, err := componentConfig(n, cfg)
+	var server *connserver.Server
+	if err == nil {
+		server, err = connserver.New(n.System(), connserver.Config{
+			Listener: l, Handle: handle, Limit: c.ConnectionsMax, Ready: n.Ready, StopTimes: n.stopTimes, Fail: n.fail,
+		})
+	}
+	if err != nil {
+		connserver.Discard(n.System(), l)
+		return fmt.Errorf("ServeConns: %w", err)
+	}
+	return n.OnUp(server.Start)
+}
