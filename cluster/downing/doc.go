@@ -19,7 +19,7 @@
 // Only active members are counted. Members that are Joining or WeaklyUp survive or are downed
 // together with the members that they can reach. If a decision downs all active members, and there
 // are at least two, a Joining or WeaklyUp member downs itself at once, even if the decision doesn't
-// name it.
+// name it. One that has lost its links to all active members downs itself after StableAfter.
 //
 // # Guarantees
 //

@@ -378,11 +378,21 @@ func TestResolver(t *testing.T) { // SB-3
 		r.Step(at(0), b)
 		require.Equal(t, []membership.Node{node("c")}, r.Step(at(5), b).Down)
 	})
-	t.Run("a joining leader doesn't decide", func(t *testing.T) {
+	t.Run("a joining leader downs only itself", func(t *testing.T) {
 		r := NewResolver(All{})
 		j := view(t, sides("{aj} | {b c}"), 0, "", "")
 		r.Step(at(0), j)
-		require.Empty(t, r.Step(at(6), j).Down)
+		require.Empty(t, r.Step(at(4), j).Down)
+		require.Equal(t, []membership.Node{node("a")}, r.Step(at(6), j).Down)
+	})
+	t.Run("a joining node that is cut off during an older fault still waits for StableAfter", func(t *testing.T) {
+		r := NewResolver(KeepMajority{})
+		r.Step(at(0), view(t, sides("{aj b c d}"), 0, "", "bd cd"))
+		j := view(t, sides("{aj} | {b c d}"), 0, "", "bd cd")
+		r.Step(at(4), j)
+		require.Empty(t, r.Step(at(5), j).Down)
+		require.Equal(t, at(9), r.Next())
+		require.Equal(t, []membership.Node{node("a")}, r.Step(at(9), j).Down)
 	})
 	t.Run("links that come and go for too long and leave no majority down everybody", func(t *testing.T) {
 		r := NewResolver(KeepMajority{})

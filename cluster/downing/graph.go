@@ -82,6 +82,19 @@ func (g *graph) whole() bool {
 	return !slices.ContainsFunc(g.broken, func(b []int) bool { return len(b) > 0 })
 }
 
+// isStranded reports whether there are counted members, and this node's links to all of them are
+// broken. It is then not counted itself, and no member is left that could down it. With its outdated
+// view, it would keep restarted nodes from forming a cluster.
+func (g *graph) isStranded() bool {
+	self := slices.IndexFunc(g.members, func(m membership.Member) bool { return m.Node == g.self })
+	for i, counts := range g.counts {
+		if counts && !slices.Contains(g.broken[self], i) {
+			return false
+		}
+	}
+	return g.total() > 0
+}
+
 // pairs returns the broken links between counted members (active, with the graph's role), sorted.
 func (g *graph) pairs() [][2]membership.Node {
 	var out [][2]membership.Node

@@ -73,6 +73,7 @@ func (r *Resolver) nextDecision() time.Time {
 //
 // Only the leader in this node's view decides to down another side. However, every active member of
 // a losing side decides for itself to go down, because its leader may be dead or cut off by then.
+// So does a member that isn't active, if it has lost all active members.
 func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 	if r.lease.free(now, v) {
 		return Decision{Verdict: FreeLease, Why: "the members declared dead have been gone for long enough"}
@@ -169,6 +170,13 @@ func (r *Resolver) decide(now time.Time, v membership.View) Decision {
 	case d.Verdict == AskLease && r.lease.ask(now, r.strategy, v, leads):
 	case d.Verdict == AskLease:
 		return Decision{}
+	case !leads && slices.Contains(d.Down, v.Self) && r.seen.graph.isStranded():
+		// The wait may have begun with an earlier fault between other members.
+		if due := r.cutOffJoiners[v.Self].Add(r.strategy.Timing().stableAfter(len(r.seen.counted))); now.Before(due) {
+			r.stable, r.due = due, false
+			return Decision{}
+		}
+		d.Down = []membership.Node{v.Self}
 	case !leads && !(slices.Contains(d.Down, v.Self) && slices.Contains(r.seen.counted, v.Self)):
 		r.due = true
 		return Decision{}

@@ -103,13 +103,16 @@ func (c *Core) markTerminated(old Member) {
 }
 
 // mayReplace reports whether this node may mark a member as terminated when a new process at that
-// member's address asks to join. It may if it is an active member, or if the cluster has no active
-// members.
+// member's address asks to join. It may if it is an active member that has been Up, or if the
+// cluster has no active members.
 //
 // A node that isn't active may have an outdated view, because convergence doesn't wait for it. It
-// may therefore not know that the old member has already left gracefully.
+// may therefore not know that the old member has already left gracefully. The view of a node that
+// began to leave before it was Up may be just as old. If it let new processes replace the members
+// that it remembers, they could assign up-numbers that are already in use.
 func (c *Core) mayReplace() bool {
-	return c.View().SelfMember().isActive() || !slices.ContainsFunc(c.state.members, Member.isActive)
+	self := c.View().SelfMember()
+	return self.isActive() && self.UpNumber > 0 || !slices.ContainsFunc(c.state.members, Member.isActive)
 }
 
 // withTerminated returns s with a record by self that the process of m has exited. m also becomes

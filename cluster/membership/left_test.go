@@ -41,6 +41,12 @@ func TestOnlyWorkingMembersReplaceIncarnations(t *testing.T) {
 	w.step(x, Received{Join{From: Node{Addr: addrOf("b"), UID: 77}, Cluster: x.core.cfg.Cluster}})
 	m, _ := x.core.View().At(addrOf("b"))
 	require.Equal(t, Up, m.Status, "it may have left, and x wasn't told yet")
+
+	w.step(x, Leave{Addr: addrOf("x")})
+	require.Equal(t, Leaving, x.core.View().SelfMember().Status)
+	w.step(x, Received{Join{From: Node{Addr: addrOf("b"), UID: 77}, Cluster: x.core.cfg.Cluster}})
+	m, _ = x.core.View().At(addrOf("b"))
+	require.Equal(t, Up, m.Status, "MB-3: x has never been Up, so its view is no newer than before")
 }
 
 // A new process asks a leaving member to admit it. That makes the member Exiting, and an Exiting
