@@ -94,6 +94,25 @@ func TestShardsMoveWithoutWaitingForLeases(t *testing.T) {
 	})
 }
 
+// The leases are read every few seconds. The hand-over comes at different points of that interval.
+func TestANewCoordinatorReadsTheLeasesAtOnce(t *testing.T) {
+	for offset := time.Duration(0); offset < 4*time.Second; offset += 700 * time.Millisecond {
+		inBubble(t, func(t *testing.T, w *world) {
+			all := lease.NewMemory()
+			with := func(c *sharding.Config[command]) { c.Leases = all }
+			a := w.start("a:1", with)
+			w.AwaitUp(20 * time.Second)
+			b := w.start("b:1", with)
+			w.AwaitUp(20 * time.Second)
+			time.Sleep(10*time.Second + offset)
+			require.NoError(t, a.Leave(context.Background()))
+			begun := time.Now()
+			b.mustRead("e")
+			require.Less(t, time.Since(begun), 500*time.Millisecond, "offset %v", offset)
+		})
+	}
+}
+
 // A node that can't renew its lease stops its shards before they start elsewhere. When it has a
 // lease again, it gets new ones.
 func TestANodeWithoutALeaseHostsNothing(t *testing.T) {
