@@ -103,6 +103,15 @@ func noteQueued(from *process) {
 	}
 }
 
+// trackAll applies the event e to the asks among the senders of envs.
+func trackAll(envs []envelope, e asks.Event) {
+	for i := range envs {
+		if from := envs[i].from; askScopeOf(from) != nil { // saves the call
+			track(from, e, asks.Nobody)
+		}
+	}
+}
+
 // noteUnqueued records that a request has left a mailbox unhandled, if its sender from is an ask.
 // from may be nil.
 func noteUnqueued(from *process) { track(from, asks.Dequeue, asks.Nobody) }

@@ -1,5 +1,7 @@
 package actor
 
+import "github.com/troupe-go/troupe/internal/messaging/asks"
+
 // deliver puts a user message into the mailbox and schedules a turn if necessary.
 func (c *cell) deliver(env envelope) error {
 	noteQueued(env.from)
@@ -37,14 +39,13 @@ func (c *cell) deliverAll(envs []envelope) int {
 		return 0
 	}
 	c.timeArrival()
+	trackAll(envs, asks.Enqueue)
 	if len(envs) == 1 && c.mailbox.wakeUp(envs[0]) {
 		c.schedule()
 		return 1
 	}
 	taken := c.mailbox.appendAll(envs, c.limits(c.sys.sizeOfAll(envs)))
-	if taken > 0 {
-		c.wake(held, nil)
-	}
+	c.finishDelivery(envs, taken)
 	return taken
 }
 
@@ -56,11 +57,20 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 		return 0, nil
 	}
 	c.timeArrival()
+	trackAll(segment, asks.Enqueue)
 	taken, other = c.mailbox.appendSegment(segment, c.limits(c.sys.sizeOfAll(segment)))
+	c.finishDelivery(segment, taken)
+	return taken, other
+}
+
+// finishDelivery schedules the actor if its mailbox has taken envs. A mailbox takes all or none of them.
+// If it has refused them, their asks learn that, because the caller now enqueues them again.
+func (c *cell) finishDelivery(envs []envelope, taken int) {
 	if taken > 0 {
 		c.wake(held, nil)
+	} else {
+		trackAll(envs, asks.Dequeue)
 	}
-	return taken, other
 }
 
 // begin enqueues a message that the actor sends to itself while starting. It returns false if the
@@ -70,6 +80,7 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 // the actor to start, and was checked against that limit when it entered the buffer.
 func (c *cell) begin(env envelope) bool {
 	if c.mailbox.beginWith(env) {
+		noteQueued(env.from)
 		return true
 	}
 	if !c.sys.limited || c.limitKindOf(env) != allLimits {

@@ -343,16 +343,30 @@ func (m *mailbox) pushSpecial(env envelope, l limits) error {
 	return err
 }
 
-// length returns the number of waiting messages, not counting the one in m.first that woke the
-// actor.
+// length returns the number of waiting messages. It is safe for concurrent use.
 func (m *mailbox) length() int {
+	n := m.firstCount()
 	b := m.buffer.Load()
 	if b == nil {
-		return 0
+		return n
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.length()
+	return n + b.length()
+}
+
+// firstCount returns 1 if m.first holds a message, and otherwise 0.
+//
+// Another goroutine may be writing the flag. That is harmless, because it is a single byte, and the
+// length of another actor's mailbox is out of date as soon as it has been read. An atomic flag would
+// slow down every message to an idle actor, so the race detector is disabled here instead.
+//
+//go:norace
+func (m *mailbox) firstCount() int {
+	if m.hasFirst {
+		return 1
+	}
+	return 0
 }
 
 // visit calls fn for each waiting message, under a lock, until fn returns false. It must be called

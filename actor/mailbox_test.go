@@ -73,11 +73,7 @@ func TestAMailboxBehavesLikeASlice(t *testing.T) {
 				inTurn = !over
 			}
 			require.Equal(t, inTurn, m.busy())
-			if m.hasFirst {
-				require.Equal(t, len(twin), m.length()+1)
-			} else {
-				require.Equal(t, len(twin), m.length())
-			}
+			require.Equal(t, len(twin), m.length())
 			require.Equal(t, len(twin) > 0, m.any())
 			if used := sys.MailboxBytes(); used < 0 || used > 0 && len(twin) == 0 {
 				t.Fatalf("%d messages wait, and the account has %d bytes", len(twin), used)
