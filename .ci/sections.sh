@@ -333,6 +333,11 @@ section_simulation() {
 	# shellcheck disable=SC2046
 	go test -vet=off -timeout 400m -v $(simulated | sort -u) -skip "$chaos" -sim.times="$sim_times" | grep -Ev '^=== |^ *--- PASS.*/lane'
 	go test -vet=off -timeout 60m ./internal/testing/scenarios -run 'EntitiesSurviveChaos|LongWorkSurviveChaos' -sim.decoders=8 -sim.times="$sim_times"
+	# The recording for a failure report must not change a run. The skipped tests fill the mailboxes up
+	# to their limit in bytes, where it may; see the documentation of package simtest.
+	# shellcheck disable=SC2046
+	go test -vet=off -timeout 60m $(simulated | grep -Ev '/(simtest|dashboardtest)$' | sort -u) -sim.recorded \
+		-skip '^Test(MessagesOfOtherNodesForASlowClientArriveOrAreCounted|AFastClientSurvivesABurstToManyReceivers)$'
 	go test -vet=off -timeout 60m -v ./cluster/membership -run '^(TestBytesOfGossip|TestStorm)$' -gossip.thousand -storms=$((20 * sim_times)) | grep -Ev '^=== '
 	go test -vet=off -timeout 60m ./sharding/internal/core -run 'Histories|NoMessageIsLost|LeasesAlone' -histories=$((25 * sim_times))
 }

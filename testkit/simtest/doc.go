@@ -101,7 +101,9 @@ package simtest
 //
 // Two rules keep runs repeatable. First, each component draws from its own named random stream, so
 // additional draws in one component don't change the numbers of another. Second, recording must not
-// influence a run: a seed has to behave identically with and without detailed recording.
+// influence a run: a seed has to behave identically with and without detailed recording. The flag
+// -sim.recorded checks that. The known exception is a run whose mailboxes reach their limit in bytes,
+// because a recorded system counts those bytes message by message, and others count them in batches.
 //
 // A run is recorded in three forms. The trace hashes every event, to detect nondeterminism. The
 // usage lists the client operations and faults that occurred; the shrinker removes items from it to

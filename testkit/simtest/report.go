@@ -49,7 +49,7 @@ func (s *scenario) explain(failed *outcome, others []*outcome) (text string) {
 		r.run = again
 	} else {
 		r.remarks = append(r.remarks, "The seed didn't fail in the same way again, so the story has only faults and notes. Look for "+
-			"state outside of the script, go statements, real time and map order; -sim.twice=1 finds the first difference.")
+			"state outside of the script, go statements, real time and map order; -sim.recorded finds the first difference.")
 	}
 	r.story = newStory(r.run)
 	r.headline = fmt.Sprintf("seed %d fails after %s of virtual time", best.seed, seconds(r.run.v.at))

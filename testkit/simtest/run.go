@@ -31,6 +31,7 @@ var (
 	flagPages  = flag.String("sim.pages", "", "the folder for the HTML pages of failures; default: the test's artifacts with -artifacts, else the temporary folder")
 	flagHang   = flag.Duration("sim.hang", 2*time.Minute, "real time without an event after which a seed counts as hanging, if no cause was found earlier")
 
+	flagRecorded = flag.Bool("sim.recorded", false, "run each seed again with the recording of a failure report, and compare the traces")
 	flagDecoders = flag.Int("sim.decoders", 1, "the default of remote.Config.Decoders, which follows GOMAXPROCS on a real node")
 )
 
@@ -50,6 +51,7 @@ var (
 //	-sim.budget=D  shrink for at most the real time D, by default 45 s
 //	-sim.pages=F   write HTML pages into the folder F
 //	-sim.twice=P   run the fraction P of the seeds twice and compare the traces
+//	-sim.recorded  compare each seed with a second run that is recorded as for a report
 //
 // List seeds that have failed in testdata/seeds/NAME_OF_TEST.txt, one per line, followed by a
 // remark. They always run first.
@@ -202,12 +204,12 @@ func (s *scenario) all(seeds []uint64, workers int) {
 // are written.
 func (s *scenario) verify(seed uint64, echo bool) *outcome {
 	// The seed alone decides whether it runs twice.
-	twice := float64(mix(seed, 0x9e3779b97f4a7c15)>>11)/(1<<53) < *flagTwice
+	twice := *flagRecorded || float64(mix(seed, 0x9e3779b97f4a7c15)>>11)/(1<<53) < *flagTwice
 	first := s.play(take{seed: seed, plan: s.plan, echo: echo, keep: twice, first: true})
 	if !twice || first.hang != "" || first.v.skipped || first.v.outer {
 		return first
 	}
-	o := s.play(take{seed: seed, plan: s.plan, follow: first.w.trace.all})
+	o := s.play(take{seed: seed, plan: s.plan, follow: first.w.trace.all, detailed: *flagRecorded})
 	if o.hang != "" {
 		return o
 	}
@@ -289,11 +291,11 @@ func (s *scenario) replay(r take) string {
 	return fmt.Sprintf("go test %s -run '%s' -sim.seed=%d%s%s", s.where, pattern, r.seed, r.plan.flags(), ownFlags(flag.CommandLine))
 }
 
-// ownFlags returns the flags that the test has defined, and -sim.decoders, if the command line has
-// set them. A replay needs them too.
+// ownFlags returns the flags that the test has defined, and -sim.decoders and -sim.recorded, if the
+// command line has set them. A replay needs them too.
 func ownFlags(flags *flag.FlagSet) (text string) {
 	flags.Visit(func(f *flag.Flag) {
-		if f.Name == "sim.decoders" || !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "sim.") {
+		if f.Name == "sim.decoders" || f.Name == "sim.recorded" || !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "sim.") {
 			text += fmt.Sprintf(" -%s='%s'", f.Name, strings.ReplaceAll(f.Value.String(), "'", `'\''`))
 		}
 	})
