@@ -69,7 +69,7 @@ func whyMissing(p *proxy, obstacle error) error {
 		return fmt.Errorf("no member with the role %q is Up", p.core.Role)
 	}
 	return fmt.Errorf("the instance hasn't been found: it is moving, its node has died, or the oldest member of the role %q, %s, "+
-		"hasn't started the singleton; set Role to keep it off such members", p.core.Role, oldest.Addr)
+		"hasn't started the singleton; if that member never does, set Role to keep it off such members", p.core.Role, oldest.Addr)
 }
 
 // missingFor is how long a proxy may look for the instance before the doctor reports it. With the
