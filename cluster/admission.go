@@ -110,6 +110,8 @@ func (a *admitter) carryOut(ctx *actor.Context, effects []admission.Effect) {
 			a.c.refTo(e.To, daemonPath).Tell(e.Message)
 		case admission.Refer:
 			ctx.Self().Tell(membership.Referred{To: e.To})
+		case admission.GiveUp:
+			ctx.Self().Tell(membership.NoAnswer{Addr: e.By.Addr, UID: e.By.UID, Gone: true, Required: true})
 		case admission.Warning:
 			ctx.Log().Warn().Msg(e.Text)
 		}

@@ -181,6 +181,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.unmet.forget(membership.Node{Addr: m.Addr, UID: m.UID})
 		d.step(ctx, membership.Met{Node: membership.Node{Addr: m.Addr, UID: m.UID}})
 	case remote.DeclaredDead:
+		d.admitter.apply(ctx, admission.Refused{By: membership.Node{Addr: m.By, UID: m.UID}})
 		d.step(ctx, membership.QuarantinedBy{Node: membership.Node{Addr: m.By, UID: m.UID}})
 	case remote.Gone:
 		d.unmet.forget(membership.Node{Addr: m.Addr, UID: m.UID})

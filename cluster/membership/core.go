@@ -512,7 +512,7 @@ func (c *Core) quarantined(n Node) {
 // [Core.refusedForGood].
 func (c *Core) quarantinedBy(n Node) {
 	if !c.joined() {
-		c.refusedForGood(n)
+		c.refusedForGood(n, false)
 		return
 	}
 	if m, ok := c.state.Member(n); ok && m.Status != Down {

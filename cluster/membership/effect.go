@@ -47,6 +47,9 @@ type (
 		// node. If that holds for all other seeds, a joining node shuts down with the reason
 		// [Incompatible].
 		OtherProtocol bool
+		// Required is true if this node is joining, and won't be admitted until it has reached the
+		// member at Addr.
+		Required bool
 	}
 	// Lost reports that an established connection to the node at Addr has closed.
 	Lost struct{ Addr string }

@@ -38,7 +38,7 @@ func (c *Core) receive(m Message) {
 		}
 	case Farewell:
 		if !c.joined() && m.To == c.me.Node {
-			c.refusedForGood(m.From)
+			c.refusedForGood(m.From, false)
 		}
 		// Only trust a live member. A node that this side has downed or removed may have removed
 		// this node in turn.

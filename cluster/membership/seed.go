@@ -417,11 +417,12 @@ func (c *Core) seedIsIdle(addr string, answeredItself bool) {
 	c.seeding.idle = append(c.seeding.idle, idleSeed{addr, c.now, answeredItself})
 }
 
-// refusedForGood shuts down a joining node that was admitted, but downed before its Welcome
-// arrived. This incarnation can never join. The refusing node, by, is only believed if it is a seed
-// or the member that this node asked.
-func (c *Core) refusedForGood(by Node) {
-	if by.Addr == c.seeding.target.Addr || slices.Contains(c.seeding.others, by.Addr) {
+// refusedForGood shuts down a joining node that a member has declared dead, for example because it
+// was admitted, but downed before its Welcome arrived. This incarnation can never join. The refusing
+// node, by, is only believed if it is a seed, the member that this node asked, or a member that this
+// node is required to reach.
+func (c *Core) refusedForGood(by Node, required bool) {
+	if required || by.Addr == c.seeding.target.Addr || slices.Contains(c.seeding.others, by.Addr) {
 		c.end(Evicted, by.Addr+" has declared this node dead before it could join")
 	}
 }

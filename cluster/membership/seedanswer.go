@@ -107,6 +107,8 @@ func (c *Core) unanswered(in NoAnswer) {
 	}
 	c.recordSeedAnswer(in.Addr, in.Why)
 	switch {
+	case in.Gone:
+		c.refusedForGood(Node{in.Addr, in.UID}, in.Required)
 	case in.Refused:
 		c.seedIsIdle(in.Addr, false)
 	case in.Self:

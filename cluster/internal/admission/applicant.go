@@ -25,6 +25,8 @@ const (
 	warnEvery = 10 * time.Second
 	// maxNamed is the maximum number of unresponsive members that a warning or error lists.
 	maxNamed = 5
+	// maxRefusers limits Applicant.refusers.
+	maxRefusers = 64
 )
 
 // Input is an event for an [Applicant]: a [Roster], a [ProbeAck], or one of the types below.
@@ -39,10 +41,13 @@ type (
 	}
 	// NotConnected reports that a connection to Addr has failed, for the reason Why.
 	NotConnected struct{ Addr, Why string }
+	// Refused reports that the node By has declared this node dead, and so will never answer it.
+	Refused struct{ By membership.Node }
 )
 
 func (Request) input()      {}
 func (NotConnected) input() {}
+func (Refused) input()      {}
 func (Roster) input()       {}
 func (ProbeAck) input()     {}
 
@@ -60,6 +65,8 @@ type (
 	// Refer reports that all members have answered the probes. The owner should make the membership
 	// protocol resend its join request at once, to the member To.
 	Refer struct{ To membership.Node }
+	// GiveUp reports that this incarnation can't be admitted, because the member By has refused it.
+	GiveUp struct{ By membership.Node }
 	// Warning is a log message about a problem.
 	Warning struct{ Text string }
 )
@@ -67,6 +74,7 @@ type (
 func (Probe) effect()   {}
 func (Send) effect()    {}
 func (Refer) effect()   {}
+func (GiveUp) effect()  {}
 func (Warning) effect() {}
 
 // Applicant is the joining node's side of the admission protocol: it probes the members and sends
@@ -85,6 +93,9 @@ type Applicant struct {
 	members   []membership.Node // members that this node must reach before it may join, as last received
 	rosterAt  time.Time
 	peers     map[membership.Node]peer
+	// refusers lists the latest nodes that have declared this node dead. Remoting reports each only
+	// once, which may be long before a Roster shows that it is a member.
+	refusers []membership.Node
 
 	// since is when this joining node first received the list of members that it must reach.
 	since    time.Time
@@ -124,6 +135,8 @@ func (a *Applicant) Step(now time.Time, in Input) []Effect {
 		a.answered(in.From)
 	case NotConnected:
 		a.notConnected(in)
+	case Refused:
+		a.refusers = append(a.refusers[max(len(a.refusers)+1-maxRefusers, 0):], in.By)
 	}
 	a.advance()
 	return a.out
@@ -131,6 +144,10 @@ func (a *Applicant) Step(now time.Time, in Input) []Effect {
 
 func (a *Applicant) receiveRoster(m Roster) {
 	if m.From != a.request.To || len(m.Members) == 0 {
+		return
+	}
+	if i := slices.IndexFunc(a.refusers, func(n membership.Node) bool { return slices.Contains(m.Members, n) }); i >= 0 {
+		a.out = append(a.out, GiveUp{a.refusers[i]})
 		return
 	}
 	if a.since.IsZero() {

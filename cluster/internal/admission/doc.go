@@ -15,7 +15,7 @@
 //   - A gate admits an applicant only if every reachable member in the gate's view has recently
 //     answered the applicant. Members that are Exiting or Down are exempt.
 //   - An applicant that has to wait reports which members don't answer, and is admitted once they
-//     do.
+//     do. It gives up if one of them has declared it dead, because only a restart helps then.
 //   - Probes between this release and one before 0.6 never succeed: a node neither answers the
 //     probe of such a node, nor counts its answer. So neither of them is admitted while the other is
 //     a reachable member, even by a gate of release 0.6 or 0.7, which would accept both.

@@ -135,6 +135,37 @@ func TestAWatchOfANodeThatHasNeverAnswered(t *testing.T) {
 	}
 }
 
+// A node is admitted only if it reaches every member, so it must restart if any of them has declared
+// it dead. It may learn that before or after it has begun to join.
+func TestANodeThatAWatcherHasGivenUpRestartsAndJoins(t *testing.T) {
+	for _, watcher := range []string{"a", "c"} { // a is the seed
+		for name, joinsLater := range map[string]bool{"while joining": false, "before joining": true} {
+			t.Run(watcher+" "+name, func(t *testing.T) {
+				simtest.Run(t, 2, func(w *simtest.World) {
+					s := &lateWatch{World: w}
+					members := map[string]*simtest.Node{"a": s.start("a", true), "c": s.start("c", true)}
+					j := w.Node("j", simtest.Clustered{Seeds: []string{"a"}, Adjust: func(n *simtest.Node, c *cluster.Config) {
+						if joinsLater && n.Process() == 1 {
+							c.Seeds, c.JoinLater = nil, true
+						}
+					}})
+					w.Partition(w.Side(members[watcher]), w.Side(j))
+					w.Run(time.Second)
+					s.watch(members[watcher], s.target(j))
+					s.expect(40*time.Second, 1)
+					w.Heal()
+					if joinsLater {
+						j.Do(func() { j.System().RefAt(members[watcher].Addr(), "/user/anybody").Tell("hello") })
+						w.Run(10 * time.Second)
+						j.Go(func() { _ = j.Cluster().Join(members["a"].Addr()) })
+					}
+					w.Until("j has joined", time.Minute, w.AllUp(members["a"], members["c"], j))
+				})
+			})
+		}
+	}
+}
+
 // With zones, a silent node may belong to a zone behind a partition, so only Remote.GiveUpAfter ends
 // the watch once the tombstone is gone.
 func TestWithZonesAWatchOfAForgottenNodeLasts(t *testing.T) {
