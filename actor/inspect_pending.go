@@ -1,8 +1,9 @@
 package actor
 
 // Pending returns how many messages are waiting in the actor's mailbox, and whether the
-// actor is handling one or about to. The numbers may be out of date when the caller reads
-// them. Pending doesn't block and is safe for concurrent use.
+// actor is handling one or about to. A message that it is about to handle still counts as waiting.
+// The numbers may be out of date when the caller reads them. Pending doesn't block and is safe for
+// concurrent use.
 //
 // ok is false if the numbers can't be known, because the actor is on another node or the
 // ref is virtual. It is also false if the actor handles no messages, because it has
@@ -19,6 +20,15 @@ func (p *process) pending() (waiting int, busy, ok bool) {
 		return 0, false, false
 	}
 	return c.mailbox.length(), c.mailbox.busy(), true
+}
+
+// IsHandling implements handle.Refs. It reads a single word that the actor's turn may be writing,
+// which is harmless for the reasons given at mailbox.firstCount.
+//
+//go:norace
+func (runtimeOf) IsHandling(to PID) bool {
+	c := mailboxBehind(to.p.t)
+	return c != nil && c.msg != nil
 }
 
 // mailboxBehind returns the local actor that receives all messages sent to the target to. It

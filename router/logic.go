@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 )
 
 // Logic decides which routees get a message: [RoundRobin], [Random], [Weighted],
@@ -126,7 +127,8 @@ func (SmallestMailbox) newPicker(routees []actor.PID, _ Picker, random *rand.Ran
 
 // Load describes how busy a routee is.
 type Load struct {
-	// Waiting is the number of messages in the routee's mailbox.
+	// Waiting is the number of messages in the routee's mailbox, apart from one that it is about to
+	// handle.
 	Waiting int
 	// Busy reports whether the routee is handling a message, or is about to.
 	Busy bool
@@ -137,6 +139,9 @@ type Load struct {
 
 func loadOf(routee actor.PID) Load {
 	waiting, busy, ok := routee.Pending()
+	if busy && waiting > 0 && !access.System(routee.System()).Refs.IsHandling(routee) {
+		waiting-- // Busy already stands for the message that the routee is about to handle
+	}
 	return Load{waiting, busy, ok}
 }
 

@@ -49,6 +49,9 @@ type Refs[PID any] interface {
 	// IsReady reports whether the receiver to is known to keep up with its messages. A remote actor
 	// is ready if the connection to its node works, and a local actor if its mailbox is short.
 	IsReady(to PID) bool
+	// IsHandling reports whether the local actor to is in the middle of handling a message, rather
+	// than idle or waiting for its turn.
+	IsHandling(to PID) bool
 	// Enqueued returns a counter that changes whenever this node sends a user message to the node
 	// on which the actor to runs.
 	Enqueued(to PID) uint64
