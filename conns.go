@@ -34,13 +34,14 @@ type ConnsConfig struct {
 //  1. The node reports that it isn't ready, and keeps accepting for the duration Drain.
 //  2. It closes l, which resets the connections that are still in the kernel's queue. It cancels the
 //     handlers' contexts, aborts unfinished TLS handshakes, and interrupts reads, even if a handler
-//     sets new deadlines. Writes still work, so a handler can say goodbye.
+//     sets new deadlines. Writes still work, so a handler can say goodbye. Keep that short: if the
+//     client is still sending, closing the socket resets it, which discards unsent data.
 //  3. It waits up to Grace for the handlers to return. Entities still answer, so a handler can stop
 //     its connection's actor with actor.GracefulStop and [context.WithoutCancel].
 //  4. It closes the remaining connections, and [Node.Err] reports that they were cut off.
 //
 // A handler that renews its deadline may still receive data that has already arrived. It should
-// therefore check its context too, if a client can send faster than the handler reads.
+// therefore check its context too, and must do so before it reads again after a timeout.
 //
 // The simulator has no sockets, so there ServeConns closes l, serves nothing and returns nil.
 // troupetest.Start serves l, unless it is a real socket and the test runs inside synctest.Test.
