@@ -146,3 +146,24 @@ func (runtimeOf) IsReady(to PID) bool {
 	}
 	return c.mailbox.length() < limit
 }
+
+func (r runtimeOf) MayWait(to PID) bool { return to.p != nil && r.mayWait(to.p.t) }
+
+func (r runtimeOf) mayWait(to target) bool {
+	switch t := to.(type) {
+	case *remoteTarget, *reply, *deadTarget:
+		return false
+	case *cell:
+		return t.blocksSenders()
+	case *pathTarget:
+		return r.mayWait(t.find())
+	case *virtualTarget:
+		switch traits := t.ref.Traits(); {
+		case traits.StandsIn:
+			return r.MayWait(traits.Front.Actor())
+		case traits.Locator != nil && !traits.ByMessage:
+			return r.MayWait(traits.Locator.LocalActor(nil))
+		}
+	}
+	return true
+}

@@ -52,7 +52,7 @@ func (s *session) ask(f core.Frame) {
 		asks.SetForwarded(asker.PID())
 	}
 	s.track(number, openAsk{asker, client})
-	if err := to.pass(envelope{f.Target.ID, msg, asker.PID(), s.carried(f), false}); err != nil {
+	if err := to.pass(envelope{id: f.Target.ID, msg: msg, from: asker.PID(), carried: s.carried(f)}); err != nil {
 		asker.Fail(err)
 	}
 }

@@ -95,10 +95,14 @@ type backpressureError struct{ retry *actor.Latch }
 
 func (backpressureError) Error() string { return "the way to the target is full" }
 
-// backlog queues a client's incoming frames while an earlier message is blocked by backpressure.
-// Acknowledgement requests queue there too, which passes the backpressure on to the client's
-// senders. While the backlog isn't empty, a separate goroutine handles the frames instead of the
-// connection's reading goroutine.
+// errMayWait indicates that the reading goroutine hasn't sent a tell, because the receiver's mailbox
+// could block it. The tell enters the backlog, whose goroutine may wait, so nobody uses the latch.
+var errMayWait error = backpressureError{&actor.Latch{}}
+
+// backlog queues a client's incoming frames while an earlier message waits, or may have to wait, for
+// its target. Acknowledgement requests queue there too, which passes the backpressure on to the
+// client's senders. While the backlog isn't empty, a separate goroutine handles the frames instead
+// of the connection's reading goroutine.
 type backlog struct {
 	mu     sync.Mutex
 	frames [][]byte // queued frames; the first one is being handled
@@ -149,11 +153,17 @@ func (q *backlog) next(done bool) []byte {
 }
 
 // handleInOrder handles frame f immediately if it can, and otherwise adds its encoding b to the
-// backlog. A publication always goes through the backlog, because publishing can block.
-// handleInOrder itself blocks only if the client exceeds its send window, as clients of release 0.3
-// do.
+// backlog. A tell that could block goes through the backlog, as every publication does, so that the
+// gateway keeps reading. Otherwise the client would take the gateway for stalled, and drop tells
+// instead of waiting. The other tells stay on the reading goroutine, because a change of goroutine
+// would make a single tell about a sixth more expensive.
+//
+// handleInOrder itself blocks only if an ask meets a full mailbox, or if the client exceeds its send
+// window, as clients of release 0.3 do.
 func (s *session) handleInOrder(f core.Frame, b []byte) {
-	if s.backlog.isEmpty() && (f.Kind != core.Tell || f.Target.Kind != core.Publication) && s.handle(f) == nil {
+	s.handling.Store(true)
+	defer s.handling.Store(false)
+	if s.backlog.isEmpty() && (f.Kind != core.Tell || f.Target.Kind != core.Publication) && s.handle(f, true) == nil {
 		return
 	}
 	first, resume := s.backlog.add(b)
@@ -178,7 +188,7 @@ func (s *session) handleBacklog(done bool) {
 	}()
 	for b := s.backlog.next(done); b != nil; b = s.backlog.next(true) {
 		f, _ = core.Decode(b) // can't fail: Frame has already decoded b
-		for retry := s.handle(f); retry != nil; retry = s.handle(f) {
+		for retry := s.handle(f, false); retry != nil; retry = s.handle(f, false) {
 			s.gateway.sys.Executor().Wait(retry)
 		}
 	}

@@ -44,6 +44,9 @@ type Gateway struct {
 	// route to an actor's location if its target permits access to that actor.
 	finders []func(at actor.Location) (route, bool)
 
+	// mayWait reports whether a tell to a ref can block the goroutine that sends it.
+	mayWait func(to actor.PID) bool
+
 	account *overload.Account
 	buffers overload.Queue // memory accounting for the send buffers of all clients
 	waiting atomic.Int64   // number of clients whose send buffer isn't empty
@@ -80,7 +83,7 @@ func start(sys *actor.System, cfg Config) (*Gateway, error) {
 		return nil, err
 	}
 	g := &Gateway{sys: sys, cfg: cfg.withDefaults(), routes: map[core.Target]route{}, clients: map[*session]uint64{}}
-	g.account = access.System(sys).Account
+	g.account, g.mayWait = access.System(sys).Account, access.System(sys).Refs.MayWait
 	if err := g.start(); err != nil {
 		g.stopHelpers()
 		if g.listener != nil {

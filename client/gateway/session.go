@@ -85,6 +85,7 @@ type session struct {
 	stall         forward.StallTimer // timeout that detects a client that has stopped reading
 	clientRead    atomic.Uint64      // read progress that the client reported in its last ping
 	overflowBytes atomic.Int64       // bytes of small frames added since the send buffer filled
+	handling      atomic.Bool        // the reading goroutine is handling a frame, and so reads nothing
 	redirected    atomic.Bool        // the client has been told to switch to another gateway
 	lagLogged     atomic.Bool        // the warning about this slow client has been logged
 
@@ -92,7 +93,7 @@ type session struct {
 	ended         bool
 	timer         actor.Timer
 	pingEvery     time.Duration      // interval between pings; 0 before the handshake
-	received      uint64             // total bytes received as of the last heartbeat tick
+	received      uint64             // bytes received plus frames handled, as of the last heartbeat tick
 	silent        int                // consecutive heartbeat ticks without incoming data
 	asks          map[uint64]openAsk // the client's pending asks, by gateway-assigned number
 	lastAsk       uint64
@@ -154,9 +155,9 @@ func (s *session) schedule(d time.Duration) {
 func (s *session) tick() {
 	s.mu.Lock()
 	every := s.pingEvery
-	// While there is a backlog, the gateway may have stopped reading, so a lack of input doesn't
-	// mean that the client is dead.
-	if now := s.conn.Received(); now != s.received || !s.backlog.isEmpty() {
+	// A lack of input doesn't mean that the client is dead while the gateway still handles its
+	// earlier frames: the gateway may have stopped reading, or the backlog may hold a Goodbye.
+	if now := s.conn.Progress(); now != s.received || s.handling.Load() || !s.backlog.isEmpty() {
 		s.received, s.silent = now, 0
 	} else {
 		s.silent++
@@ -199,8 +200,10 @@ func (s *session) Frame(b []byte) error {
 
 // handle processes a frame received after the handshake. If the frame is a tell whose target
 // applies backpressure, the message isn't sent, and handle returns a latch; the caller must pass
-// the same frame again when it opens. Otherwise handle returns nil.
-func (s *session) handle(f core.Frame) (retry *actor.Latch) {
+// the same frame again when it opens. Otherwise handle returns nil. reader indicates that the caller
+// is the reading goroutine, which also gets a latch for a tell that could block it, and must then
+// move the frame to the backlog.
+func (s *session) handle(f core.Frame, reader bool) (retry *actor.Latch) {
 	defer func() {
 		// Metadata applies to one frame only, but must survive the retries of that frame.
 		if retry == nil && f.Kind != core.Metadata {
@@ -215,7 +218,7 @@ func (s *session) handle(f core.Frame) (retry *actor.Latch) {
 	case core.Cancel:
 		s.cancel(f.Number)
 	case core.Tell:
-		return s.tell(f)
+		return s.tell(f, reader)
 	case core.Ask:
 		if f.IsAckRequest() {
 			s.acknowledge()
@@ -318,7 +321,7 @@ func (s *session) read(f core.Frame) (to route, msg any, err error) {
 	return to, msg, err
 }
 
-func (s *session) tell(f core.Frame) (retry *actor.Latch) {
+func (s *session) tell(f core.Frame, reader bool) (retry *actor.Latch) {
 	to, msg, err := s.read(f)
 	if frame, streamed := msg.(flow.Frame); streamed && err == nil && len(f.Actor) > 0 {
 		s.tellFrame(f, to, frame)
@@ -328,9 +331,13 @@ func (s *session) tell(f core.Frame) (retry *actor.Latch) {
 	if err == nil && len(f.Actor) > 0 {
 		from, err = s.tunnel(string(f.Actor), senderIdleChecks)
 	}
+	m := envelope{id: f.Target.ID, msg: msg, from: from, carried: s.carried(f), mayBlock: true}
+	if reader {
+		m.mayWait = s.gateway.mayWait
+	}
 	if err != nil {
 		err = notSent{err}
-	} else if err = to.pass(envelope{f.Target.ID, msg, from, s.carried(f), true}); err == nil {
+	} else if err = to.pass(m); err == nil {
 		return nil
 	}
 	if full, ok := err.(backpressureError); ok {
@@ -430,10 +437,15 @@ func (s *session) tunnel(to string, maxIdle int) (actor.PID, error) {
 		l.maxIdle = max(l.maxIdle, maxIdle)
 		return l.ref, nil
 	}
-	if len(s.tunnels) >= maxActors || s.ended {
+	if len(s.tunnels) >= maxActors {
 		return actor.PID{}, errMany
 	}
 	name := core.ProxyName(s.gateway.tunnels.Add(1), []byte(to))
+	if s.ended {
+		// The backlog outlives the connection. Its tells are still delivered, and replies to them
+		// become dead letters, as if the proxy had already stopped.
+		return s.gateway.sys.RefAt("", "/system/"+name), nil
+	}
 	t := &tunnel{session: s, to: []byte(to), key: to}
 	stream := core.Target{Kind: core.Ref, Name: to}.IsEndpoint()
 	if !stream { // a stream has flow control of its own

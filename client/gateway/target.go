@@ -58,6 +58,9 @@ type envelope struct {
 	// mayBlock is set if the session can hold the message and retry when the target applies
 	// backpressure; see backpressureError.
 	mayBlock bool
+	// mayWait is set if the message is a tell that the connection's reading goroutine sends. It
+	// reports whether a receiver could block that goroutine. The route then returns errMayWait.
+	mayWait func(to actor.PID) bool
 }
 
 // Parts implements forward.Message.
@@ -162,6 +165,9 @@ func send[M any](to actor.Ref[M], m envelope) error {
 	if !m.mayBlock {
 		return to.PID().TellFrom(m.carried.On(msg), m.from)
 	}
+	if m.mayWait != nil && m.mayWait(to.PID()) {
+		return errMayWait
+	}
 	retry, err := actor.TellOrRetry(to.PID(), m.carried.On(msg), m.from, false)
 	if retry != nil {
 		return backpressureError{retry}
@@ -209,11 +215,25 @@ func (p *providers[M]) send(m envelope) error {
 	if _, err := narrow[M](m.msg); err != nil {
 		return err
 	}
+	// Only the next provider matters, because forward diverts a message only to providers whose
+	// mailboxes have free capacity.
+	if m.mayWait != nil && m.mayWait(p.next()) {
+		return errMayWait
+	}
 	retry, err := p.waiting.Send(m, m.mayBlock)
 	if retry != nil {
 		return backpressureError{retry}
 	}
 	return err
+}
+
+// next returns the actor whose turn is next, or zero if there is none.
+func (p *providers[M]) next() actor.PID {
+	refs := p.refs.Load()
+	if refs == nil || len(*refs) == 0 {
+		return actor.PID{}
+	}
+	return (*refs)[(p.roundRobin.Load()+1)%uint64(len(*refs))].PID()
 }
 
 // forward sends m to the service's next actor in round-robin order. If that actor applies

@@ -206,12 +206,9 @@ func (c *Conn) Established() bool {
 	return c.stream != nil
 }
 
-// Received returns the total number of bytes received. Callers compare successive values to detect
-// a silent peer.
-func (c *Conn) Received() uint64 { return c.received.Load() }
-
 // Progress returns a counter that increases whenever bytes arrive or the handler finishes a frame.
-// Unlike Received, it keeps increasing while a slow handler processes buffered frames.
+// Callers compare successive values to detect a silent peer. Frames count too, because nothing is
+// read while a slow handler works through the buffered ones.
 func (c *Conn) Progress() uint64 { return c.received.Load() + c.handled.Load() }
 
 // Close closes the connection immediately, without waiting for queued frames. If it is called more

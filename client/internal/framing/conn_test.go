@@ -67,7 +67,7 @@ func TestFramesArriveWholeAndInOrder(t *testing.T) {
 		large := bytes.Repeat([]byte("x"), 1<<20)
 		b.Send(large)
 		require.Equal(t, large, <-atA.frames)
-		require.Positive(t, b.Received())
+		require.Positive(t, b.Progress())
 	})
 }
 

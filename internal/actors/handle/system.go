@@ -52,6 +52,11 @@ type Refs[PID any] interface {
 	// IsHandling reports whether the local actor to is in the middle of handling a message, rather
 	// than idle or waiting for its turn.
 	IsHandling(to PID) bool
+	// MayWait reports whether actor.TellOrRetry may block its caller when it sends to the ref to,
+	// as it does for a full mailbox with actor.BlockSender. The result is true if that can't be
+	// known, as for a router or a program's own ref. It describes the present receiver, so it can
+	// change when an actor or entity starts.
+	MayWait(to PID) bool
 	// Enqueued returns a counter that changes whenever this node sends a user message to the node
 	// on which the actor to runs.
 	Enqueued(to PID) uint64
