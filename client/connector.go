@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -215,6 +216,9 @@ func (c *connector) failOver(ctx *actor.Context, err error) {
 	if c.connected {
 		ctx.Log().Warn().Str("gateway", c.addr).Err(err).Msg("disconnected from the cluster")
 		ctx.System().Publish(Disconnected{Addr: c.addr, Err: err})
+		if errors.Is(err, errSilent) || errors.Is(err, errLeaving) {
+			c.contacts.Avoid()
+		}
 		c.startGiveUpTimer(ctx)
 		c.out.setOffline(fmt.Errorf("the connection to the gateway at %s has ended: %w", c.addr, err))
 	} else {
@@ -280,9 +284,7 @@ func (c *connector) arrived(ctx *actor.Context, m incoming) {
 	case core.Welcome:
 		c.welcomed(ctx)
 	case core.Gateways:
-		if c.contacts.Announce(strings.Split(m.frame.Text, ",")) {
-			ctx.System().Publish(ContactsChanged{Contacts: c.contacts.All()})
-		}
+		c.announced(ctx, m.frame)
 	case core.Ended:
 		c.endWatch(ctx, m.frame.Number)
 	case core.Goodbye:
@@ -305,6 +307,17 @@ func (c *connector) arrived(ctx *actor.Context, m incoming) {
 		ctx.Log().Warn().Stringer("target", m.frame.Target).Str("reason", m.frame.Text).Msg("the cluster has refused an operation of this client")
 		ctx.System().Publish(Refused{Target: m.frame.Target.String(), Reason: m.frame.Text})
 	}
+}
+
+// announced replaces the gateway addresses that the client has learnt with those in f.
+func (c *connector) announced(ctx *actor.Context, f core.Frame) {
+	if !c.contacts.Announce(f.Announced()) {
+		return
+	}
+	all := c.contacts.All()
+	// Full gateways announce too, so the addresses can keep changing while the client can't connect.
+	maps.DeleteFunc(c.failures, func(addr string, _ error) bool { return !slices.Contains(all, addr) })
+	ctx.System().Publish(ContactsChanged{Contacts: all})
 }
 
 // refusedVersion handles a gateway's refusal of the client's protocol version. If all known

@@ -21,6 +21,8 @@
 //     default; immediately if the connection breaks), and fails over to another node. Requests in
 //     flight fail with [ErrDisconnected]. A node that shuts down gracefully answers its requests
 //     first, so no request fails.
+//   - The client tries each known gateway once, and the ones that the cluster can't reach last. If
+//     all fail, it alternates between those in Config.Contacts and those that it has learnt.
 //   - While there is no connection, messages are buffered, up to Config.BufferMax bytes. If the
 //     buffer overflows, the oldest messages are dropped: tells become dead letters, and asks fail
 //     with [ErrBufferFull].

@@ -3,10 +3,14 @@ package gateway
 import (
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
+	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
 // contact is the placeholder message type of the gateways' service key. No such message is ever
@@ -52,16 +56,65 @@ func (a *announcer) Receive(ctx *actor.Context) {
 		ctx.Unhandled()
 		return
 	}
-	var addrs []string
-	nodes := map[string]bool{}
-	for _, ref := range m.Refs {
-		nodes[ref.Location().Addr] = true
+	g := a.gateway
+	if len(g.known().nodes) > 1 && component.IsOutsideCluster(g.sys) {
+		// A former member loses sight of the other gateways just when its clients need them.
+		return
+	}
+	// Unreachable gateways count too, because this node may be the one that is cut off. Refs lists
+	// only this node's zone, whereas Unreachable covers all zones. In a cluster with zones, a gateway
+	// must therefore have been known before.
+	unreachable := slices.DeleteFunc(slices.Clone(m.Unreachable), func(ref actor.Ref[contact]) bool {
+		return m.Zones != nil && !g.isNode(ref.Location().Addr)
+	})
+	list := &gatewayList{nodes: map[string]bool{}}
+	for _, ref := range slices.Concat(m.Refs, unreachable) {
+		list.nodes[ref.Location().Addr] = true
+	}
+	if g.cfg.Advertise != "" {
+		list.frame = core.Announcement(advertised(m.Refs), advertised(unreachable))
+	}
+	g.setKnown(list)
+}
+
+// advertised returns the addresses that the gateways of the given announcers advertise.
+func advertised(announcers []actor.Ref[contact]) (addrs []string) {
+	for _, ref := range announcers {
 		if addr, ok := announcedBy(path.Base(ref.Path())); ok {
 			addrs = append(addrs, addr)
 		}
 	}
-	a.gateway.setNodes(nodes)
-	if a.gateway.cfg.Advertise != "" {
-		a.gateway.announce(addrs)
+	return addrs
+}
+
+// gatewayList is what a gateway knows about the gateways of its cluster, including itself. It is
+// replaced as a whole, and never modified.
+type gatewayList struct {
+	nodes map[string]bool // the addresses of the nodes that run a gateway
+	frame core.Frame      // announces the advertised addresses; its Text is empty if there are none
+}
+
+// announce tells the client the addresses of all gateways, unless it already has the current list.
+func (s *session) announce() {
+	// Without the lock, an older list could overtake a newer one, and the client would keep it.
+	s.announcing.Lock()
+	defer s.announcing.Unlock()
+	list := s.gateway.known()
+	if list == s.announced || list.frame.Text == "" {
+		return
 	}
+	// A client replaces the addresses that it has learnt. A gateway that can't have heard of the
+	// others yet would erase them, so it waits for a later heartbeat.
+	if len(list.nodes) == 1 && !s.gateway.hasHeardFromCluster() {
+		return
+	}
+	s.announced = list
+	s.send(list.frame)
+}
+
+// hasHeardFromCluster reports whether the node is a member, and has received the registrations of
+// the other members. It returns true for a system without a cluster.
+func (g *Gateway) hasHeardFromCluster() bool {
+	d, err := directory.Of(g.sys)
+	return err == nil && d.WhyStarting() == nil && !component.IsOutsideCluster(g.sys)
 }

@@ -35,7 +35,8 @@ type Config struct {
 	// client can claim any value, so don't list a key that grants access. Default: none.
 	Metadata []string
 	// ClientsMax is the maximum number of connected clients. Further clients are refused, and try
-	// another gateway. Default 1000. The buffers of each client use at most BufferMax plus 7 MiB.
+	// another gateway, whose address they learn from this one if both set Advertise. Default 1000.
+	// The buffers of each client use at most BufferMax plus 7 MiB.
 	ClientsMax int
 	// AsksMax is the maximum number of pending asks per client. Further asks fail with
 	// actor.ErrOverloaded. Default 1000.
@@ -49,6 +50,11 @@ type Config struct {
 	// updates to many clients, so that one slow client doesn't delay the others; a bulk transfer to
 	// a client may then be incomplete. Default false: Tell waits, and only Offer and TryTell don't.
 	DropWhenBehind bool
+	// AcceptBeforeJoin makes the gateway serve clients even while its node isn't a member of its
+	// cluster, or is Down. Set it if clients need only this node's own actors, for example to find
+	// out why the node can't join. It has no effect on a system without a cluster. Default false:
+	// such a gateway refuses clients, so that they try another one.
+	AcceptBeforeJoin bool
 }
 
 const listenDefault = "127.0.0.1:2560"

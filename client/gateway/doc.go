@@ -34,10 +34,18 @@
 //   - A stopping gateway first sends the queued publications, and then redirects its clients to
 //     other gateways. It still delivers the replies to pending asks and the messages queued for the
 //     clients' actors; see [Gateway.Close].
+//   - While its node hasn't joined its cluster, is Down or has been removed, a gateway refuses
+//     clients and redirects those that it has, unless Config.AcceptBeforeJoin is set. A member
+//     accepts clients even if it isn't Up or ready yet, and so does a system without a cluster.
+//   - A gateway stays known to clients until it closes or its node is removed from the cluster.
+//     While that node is unreachable, clients dial its gateway last, and may still use refs to its
+//     actors. A full gateway names the others before it refuses a client.
 //
 // # Duties
 //
 //   - Start the gateway after its targets, so that they exist when the first messages arrive.
+//   - Give all gateways that set Config.Advertise the same Config.Allow, because a client may fail
+//     over to any of them.
 //   - Treat clients as untrusted: validate their messages. A ref inside a message is chosen by the
 //     client, and may point at any actor. Use Offer in actors that must not wait for a slow client.
 //   - If clients receive refs to actors on other nodes, start a gateway and the cluster's
@@ -68,7 +76,8 @@ package gateway
 //
 // Gateway.mu guards the set of sessions and the known addresses. session.mu guards one client's
 // asks, tunnels, subscriptions, watchers and heartbeat state. The backlog and each front have their
-// own mutex. The fields that session.handle uses need no lock, because the reading goroutine calls
-// handle only while the backlog is empty.
+// own mutex, and session.announcing orders the lists of gateways that a client receives. The fields
+// that session.handle uses need no lock, because the reading goroutine calls handle only while the
+// backlog is empty.
 //
 // Start reading with target.go, then session.go and tunnel.go.

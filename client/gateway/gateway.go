@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -60,9 +60,8 @@ type Gateway struct {
 	handshaking []*session          // sessions that haven't sent their Hello yet, oldest first
 	clients     map[*session]uint64 // accepted sessions, numbered from 1 in order of arrival
 	lastClient  uint64
-	contacts    string          // advertised addresses of all gateways, separated by commas
-	nodes       map[string]bool // the addresses of all nodes with a gateway
-	idle        *actor.Latch    // opens when the last session closes; nil unless Close is waiting
+	list        *gatewayList // the gateways of the cluster; never nil
+	idle        *actor.Latch // opens when the last session closes; nil unless Close is waiting
 
 	nextVersionWarning time.Time
 	cancelStopTask     func() bool
@@ -82,7 +81,7 @@ func start(sys *actor.System, cfg Config) (*Gateway, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	g := &Gateway{sys: sys, cfg: cfg.withDefaults(), routes: map[core.Target]route{}, clients: map[*session]uint64{}}
+	g := &Gateway{sys: sys, cfg: cfg.withDefaults(), routes: map[core.Target]route{}, clients: map[*session]uint64{}, list: &gatewayList{}}
 	g.account, g.mayWait = access.System(sys).Account, access.System(sys).Refs.MayWait
 	if err := g.start(); err != nil {
 		g.stopHelpers()
@@ -149,7 +148,16 @@ func (g *Gateway) Clients() []string {
 	return addrs
 }
 
-var errClosed = errors.New("the gateway stops")
+var (
+	errClosed  = errors.New("the gateway stops")
+	errOutside = errors.New("its node isn't a member of a cluster; if clients need only that node's own actors, set gateway.Config.AcceptBeforeJoin")
+)
+
+// refusesClients reports whether clients must use another gateway, because this one's node is
+// outside its cluster. Their requests would otherwise time out for as long as the node can't join.
+func (g *Gateway) refusesClients() bool {
+	return !g.cfg.AcceptBeforeJoin && component.IsOutsideCluster(g.sys)
+}
 
 // Close stops the gateway and redirects its clients to other gateways. It waits until the replies
 // to their pending asks and the messages queued for their actors have been sent, or until ctx is
@@ -239,9 +247,12 @@ func (g *Gateway) accept(stream transport.Conn) {
 	s.start(stream)
 }
 
-// addClient registers s as a connected client after its Hello frame. It fails if the gateway is closing
-// or already has Config.ClientsMax clients.
+// addClient registers s as a connected client after its Hello frame. It fails if the node is
+// outside its cluster, or if the gateway is closing or already has Config.ClientsMax clients.
 func (g *Gateway) addClient(s *session) error {
+	if g.refusesClients() {
+		return errOutside
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	at := slices.Index(g.handshaking, s)
@@ -271,28 +282,20 @@ func (g *Gateway) remove(s *session) (client bool) {
 	return client
 }
 
-func (g *Gateway) setNodes(nodes map[string]bool) {
+// setKnown stores the list of the cluster's gateways, and announces it to all connected clients.
+func (g *Gateway) setKnown(list *gatewayList) {
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.nodes = nodes
-}
-
-// announce sends the gateway addresses addrs to all connected clients, and stores them for clients
-// that connect later.
-func (g *Gateway) announce(addrs []string) {
-	g.mu.Lock()
-	g.contacts = strings.Join(addrs, ",")
-	sessions := g.sessions()
+	g.list = list
+	clients := g.sessions()[len(g.handshaking):]
 	g.mu.Unlock()
-	for _, s := range sessions {
+	for _, s := range clients {
 		s.announce()
 	}
 }
 
-// known returns the advertised addresses of all gateways, as the comma-separated list that is sent
-// to clients.
-func (g *Gateway) known() string {
+// known returns the latest list of the cluster's gateways.
+func (g *Gateway) known() *gatewayList {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.contacts
+	return g.list
 }

@@ -9,11 +9,15 @@ import (
 
 // goodbye sends the queued publications to the client, and then redirects it to another gateway.
 // The order matters: a client ignores publications that follow the Goodbye frame, because they
-// could arrive after newer ones from its next gateway.
+// could arrive after newer ones from its next gateway. Further calls do nothing.
 func (s *session) goodbye() {
 	s.mu.Lock()
-	handshaking := s.pingEvery == 0
+	handshaking, again := s.pingEvery == 0, s.leaving
+	s.leaving = true
 	s.mu.Unlock()
+	if again {
+		return
+	}
 	if handshaking {
 		s.redirected.Store(true)
 		s.conn.Close(errClosed)

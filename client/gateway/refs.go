@@ -103,16 +103,14 @@ func (g *Gateway) refusal(t core.Target) error {
 	return fmt.Errorf("%w: clients may not reach it; the gateway's Config.Allow would have to name it", codec.ErrDenied)
 }
 
-// isNode reports whether addr is the address of a node that runs a gateway. The check prevents
-// clients from making this node dial arbitrary addresses. It also accepts an empty addr, as found
-// in virtual refs such as those of entities.
+// isNode reports whether addr is the address of a node that runs a gateway, even if that node is
+// unreachable. The check prevents clients from making this node dial arbitrary addresses. It also
+// accepts an empty addr, as found in virtual refs such as those of entities.
 func (g *Gateway) isNode(addr string) bool {
 	if addr == "" || addr == g.sys.Addr() {
 		return true
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.nodes[addr]
+	return g.known().nodes[addr]
 }
 
 // matches reports whether the actor path at matches pattern, a path with optional wildcards as

@@ -89,6 +89,9 @@ type session struct {
 	redirected    atomic.Bool        // the client has been told to switch to another gateway
 	lagLogged     atomic.Bool        // the warning about this slow client has been logged
 
+	announcing sync.Mutex
+	announced  *gatewayList // the list that the client last received; guarded by announcing
+
 	mu            sync.Mutex
 	ended         bool
 	timer         actor.Timer
@@ -97,6 +100,7 @@ type session struct {
 	silent        int                // consecutive heartbeat ticks without incoming data
 	asks          map[uint64]openAsk // the client's pending asks, by gateway-assigned number
 	lastAsk       uint64
+	leaving       bool // the gateway has begun to redirect the client
 	saidGoodbye   bool // the client has sent Goodbye, and will send no more frames
 	tunnels       map[string]*replyTunnel
 	streams       int // number of the client's open streams
@@ -151,7 +155,8 @@ func (s *session) schedule(d time.Duration) {
 }
 
 // tick sends a heartbeat and schedules the next one. It closes the connection instead if the client
-// hasn't completed the handshake, or has been silent for maxSilent intervals.
+// hasn't completed the handshake, or has been silent for maxSilent intervals. It also redirects
+// the client if the node is outside its cluster.
 func (s *session) tick() {
 	s.mu.Lock()
 	every := s.pingEvery
@@ -171,6 +176,11 @@ func (s *session) tick() {
 		s.conn.Close(errSilent)
 	default:
 		s.send(core.Frame{Kind: core.Ping})
+		s.announce()
+		// The node may have left its cluster, or opened it, since it accepted the client.
+		if s.gateway.refusesClients() {
+			s.goodbye()
+		}
 		s.schedule(every)
 	}
 }
@@ -258,12 +268,17 @@ func (s *session) abort(f core.Frame, cause error) {
 }
 
 // handshake processes the client's first frame, which must be a Hello. It replies with Welcome and
-// starts the heartbeats, or refuses the client if the gateway is full or closing.
+// starts the heartbeats, or refuses the client if Gateway.addClient fails.
 func (s *session) handshake(f core.Frame) error {
 	if f.Kind != core.Hello || f.Number != core.Version {
 		return errors.New("it doesn't begin with a hello")
 	}
 	if err := s.gateway.addClient(s); err != nil {
+		// The client may know no other gateway. The list of a node outside the cluster could be days
+		// old, however, and would replace a better one.
+		if !errors.Is(err, errOutside) {
+			s.announce()
+		}
 		s.send(core.Frame{Kind: core.Refused, Text: err.Error()})
 		s.conn.CloseAfterFlush()
 		return nil
@@ -286,13 +301,6 @@ func (s *session) handshake(f core.Frame) error {
 	s.gateway.sys.Log().Info().Str("client", s.addr).Msg("a client is connected")
 	s.gateway.sys.Publish(ClientConnected{Addr: s.addr})
 	return nil
-}
-
-// announce tells the client the addresses of all gateways, if they are known.
-func (s *session) announce() {
-	if text := s.gateway.known(); text != "" {
-		s.send(core.Frame{Kind: core.Gateways, Text: text})
-	}
 }
 
 // finish calls change while holding s.mu. If the client has then sent Goodbye and has no pending

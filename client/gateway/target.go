@@ -187,7 +187,7 @@ func narrow[M any](msg any) (M, error) {
 // key.
 type providers[M any] struct {
 	sys        *actor.System
-	refs       atomic.Pointer[[]actor.Ref[M]] // registered actors; nil until the receptionist's first listing
+	listing    atomic.Pointer[receptionist.Listing[M]] // registered actors; nil until the first listing
 	roundRobin atomic.Uint64
 
 	waiting *forward.Queue[envelope] // buffers messages until the receptionist's first listing
@@ -229,18 +229,18 @@ func (p *providers[M]) send(m envelope) error {
 
 // next returns the actor whose turn is next, or zero if there is none.
 func (p *providers[M]) next() actor.PID {
-	refs := p.refs.Load()
-	if refs == nil || len(*refs) == 0 {
+	l := p.listing.Load()
+	if l == nil || len(l.Refs) == 0 {
 		return actor.PID{}
 	}
-	return (*refs)[(p.roundRobin.Load()+1)%uint64(len(*refs))].PID()
+	return l.Refs[(p.roundRobin.Load()+1)%uint64(len(l.Refs))].PID()
 }
 
 // forward sends m to the service's next actor in round-robin order. If that actor applies
 // backpressure, forward tries the others, or returns a latch to wait for before retrying. queued
 // indicates that m was buffered in p.waiting.
 func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err error) {
-	refs := *p.refs.Load()
+	refs := p.listing.Load().Refs
 	if len(refs) == 0 {
 		if queued {
 			ref.Refuse(p.sys, actor.PID{}, m.msg, m.from, actor.DropNoRecipient, notSent{errNoProvider})
@@ -264,15 +264,21 @@ func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err
 
 // set replaces the list of the service's actors. The first call also forwards the messages that
 // were buffered until then.
-func (p *providers[M]) set(refs []actor.Ref[M]) {
-	if first := p.refs.Swap(&refs) == nil; first {
+func (p *providers[M]) set(l receptionist.Listing[M]) {
+	if first := p.listing.Swap(&l) == nil; first {
 		p.waiting.Open(p.forward)
 	}
 }
 
+// find returns the route to the service's actor at the given location. An actor on an unreachable
+// node gets no turn, but a client that has its ref may keep using it, as a node would.
 func (p *providers[M]) find(at actor.Location) (route, bool) {
-	if refs := p.refs.Load(); refs != nil {
-		for _, ref := range *refs {
+	l := p.listing.Load()
+	if l == nil {
+		return route{}, false
+	}
+	for _, refs := range [...][]actor.Ref[M]{l.Refs, l.Unreachable} {
+		for _, ref := range refs {
 			if ref.Location() == at {
 				return routeTo(ref), true
 			}
@@ -294,7 +300,7 @@ func (l *listener[M]) PreStart(ctx *actor.Context) error {
 
 func (l *listener[M]) Receive(ctx *actor.Context) {
 	if m, ok := ctx.Message().(receptionist.Listing[M]); ok {
-		l.providers.set(m.Refs)
+		l.providers.set(m)
 		return
 	}
 	ctx.Unhandled()
@@ -302,7 +308,7 @@ func (l *listener[M]) Receive(ctx *actor.Context) {
 
 // PostStop drops the messages that still wait for a listing.
 func (l *listener[M]) PostStop(*actor.Context) {
-	if l.providers.refs.Load() == nil {
-		l.providers.set(nil)
+	if l.providers.listing.Load() == nil {
+		l.providers.set(receptionist.Listing[M]{})
 	}
 }

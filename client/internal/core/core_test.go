@@ -80,12 +80,71 @@ func TestContactsTakeTurns(t *testing.T) {
 func TestAnnouncedContactsSupplementTheConfiguredOnes(t *testing.T) {
 	c := core.NewContacts([]string{"a:1"}, 0)
 	require.Equal(t, "a:1", c.Next())
-	require.True(t, c.Announce([]string{"b:1", "a:1"}))
-	require.False(t, c.Announce([]string{"a:1", "b:1"}))
+	require.True(t, c.Announce([]string{"b:1", "a:1"}, nil))
+	require.False(t, c.Announce([]string{"a:1"}, []string{"b:1"}))
 	require.Equal(t, []string{"a:1", "b:1"}, c.All())
 	require.Equal(t, "b:1", c.Next(), "not the one that was dialed last")
-	require.True(t, c.Announce(nil))
+	require.True(t, c.Announce(nil, nil))
 	require.Equal(t, "a:1", c.Next(), "the configured ones stay")
+}
+
+// dial returns the next n addresses, all of which fail.
+func dial(c *core.Contacts, n int) (addrs []string) {
+	for range n {
+		addrs = append(addrs, c.Next())
+		c.Failed()
+	}
+	return addrs
+}
+
+func TestUnreachableContactsAreDialledLast(t *testing.T) {
+	for seed := range uint64(50) {
+		c := core.NewContacts([]string{"a"}, seed)
+		c.Next()
+		c.Succeeded()
+		c.Announce([]string{"a", "b", "c"}, []string{"c", "d", "e"})
+		silent := seed%2 == 0
+		if silent {
+			c.Avoid()
+		}
+		turns := dial(&c, 5)
+		require.ElementsMatch(t, []string{"b", "c"}, turns[:2], "c has restarted, and is in both lists")
+		if silent {
+			require.ElementsMatch(t, []string{"d", "e"}, turns[2:4])
+			require.Equal(t, "a", turns[4])
+		} else {
+			require.Equal(t, "a", turns[2], "only the connection has broken")
+			require.ElementsMatch(t, []string{"d", "e"}, turns[3:])
+		}
+	}
+}
+
+func TestConfiguredAndLearntContactsAlternateOnceAllHaveFailed(t *testing.T) {
+	for seed := range uint64(50) {
+		c := core.NewContacts([]string{"a", "b"}, seed)
+		c.Announce([]string{"a", "w", "x", "y"}, []string{"z"})
+		require.ElementsMatch(t, c.All(), dial(&c, 6))
+		var turns [2][]string
+		for i, addr := range dial(&c, 8) {
+			turns[i%2] = append(turns[i%2], addr)
+		}
+		require.ElementsMatch(t, []string{"a", "b", "a", "b"}, turns[0])
+		require.ElementsMatch(t, []string{"w", "x", "y", "z"}, turns[1])
+
+		c.Announce([]string{"a", "new"}, nil)
+		require.Equal(t, "new", c.Next(), "a full gateway has named another")
+	}
+}
+
+func TestAnAnnouncementCountsItsUnreachableAddresses(t *testing.T) {
+	f := core.Announcement([]string{"a:1"}, []string{"b:1"})
+	require.Equal(t, "0901000000000007613a312c623a31", hex.EncodeToString(f.Append(nil)))
+	for number, want := range map[uint64]int{0: 0, 1: 1, 2: 2, 1 << 63: 2} {
+		f.Number = number
+		reachable, unreachable := f.Announced()
+		require.Len(t, unreachable, want)
+		require.Equal(t, []string{"a:1", "b:1"}, slices.Concat(reachable, unreachable))
+	}
 }
 
 // A client pauses once all its contact points have failed, and not before.

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/wire"
@@ -50,7 +51,9 @@ const (
 	// Unsubscribe is sent by the client to unsubscribe its actor Actor from the topic Target.
 	Unsubscribe
 	// Gateways is sent by the gateway. Text lists the advertised addresses of all gateways,
-	// separated by commas.
+	// separated by commas. The last Number of them are unreachable for the gateway, or are leaving.
+	// Up to release 0.9, gateways omit those and clients ignore Number. A full gateway sends this
+	// frame before it refuses a Hello.
 	Gateways
 	// Goodbye is sent by a stopping gateway, which still finishes the pending requests. The client
 	// replies with Goodbye as its last frame, and connects to another gateway.
@@ -95,6 +98,18 @@ func AckRequest() Frame { return Frame{Kind: Ask} }
 
 // IsAckRequest reports whether f is an [AckRequest].
 func (f Frame) IsAckRequest() bool { return f.Kind == Ask && f.Number == 0 && f.Target == Target{} }
+
+// Announcement returns the frame of kind Gateways that lists the given addresses.
+func Announcement(reachable, unreachable []string) Frame {
+	return Frame{Kind: Gateways, Number: uint64(len(unreachable)), Text: strings.Join(slices.Concat(reachable, unreachable), ",")}
+}
+
+// Announced returns the addresses in a frame of kind Gateways.
+func (f Frame) Announced() (reachable, unreachable []string) {
+	addrs := strings.Split(f.Text, ",")
+	split := len(addrs) - int(min(f.Number, uint64(len(addrs))))
+	return addrs[:split], addrs[split:]
+}
 
 // TargetKind is the type of a [Target], such as an actor, an entity or a service.
 type TargetKind byte

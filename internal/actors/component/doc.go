@@ -12,6 +12,8 @@
 //   - The system's [Tally] counts the running instances of the components that are balanced across
 //     all hosts, such as projections.
 //   - [AnnounceTypes] tells remoting that the components have registered their message types.
+//   - [IsOutsideCluster] tells components that also work without a cluster whether the node is a
+//     member.
 package component
 
 // Design
