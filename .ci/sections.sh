@@ -187,6 +187,7 @@ releases() { sed -nE 's/^\| [0-9]+\.[0-9]+ \| ([0-9a-f]{7,}) \|.*/\1/p' docs/ref
 # component, and Workers with a backlog. RELEASE names the commit of the only release to start from.
 # The release before oldest_peer must be refused. Sagas with limits and parallel branches must survive a rollback to 0.7.
 # Release 0.8 must take over entities and limits whose commands have shared appends.
+# The clients and gateways of 0.9 must work with those of this tree.
 section_upgrade() {
 	local commit from too_old
 	need_postgres
@@ -201,6 +202,7 @@ section_upgrade() {
 	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -run TooOld -v -too-old "${too_old:?}" -baseline.commit "$oldest_peer" | grep -Ev ' (DBG|INF) '
 	go test -vet=off -timeout 20m ./e2e/upgrade/limits -v -baseline | grep -Ev ' (DBG|INF) '
 	go test -vet=off -timeout 20m ./e2e/upgrade/appends -v -baseline | grep -Ev ' (DBG|INF) '
+	go test -vet=off -timeout 20m ./e2e/upgrade/clients -v -baseline | grep -Ev ' (DBG|INF) '
 }
 
 # The procedures of docs/operate/databases.md and discovery.md, and faults of the server, against real servers; and the
