@@ -34,7 +34,8 @@ const (
 func main() {
 	sys := must(actor.NewSystem("clients", actor.Config{}))
 	var commands map[string]func(context.Context) error
-	if args := os.Args[2:]; os.Args[1] == "node" {
+	args := os.Args[2:]
+	if os.Args[1] == "node" {
 		commands = startNode(sys, args[0], args[1], args[2], args[3])
 	} else {
 		commands = startClient(sys, args[0])
