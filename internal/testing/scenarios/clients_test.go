@@ -132,7 +132,7 @@ func (h *hotel) replace(old ...*simtest.Node) {
 }
 
 // loseANode cuts a node off for good, and requires that the others serve all clients. The node either
-// restarts again and again without joining, or stays down.
+// stays down, or restarts and can't join.
 func (h *hotel) loseANode() {
 	lost := h.nodes[h.r.IntN(len(h.nodes))]
 	others := h.cutOff(lost)
@@ -140,6 +140,14 @@ func (h *hotel) loseANode() {
 	if h.r.IntN(2) == 0 {
 		h.w.Run(h.upTo(time.Second))
 		h.w.PowerOff(lost)
+	} else {
+		// Clients that look for a gateway now may dial the process that can't join.
+		h.w.Run(h.upTo(10 * time.Second))
+		for _, g := range h.guests {
+			for _, n := range others {
+				h.w.Sever(g.node, n)
+			}
+		}
 	}
 	h.awaitServiceBy(others)
 }
