@@ -156,7 +156,7 @@ func (q *backlog) next(done bool) []byte {
 // backlog. A tell that could block goes through the backlog, as every publication does, so that the
 // gateway keeps reading. Otherwise the client would take the gateway for stalled, and drop tells
 // instead of waiting. The other tells stay on the reading goroutine, because a change of goroutine
-// would make a single tell about a sixth more expensive.
+// would make single tells noticeably more expensive; see BenchmarkTell in package client.
 //
 // handleInOrder itself blocks only if an ask meets a full mailbox, or if the client exceeds its send
 // window, as clients of release 0.3 do.
