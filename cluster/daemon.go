@@ -181,8 +181,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.unmet.forget(membership.Node{Addr: m.Addr, UID: m.UID})
 		d.step(ctx, membership.Met{Node: membership.Node{Addr: m.Addr, UID: m.UID}})
 	case remote.DeclaredDead:
-		d.admitter.apply(ctx, admission.Refused{By: membership.Node{Addr: m.By, UID: m.UID}})
-		d.step(ctx, membership.QuarantinedBy{Node: membership.Node{Addr: m.By, UID: m.UID}})
+		d.declaredDead(ctx, membership.Node{Addr: m.By, UID: m.UID})
 	case remote.Gone:
 		d.unmet.forget(membership.Node{Addr: m.Addr, UID: m.UID})
 		d.step(ctx, membership.Quarantined{Node: membership.Node{Addr: m.Addr, UID: m.UID}})
@@ -306,6 +305,12 @@ func (d *daemon) notConnected(ctx *actor.Context, m remote.NotConnected) {
 		Addr: m.Addr, UID: m.UID, Why: m.Text, Refused: m.Cause == remote.CauseRefused, Self: m.Cause == remote.CauseSelf, Gone: m.Cause == remote.CauseGone,
 		OtherProtocol: m.Cause == remote.CauseVersion,
 	})
+}
+
+// declaredDead handles the news that the node by regards this incarnation as dead.
+func (d *daemon) declaredDead(ctx *actor.Context, by membership.Node) {
+	d.admitter.apply(ctx, admission.Refused{By: by})
+	d.step(ctx, membership.QuarantinedBy{Node: by})
 }
 
 // linksBroken tells the subscribers which members of other zones messages should avoid.
