@@ -211,23 +211,23 @@ func TestAssociation(t *testing.T) {
 			"send 7 => write control system 1", "down control =>", "after 50ms => dial control",
 			"after 10m => close control; drop control: unreachable; gone 7: system messages unacknowledged for too long"),
 		"messages for an address unknown so far go out in order": {
-			"send 0 => dial control", "send 7 =>", "up control 7 => peer 7; open control to 7; write control system 1; write control system 2",
+			"send 0 => dial control", "send 7 => unmet 7", "up control 7 => peer 7; open control to 7; write control system 1; write control system 2",
 		},
 		"nobody ever answers => given up after 30 s": {
 			"send 0 => dial control", "down control =>", "after 50ms => dial control", "down control =>", "after 30s => dial control; drop control: unreachable; gone 0: system messages unacknowledged for too long",
 		},
 		"a message for an incarnation, and another one knocks": {
-			"send 6 => dial control", "knock 1 7 => welcome 1; peer 7; dial probe", "up probe 7 => gone 6: replaced by a new incarnation; close probe",
+			"send 6 => unmet 6; dial control", "knock 1 7 => welcome 1; peer 7; dial probe", "up probe 7 => gone 6: replaced by a new incarnation; close probe",
 		},
 		"a message for an incarnation that is not there => it is gone": {
-			"send 6 => dial control", "up control 7 => peer 7; gone 6: replaced by a new incarnation; open control to 7",
+			"send 6 => unmet 6; dial control", "up control 7 => peer 7; gone 6: replaced by a new incarnation; open control to 7",
 		},
 		"somebody names another incarnation: the address decides, the known one is right": append(known[:2:2],
-			"send 8 => dial probe", "send 8 =>", "up probe 7 => gone 8: replaced by a new incarnation; close probe", "send 8 => gone 8: replaced by a new incarnation"),
+			"send 8 => unmet 8; dial probe", "send 8 =>", "up probe 7 => gone 8: replaced by a new incarnation; close probe", "send 8 => gone 8: replaced by a new incarnation"),
 		"somebody names another incarnation: the address decides, the named one is right": append(known[:2:2],
 			"named 8 => dial probe", "named 8 =>", "up probe 8 => close control; gone 7: replaced by a new incarnation; peer 8; close probe"),
 		"a message for the new incarnation survives the change": append(known[:2:2],
-			"send 8 => dial probe", "up probe 8 => close control; gone 7: replaced by a new incarnation; peer 8; dial control; close probe",
+			"send 8 => unmet 8; dial probe", "up probe 8 => close control; gone 7: replaced by a new incarnation; peer 8; dial control; close probe",
 			"up control 8 => open control to 8; write control system 1"),
 		"another incarnation knocks: asked back, confirmed": append(known[:2:2],
 			"knock 3 8 => dial probe", "knock 4 8 =>", "up probe 8 => close control; gone 7: replaced by a new incarnation; peer 8; welcome 3; welcome 4; close probe"),
