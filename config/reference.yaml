@@ -905,7 +905,8 @@ sharding:
   # Sharding.Move has moved its shard. After that time its work is cancelled, but not before its
   # most recently started work has run for handOffTimeout. Default 0: no limit, so the entity stays
   # until it is idle, or has received no message for workMax. A lower value relieves a busy host
-  # sooner, but interrupts more work; a value below handOffTimeout counts as handOffTimeout.
+  # sooner, but interrupts more work; a value below handOffTimeout counts as handOffTimeout. Set it
+  # for entities whose ticks always have a call open, because they are never idle.
   lingerTimeout:
   # wholeShards makes a shard move only when all its entities have stopped, so that they are never
   # split between two nodes. Use it if the entities of a shard share state, or if a store checks
