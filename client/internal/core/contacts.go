@@ -47,7 +47,8 @@ func (c *Contacts) Announce(reachable, unreachable []string) bool {
 //
 // Once all have failed, it alternates between configured and learnt addresses. The cluster may have
 // restarted elsewhere, so that only a configured name still leads to it, and a full cycle would
-// spend a timeout on each vanished gateway before it returned to that name.
+// spend a timeout on each vanished gateway before it returned to that name. If there are no
+// more learnt addresses than configured ones, a full cycle returns there at least as soon.
 func (c *Contacts) Next() string {
 	untried := slices.DeleteFunc(c.All(), func(addr string) bool { return c.dialled[addr] > c.succeeded })
 	likely, learnt := without(untried, c.doubtful), without(c.announced, c.configured)
@@ -57,7 +58,9 @@ func (c *Contacts) Next() string {
 		candidates = likely
 	case len(untried) > 0:
 		candidates = untried
-	case len(learnt) > 0 && slices.Contains(c.configured, c.last):
+	case len(learnt) <= len(c.configured):
+		candidates = c.All()
+	case slices.Contains(c.configured, c.last):
 		candidates = learnt
 	}
 	c.last = slices.MinFunc(candidates, func(a, b string) int {

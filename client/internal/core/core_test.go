@@ -136,6 +136,15 @@ func TestConfiguredAndLearntContactsAlternateOnceAllHaveFailed(t *testing.T) {
 	}
 }
 
+// Alternating would give a single learnt address every second attempt, at the expense of the others.
+func TestFewLearntContactsGetNoMoreTurnsThanConfiguredOnes(t *testing.T) {
+	c := core.NewContacts([]string{"a", "b", "c"}, 1)
+	c.Announce([]string{"z"}, nil)
+	for range 3 {
+		require.ElementsMatch(t, c.All(), dial(&c, 4))
+	}
+}
+
 func TestAnAnnouncementCountsItsUnreachableAddresses(t *testing.T) {
 	f := core.Announcement([]string{"a:1"}, []string{"b:1"})
 	require.Equal(t, "0901000000000007613a312c623a31", hex.EncodeToString(f.Append(nil)))
