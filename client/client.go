@@ -147,7 +147,7 @@ func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
 		}
 	}
 	msg, carried := wire.Split(e.Msg)
-	return nil, r.out.send(r, msg, e.From, carried)
+	return nil, r.out.send(r, msg, e.From, carried, e.Checked)
 }
 
 func (r *remoteRef) Traits() ref.Traits { return ref.Traits{Isolated: true} }

@@ -16,13 +16,14 @@
 //     package [github.com/troupe-go/troupe/client/gateway].
 //   - Only the client opens connections. The cluster never needs to reach the client's address.
 //   - A message is delivered at most once. Messages from one sender to one ref stay in order, as
-//     long as the connection lasts.
+//     long as the connection lasts. Tells that a gateway has received but not acknowledged when the
+//     connection ends count as lost, but may still arrive, even after newer ones.
 //   - When the connected node dies, the client notices within 1.25 times Config.Timeout (2.5 s by
 //     default; immediately if the connection breaks), and fails over to another node. Requests in
 //     flight fail with [ErrDisconnected]. A node that shuts down gracefully answers its requests
-//     first, so no request fails.
+//     first, so no request fails, unless it waits behind tells that take longer than that shutdown.
 //   - The client tries each known gateway once, and the ones that the cluster can't reach last. If
-//     all fail, it alternates between those in Config.Contacts and those that it has learnt.
+//     all fail, at least every second attempt goes to an address in Config.Contacts.
 //   - While there is no connection, messages are buffered, up to Config.BufferMax bytes. If the
 //     buffer overflows, the oldest messages are dropped: tells become dead letters, and asks fail
 //     with [ErrBufferFull].

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client"
 	"github.com/troupe-go/troupe/client/gateway"
+	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit"
@@ -78,7 +79,37 @@ func TestASlowImportIsComplete(t *testing.T) {
 	}
 }
 
-// The gateway passes asks on as it reads them, so it reads nothing while they wait for a mailbox.
+// The asks fill the mailbox before the first tell arrives. The gateway must keep reading meanwhile.
+func TestAnImportBehindWaitingAsksIsComplete(t *testing.T) {
+	const asks, lines = 60, 600
+	inBubble(t, func(t *testing.T, p pair) {
+		var stored atomic.Int64
+		_, err := actor.SpawnTyped(p.inside, "api", func() actor.Receiver[string] { return archive{500 * time.Millisecond, &stored} },
+			actor.Mailbox{Max: 4, Overflow: actor.BlockSender})
+		require.NoError(t, err)
+		p.serve(t, allowAPI)
+		c := p.connect(t, client.Config{BufferMax: 256 << 10})
+		api := client.Actor[string](c, "/user/api")
+		ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
+		defer cancel()
+		var askers sync.WaitGroup
+		for range asks {
+			askers.Go(func() {
+				_, err := actor.AskAs[string](ctx, api, "line")
+				assert.NoError(t, err)
+			})
+		}
+		synctest.Wait()
+		for range lines {
+			api.Tell(strings.Repeat("x", 2<<10))
+		}
+		askers.Wait()
+		require.NoError(t, c.Close(ctx))
+		time.Sleep(5 * time.Second) // for the lines in the mailbox
+		require.EqualValues(t, asks+lines, stored.Load())
+	})
+}
+
 func TestAClientWhoseAsksWaitForAMailboxStaysConnected(t *testing.T) {
 	for name, try := range map[string]struct {
 		asks int
@@ -122,5 +153,26 @@ func TestTellsThatTheGatewayHasReadSurviveTheirConnection(t *testing.T) {
 		p.net.Cut(home, "gate:1")
 		time.Sleep(5 * time.Second)
 		require.EqualValues(t, 5, stored.Load())
+	})
+}
+
+// A topic can't wait for the gateway, and its publisher doesn't learn that a copy was dropped.
+func TestCloseReportsTellsThatDidNotFitIntoTheBuffer(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		var stored atomic.Int64
+		_, err := actor.SpawnTyped(p.inside, "api", func() actor.Receiver[string] { return archive{0, &stored} })
+		require.NoError(t, err)
+		p.serve(t, allowAPI)
+		c := p.connect(t, client.Config{BufferMax: 64 << 10})
+		lines := pubsub.Topic[string]("lines")
+		require.NoError(t, lines.Subscribe(p.outside, client.Actor[string](c, "/user/api")))
+		time.Sleep(time.Second)
+		p.net.Stall(home, "gate:1")
+		for range 100 {
+			require.NoError(t, lines.Publish(p.outside, strings.Repeat("x", 60<<10)))
+		}
+		synctest.Wait()
+		p.net.Heal(home, "gate:1")
+		require.ErrorIs(t, c.Close(context.Background()), client.ErrBufferFull)
 	})
 }

@@ -71,7 +71,8 @@ func newSendQueue(sys *actor.System, bufferMax int) *sendQueue {
 const bodyCapacity = 128 // initial encoding buffer in bytes; enough for most messages
 
 // send encodes msg and sends it to the cluster, or buffers it until the client is connected.
-func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Carried) error {
+// checked reports whether the program sees the result, and so can keep a message that is refused.
+func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Carried, checked bool) error {
 	q := queued{to: to.pid, msg: msg, from: from, metadata: carried.Metadata, frame: core.Frame{Kind: core.Tell, Target: to.target, Text: carried.Trace}}
 	if deadline, asked := actor.AskDeadline(from); asked {
 		q.frame.Kind, q.deadline, q.cancelled = core.Ask, deadline, new(atomic.Bool)
@@ -86,7 +87,7 @@ func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Ca
 	if n := len(q.frame.Body); n > core.MessageMax {
 		return o.drop(q, actor.DropTooLarge, fmt.Errorf("%w: %d bytes; %d may travel between a client and a cluster", codec.ErrTooLarge, n, core.MessageMax))
 	}
-	err = o.submit(q)
+	err = o.submit(q, checked)
 	if err == nil && q.frame.Kind == core.Ask {
 		// Follow the ask itself, and not the ref that was asked, because the request may have
 		// reached the client through a router or a forwarding actor. Register only now, so that a
@@ -123,7 +124,7 @@ func (o *sendQueue) capacityLatch() *actor.Latch {
 	return nil
 }
 
-func (o *sendQueue) submit(q queued) error {
+func (o *sendQueue) submit(q queued, checked bool) error {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
 	l := o.conn
@@ -142,8 +143,12 @@ func (o *sendQueue) submit(q queued) error {
 		}
 		return nil
 	case l.Waiting() > o.max:
+		cause := fmt.Errorf("%w: %w", ErrBufferFull, actor.ErrBackpressure)
+		if q.needsAck() && !checked {
+			o.lost.add(1, cause)
+		}
 		o.mu.Unlock()
-		return o.drop(q, actor.DropBackpressure, fmt.Errorf("%w: %w", ErrBufferFull, actor.ErrBackpressure))
+		return o.drop(q, actor.DropBackpressure, cause)
 	}
 	o.put(l, q, now)
 	o.mu.Unlock()

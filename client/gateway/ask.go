@@ -22,11 +22,17 @@ type openAsk struct {
 
 // ask forwards the client's request in f to its target. It uses a promise as the sender, so that
 // the reply returns directly from any node, and the client is notified immediately if the request
-// becomes a dead letter.
-func (s *session) ask(f core.Frame) {
+// becomes a dead letter. reader and retry are those of session.handle.
+func (s *session) ask(f core.Frame, reader bool) (retry *actor.Latch) {
 	to, msg, err := s.read(f)
 	if err == nil && to.silent {
 		err = errNoAnswers
+	}
+	if err == nil && reader {
+		// Check before the promise is created, because the backlog handles the frame from the start.
+		if wait, ok := to.pass(envelope{id: f.Target.ID, msg: msg, mayWait: s.gateway.mayWait, dryRun: true}).(backpressureError); ok {
+			return wait.retry
+		}
 	}
 	client, number := f.Number, uint64(0)
 	if err == nil {
@@ -34,7 +40,7 @@ func (s *session) ask(f core.Frame) {
 	}
 	if err != nil {
 		s.answer(client, actor.Failure{Err: err})
-		return
+		return nil
 	}
 	asker := s.gateway.sys.Promise(f.Within, func(answer any, err error) {
 		if err != nil {
@@ -55,6 +61,7 @@ func (s *session) ask(f core.Frame) {
 	if err := to.pass(envelope{id: f.Target.ID, msg: msg, from: asker.PID(), carried: s.carried(f)}); err != nil {
 		asker.Fail(err)
 	}
+	return nil
 }
 
 // reportFailure notifies the client that the handler of its ask number client has failed, so that a

@@ -95,8 +95,9 @@ type backpressureError struct{ retry *actor.Latch }
 
 func (backpressureError) Error() string { return "the way to the target is full" }
 
-// errMayWait indicates that the reading goroutine hasn't sent a tell, because the receiver's mailbox
-// could block it. The tell enters the backlog, whose goroutine may wait, so nobody uses the latch.
+// errMayWait indicates that the reading goroutine hasn't sent a message, because the receiver's
+// mailbox could block it. The message enters the backlog, whose goroutine may wait, so nobody uses
+// the latch.
 var errMayWait error = backpressureError{&actor.Latch{}}
 
 // backlog queues a client's incoming frames while an earlier message waits, or may have to wait, for
@@ -153,13 +154,13 @@ func (q *backlog) next(done bool) []byte {
 }
 
 // handleInOrder handles frame f immediately if it can, and otherwise adds its encoding b to the
-// backlog. A tell that could block goes through the backlog, as every publication does, so that the
-// gateway keeps reading. Otherwise the client would take the gateway for stalled, and drop tells
-// instead of waiting. The other tells stay on the reading goroutine, because a change of goroutine
+// backlog. A message that could block goes through the backlog, as every publication does, so that
+// the gateway keeps reading. Otherwise the client would take the gateway for stalled, and drop tells
+// instead of waiting. The other messages stay on the reading goroutine, because a change of goroutine
 // would make single tells noticeably more expensive; see BenchmarkTell in package client.
 //
-// handleInOrder itself blocks only if an ask meets a full mailbox, or if the client exceeds its send
-// window, as clients of release 0.3 do.
+// handleInOrder itself blocks only if the backlog is full. That takes many large asks, which don't
+// count towards a client's send window, or a client of release 0.3, which has no window.
 func (s *session) handleInOrder(f core.Frame, b []byte) {
 	s.handling.Store(true)
 	defer s.handling.Store(false)

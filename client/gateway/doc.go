@@ -64,7 +64,7 @@ package gateway
 // Incoming frames are handled one at a time, so a client's messages keep their order. The session
 // resolves each frame's target to a route, built from Config.Allow, and normally sends the message
 // on the connection's reading goroutine. That goroutine must keep reading during a slow import, so
-// it doesn't wait for a tell. If the target applies backpressure, or has a mailbox that could
+// it doesn't wait for a receiver. If the target applies backpressure, or has a mailbox that could
 // block, that frame and all later ones except pings enter the backlog, which a separate goroutine
 // drains. Acknowledgements are delayed with them, which makes the client's senders block.
 //

@@ -211,8 +211,8 @@ func (s *session) Frame(b []byte) error {
 // handle processes a frame received after the handshake. If the frame is a tell whose target
 // applies backpressure, the message isn't sent, and handle returns a latch; the caller must pass
 // the same frame again when it opens. Otherwise handle returns nil. reader indicates that the caller
-// is the reading goroutine, which also gets a latch for a tell that could block it, and must then
-// move the frame to the backlog.
+// is the reading goroutine, which also gets a latch for a message that could block it, and must
+// then move the frame to the backlog.
 func (s *session) handle(f core.Frame, reader bool) (retry *actor.Latch) {
 	defer func() {
 		// Metadata applies to one frame only, but must survive the retries of that frame.
@@ -230,11 +230,10 @@ func (s *session) handle(f core.Frame, reader bool) (retry *actor.Latch) {
 	case core.Tell:
 		return s.tell(f, reader)
 	case core.Ask:
-		if f.IsAckRequest() {
-			s.acknowledge()
-		} else {
-			s.ask(f)
+		if !f.IsAckRequest() {
+			return s.ask(f, reader)
 		}
+		s.acknowledge()
 	case core.Subscribe:
 		if err := s.subscribe(f); err != nil {
 			s.refuse(f.Target, err)

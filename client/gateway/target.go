@@ -58,9 +58,11 @@ type envelope struct {
 	// mayBlock is set if the session can hold the message and retry when the target applies
 	// backpressure; see backpressureError.
 	mayBlock bool
-	// mayWait is set if the message is a tell that the connection's reading goroutine sends. It
-	// reports whether a receiver could block that goroutine. The route then returns errMayWait.
+	// mayWait is set if the connection's reading goroutine sends the message. It reports whether a
+	// receiver could block that goroutine. The route then returns errMayWait.
 	mayWait func(to actor.PID) bool
+	// dryRun makes the route only consult mayWait, and send nothing.
+	dryRun bool
 }
 
 // Parts implements forward.Message.
@@ -162,11 +164,13 @@ func send[M any](to actor.Ref[M], m envelope) error {
 	if err != nil {
 		return err
 	}
-	if !m.mayBlock {
-		return to.PID().TellFrom(m.carried.On(msg), m.from)
-	}
-	if m.mayWait != nil && m.mayWait(to.PID()) {
+	switch {
+	case m.mayWait != nil && m.mayWait(to.PID()):
 		return errMayWait
+	case m.dryRun:
+		return nil
+	case !m.mayBlock:
+		return to.PID().TellFrom(m.carried.On(msg), m.from)
 	}
 	retry, err := actor.TellOrRetry(to.PID(), m.carried.On(msg), m.from, false)
 	if retry != nil {
@@ -217,8 +221,11 @@ func (p *providers[M]) send(m envelope) error {
 	}
 	// Only the next provider matters, because forward diverts a message only to providers whose
 	// mailboxes have free capacity.
-	if m.mayWait != nil && m.mayWait(p.next()) {
+	switch {
+	case m.mayWait != nil && m.mayWait(p.next()):
 		return errMayWait
+	case m.dryRun:
+		return nil
 	}
 	retry, err := p.waiting.Send(m, m.mayBlock)
 	if retry != nil {
