@@ -56,7 +56,8 @@ const maxClose = 5 * time.Second
 //
 // Close returns an error if any tell that the client accepted during its lifetime was later
 // dropped, refused by the gateway or left unacknowledged. The error gives the number of such
-// messages and the latest cause. Further calls do nothing.
+// messages and the latest cause. A tell for which Offer, TryTell or TellFrom has returned an error
+// may not be counted, because the program can send it again. Further calls do nothing.
 func (c *Client) Close(ctx context.Context) error {
 	limit := maxClose
 	if deadline, ok := ctx.Deadline(); ok {

@@ -176,3 +176,34 @@ func TestCloseReportsTellsThatDidNotFitIntoTheBuffer(t *testing.T) {
 		require.ErrorIs(t, c.Close(context.Background()), client.ErrBufferFull)
 	})
 }
+
+// A request whose asker has given up must not take effect much later, after newer ones.
+func TestAsksThatWaitInTheGatewayEndWithTheirDeadlineOrConnection(t *testing.T) {
+	for name, try := range map[string]struct {
+		timeout time.Duration
+		breaks  bool
+	}{"the deadline passes": {timeout: time.Second}, "the connection breaks": {time.Hour, true}} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, p pair) {
+				var stored atomic.Int64
+				_, err := actor.SpawnTyped(p.inside, "api", func() actor.Receiver[string] { return archive{300 * time.Millisecond, &stored} },
+					actor.Mailbox{Max: 1, Overflow: actor.BlockSender})
+				require.NoError(t, err)
+				p.serve(t, allowAPI)
+				api := client.Actor[string](p.connect(t, client.Config{}), "/user/api")
+				var askers sync.WaitGroup
+				for range 50 {
+					askers.Go(func() { _, _ = actor.AskAs[string](actor.WithAskTimeout(t.Context(), try.timeout), api, "line") })
+				}
+				time.Sleep(time.Second)
+				if try.breaks {
+					p.net.Break(home, "gate:1")
+				}
+				askers.Wait()
+				time.Sleep(time.Minute)
+				// Four have begun within the second, one is in the mailbox, and one waits for a place there.
+				require.LessOrEqual(t, stored.Load(), int64(6))
+			})
+		})
+	}
+}

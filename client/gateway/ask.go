@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
@@ -62,6 +63,25 @@ func (s *session) ask(f core.Frame, reader bool) (retry *actor.Latch) {
 		asker.Fail(err)
 	}
 	return nil
+}
+
+// dropsStaleAsk subtracts the time that the ask f has spent in the backlog from its timeout. If the
+// client no longer waits for the answer, it drops the ask and returns true. The request could
+// otherwise take effect long after its deadline, and after the client's newer ones.
+func (s *session) dropsStaleAsk(f *core.Frame, arrived time.Time) bool {
+	s.mu.Lock()
+	stale := s.ended
+	s.mu.Unlock()
+	if f.Within > 0 {
+		f.Within -= s.gateway.sys.Clock().Now().Sub(arrived)
+		stale = stale || f.Within <= 0
+	}
+	if stale {
+		s.metadata = "" // it belongs to this frame
+		// The client keeps an entry for the ask until it receives an answer.
+		s.answer(f.Number, actor.Failure{Err: context.DeadlineExceeded})
+	}
+	return stale
 }
 
 // reportFailure notifies the client that the handler of its ask number client has failed, so that a

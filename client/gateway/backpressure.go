@@ -106,9 +106,15 @@ var errMayWait error = backpressureError{&actor.Latch{}}
 // of the connection's reading goroutine.
 type backlog struct {
 	mu     sync.Mutex
-	frames [][]byte // queued frames; the first one is being handled
+	frames []queuedFrame // the first one is being handled
 	bytes  int
 	resume *actor.Latch // opens when the paused reader may resume; nil if not paused
+}
+
+// queuedFrame is an entry of a backlog.
+type queuedFrame struct {
+	encoded []byte
+	arrived time.Time // set only for an ask, whose deadline runs while it waits
 }
 
 func backlogSize(frame []byte) int { return len(frame) + 32 }
@@ -122,25 +128,25 @@ func (q *backlog) isEmpty() bool {
 // add appends a copy of frame. first reports whether the backlog was empty, in which case the
 // caller must start a goroutine to drain it. If resume isn't nil, the backlog is over its limit,
 // and the caller must wait for that latch before reading more.
-func (q *backlog) add(frame []byte) (first bool, resume *actor.Latch) {
+func (q *backlog) add(frame []byte, arrived time.Time) (first bool, resume *actor.Latch) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.frames, q.bytes = append(q.frames, bytes.Clone(frame)), q.bytes+backlogSize(frame)
+	q.frames, q.bytes = append(q.frames, queuedFrame{bytes.Clone(frame), arrived}), q.bytes+backlogSize(frame)
 	if q.bytes > maxBacklog {
 		q.resume = &actor.Latch{}
 	}
 	return len(q.frames) == 1, q.resume
 }
 
-// next returns the next frame to handle, or nil if the backlog is empty. If done is true, it first
+// next returns the next frame to handle, or false if the backlog is empty. If done is true, it first
 // removes the frame that the previous call returned. A frame stays queued while it is being
 // handled, so that newly read frames can't overtake it.
-func (q *backlog) next(done bool) []byte {
+func (q *backlog) next(done bool) (queuedFrame, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if done {
-		q.bytes -= backlogSize(q.frames[0])
-		q.frames[0], q.frames = nil, q.frames[1:]
+		q.bytes -= backlogSize(q.frames[0].encoded)
+		q.frames[0], q.frames = queuedFrame{}, q.frames[1:]
 	}
 	if q.resume != nil && q.bytes <= maxBacklog/2 {
 		q.resume.Open()
@@ -148,9 +154,9 @@ func (q *backlog) next(done bool) []byte {
 	}
 	if len(q.frames) == 0 {
 		q.frames = nil
-		return nil
+		return queuedFrame{}, false
 	}
-	return q.frames[0]
+	return q.frames[0], true
 }
 
 // handleInOrder handles frame f immediately if it can, and otherwise adds its encoding b to the
@@ -167,7 +173,11 @@ func (s *session) handleInOrder(f core.Frame, b []byte) {
 	if s.backlog.isEmpty() && (f.Kind != core.Tell || f.Target.Kind != core.Publication) && s.handle(f, true) == nil {
 		return
 	}
-	first, resume := s.backlog.add(b)
+	var arrived time.Time
+	if f.Kind == core.Ask && !f.IsAckRequest() {
+		arrived = s.gateway.sys.Clock().Now()
+	}
+	first, resume := s.backlog.add(b, arrived)
 	if first {
 		s.gateway.sys.Executor().Go(func() { s.handleBacklog(false) })
 	}
@@ -187,8 +197,11 @@ func (s *session) handleBacklog(done bool) {
 			s.gateway.sys.Executor().Go(func() { s.handleBacklog(true) })
 		}
 	}()
-	for b := s.backlog.next(done); b != nil; b = s.backlog.next(true) {
-		f, _ = core.Decode(b) // can't fail: Frame has already decoded b
+	for q, ok := s.backlog.next(done); ok; q, ok = s.backlog.next(true) {
+		f, _ = core.Decode(q.encoded) // can't fail: Frame has already decoded it
+		if !q.arrived.IsZero() && s.dropsStaleAsk(&f, q.arrived) {
+			continue
+		}
 		for retry := s.handle(f, false); retry != nil; retry = s.handle(f, false) {
 			s.gateway.sys.Executor().Wait(retry)
 		}
