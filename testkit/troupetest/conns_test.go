@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/testkit/simtest"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
@@ -40,6 +41,12 @@ func TestTheSimulatorClosesAListener(t *testing.T) {
 	require.NoError(t, simtest.Measure(1, func(w *simtest.World) {
 		s := troupetest.Simulate(w, g.setup)
 		w.Until("the nodes are up", time.Minute, w.AllUp(s.Add("a"), s.Add("b")))
+		attached := w.Node("attached", simtest.Clustered{Open: func(_ *simtest.Node, cl *cluster.Cluster) error {
+			_, err := troupe.Attach(cl, troupe.Backend{}, troupe.Settings{}, g.setup)
+			return err
+		}})
+		w.Until("the node that has called Attach itself is up", time.Minute, w.AllUp(attached))
+		require.Len(t, g.listeners, 3)
 		requireClosed(t, g.listeners...)
 	}))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/ops/connserver"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -97,10 +95,6 @@ func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {
 	backend := troupe.Backend{Store: store, Reminders: store.Reminders(), Offsets: store.Offsets(), DB: s.db}
 	if !s.cfg.hasStore(cl.Config().Roles...) {
 		backend = troupe.Backend{}
-	}
-	// A goroutine that accepts connections would run outside the simulator's control.
-	if err := connserver.Exclude(cl.System(), func(net.Listener) bool { return true }); err != nil {
-		return err
 	}
 	n, err := troupe.Attach(cl, backend, s.cfg.Settings, s.setup)
 	if err != nil {
