@@ -46,6 +46,19 @@ func askTimeoutOf(ctx context.Context) *askTimeoutContext {
 	return limit
 }
 
+// timeoutAlone returns the timeout of an ask if ctx is context.Background, possibly wrapped by
+// [WithAskTimeout]. Such a context has no other values, and never ends. Otherwise it returns 0.
+func (s *System) timeoutAlone(ctx context.Context) time.Duration {
+	timeout := s.askTimeout
+	if limit, ok := ctx.(*askTimeoutContext); ok {
+		ctx, timeout = limit.Context, limit.timeout
+	}
+	if ctx != context.Background() {
+		return 0
+	}
+	return timeout
+}
+
 // turnOf returns the actor's [Context] and true if ctx is such a Context, possibly wrapped by
 // [WithAskTimeout] or [WithMetadata]. For any other context it returns nil and false.
 func turnOf(ctx context.Context) (own *Context, inTurn bool) {
