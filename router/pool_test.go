@@ -448,6 +448,22 @@ type typedEcho struct{}
 
 func (typedEcho) Receive(ctx *actor.Context, m who) { actor.Reply(ctx, m, ctx.Name()) }
 
+// SmallestMailbox reads two fields of each routee without synchronization. The race detector fails
+// this test if those reads lose their go:norace directives.
+func TestSmallestMailboxMayInspectRouteesWhileTheyRun(t *testing.T) {
+	const jobs = 2000
+	done := make(chan struct{}, jobs)
+	worker := actor.Func(func(*actor.Context) { done <- struct{}{} })
+	pool := testkit.Must(Pool(testkit.New(t), "pool", 2, func() actor.Actor { return worker }, SmallestMailbox{}))
+	routees(t, pool) // until the routees have started, jobs would wait in the router instead
+	for range jobs {
+		pool.Tell("job")
+	}
+	for range jobs {
+		<-done
+	}
+}
+
 // SmallestMailbox skips routees that have failed and haven't restarted yet.
 func TestSmallestMailboxPassesOverTheFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
