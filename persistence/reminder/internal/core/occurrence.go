@@ -18,22 +18,35 @@ type Item struct {
 	// Calendar returns the reminder's first occurrence later than after, or the zero time if there
 	// is none. It is nil unless the reminder has a cron expression.
 	Calendar func(after time.Time) time.Time
-	// Predecessor is the time of the next delivery attempt of an unconfirmed occurrence that this
-	// reminder has replaced and must wait for. It is zero if there is none. Unchecked is set if
-	// there may be such an occurrence, but the worker hasn't looked it up.
+	// Predecessor matters if the application set this reminder again while the old one was being
+	// delivered. The old delivery must finish first, so it continues in a record of its own.
+	// Predecessor is the time of that record's next delivery attempt, or zero if there is none.
 	Predecessor time.Time
-	Unchecked   bool
+	// Unchecked is set if such a record may exist, but the worker hasn't read it because this
+	// reminder isn't due soon. A zero Predecessor then means "unknown".
+	Unchecked bool
 	// Err is the error from decoding the record's metadata. If it is set, the delivery must fail.
 	Err error
 }
 
 func (i Item) replaced() bool { return i.Key != i.Reminder }
 
-// Before an occurrence is delivered, a mark is stored that records that the delivery has begun and
-// how many missed occurrences it covers. The mark is encoded as (At - Due) modulo markUnit: 0
-// before the delivery, and afterwards 1 + Missed nanoseconds. Every Store preserves this encoding,
-// and older releases see only a delay of less than a millisecond.
+// A delivery that is repeated after a crash must report the same number of missed occurrences as
+// the first attempt. So before that attempt, the worker stores that the delivery has begun, and the
+// number. A Record has no field for either, and custom stores wouldn't save a new one. Both are
+// therefore kept in the nanoseconds of At, as the "mark".
+//
+// The delay from Due to the next attempt is always rounded up to whole milliseconds, which leaves
+// the remainder of At - Due free for the mark:
+//
+//	At = Due              the delivery hasn't begun
+//	At = Due + 1ns        it has begun, and no occurrence was missed
+//	At = Due + 4ns        it has begun, and 3 occurrences were missed
+//	At = Due + 2s + 4ns   the same, and the next attempt is 2s after Due
+//
+// A release that doesn't know about marks merely delivers less than a millisecond later.
 const (
+	// markUnit is the unit to which delays are rounded. Every mark is smaller.
 	markUnit = time.Millisecond
 	// maxMissed and maxCalendarMissed limit the missed occurrences that one delivery reports; the
 	// next delivery reports the rest. The limit for cron reminders is lower because their
@@ -45,11 +58,12 @@ const (
 	skewMax = time.Minute
 )
 
+// mark returns 0 if the delivery hasn't begun, and otherwise 1 + the number of missed occurrences.
 func (o Occurrence) mark() time.Duration { return max(0, o.At.Sub(o.Due)%markUnit) }
 
-// scheduled returns the value of At for a delivery attempt no earlier than at. It rounds the delay
-// since Due up to whole milliseconds and adds mark, which encodes whether the delivery has begun;
-// see markUnit.
+// scheduled returns the value to store in At so that the next attempt is no earlier than at, and
+// the record carries the given mark. It rounds the delay since Due up to whole milliseconds first,
+// because any nanoseconds left in the delay would be read back as part of the mark.
 func (o Occurrence) scheduled(at time.Time, mark time.Duration) time.Time {
 	if at.After(Latest()) {
 		at = Latest()
@@ -65,9 +79,12 @@ func (o Occurrence) scheduled(at time.Time, mark time.Duration) time.Time {
 // delivery as begun.
 func (o Occurrence) tryAt() time.Time { return o.At.Add(-o.mark()) }
 
-// Begun reports whether the delivery of the occurrence may have begun, according to the mark in the
-// nanoseconds of At. Older releases leave arbitrary nanoseconds when they schedule a retry, so
-// Begun ignores a mark that claims more missed occurrences than are possible by now.
+// Begun reports whether the delivery of the occurrence may have begun, according to its mark.
+//
+// Older releases don't round the time of a retry, so their records can have random nanoseconds that
+// look like a mark. Begun therefore believes a mark only if that many occurrences can have been
+// missed by now. For example, a mark of 500 missed occurrences is false if an hourly reminder was
+// due two hours ago.
 func (i Item) Begun(now time.Time) bool {
 	missed := int(i.mark()) - 1
 	if missed <= 0 || i.Err != nil {
