@@ -48,6 +48,10 @@ func TestACalendarFindsTheNextTimeAcrossDSTChangesAndMonthEnds(t *testing.T) {
 		{"the second Tuesday", "0 9 ? * tue#2", "", []string{"2027-01-01 00:00 +0000", "2027-01-12 09:00 +0000"}},
 		{"a leap day after eight years", "0 0 29 2 *", "Europe/Berlin", []string{"2096-02-29 00:00 +0100", "2104-02-29 00:00 +0100"}},
 		{"either of two kinds of days", "0 0 13 * 7", "", []string{"2027-01-10 00:00 +0000", "2027-01-13 00:00 +0000", "2027-01-17 00:00 +0000"}},
+		// Stored reminders may have the next two expressions, which go-cron 0.19.0 treats differently.
+		{"a step across the weekend counts Sunday twice", "0 9 * * FRI-MON/2", "",
+			[]string{"2027-01-08 09:00 +0000", "2027-01-10 09:00 +0000", "2027-01-11 09:00 +0000", "2027-01-15 09:00 +0000"}},
+		{"a range of hours may begin with 24", "0 24-2 * * *", "", []string{"2027-01-08 01:00 +0000", "2027-01-08 02:00 +0000"}},
 		{"the zone in the expression", " CRON_TZ=Asia/Tokyo\t0 9 * * * ", "", []string{"2027-01-01 09:00 +0900", "2027-01-02 09:00 +0900"}},
 	} {
 		t.Run(c.title, func(t *testing.T) {
