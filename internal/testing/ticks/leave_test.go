@@ -348,6 +348,23 @@ func TestAnActorThatStopsItselfDuringTheMoveWithACallOpenStartsCold(t *testing.T
 	}}, func(t *testing.T, got moved) { require.Zero(t, got.books) })
 }
 
+func TestAnActorThatStopsItselfInItsLastCallbackStaysWarm(t *testing.T) {
+	leave(t, map[string]func() program{"after two calls": func() program {
+		return func(s *subject, ctx *actor.Context, msg any) {
+			if msg != (request{}) {
+				return
+			}
+			for _, d := range []time.Duration{2 * time.Second, 3 * time.Second} {
+				s.call(ctx, d, func() {
+					if s.Open == 0 {
+						ctx.Stop(ctx.Self().PID())
+					}
+				})
+			}
+		}
+	}}, func(t *testing.T, got moved) { require.Equal(t, books{Started: true, Answered: 2}, got.books) })
+}
+
 func TestWarningsAboutColdStartsAreLimited(t *testing.T) {
 	s := &stage{kind: asEntity, newProgram: startsAndSweeps}
 	onStage(t, s, func(t *testing.T, first, _ *host) {
