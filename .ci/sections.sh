@@ -76,10 +76,7 @@ section_records() { .ci/test records; }
 # The programs are discarded, so they need no debug information.
 section_build() { batch go build -ldflags='-s -w' work; }
 
-section_vet() {
-	batch go vet work
-	batch go vet -tags protoactor ./benchmarks/local ./benchmarks/remote
-}
+section_vet() { batch go vet work; }
 
 # troupe vet finds nothing in the examples, and also works as a tool of go vet.
 section_troupevet() {

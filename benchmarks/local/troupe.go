@@ -67,7 +67,7 @@ func echo(ctx *actor.Context) { ctx.Reply(ctx.Message()) }
 
 func (p troupe) pingPong(n int) time.Duration {
 	begun := time.Now()
-	if err := counter.PingPong(p.sys, n); err != nil {
+	if _, err := counter.PingPong(p.sys, n); err != nil {
 		panic(err)
 	}
 	return time.Since(begun)

@@ -13,12 +13,10 @@ const (
 	channels = "channels"
 	queue    = "queue"
 	product  = "troupe"
-	// protoActor takes part only in a build with the tag protoactor.
-	protoActor = "protoactor"
 )
 
 // messaging has one method for each kind of workload. It is implemented for the plain-goroutine
-// baselines, for Troupe, and for the other actor runtimes.
+// baselines and for Troupe.
 type messaging interface {
 	oneWay(senders, pairs, n int) time.Duration
 	pingPong(n int) time.Duration
@@ -28,15 +26,13 @@ type messaging interface {
 
 // common returns a workload that calls run with the messaging of each contender.
 func common(row compare.Row, run func(m messaging) figures) compare.Workload {
-	w := compare.Workload{ID: row.ID, Rows: []compare.Row{row}, Contenders: append([]string{channels, queue, product}, otherRuntimes()...)}
+	w := compare.Workload{ID: row.ID, Rows: []compare.Row{row}, Contenders: []string{channels, queue, product}}
 	w.Run = func(contender, _ string) (figures, error) {
 		switch contender {
 		case channels:
 			return run(baseline{newChanBox}), nil
 		case queue:
 			return run(baseline{newQueueBox}), nil
-		case protoActor:
-			return run(newProtoActor()), nil
 		}
 		p := newTroupe()
 		defer p.stop()

@@ -8,9 +8,8 @@ import (
 
 // These are the names of the implementations that are compared.
 const (
-	bare       = "baseline"
-	product    = "troupe"
-	protoActor = "protoactor"
+	bare    = "baseline"
+	product = "troupe"
 )
 
 // warmUp is how many messages are sent one way before the measurement, because the first
@@ -32,27 +31,21 @@ type exchanger interface {
 
 // serve starts the server of the implementation named contender, and returns its address.
 func serve(contender string) (string, error) {
-	switch contender {
-	case bare:
+	if contender == bare {
 		return serveBaseline()
-	case protoActor:
-		return serveProtoActor()
 	}
 	return serveTroupe()
 }
 
 func dial(contender, addr string) (exchanger, error) {
-	switch contender {
-	case bare:
+	if contender == bare {
 		return dialBaseline(addr)
-	case protoActor:
-		return dialProtoActor(addr)
 	}
 	return dialTroupe(addr)
 }
 
-// versus returns a workload that compares Troupe with the implementation named base.
-func versus(base string, row compare.Row, measure func(exchanger) (float64, error)) compare.Workload {
+// versus returns a workload that compares Troupe with the baseline.
+func versus(row compare.Row, measure func(exchanger) (float64, error)) compare.Workload {
 	run := func(contender, addr string) (compare.Figures, error) {
 		c, err := dial(contender, addr)
 		if err != nil {
@@ -64,7 +57,7 @@ func versus(base string, row compare.Row, measure func(exchanger) (float64, erro
 		figure, err := measure(c)
 		return compare.Figures{"": figure}, err
 	}
-	return compare.Workload{ID: row.ID, Contenders: []string{base, product}, Rows: []compare.Row{row}, Remote: true, Run: run}
+	return compare.Workload{ID: row.ID, Contenders: []string{bare, product}, Rows: []compare.Row{row}, Remote: true, Run: run}
 }
 
 // sizes is the divisor, from the flag -scale, by which workloads are shortened.
@@ -93,16 +86,9 @@ func (s sizes) rounds(full, atOnce int, askers bool) func(exchanger) (float64, e
 
 func workloads(scale int) []compare.Workload {
 	s := sizes(scale)
-	all := []compare.Workload{
-		versus(bare, compare.Row{ID: "R1", What: "one way, 24 bytes", Unit: "M/s", Higher: true}, s.oneWay(6_000_000)),
-		versus(bare, compare.Row{ID: "R2", What: "round trip", Unit: "µs"}, s.rounds(20_000, 1, false)),
-		versus(bare, compare.Row{ID: "R3", What: "asks, 64 askers", Unit: "k/s", Higher: true}, s.rounds(300_000, 64, true)),
+	return []compare.Workload{
+		versus(compare.Row{ID: "R1", What: "one way, 24 bytes", Unit: "M/s", Higher: true}, s.oneWay(6_000_000)),
+		versus(compare.Row{ID: "R2", What: "round trip", Unit: "µs"}, s.rounds(20_000, 1, false)),
+		versus(compare.Row{ID: "R3", What: "asks, 64 askers", Unit: "k/s", Higher: true}, s.rounds(300_000, 64, true)),
 	}
-	for _, other := range otherRuntimes() {
-		all = append(all,
-			versus(other, compare.Row{ID: "X1", What: "one way, 24 bytes", Unit: "M/s", Higher: true}, s.oneWay(3_000_000)),
-			versus(other, compare.Row{ID: "X2", What: "one ask at a time", Unit: "µs"}, s.rounds(20_000, 1, true)),
-			versus(other, compare.Row{ID: "X3", What: "asks, 64 askers", Unit: "k/s", Higher: true}, s.rounds(300_000, 64, true)))
-	}
-	return all
 }

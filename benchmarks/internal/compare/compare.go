@@ -68,7 +68,7 @@ func Median(samples []float64) (mid, spread float64) {
 		return 0, 0
 	}
 	s := slices.Sorted(slices.Values(samples))
-	mid = s[len(s)/2]
+	mid = (s[(len(s)-1)/2] + s[len(s)/2]) / 2
 	return mid, 100 * (s[len(s)-1] - s[0]) / cmp.Or(mid, 1)
 }
 

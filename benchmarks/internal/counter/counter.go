@@ -19,7 +19,8 @@ type (
 		N    int64
 		Text string
 	}
-	// Question asks a [Counter] how many one-way messages it has received.
+	// Question asks a [Counter] how many one-way messages it has received. The counter adds N, so
+	// that an asker can recognise the answer to its own question.
 	Question struct {
 		actor.MessageOf[any]
 		actor.Returns[Answer]
@@ -46,7 +47,7 @@ func (c *Counter) Receive(ctx *actor.Context, msg any) {
 	case Tick, Note:
 		c.told++
 	case Question:
-		actor.Reply(ctx, m, Answer{c.told})
+		actor.Reply(ctx, m, Answer{c.told + m.N})
 	}
 }
 
@@ -72,22 +73,21 @@ func FirstAnswer(ctx context.Context, to actor.Ref[any], interval time.Duration)
 }
 
 // PingPong spawns two actors, and waits until a [Tick] has made the given number of round trips
-// between them.
-func PingPong(sys *actor.System, rounds int) error {
+// between them. It returns the number of trips that the Tick has counted.
+func PingPong(sys *actor.System, rounds int) (int, error) {
 	spawn := func(f actor.Func) (actor.PID, error) { return sys.Spawn("", func() actor.Actor { return f }) }
-	done := make(chan struct{})
+	last := make(chan int, 1)
 	pong, errPong := spawn(func(ctx *actor.Context) { ctx.Reply(ctx.Message()) })
 	ping, errPing := spawn(func(ctx *actor.Context) {
-		if left := ctx.Message().(Tick).N; left == 0 {
-			close(done)
+		if trips := ctx.Message().(Tick).N; trips < rounds {
+			ctx.Tell(pong, Tick{trips + 1})
 		} else {
-			ctx.Tell(pong, Tick{left - 1})
+			last <- trips
 		}
 	})
 	if err := errors.Join(errPong, errPing); err != nil {
-		return err
+		return 0, err
 	}
-	ping.Tell(Tick{rounds})
-	<-done
-	return nil
+	ping.Tell(Tick{})
+	return <-last, nil
 }

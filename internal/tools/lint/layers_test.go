@@ -250,8 +250,9 @@ var foreign = map[string][]string{
 	"go.uber.org/zap":                             {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
 	"github.com/HdrHistogram/hdrhistogram":        {"examples"},
 	"go.yaml.in/yaml/v3":                          {"config", "cmd"},
-	"github.com/asynkron/protoactor-go":           {"benchmarks/local", "benchmarks/remote"}, // for comparison, in a module that users don't fetch
-	"github.com/dbos-inc":                         {"benchmarks/saga/dbos"},                  // the same, in a module outside go.work
+	"github.com/asynkron/protoactor-go":           {"benchmarks/peers/protoactor"}, // for comparison, in a module that users don't fetch
+	"github.com/anthdm/hollywood":                 {"benchmarks/peers/hollywood"},  // the same
+	"github.com/dbos-inc":                         {"benchmarks/saga/dbos"},        // the same, in a module outside go.work
 	"github.com/mattn/go-colorable":               {"examples"},
 	"github.com/mattn/go-isatty":                  {"examples"},
 }

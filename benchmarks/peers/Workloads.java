@@ -6,6 +6,7 @@ import java.net.URI;
 import java.sql.DriverManager;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
@@ -28,7 +29,7 @@ import org.apache.pekko.persistence.typed.PersistenceId;
 import org.apache.pekko.persistence.typed.javadsl.*;
 import savina.Savina;
 
-/** The workloads of troupe.go with Apache Pekko's typed Java API. main.go describes the arguments and the output. */
+/** The workloads of workload.go with Apache Pekko's typed Java API. main.go describes the arguments and the output. */
 public class Workloads {
   public interface Serialized {}
   public interface Command extends Serialized {}
@@ -41,21 +42,23 @@ public class Workloads {
   public record Deposit(long amount, String text, ActorRef<Total> replyTo) implements Serialized {}
   public record Deposited(long amount, String text) implements Serialized {}
   record Tick(long n) implements Command {}
-  record Ball(long left, ActorRef<Ball> from) {}
+  record Ball(long trips, ActorRef<Ball> from) {}
+  record Greeting(CountDownLatch greeted) implements Command {}
 
   static final String NOTE = "x".repeat(16), MEMO = "x".repeat(100);
   static final Duration TIMEOUT = Duration.ofMinutes(1);
-  static final int ENTITIES = 1000, CALLERS = 256, ASK_EVERY_MILLIS = 50;
+  static final int ENTITIES = 1000, CALLERS = 256, ASKERS = 64, ASK_EVERY_MILLIS = 50;
   static final EntityTypeKey<Command> COUNTERS = EntityTypeKey.create(Command.class, "counter");
   static final EntityTypeKey<Deposit> ACCOUNTS = EntityTypeKey.create(Deposit.class, "account");
 
-  /** Counts what it is told. It avoids a ReceiveBuilder, which would be slower. */
+  /** Counts what it is told, and adds the number in a question. It avoids a ReceiveBuilder, which would be slower. */
   static final class Counter extends ExtensibleBehavior<Command> {
     private long told;
 
     @Override
     public Behavior<Command> receive(TypedActorContext<Command> ctx, Command message) {
-      if (message instanceof Count count) count.replyTo().tell(new Total(told));
+      if (message instanceof Count count) count.replyTo().tell(new Total(told + count.n()));
+      else if (message instanceof Greeting greeting) greeting.greeted().countDown();
       else told++;
       return this;
     }
@@ -152,7 +155,7 @@ public class Workloads {
 
   /** Starts the host, and returns its address. */
   String serve(String where) throws InterruptedException {
-    if (group.equals("R1")) return ActorRefResolver.get(system).toSerializationFormat(spawn(new Counter()));
+    if (group.startsWith("R")) return ActorRefResolver.get(system).toSerializationFormat(spawn(new Counter()));
     join(group.equals("G") && !where.equals("-") ? where : system.address().toString());
     return system.address().toString();
   }
@@ -166,13 +169,18 @@ public class Workloads {
         return ofAnyWorkload(tells(ActorRefResolver.get(system).resolveActorRef(host), i -> new Note(i, NOTE)));
       case "L4":
         return ofAnyWorkload(this::pingPong);
+      case "L6":
+        return null; // see spawns, which measures its own time
       case "L5":
         counter = spawn(new Counter());
+        break;
+      case "R3":
+        counter = ActorRefResolver.get(system).resolveActorRef(host);
         break;
       default:
         sharding = join(host);
     }
-    return (id, n) -> calls(n, group.equals("P") ? CALLERS : 1, call(id));
+    return (id, n) -> calls(n, group.equals("P") ? CALLERS : Set.of("L5cw", "R3w", "C2cw").contains(id) ? ASKERS : 1, checkedCall(id));
   }
 
   static ObjIntConsumer<String> ofAnyWorkload(IntConsumer operations) {
@@ -182,12 +190,23 @@ public class Workloads {
   /** Returns a function that makes the ask number i of a workload. */
   IntFunction<CompletionStage<Total>> call(String id) {
     return switch (id) {
-      // This ask doesn't block, so it is the counterpart of both of Troupe's local asks, and of the bare Go channel.
-      case "L5", "L5b", "L5t" -> i -> AskPattern.ask(counter, to -> new Count(i, to), TIMEOUT, system.scheduler());
-      case "C2", "C2o" -> i -> sharding.entityRefFor(COUNTERS, "e" + i % ENTITIES).ask(to -> new Count(i, to), TIMEOUT);
+      // This ask doesn't block, so it is the counterpart of all of Troupe's asks, and of the bare Go channel.
+      case "L5", "L5w", "L5cw", "L5b", "L5t", "R3w" -> i -> AskPattern.ask(counter, to -> new Count(i, to), TIMEOUT, system.scheduler());
+      case "C2", "C2o", "C2cw" -> i -> sharding.entityRefFor(COUNTERS, "e" + i % ENTITIES).ask(to -> new Count(i, to), TIMEOUT);
       case "Pc" -> i -> deposit("n" + started.incrementAndGet());
       default -> i -> deposit("e" + i % ENTITIES);
     };
+  }
+
+  /** An ask, and the check of its answer. They are separate because a further stage of the future would cost time. */
+  record CheckedCall(IntFunction<CompletionStage<Total>> ask, boolean stored) {
+    boolean isRight(int i, Total answer) {
+      return stored ? answer.n() >= 1 : answer.n() == i;
+    }
+  }
+
+  CheckedCall checkedCall(String id) {
+    return new CheckedCall(call(id), group.equals("P"));
   }
 
   CompletionStage<Total> deposit(String account) {
@@ -202,7 +221,7 @@ public class Workloads {
     all.thenRun(done::countDown);
     do {
       for (int i = 0; i < entities; i++) {
-        if (!answers.get(i).isDone()) call("C2").apply(i).thenAccept(answers.get(i)::complete);
+        if (!answers.get(i).isDone()) sharding.entityRefFor(COUNTERS, "e" + i).<Total>ask(to -> new Count(0, to), TIMEOUT).thenAccept(answers.get(i)::complete);
       }
     } while (!done.await(ASK_EVERY_MILLIS, TimeUnit.MILLISECONDS));
     for (int i = 0; i < entities; i++) sharding.entityRefFor(COUNTERS, "e" + i).tell(new Note(0, NOTE));
@@ -219,26 +238,42 @@ public class Workloads {
     }));
     return n -> {
       CompletionStage<Total> total = AskPattern.ask(sender, to -> new Count(n, to), TIMEOUT, system.scheduler());
-      if (total.toCompletableFuture().join().n() != told.addAndGet(n)) throw new IllegalStateException("messages were lost");
+      if (total.toCompletableFuture().join().n() != told.addAndGet(n) + n) throw new IllegalStateException("messages were lost");
     };
   }
 
   void pingPong(int n) {
-    var done = new CompletableFuture<Void>();
+    var last = new CompletableFuture<Long>();
     ActorRef<Ball> pong = spawn(Behaviors.receiveMessage(ball -> {
       ball.from().tell(ball);
       return Behaviors.same();
     }));
     spawn(Behaviors.<Ball>receive((ctx, ball) -> {
-      if (ball.left() == 0) done.complete(null);
-      else pong.tell(new Ball(ball.left() - 1, ctx.getSelf()));
+      if (ball.trips() < n) pong.tell(new Ball(ball.trips() + 1, ctx.getSelf()));
+      else last.complete(ball.trips());
       return Behaviors.same();
-    })).tell(new Ball(n, null));
-    done.join();
+    })).tell(new Ball(0, null));
+    if (last.join() != n) throw new IllegalStateException("wrong result of ping-pong");
+  }
+
+  /** Lets an actor start n children, and returns the seconds until each has handled a message. It then stops them all. */
+  double spawns(int n) throws InterruptedException {
+    var greeting = new Greeting(new CountDownLatch(n));
+    var stopped = new CountDownLatch(1);
+    long begun = System.nanoTime();
+    ActorRef<String> parent = spawn(Behaviors.setup(ctx -> {
+      for (int i = 0; i < n; i++) ctx.spawnAnonymous(new Counter()).tell(greeting);
+      return Behaviors.receiveMessage(stop -> Behaviors.stopped(stopped::countDown));
+    }));
+    greeting.greeted().await();
+    double seconds = (System.nanoTime() - begun) / 1e9;
+    parent.tell("stop");
+    stopped.await();
+    return seconds;
   }
 
   /** Makes n calls. Each caller is a chain of futures that continues in the dispatcher, so no thread blocks. */
-  void calls(int n, int callers, IntFunction<CompletionStage<Total>> call) {
+  void calls(int n, int callers, CheckedCall call) {
     var done = new CompletableFuture<Void>();
     var running = new AtomicInteger(callers);
     class Caller {
@@ -247,8 +282,9 @@ public class Workloads {
           if (running.decrementAndGet() == 0) done.complete(null);
           return;
         }
-        call.apply(i).whenCompleteAsync((total, failure) -> {
+        call.ask().apply(i).whenCompleteAsync((total, failure) -> {
           if (failure != null) done.completeExceptionally(failure);
+          else if (!call.isRight(i, total)) done.completeExceptionally(new IllegalStateException("wrong result: " + total));
           else next(i + callers);
         }, system.executionContext());
       }
@@ -258,7 +294,7 @@ public class Workloads {
   }
 
   /** Begins n calls at a fixed rate, and returns percentiles of the time from when a call was due until its answer. */
-  static String openLoop(int n, int rate, IntFunction<CompletionStage<Total>> call) {
+  static String openLoop(int n, int rate, CheckedCall call) {
     var latencies = new long[n];
     var answers = new CompletableFuture<?>[n];
     long begun = System.nanoTime();
@@ -266,7 +302,10 @@ public class Workloads {
       int i = next;
       long due = begun + i * 1_000_000_000L / rate;
       while (System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
-      answers[i] = call.apply(i).thenRun(() -> latencies[i] = System.nanoTime() - due).toCompletableFuture();
+      answers[i] = call.ask().apply(i).thenAccept(total -> {
+        latencies[i] = System.nanoTime() - due;
+        if (!call.isRight(i, total)) throw new IllegalStateException("wrong result: " + total);
+      }).toCompletableFuture();
     }
     for (var answer : answers) answer.join();
     Arrays.sort(latencies);
@@ -307,7 +346,8 @@ public class Workloads {
     var operations = workloads.operations(where);
     serveSamples((id, n, rate) -> {
       if (id.equals("G")) return workloads.rollCall(n);
-      if (rate > 0) return openLoop(n, rate, workloads.call(id));
+      if (id.equals("L6")) return "{\"\": " + workloads.spawns(n) / n + "}";
+      if (rate > 0) return openLoop(n, rate, workloads.checkedCall(id));
       long begun = System.nanoTime();
       operations.accept(id, n);
       return "{\"\": " + (System.nanoTime() - begun) / 1e9 / n + "}";

@@ -30,18 +30,18 @@ const (
 type gapCase struct {
 	id, what string
 	// prepare builds or locates the program to measure. It may write to the temporary folder dir.
-	prepare func(dir string) (contender, error)
+	prepare func(dir string) (program, error)
 }
 
 func (o *options) gapCases() []gapCase {
-	troupeWith := func(env ...string) func(string) (contender, error) {
-		return func(string) (contender, error) {
+	troupeWith := func(env ...string) func(string) (program, error) {
+		return func(string) (program, error) {
 			self, err := os.Executable()
-			return contender{name: troupeName, program: self, env: env}, err
+			return program{name: troupeName, path: self, env: env}, err
 		}
 	}
 	return []gapCase{
-		{"GP", "Pekko, split-brain resolver with its defaults", func(dir string) (contender, error) { return buildPekko(o.java, dir, "256m") }},
+		{"GP", "Pekko, split-brain resolver with its defaults", func(dir string) (program, error) { return buildPekko(o.java, dir, "256m") }},
 		{"GT", "Troupe, defaults", troupeWith()},
 		{"GD", "Troupe, ProofOfDeath", troupeWith("TROUPE_CLUSTER_PROOF_OF_DEATH=true")},
 	}
@@ -59,10 +59,7 @@ func (o *options) compareGaps() error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.what, err)
 		}
-		slices.Sort(gaps)
-		n := len(gaps)
-		median := (gaps[(n-1)/2] + gaps[n/2]) / 2
-		fmt.Printf("%s  %s: median %.2f s, %.2f to %.2f s in %d kills\n", c.id, c.what, median, gaps[0], gaps[n-1], n)
+		fmt.Printf("%s  %s: median %.2f s, %.2f to %.2f s in %d kills\n", c.id, c.what, median(gaps), slices.Min(gaps), slices.Max(gaps), len(gaps))
 	}
 	fmt.Println(o.load.Summary())
 	return nil
@@ -72,19 +69,19 @@ func (o *options) compareGaps() error {
 // in seconds. o.kills is the number of measurements. Each uses a new cluster, in which the youngest
 // or the oldest host is killed, alternately.
 func (o *options) gaps(c gapCase) (gaps []float64, err error) {
-	dir, err := os.MkdirTemp("", "pekko")
+	dir, err := os.MkdirTemp("", "peers")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	program, err := c.prepare(dir)
+	prepared, err := c.prepare(dir)
 	if err != nil {
 		return nil, err
 	}
 	for i := range o.kills {
 		victim := []int{gapHosts - 1, 0}[i%2]
 		stopWatching := o.load.Watch(c.id)
-		gap, err := gapAfterKill(program, victim)
+		gap, err := gapAfterKill(prepared, victim)
 		stopWatching()
 		if err != nil {
 			return nil, err
@@ -96,8 +93,8 @@ func (o *options) gaps(c gapCase) (gaps []float64, err error) {
 }
 
 // gapAfterKill kills a host of a new cluster, and returns the time until all entities have answered.
-func gapAfterKill(c contender, victim int) (gap time.Duration, err error) {
-	d := &deployment{contender: c}
+func gapAfterKill(c program, victim int) (gap time.Duration, err error) {
+	d := &deployment{program: c}
 	defer func() { err = errors.Join(err, d.stop()) }()
 	seed, err := d.add("host", gapGroup, noSeed)
 	if err != nil {

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,21 +9,19 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/counter"
+	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/sharding"
 )
 
-const (
-	entities = 1000
-	callers  = 256
-)
+// callers is the number of goroutines that send stored commands.
+const callers = 256
 
 type (
 	deposit struct {
@@ -79,40 +75,32 @@ func runTroupe(args []string) error {
 
 // takeSamples runs the workloads of g that in requests, and writes their results to out.
 func (n *node) takeSamples(g group, host string, in io.Reader, out io.Writer) error {
-	operations := n.operations(g, host)
-	return serveSamples(in, out, func(w workload) (compare.Figures, error) { return n.sample(w, operations) })
+	all, err := n.workloads(g, host)
+	if err != nil {
+		return err
+	}
+	return all.Serve(in, out)
 }
 
-// serveSamples is the main loop of the load-generating process. For each line of in, it calls
-// sample with the named workload, and writes the results to out as JSON.
-func serveSamples(in io.Reader, out io.Writer, sample func(workload) (compare.Figures, error)) error {
-	fmt.Fprintln(out, "ready")
-	for orders := bufio.NewScanner(in); orders.Scan(); {
-		var w workload
-		if _, err := fmt.Sscan(orders.Text(), &w.id, &w.operations, &w.rate); err != nil {
-			return fmt.Errorf("input %q: %w", orders.Text(), err)
-		}
-		figures, err := sample(w)
-		if err != nil {
-			return err
-		}
-		if err := json.NewEncoder(out).Encode(figures); err != nil {
-			return err
-		}
+// workloads returns the workloads of g: those that all Go runtimes share, and Troupe's own.
+func (n *node) workloads(g group, host string) (contender.Workloads, error) {
+	switch {
+	case g == gapGroup:
+		return contender.Workloads{string(gapGroup): n.rollCall}, nil
+	case g.isStored():
+		running := contender.Calls(callers, n.deposits(contender.EntityID))
+		starting := contender.Calls(callers, n.deposits(func(int) string { return "n" + strconv.FormatInt(n.started.Add(1), 10) }))
+		return contender.Workloads{"P": running, "Po": running, "Pc": starting}, nil
 	}
-	return nil
-}
-
-func (n *node) sample(w workload, operations func(id string, n int) error) (compare.Figures, error) {
-	if w.id == string(gapGroup) {
-		return n.rollCall(w.operations)
+	all, err := contender.Common(n, string(g), host)
+	if err != nil {
+		return nil, err
 	}
-	if w.rate > 0 {
-		return openLoop(w.operations, w.rate, sleepPrecisely, func(i int) error { return n.call(w.id, i) })
-	}
-	begun := time.Now()
-	err := operations(w.id, w.operations)
-	return compare.Figures{"": time.Since(begun).Seconds() / float64(w.operations)}, err
+	ofEntities := contender.AskEntity(func(id string, i int) (int, error) { return askWithContext(n.counters.Ref(id), i) }).InTurn()
+	all["C2"], all["C2o"] = contender.Calls(1, ofEntities), contender.Calls(1, ofEntities)
+	all["L5"] = contender.Calls(1, func(i int) error { return contender.Expect(i)(askWithContext(n.counter, i)) })
+	all["L5t"], all[bareChannelID] = contender.Timed(n.asksFromActor), contender.Timed(asksOverChannel)
+	return all, nil
 }
 
 // withNode starts a node with default settings, calls use once the node is Up, and then stops the
@@ -154,7 +142,7 @@ func (n *node) declare(g group) error {
 	case g.isStored():
 		config := troupe.EntityConfig[int, deposit]{Sharding: sharding.Config[deposit]{Role: "host"}}
 		n.accounts, err = troupe.EventSourced(n.Node, "account", account{}, config)
-	case g == "C2" || g == gapGroup:
+	case g == contender.EntityGroup || g == gapGroup:
 		create := func(*troupe.Entity) actor.Receiver[any] { return counter.New() }
 		n.counters, err = troupe.Sharded(n.Node, "counter", create, sharding.Config[any]{Role: "host"})
 	default:
@@ -163,49 +151,21 @@ func (n *node) declare(g group) error {
 	return err
 }
 
-// operations returns a function that performs a given number of operations of a workload in g. It
-// runs a closed loop: each sender starts an operation when its previous one has finished.
-func (n *node) operations(g group, host string) func(id string, operations int) error {
-	switch g {
-	case "L1":
-		return n.tells(n.counter.PID(), func(i int) any { return counter.Tick{N: i} })
-	case "R1":
-		text := strings.Repeat("x", 16)
-		return n.tells(n.System().RefAt(host, "/user/counter"), func(i int) any { return counter.Note{N: int64(i), Text: text} })
-	case "L4":
-		return func(_ string, rounds int) error { return counter.PingPong(n.System(), rounds) }
-	}
-	atOnce := 1
-	if g.isStored() {
-		atOnce = callers
-	}
-	return func(id string, operations int) error {
-		switch id {
-		case "L5t":
-			return n.asksFromActor(operations)
-		case bareChannelID:
-			return asksOverChannel(operations)
-		}
-		_, err := compare.Each(operations, atOnce, func(i int) error { return n.call(id, i) })
-		return err
-	}
-}
-
 // asksFromActor lets a new actor ask the counter the given number of times without blocking. The
 // callback of each ask begins the next one, as in Pekko's chain of futures. Each ask has the
 // system's default timeout, which also bounds the wait for the result.
 func (n *node) asksFromActor(asks int) error {
 	done := make(chan error, 1)
 	asker, err := n.spawn(func(ctx *actor.Context) {
-		left := asks
+		asked := 0
 		var next func(counter.Answer, error)
-		next = func(_ counter.Answer, err error) {
-			if err != nil || left == 0 {
+		next = func(answer counter.Answer, err error) {
+			if err := contender.Expect(asked)(answer.N, err); err != nil || asked == asks {
 				done <- err
 				return
 			}
-			left--
-			actor.CallThen(ctx, n.counter, counter.Question{N: left}, next)
+			asked++
+			actor.CallThen(ctx, n.counter, counter.Question{N: asked}, next)
 		}
 		next(counter.Answer{}, nil)
 	})
@@ -216,30 +176,26 @@ func (n *node) asksFromActor(asks int) error {
 	return <-done
 }
 
-// call performs the i-th ask of the workload with the given id.
-func (n *node) call(id string, i int) (err error) {
-	ctx, cancel := askContext()
-	defer cancel()
-	switch id {
-	case "L5":
-		_, err = actor.Call(ctx, n.counter, counter.Question{N: i})
-	case "C2", "C2o":
-		_, err = actor.Call(ctx, n.counters.Ref("e"+strconv.Itoa(i%entities)), counter.Question{N: i})
-	case "Pc":
-		_, err = actor.Call(ctx, n.accounts.Ref("n"+strconv.FormatInt(n.started.Add(1), 10)), deposit{Amount: 1, Text: n.memo})
-	default:
-		_, err = actor.Call(ctx, n.accounts.Ref("e"+strconv.Itoa(i%entities)), deposit{Amount: 1, Text: n.memo})
+// deposits returns a call that stores a deposit in the account whose id is idOf(i).
+func (n *node) deposits(idOf func(i int) string) func(i int) error {
+	return func(i int) error {
+		ctx, cancel := askContext()
+		defer cancel()
+		balance, err := actor.Call(ctx, n.accounts.Ref(idOf(i)), deposit{Amount: 1, Text: n.memo})
+		if err == nil && balance.N < 1 {
+			return fmt.Errorf("wrong result: a balance of %d after a deposit", balance.N)
+		}
+		return err
 	}
-	return err
 }
 
 // rollCall asks the given number of entities until each has replied, and reports how many have
 // started since the previous call. It increments each entity's in-memory counter, so a counter of
 // zero identifies a newly started entity.
-func (n *node) rollCall(entities int) (compare.Figures, error) {
+func (n *node) rollCall(entities contender.Size) (compare.Figures, error) {
 	var started atomic.Int64
-	_, err := compare.Each(entities, entities, func(i int) error {
-		entity := n.counters.Ref("e" + strconv.Itoa(i))
+	_, err := compare.Each(entities.Operations, entities.Operations, func(i int) error {
+		entity := n.counters.Ref(contender.EntityID(i))
 		ctx, cancel := askContext()
 		defer cancel()
 		answer, err := counter.FirstAnswer(ctx, entity, askEvery)
@@ -253,37 +209,4 @@ func (n *node) rollCall(entities int) (compare.Figures, error) {
 		return nil
 	})
 	return compare.Figures{startedFigure: float64(started.Load())}, err
-}
-
-// askContext returns the context of one ask. It is an ordinary context with a timer, which the
-// caller cancels afterwards, because most programs ask that way. actor.WithAskTimeout would be
-// cheaper.
-func askContext() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), time.Minute)
-}
-
-func (n *node) spawn(receive actor.Func) (actor.PID, error) {
-	return n.System().Spawn("", func() actor.Actor { return receive })
-}
-
-// tells returns a workload function in which one actor sends the requested number of messages to
-// receiver. The function returns an error unless all of them arrive.
-func (n *node) tells(receiver actor.PID, message func(i int) any) func(string, int) error {
-	sender, spawnErr := n.spawn(func(ctx *actor.Context) {
-		for i := range ctx.Message().(counter.Question).N {
-			ctx.Tell(receiver, message(i))
-		}
-		ctx.Forward(receiver)
-	})
-	told := 0
-	return func(_ string, operations int) error {
-		ctx, cancel := askContext()
-		defer cancel()
-		got, err := actor.Ask(ctx, sender, counter.Question{N: operations})
-		told += operations
-		if err == nil && got.N != told {
-			err = fmt.Errorf("%d of %d messages have arrived", got.N, told)
-		}
-		return errors.Join(spawnErr, err)
-	}
 }

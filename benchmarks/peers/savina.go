@@ -14,7 +14,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/system"
-	"github.com/troupe-go/troupe/benchmarks/pekko/savina"
+	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
+	"github.com/troupe-go/troupe/benchmarks/peers/savina"
 )
 
 const (
@@ -23,14 +24,9 @@ const (
 	savinaPrefix = "savina/"
 	// retriesFigure is the key of [savina.Sample.Retries] among the figures of a sample.
 	retriesFigure = "retries"
-	// barber is the workload that the main mean leaves out. Its time depends on how often customers
+	// barber is the workload that the mean leaves out. Its time depends on how often customers
 	// are turned away, which differs between the runtimes by orders of magnitude.
 	barber = "barber"
-
-	// shortestSavinaSample is the time for which one sample repeats a short workload. /proc counts
-	// processor time in ticks of 10 ms, so in a single run of 70 ms, one tick of the JIT compilers
-	// would already exceed -compilers, and luck would decide whether the sample counts.
-	shortestSavinaSample = 400 * time.Millisecond
 )
 
 // savinaWorkloads returns the workloads of the Savina suite, and describes their sizes as divided
@@ -60,29 +56,44 @@ func takeSavinaSamples(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	all := savina.Workloads()
-	err = serveSamples(in, out, func(w workload) (compare.Figures, error) {
-		i := slices.IndexFunc(all, func(s savina.Workload) bool { return s.Name == w.id })
-		if i < 0 {
-			return nil, fmt.Errorf("there is no workload %q", w.id)
+	all := contender.Workloads{}
+	for _, w := range savina.Workloads() {
+		all[w.Name] = func(size contender.Size) (compare.Figures, error) {
+			sample, err := w.Run(sys, size.Operations)
+			return compare.Figures{"": sample.Elapsed.Seconds(), retriesFigure: float64(sample.Retries)}, err
 		}
-		sample, err := all[i].Run(sys, w.operations)
-		return compare.Figures{"": sample.Elapsed.Seconds(), retriesFigure: float64(sample.Retries)}, err
-	})
-	return errors.Join(err, sys.Stop(context.Background()))
+	}
+	return errors.Join(all.Serve(in, out), sys.Stop(context.Background()))
 }
 
-// printSavinaSummary prints the lines that follow the table: the means of the speed ratios, and the
+// splitSavina separates the measurements of the Savina suite from the others.
+func splitSavina(all []measurement) (others, suite []measurement) {
+	for _, m := range all {
+		if m.group.isSavina() {
+			suite = append(suite, m)
+		} else {
+			others = append(others, m)
+		}
+	}
+	return others, suite
+}
+
+func withoutBarber(rows []compare.Row) []compare.Row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r compare.Row) bool { return r.ID == barber })
+}
+
+// printSavina prints the table of the Savina suite with the mean of its speed ratios, and then the
 // retries of the workloads that have any. Each run has contributed samplesPerRun samples.
-func printSavinaSummary(to io.Writer, all []measurement, samplesPerRun int) {
+func printSavina(to io.Writer, all []measurement, samplesPerRun int) {
 	rows := rowsOf(all)
-	others := slices.DeleteFunc(slices.Clone(rows), func(r compare.Row) bool { return r.ID == barber })
-	if len(others) > 0 {
-		fmt.Fprintln(to, "geometric mean without barber:", describeMean(others, samplesPerRun))
+	printHead(to, "Workload", "Size", "Troupe, ms", "Pekko, ms", "Times Pekko")
+	for _, r := range rows {
+		printRow(to, r.ID, r.What, figureCell(r, troupeName), figureCell(r, pekkoName), ratioCell(speeds(r, pekkoName)))
 	}
-	if len(others) < len(rows) {
-		fmt.Fprintln(to, "geometric mean with barber:", describeMean(rows, samplesPerRun))
+	if others := withoutBarber(rows); len(others) > 0 {
+		printRow(to, "geometric mean without barber", "", "", "", meanCell(others, samplesPerRun))
 	}
+	fmt.Fprintln(to)
 	meanings := map[string]string{barber: "customers turned away", "philosophers": "forks refused", "banking": "messages stashed"}
 	for _, m := range all {
 		if meaning, ok := meanings[m.id]; ok {
@@ -92,14 +103,14 @@ func printSavinaSummary(to io.Writer, all []measurement, samplesPerRun int) {
 	}
 }
 
-// describeMean returns the geometric mean of the rows' median speed ratios, the range of that mean
-// when it is computed for each run separately, and the rows with the lowest and highest ratio.
-func describeMean(rows []compare.Row, samplesPerRun int) string {
+// meanCell returns the geometric mean of the rows' median speed ratios, and the range of that mean
+// when it is computed for each run separately.
+func meanCell(rows []compare.Row, samplesPerRun int) string {
 	var ratios []float64        // ratios[i] is the median ratio of rows[i]
 	var ratiosByRun [][]float64 // ratiosByRun[run][i] is the same for the samples of one run
 	for _, r := range rows {
-		ratios = append(ratios, median(speeds(r)))
-		for run, samples := range slices.Collect(slices.Chunk(speeds(r), samplesPerRun)) {
+		ratios = append(ratios, median(speeds(r, pekkoName)))
+		for run, samples := range slices.Collect(slices.Chunk(speeds(r, pekkoName), samplesPerRun)) {
 			if run == len(ratiosByRun) {
 				ratiosByRun = append(ratiosByRun, nil)
 			}
@@ -110,10 +121,7 @@ func describeMean(rows []compare.Row, samplesPerRun int) string {
 	for _, ofRun := range ratiosByRun {
 		means = append(means, geometricMean(ofRun))
 	}
-	lowest, highest := slices.Index(ratios, slices.Min(ratios)), slices.Index(ratios, slices.Max(ratios))
-	return fmt.Sprintf("%.2f times as fast (%.2f to %.2f over the runs); workloads: %d, lowest %s %.2f, highest %s %.2f",
-		geometricMean(ratios), slices.Min(means), slices.Max(means), len(rows),
-		rows[lowest].ID, ratios[lowest], rows[highest].ID, ratios[highest])
+	return rangeCell(geometricMean(ratios), means)
 }
 
 // geometricMean is the right mean for ratios, because twice as fast and half as fast cancel out.

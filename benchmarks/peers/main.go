@@ -1,8 +1,8 @@
-// Command pekko compares the performance of idiomatic Troupe and Apache Pekko programs. It needs
-// Linux, a JDK of version 17 or newer, Maven and PostgreSQL. The README of the benchmarks explains
-// the method.
+// Command peers compares the performance of idiomatic programs for Troupe, Apache Pekko, Proto.Actor
+// and Hollywood. It needs Linux, a JDK of version 17 or newer, Maven and PostgreSQL. The README of
+// the benchmarks explains the method.
 //
-// The command drives both programs through the same protocol. Each takes the arguments ROLE GROUP
+// The command drives all programs through the same protocol. Each takes the arguments ROLE GROUP
 // WHERE, and runs until its standard input is closed:
 //
 //   - With the role "host", WHERE is the URL of a database. The process hosts the actors and prints
@@ -20,11 +20,11 @@
 // each has replied. Its only result, "started", is the number of entities that have started since
 // the previous input line.
 //
-// With -savina, the command runs the workloads of package savina instead, and needs no PostgreSQL.
-// Each has its own group, "savina/ID", with only a caller. OPERATIONS is the workload's size, and
-// the results are the time of the whole workload in seconds and the number of "retries".
+// Each workload of package savina has its own group, "savina/ID", with only a caller. OPERATIONS is
+// the workload's size, and the results are the time of the whole workload in seconds and the number
+// of "retries".
 //
-// Start reading with main.go, then deployment.go and troupe.go.
+// Start reading with main.go, then workload.go, deployment.go and package contender.
 package main
 
 import (
@@ -41,7 +41,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
-// These are the names of the two runtimes that are compared.
+// These are the names of the two runtimes that run every workload.
 const (
 	pekkoName  = "Pekko"
 	troupeName = "Troupe"
@@ -51,37 +51,37 @@ const (
 // subside.
 const maxWarmUp = 5 * time.Minute
 
-// contender describes how to start the benchmark program of one runtime: the executable, its
-// leading arguments and its extra environment variables.
-type contender struct {
-	name, program string
-	args, env     []string
+// program describes how to start one contender: its executable, its leading arguments and its extra
+// environment variables.
+type program struct {
+	name, path string
+	args, env  []string
 }
 
 type options struct {
 	compare.Flags
-	java, svg  string
-	savina     bool
-	warm       time.Duration
-	samples    int
-	kills      int
-	compilers  float64
-	postgres   *pgtest.Server
-	contenders []contender
-	load       *compare.LoadMeter
+	java, svg string
+	savina    bool
+	warm      time.Duration
+	samples   int
+	kills     int
+	compilers float64
+	postgres  *pgtest.Server
+	programs  map[string]program // by the name of the contender
+	load      *compare.LoadMeter
 }
 
 func main() {
 	o := options{load: compare.NewLoadMeter()}
-	o.Define("comma-separated workloads, such as L5,P, or big,sieve with -savina")
+	o.Define("comma-separated workloads, such as L5w,P,sieve")
 	flag.StringVar(&o.svg, "svg", "", "write a chart of the ratios to this file")
 	flag.StringVar(&o.java, "java", "java", "the program that runs Pekko")
-	flag.BoolVar(&o.savina, "savina", false, "run the workloads of the Savina suite instead of the usual ones")
-	flag.DurationVar(&o.warm, "warm", 10*time.Second, "with -savina, how long Pekko runs a workload before its first sample; three times as long for fibonacci and cobweb")
+	flag.BoolVar(&o.savina, "savina", false, "run only the workloads of the Savina suite")
+	flag.DurationVar(&o.warm, "warm", 10*time.Second, "how long Pekko runs a Savina workload before its first sample; three times as long for fibonacci and cobweb")
 	flag.IntVar(&o.samples, "samples", 3, "samples of every workload and contender in each run")
 	flag.IntVar(&o.kills, "kills", 0, "measure the gap after this many kills of a host, instead of the workloads; -only takes GP, GT and GD")
 	flag.Float64Var(&o.compilers, "compilers", 5, "repeat a sample in which Java's compilers took more than this percentage of the processor time")
-	os.Exit(o.Main("pekko", o.do))
+	os.Exit(o.Main("peers", o.do))
 }
 
 func (o *options) do() error {
@@ -94,28 +94,25 @@ func (o *options) do() error {
 	if o.samples < 1 || o.compilers <= 0 {
 		return errors.New("-samples and -compilers must be above zero")
 	}
-	available := workloads()
-	if o.savina {
-		available = savinaWorkloads(o.Scale)
+	available := savinaWorkloads(o.Scale)
+	if !o.savina {
+		available = append(workloads(), available...)
 	}
 	all, err := compare.Chosen(available, o.Only, func(w workload) string { return w.id })
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "pekko")
+	dir, err := os.MkdirTemp("", "peers")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	pekko, err := buildPekko(o.java, dir, "3g")
-	if err != nil {
-		return err
+	o.programs = map[string]program{}
+	for _, name := range contendersOf(all) {
+		if o.programs[name], err = o.build(name, dir); err != nil {
+			return err
+		}
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	o.contenders = []contender{pekko, {name: troupeName, program: self, env: []string{"GOMEMLIMIT=3GiB"}}}
 	if slices.ContainsFunc(all, func(w workload) bool { return w.group.isStored() }) {
 		o.postgres, err = pgtest.Start(pgtest.Options{Durable: true})
 		if err != nil {
@@ -130,26 +127,39 @@ func (o *options) do() error {
 	return o.report(measured)
 }
 
-// report prints the results, and writes the chart if -svg requests one.
-func (o *options) report(all []measurement) error {
-	rows := rowsOf(all)
-	if o.svg != "" {
-		if err := os.WriteFile(o.svg, chart(rows), 0o644); err != nil {
-			return err
-		}
+// build returns the program of the named contender. It may write to the temporary folder dir.
+func (o *options) build(name, dir string) (program, error) {
+	switch name {
+	case pekkoName:
+		return buildPekko(o.java, dir, "3g")
+	case troupeName:
+		self, err := os.Executable()
+		return program{name: troupeName, path: self, env: goEnv}, err
 	}
-	if err := table(os.Stdout, rows); err != nil {
-		return err
-	}
-	if o.savina {
-		printSavinaSummary(os.Stdout, all, o.samples)
-	}
-	fmt.Println(o.load.Summary())
-	return nil
+	return buildGoPeer(name, dir)
 }
 
-// measureGroup measures the given workloads on Troupe and Pekko. The workloads must belong to one
-// [group], because they share processes.
+// report prints the results, and writes the chart if -svg requests one.
+func (o *options) report(all []measurement) error {
+	others, suite := splitSavina(all)
+	if len(others) > 0 {
+		printTable(os.Stdout, rowsOf(others))
+		fmt.Println()
+	}
+	if len(suite) > 0 {
+		printSavina(os.Stdout, suite, o.samples)
+		fmt.Println()
+	}
+	printHeadlines(os.Stdout, all, o.samples)
+	fmt.Println("\n" + o.load.Summary())
+	if o.svg == "" {
+		return nil
+	}
+	return os.WriteFile(o.svg, chart(rowsOf(all)), 0o644)
+}
+
+// measureGroup measures the given workloads. They must belong to one [group], because they share
+// processes.
 func (o *options) measureGroup(all []workload) (measured []measurement, err error) {
 	got := map[string]results{}
 	for _, w := range all {
@@ -166,28 +176,28 @@ func (o *options) measureGroup(all []workload) (measured []measurement, err erro
 	return measured, nil
 }
 
-// run starts Troupe and Pekko in new processes with new databases. It samples each workload in all
-// on the two alternately, and adds the results to got.
+// run starts the contenders in new processes with new databases. It samples each workload in all on
+// its contenders in turn, and adds the results to got.
 func (o *options) run(all []workload, got map[string]results) (err error) {
-	var running []*deployment
-	for _, c := range o.contenders {
-		d := &deployment{contender: c}
+	running := map[string]*deployment{}
+	for _, name := range contendersOf(all) {
+		d := &deployment{program: o.programs[name]}
 		defer func() { err = errors.Join(err, d.stop()) }()
 		if err := o.deploy(d, all[0].group); err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
+			return fmt.Errorf("%s: %w", name, err)
 		}
-		running = append(running, d)
+		running[name] = d
 	}
 	for _, w := range all {
 		w = w.scaled(o.Scale)
 		stopWatching := o.load.Watch(w.id)
 		for i := range o.samples {
-			for _, d := range running {
-				figures, err := o.sample(d, w, i == 0)
+			for _, name := range w.contenders() {
+				figures, err := o.sample(running[name], w, i == 0)
 				if err != nil {
-					return fmt.Errorf("%s of %s: %w", w.id, d.name, err)
+					return fmt.Errorf("%s of %s: %w", w.id, name, err)
 				}
-				got[w.id][d.name] = append(got[w.id][d.name], figures)
+				got[w.id][name] = append(got[w.id][name], figures)
 			}
 		}
 		stopWatching()

@@ -1,7 +1,7 @@
 // Package savina holds 18 workloads of the Savina benchmark suite for Troupe. The Java files in this
 // folder have the same actors and messages for Apache Pekko. To compare the two, run:
 //
-//	go run ./benchmarks/pekko -savina
+//	go run ./benchmarks/peers -savina
 //
 // The suite is the work of Shams Imam and Vivek Sarkar: "Savina - An Actor Benchmark Suite", AGERE
 // 2014. The programs here were written anew. Their sizes differ from the suite's, most of them

@@ -11,10 +11,9 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/counter"
 )
 
-func TestTheBareChannelNeedsNoActorAndLeavesNoGoroutine(t *testing.T) {
+func TestTheBareChannelLeavesNoGoroutine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var withoutTroupe node
-		require.NoError(t, withoutTroupe.operations("L5", "")(bareChannelID, 100))
+		require.NoError(t, asksOverChannel(100))
 	})
 }
 

@@ -1,6 +1,9 @@
 package main
 
-import "github.com/troupe-go/troupe/benchmarks/internal/counter"
+import (
+	"github.com/troupe-go/troupe/benchmarks/internal/counter"
+	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
+)
 
 // bareChannelID identifies the workload whose Go side doesn't use Troupe. It shows how much of the
 // time of a blocking ask (L5) any Go program spends on the context and on switching goroutines.
@@ -23,7 +26,8 @@ func asksOverChannel(asks int) error {
 		}
 	}()
 	for i := range asks {
-		if _, err := askOverChannel(requests, counter.Question{N: i}); err != nil {
+		answer, err := askOverChannel(requests, counter.Question{N: i})
+		if err := contender.Expect(i)(answer.N, err); err != nil {
 			return err
 		}
 	}

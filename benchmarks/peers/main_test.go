@@ -2,12 +2,11 @@ package main
 
 import (
 	"fmt"
-	"io"
+	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -56,7 +55,7 @@ func TestTheAskThenWorkloadMakesEveryAskAndReportsAFailure(t *testing.T) {
 		var questions atomic.Int64
 		n.counter, err = actor.SpawnTyped(n.System(), "tally", func() actor.Receiver[any] { return tally{counter.New(), &questions} })
 		require.NoError(t, err)
-		require.NoError(t, n.operations("L5", "")("L5t", 100))
+		require.NoError(t, n.asksFromActor(100))
 		require.EqualValues(t, 100, questions.Load())
 
 		n.counter = actor.Ref[any]{}
@@ -75,34 +74,72 @@ func TestARollCallCountsTheEntitiesThatAreNew(t *testing.T) {
 	require.Equal(t, "ready\n{\"started\":3}\n{\"started\":2}\n", out.String())
 }
 
-func TestAStallCountsForEveryCallThatItDelays(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		stall := 100 * time.Millisecond // a stall of the generator before the second call
-		sleep := func(d time.Duration) {
-			time.Sleep(d + stall)
-			stall = 0
-		}
-		got, err := openLoop(1000, 1000, sleep, func(int) error {
-			time.Sleep(5 * time.Millisecond) // longer than the interval
-			return nil
-		})
+func TestTheGoPeersRunTheirWorkloads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it builds the peers' programs")
+	}
+	dir := t.TempDir()
+	for _, name := range slices.DeleteFunc(contendersOf(workloads()), func(name string) bool { return name == pekkoName || name == troupeName }) {
+		peer, err := buildGoPeer(name, dir)
 		require.NoError(t, err)
-		require.Equal(t, compare.Figures{"p50": 0.005, "p99": 0.095, "p99.9": 0.104}, got)
-	})
+		for _, w := range workloads() {
+			if !slices.Contains(w.goPeers, name) {
+				continue
+			}
+			t.Run(name+", "+w.id, func(t *testing.T) {
+				d := &deployment{program: peer}
+				defer func() { require.NoError(t, d.stop()) }()
+				require.NoError(t, d.start(w.group, "-"))
+				w.operations = 10
+				for range 2 {
+					figures, err := d.runWorkload(w)
+					require.NoError(t, err)
+					require.NotEmpty(t, figures)
+				}
+			})
+		}
+	}
 }
 
-func TestAFailedCallFailsAnOpenLoop(t *testing.T) {
-	_, err := openLoop(1, 1, time.Sleep, func(int) error { return io.ErrClosedPipe })
-	require.ErrorIs(t, err, io.ErrClosedPipe)
+// samplesOf returns one sample for each time.
+func samplesOf(figure string, seconds ...float64) (all []compare.Figures) {
+	for _, s := range seconds {
+		all = append(all, compare.Figures{"": 1, "p50": 1, "p99": 1, "p99.9": 1})
+		all[len(all)-1][figure] = s
+	}
+	return all
 }
 
 func TestTheTableHasTheRangeOfThePairedRatios(t *testing.T) {
 	w := workload{id: "X", what: "asks", unit: "ms", rate: 1}
-	sample := func(seconds float64) compare.Figures { return compare.Figures{"p50": 1, "p99": seconds, "p99.9": 1} }
-	rows := w.rows(results{pekkoName: {sample(2), sample(8), sample(3)}, troupeName: {sample(1), sample(2), sample(6)}})
 	var out strings.Builder
-	require.NoError(t, table(&out, rows))
-	require.Regexp(t, `X +asks, p99 +2000 +3000 +ms +2.00 +0.50 to 4.00`, out.String())
+	printTable(&out, w.rows(results{pekkoName: samplesOf("p99", 2, 8, 3), troupeName: samplesOf("p99", 1, 2, 6)}))
+	require.Contains(t, out.String(), "| X | asks, p99 | ms | 2000 | 3000 |  |  | 2.0 (0.50 to 4.0) |  |\n")
+}
+
+func TestTroupeIsComparedWithTheBestVariantOfTheBetterPeer(t *testing.T) {
+	samples := results{
+		pekkoName: samplesOf("", 10e-6), troupeName: samplesOf("", 4e-6),
+		protoDefault: samplesOf("", 8e-6), protoBounded: samplesOf("", 2e-6), hollywoodDefault: samplesOf("", 5e-6),
+	}
+	for unit, figures := range map[string]string{"µs": "4.00 | 10.0 | 2.00 (bounded) | 5.00", "k/s": "250 | 100 | 500 (bounded) | 200"} {
+		m := measurement{workload{id: "L1", group: "L1", unit: unit, goPeers: []string{protoDefault, protoBounded, hollywoodDefault}}, samples}
+		const ratios = " | 2.5 (2.5 to 2.5) | **0.50** (0.50 to 0.50) |\n"
+		var out strings.Builder
+		printTable(&out, m.rows(samples))
+		printHeadlines(&out, []measurement{m}, 1)
+		require.Contains(t, out.String(), figures+ratios)
+		require.Contains(t, out.String(), "| local tells"+ratios)
+	}
+}
+
+func TestTheProjectsReadmeHasTheRowsThatTheCommandPrints(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	require.NoError(t, err)
+	for _, h := range headlines {
+		require.True(t, slices.ContainsFunc(workloads(), func(w workload) bool { return w.id == h.id }), h.id)
+		require.Contains(t, string(readme), "\n| "+h.label+" | ")
+	}
 }
 
 func TestALongerBarIsFasterWhateverTheUnit(t *testing.T) {

@@ -13,9 +13,9 @@ var sources embed.FS
 
 // buildPekko fetches Pekko from Maven Central, and compiles its workloads in dir. heap is the size
 // of each process's heap, such as "3g".
-func buildPekko(java, dir, heap string) (contender, error) {
+func buildPekko(java, dir, heap string) (program, error) {
 	if err := os.CopyFS(dir, sources); err != nil {
-		return contender{}, err
+		return program{}, err
 	}
 	classPath := dir + string(os.PathListSeparator) + filepath.Join(dir, "libs", "*")
 	for _, step := range []*exec.Cmd{
@@ -25,11 +25,11 @@ func buildPekko(java, dir, heap string) (contender, error) {
 	} {
 		step.Dir = dir
 		if out, err := step.CombinedOutput(); err != nil {
-			return contender{}, fmt.Errorf("build Pekko's workloads, which needs Maven and a JDK: %s: %w\n%s", step.Args[0], err, out)
+			return program{}, fmt.Errorf("build Pekko's workloads, which needs Maven and a JDK: %s: %w\n%s", step.Args[0], err, out)
 		}
 	}
-	return contender{
-		name: pekkoName, program: java,
+	return program{
+		name: pekkoName, path: java,
 		args: []string{
 			"-XX:+UseParallelGC", "-Xms" + heap, "-Xmx" + heap, "-XX:+AlwaysPreTouch", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
 			// Keep the compiler threads alive, because the CPU time of an exited thread can't be

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/benchmarks/pekko/savina"
+	"github.com/troupe-go/troupe/benchmarks/peers/savina"
 )
 
 func ExampleWorkload_Run() {

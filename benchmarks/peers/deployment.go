@@ -16,10 +16,9 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 )
 
-// deployment holds the running processes and the database of one of the compared runtimes, Troupe
-// or Pekko.
+// deployment holds the running processes and the database of one of the compared runtimes.
 type deployment struct {
-	contender
+	program
 	database *database.Database // nil if the workloads need no database
 	// processes lists the child processes: first those that host actors, and last the one that
 	// generates the load.
@@ -45,7 +44,7 @@ func (d *deployment) start(g group, where string) (err error) {
 // add starts a process with the given role and waits for its first line of output, which it
 // returns. For a host, that line is its address.
 func (d *deployment) add(role string, g group, where string) (string, error) {
-	p, err := startProcess(d.contender, role, string(g), where)
+	p, err := startProcess(d.program, role, string(g), where)
 	if err != nil {
 		return "", err
 	}
@@ -57,6 +56,11 @@ func (d *deployment) add(role string, g group, where string) (string, error) {
 	return line, nil
 }
 
+// shortestSample is the time for which one sample repeats a short workload. /proc counts processor
+// time in ticks of 10 ms, so in a single run of 70 ms, one tick of the JIT compilers would already
+// exceed -compilers, and luck would decide whether the sample counts.
+const shortestSample = 400 * time.Millisecond
+
 // measure takes one sample of w and returns its results. compiling is the percentage of the
 // deployment's CPU time that the JVM's JIT compilers used meanwhile.
 func (d *deployment) measure(w workload) (figures compare.Figures, compiling float64, err error) {
@@ -64,11 +68,7 @@ func (d *deployment) measure(w workload) (figures compare.Figures, compiling flo
 	if err != nil {
 		return nil, 0, err
 	}
-	var shortest time.Duration
-	if w.group.isSavina() {
-		shortest = shortestSavinaSample
-	}
-	figures, err = d.repeatWorkload(w, shortest)
+	figures, err = d.repeatWorkload(w, shortestSample)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -100,8 +100,8 @@ func repeatFor(least time.Duration, run func() (compare.Figures, error)) (compar
 	return total, nil
 }
 
-// usage returns the total CPU time that the deployment's Troupe or Pekko processes have used,
-// excluding the database server.
+// usage returns the total CPU time that the deployment's processes have used, excluding the
+// database server.
 func (d *deployment) usage() (compare.Usage, error) {
 	var pids []int
 	for _, p := range d.processes {
@@ -147,8 +147,8 @@ type process struct {
 	output *bufio.Reader
 }
 
-func startProcess(c contender, args ...string) (*process, error) {
-	cmd := exec.Command(c.program, slices.Concat(c.args, args)...)
+func startProcess(c program, args ...string) (*process, error) {
+	cmd := exec.Command(c.path, slices.Concat(c.args, args)...)
 	cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), c.env...)
 	input, err := cmd.StdinPipe()
 	if err != nil {

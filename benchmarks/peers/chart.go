@@ -24,7 +24,7 @@ func chart(rows []compare.Row) []byte {
 	rows = slices.DeleteFunc(slices.Clone(rows), func(r compare.Row) bool { return r.ID == bareChannelID })
 	most := 1.0
 	for _, r := range rows {
-		most = max(most, median(speeds(r)))
+		most = max(most, median(speeds(r, pekkoName)))
 	}
 	bottom := chartHead + chartLine*len(rows)
 	var out bytes.Buffer
@@ -34,10 +34,10 @@ func chart(rows []compare.Row) []byte {
 	out.WriteString(`@media(prefers-color-scheme:dark){text{fill:#ddd}rect{fill:#6fa3d8}}</style>`)
 	fmt.Fprintf(&out, `<text x="%d" y="22">Troupe's speed as a multiple of Pekko's</text>`, chartLeft)
 	for i, r := range rows {
-		y, length := chartHead+i*chartLine, median(speeds(r))/most*chartWidth
+		y, length := chartHead+i*chartLine, median(speeds(r, pekkoName))/most*chartWidth
 		fmt.Fprintf(&out, `<text x="%d" y="%d" text-anchor="end">%s</text>`, chartLeft-8, y+15, html.EscapeString(r.ID+" "+r.What))
 		fmt.Fprintf(&out, `<rect x="%d" y="%d" width="%.1f" height="%d"/>`, chartLeft, y, length, chartLine-6)
-		fmt.Fprintf(&out, `<text x="%.1f" y="%d">%.2f</text>`, chartLeft+length+6, y+15, median(speeds(r)))
+		fmt.Fprintf(&out, `<text x="%.1f" y="%d">%.2f</text>`, chartLeft+length+6, y+15, median(speeds(r, pekkoName)))
 	}
 	x := chartLeft + chartWidth/most
 	fmt.Fprintf(&out, `<line x1="%.1f" y1="%d" x2="%.1f" y2="%d" stroke-dasharray="4 3"/></svg>`+"\n", x, chartHead-6, x, bottom)

@@ -48,26 +48,23 @@ func withRatios(id string, ratios ...float64) measurement {
 	return m
 }
 
-func TestTheSavinaSummaryHasTheMeansTheirRangesAndTheRetries(t *testing.T) {
+func TestTheSavinaTableHasTheMeanItsRangeAndTheRetries(t *testing.T) {
 	var out strings.Builder
 	// There are three runs of three samples. The medians of the runs are 2, 8 and 18 for big.
-	printSavinaSummary(&out, []measurement{
+	printSavina(&out, []measurement{
 		withRatios("big", 1, 2, 99, 8, 8, 8, 18, 18, 1),
 		withRatios("sieve", 0.5, 0.5, 0.5, 0.1, 0.5, 7, 0.5, 0.5, 0.5),
 		withRatios(barber, 0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 0.25, 0.25),
 	}, 3)
-	require.Equal(t, `geometric mean without barber: 2.00 times as fast (1.00 to 3.00 over the runs); workloads: 2, lowest sieve 0.50, highest big 8.00
-geometric mean with barber: 1.00 times as fast (0.63 to 1.31 over the runs); workloads: 3, lowest barber 0.25, highest big 8.00
-retries of barber (customers turned away): Troupe 400 (0 to 800), Pekko 0 (0 to 0)
-`, out.String())
+	require.Contains(t, out.String(), "| sieve |  | 1000 | 500 | **0.50** (0.10 to 7.0) |\n")
+	require.Contains(t, out.String(), "| geometric mean without barber |  |  |  | 2.0 (1.0 to 3.0) |\n")
+	require.Contains(t, out.String(), "retries of barber (customers turned away): Troupe 400 (0 to 800), Pekko 0 (0 to 0)\n")
 }
 
-func TestTheSavinaSummaryOnlyHasMeansOfSelectedWorkloads(t *testing.T) {
-	var onlyBarber, noBarber strings.Builder
-	printSavinaSummary(&onlyBarber, []measurement{withRatios(barber, 2)}, 1)
-	require.NotContains(t, onlyBarber.String(), "without barber")
-	printSavinaSummary(&noBarber, []measurement{withRatios("big", 2)}, 1)
-	require.NotContains(t, noBarber.String(), "with barber")
+func TestBarberAloneHasNoMean(t *testing.T) {
+	var out strings.Builder
+	printSavina(&out, []measurement{withRatios(barber, 2)}, 1)
+	require.NotContains(t, out.String(), "mean")
 }
 
 func TestAShortWorkloadIsRepeatedAndAveraged(t *testing.T) {

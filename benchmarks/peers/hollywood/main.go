@@ -1,0 +1,188 @@
+// Command hollywood runs the workloads of the command peers on Hollywood. The variants differ in the
+// first size of an inbox, which grows as needed: "default" (1,024 messages), "small" (2) and
+// "large" (65,536).
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/anthdm/hollywood/actor"
+	"github.com/anthdm/hollywood/remote"
+	"google.golang.org/protobuf/types/known/typepb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
+)
+
+func main() { os.Exit(contender.Main(start)) }
+
+// A message between processes must be a Protocol Buffer. These two have the right fields, and need
+// no generated code here.
+type (
+	note   = typepb.EnumValue
+	number = wrapperspb.Int64Value
+)
+
+// The messages within a process are plain structs, which are cheaper.
+type (
+	tick        struct{ N int }
+	localNumber struct{ N int64 }
+)
+
+type counter struct{ told int64 }
+
+func newCounter() actor.Receiver { return &counter{} }
+
+func (c *counter) Receive(ctx *actor.Context) {
+	switch m := ctx.Message().(type) {
+	case tick, *note:
+		c.told++
+	case *number:
+		ctx.Respond(&number{Value: c.told + m.Value})
+	case localNumber:
+		ctx.Respond(localNumber{c.told + m.N})
+	case *sync.WaitGroup:
+		m.Done()
+	}
+}
+
+// peer implements [contender.Peer].
+type peer struct {
+	engine *actor.Engine
+	inbox  actor.OptFunc
+}
+
+func start(variant string) (contender.Peer, error) {
+	size, ok := map[string]int{"default": 1024, "small": 2, "large": 1 << 16}[variant]
+	if !ok {
+		return nil, fmt.Errorf("there is no variant %q", variant)
+	}
+	slog.SetLogLoggerLevel(slog.LevelError)
+	engine, err := actor.NewEngine(actor.NewEngineConfig())
+	return &peer{engine: engine, inbox: actor.WithInboxSize(size)}, err
+}
+
+// listen replaces the engine with one that has remoting. It chooses a free port first, because an
+// engine can't report the port that it has got.
+func (p *peer) listen() error {
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	if err := free.Close(); err != nil {
+		return err
+	}
+	p.engine, err = actor.NewEngine(actor.NewEngineConfig().WithRemote(remote.New(free.Addr().String(), remote.NewConfig())))
+	return err
+}
+
+func (p *peer) Host(string) (string, error) {
+	if err := p.listen(); err != nil {
+		return "", err
+	}
+	p.engine.Spawn(newCounter, "counter", actor.WithID("1"), p.inbox)
+	return p.engine.Address(), nil
+}
+
+func (p *peer) Entities(string) (contender.AskEntity, error) {
+	return nil, errors.New("in Hollywood, a first message doesn't start an actor, so it has no entities")
+}
+
+func (p *peer) Counter(host string) (contender.Counter, error) {
+	c := &counterClient{isLocal: host == ""}
+	oneWay := func(i int) any { return tick{i} }
+	if c.isLocal {
+		c.counter = p.engine.Spawn(newCounter, "counter", p.inbox)
+	} else {
+		if err := p.listen(); err != nil {
+			return nil, err
+		}
+		c.counter = actor.NewPID(host, "counter/1")
+		oneWay = func(i int) any { return &note{Number: int32(i), Name: contender.Text} }
+	}
+	c.engine = p.engine
+	c.sender = p.engine.SpawnFunc(func(ctx *actor.Context) {
+		if question, ok := ctx.Message().(*number); ok {
+			for i := range int(question.Value) {
+				c.engine.Send(c.counter, oneWay(i)) // cheaper than ctx.Send, which names the sender
+			}
+			c.engine.SendWithSender(c.counter, question, ctx.Sender())
+		}
+	}, "sender")
+	return c, nil
+}
+
+// counterClient implements [contender.Counter].
+type counterClient struct {
+	engine          *actor.Engine
+	counter, sender *actor.PID
+	isLocal         bool
+}
+
+// lostAfter is the timeout of the first attempt of an ask.
+const lostAfter = 2 * time.Second
+
+// Ask makes a second attempt after a missing or wrong answer. Hollywood names each request by a
+// random number of 31 bits, so with 64 askers, about one in 30 million shares its name with another.
+func (c *counterClient) Ask(n int) (int, error) {
+	if got, err := valueOf(c.engine.Request(c.counter, c.question(n), lostAfter).Result()); err == nil && got == n {
+		return got, nil
+	}
+	fmt.Fprintln(os.Stderr, "Hollywood: repeating an ask after a missing or wrong answer")
+	return valueOf(c.engine.Request(c.counter, c.question(n), contender.Timeout).Result())
+}
+
+func (c *counterClient) Tell(n int) (int, error) {
+	return valueOf(c.engine.Request(c.sender, &number{Value: int64(n)}, contender.Timeout).Result())
+}
+
+// question returns the cheapest question with the number n that can reach the counter.
+func (c *counterClient) question(n int) any {
+	if c.isLocal {
+		return localNumber{int64(n)}
+	}
+	return &number{Value: int64(n)}
+}
+
+// valueOf returns the number in an answer.
+func valueOf(answer any, err error) (int, error) {
+	if local, ok := answer.(localNumber); ok {
+		return int(local.N), err
+	}
+	n, _ := answer.(*number) // any other answer counts as 0, and so fails the check of the result
+	return int(n.GetValue()), err
+}
+
+func (p *peer) PingPong(rounds int) (int, error) {
+	last := make(chan int, 1)
+	var ping *actor.PID
+	pong := p.engine.SpawnFunc(func(ctx *actor.Context) {
+		if _, ok := ctx.Message().(tick); ok {
+			p.engine.Send(ping, ctx.Message())
+		}
+	}, "pong", p.inbox)
+	ping = p.engine.SpawnFunc(func(ctx *actor.Context) {
+		if ball, ok := ctx.Message().(tick); ok && ball.N < rounds {
+			p.engine.Send(pong, tick{ball.N + 1})
+		} else if ok {
+			last <- ball.N
+		}
+	}, "ping", p.inbox)
+	p.engine.Send(ping, tick{})
+	return <-last, nil
+}
+
+func (p *peer) Spawn(greeted *sync.WaitGroup) (func() error, error) {
+	pid := p.engine.Spawn(newCounter, "counter", p.inbox)
+	p.engine.Send(pid, greeted)
+	return func() error {
+		<-p.engine.Poison(pid).Done()
+		return nil
+	}, nil
+}

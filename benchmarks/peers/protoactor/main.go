@@ -1,0 +1,162 @@
+// Command protoactor runs the workloads of the command peers on Proto.Actor. The variants are its
+// three mailboxes: "default", "lock-free" and "bounded". Proto.Actor's own benchmarks use the bounded
+// one, which makes senders wait.
+package main
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/remote"
+	"google.golang.org/protobuf/types/known/typepb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
+)
+
+func main() { os.Exit(contender.Main(start)) }
+
+// A message between processes must be a Protocol Buffer. These two have the right fields, and need
+// no generated code here.
+type (
+	note   = typepb.EnumValue
+	number = wrapperspb.Int64Value
+)
+
+// The messages within a process are plain structs, which are cheaper.
+type (
+	tick        struct{ N int }
+	localNumber struct{ N int64 }
+)
+
+type counter struct{ told int64 }
+
+func (c *counter) Receive(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case tick, *note:
+		c.told++
+	case *number:
+		ctx.Respond(&number{Value: c.told + m.Value})
+	case localNumber:
+		ctx.Respond(localNumber{c.told + m.N})
+	case *sync.WaitGroup:
+		m.Done()
+	}
+}
+
+// peer implements [contender.Peer].
+type peer struct {
+	sys      *actor.ActorSystem
+	mailbox  actor.PropsOption
+	counters *actor.Props
+}
+
+func start(variant string) (contender.Peer, error) {
+	mailboxes := map[string]actor.MailboxProducer{"default": actor.Unbounded(), "lock-free": actor.UnboundedLockfree(), "bounded": actor.Bounded(8192)}
+	if mailboxes[variant] == nil {
+		return nil, fmt.Errorf("there is no variant %q", variant)
+	}
+	enlargeNewStacks()
+	onlyErrors := func(*actor.ActorSystem) *slog.Logger {
+		return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
+	}
+	p := &peer{sys: actor.NewActorSystem(actor.WithLoggerFactory(onlyErrors)), mailbox: actor.WithMailbox(mailboxes[variant])}
+	p.counters = actor.PropsFromProducer(func() actor.Actor { return &counter{} }, p.mailbox)
+	return p, nil
+}
+
+func onLoopback() *remote.Config { return remote.Configure("127.0.0.1", 0) }
+
+func (p *peer) spawn(receive actor.ReceiveFunc) *actor.PID {
+	return p.sys.Root.Spawn(actor.PropsFromFunc(receive, p.mailbox))
+}
+
+func (p *peer) Host(group string) (string, error) {
+	if group == contender.EntityGroup {
+		return p.hostEntities(), nil
+	}
+	remote.NewRemote(p.sys, onLoopback()).Start()
+	_, err := p.sys.Root.SpawnNamed(p.counters, "counter")
+	return p.sys.Address(), err
+}
+
+func (p *peer) Counter(host string) (contender.Counter, error) {
+	c := &counterClient{root: p.sys.Root, isLocal: host == ""}
+	oneWay := func(i int) any { return tick{i} }
+	if c.isLocal {
+		c.counter = p.sys.Root.Spawn(p.counters)
+	} else {
+		remote.NewRemote(p.sys, onLoopback()).Start()
+		c.counter = actor.NewPID(host, "counter")
+		oneWay = func(i int) any { return &note{Number: int32(i), Name: contender.Text} }
+	}
+	c.sender = p.spawn(func(ctx actor.Context) {
+		if question, ok := ctx.Message().(*number); ok {
+			for i := range int(question.Value) {
+				ctx.Send(c.counter, oneWay(i))
+			}
+			ctx.Forward(c.counter)
+		}
+	})
+	return c, nil
+}
+
+// counterClient implements [contender.Counter].
+type counterClient struct {
+	root            *actor.RootContext
+	counter, sender *actor.PID
+	isLocal         bool
+}
+
+func (c *counterClient) Ask(n int) (int, error) {
+	return valueOf(c.root.RequestFuture(c.counter, c.question(n), contender.Timeout).Result())
+}
+
+func (c *counterClient) Tell(n int) (int, error) {
+	return valueOf(c.root.RequestFuture(c.sender, &number{Value: int64(n)}, contender.Timeout).Result())
+}
+
+// question returns the cheapest question with the number n that can reach the counter.
+func (c *counterClient) question(n int) any {
+	if c.isLocal {
+		return localNumber{int64(n)}
+	}
+	return &number{Value: int64(n)}
+}
+
+// valueOf returns the number in an answer.
+func valueOf(answer any, err error) (int, error) {
+	if local, ok := answer.(localNumber); ok {
+		return int(local.N), err
+	}
+	n, _ := answer.(*number) // any other answer counts as 0, and so fails the check of the result
+	return int(n.GetValue()), err
+}
+
+func (p *peer) PingPong(rounds int) (int, error) {
+	last := make(chan int, 1)
+	var ping *actor.PID
+	pong := p.spawn(func(ctx actor.Context) {
+		if _, ok := ctx.Message().(tick); ok {
+			ctx.Send(ping, ctx.Message())
+		}
+	})
+	ping = p.spawn(func(ctx actor.Context) {
+		if ball, ok := ctx.Message().(tick); ok && ball.N < rounds {
+			ctx.Send(pong, tick{ball.N + 1})
+		} else if ok {
+			last <- ball.N
+		}
+	})
+	p.sys.Root.Send(ping, tick{})
+	return <-last, nil
+}
+
+func (p *peer) Spawn(greeted *sync.WaitGroup) (func() error, error) {
+	pid := p.sys.Root.Spawn(p.counters)
+	p.sys.Root.Send(pid, greeted)
+	return func() error { return p.sys.Root.StopFuture(pid).Wait() }, nil
+}
