@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270104171418-8200c361d7be
+	github.com/troupe-go/troupe v0.0.0-20270105093143-cde755a78d09
 	google.golang.org/protobuf v1.36.12
 )
 
