@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/counter"
+	"github.com/troupe-go/troupe/internal/testing/short"
 )
 
 func TestTroupesWorkloadsWithoutADatabaseRun(t *testing.T) {
@@ -75,9 +76,7 @@ func TestARollCallCountsTheEntitiesThatAreNew(t *testing.T) {
 }
 
 func TestTheGoPeersRunTheirWorkloads(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds the peers' programs")
-	}
+	short.Skip(t, "it builds the peers' programs")
 	dir := t.TempDir()
 	for _, name := range slices.DeleteFunc(contendersOf(workloads()), func(name string) bool { return name == pekkoName || name == troupeName }) {
 		peer, err := buildGoPeer(name, dir)

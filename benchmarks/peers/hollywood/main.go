@@ -10,30 +10,17 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/anthdm/hollywood/actor"
 	"github.com/anthdm/hollywood/remote"
-	"google.golang.org/protobuf/types/known/typepb"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
+	"github.com/troupe-go/troupe/benchmarks/peers/internal/message"
 )
 
 func main() { os.Exit(contender.Main(start)) }
-
-// A message between processes must be a Protocol Buffer. These two have the right fields, and need
-// no generated code here.
-type (
-	note   = typepb.EnumValue
-	number = wrapperspb.Int64Value
-)
-
-// The messages within a process are plain structs, which are cheaper.
-type (
-	tick        struct{ N int }
-	localNumber struct{ N int64 }
-)
 
 type counter struct{ told int64 }
 
@@ -41,12 +28,12 @@ func newCounter() actor.Receiver { return &counter{} }
 
 func (c *counter) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
-	case tick, *note:
+	case message.Tick, *message.Note:
 		c.told++
-	case *number:
-		ctx.Respond(&number{Value: c.told + m.Value})
-	case localNumber:
-		ctx.Respond(localNumber{c.told + m.N})
+	case *message.Number:
+		ctx.Respond(&message.Number{Value: c.told + m.Value})
+	case message.LocalNumber:
+		ctx.Respond(message.LocalNumber{N: c.told + m.N})
 	case *sync.WaitGroup:
 		m.Done()
 	}
@@ -68,18 +55,28 @@ func start(variant string) (contender.Peer, error) {
 	return &peer{engine: engine, inbox: actor.WithInboxSize(size)}, err
 }
 
-// listen replaces the engine with one that has remoting. It chooses a free port first, because an
-// engine can't report the port that it has got.
-func (p *peer) listen() error {
+// listen replaces the engine with one that has remoting. An engine can't report the port that it has
+// got, so listen must choose a free one first. Another process may take that port before the engine
+// does, and then listen tries another.
+func (p *peer) listen() (err error) {
+	const attempts = 5
+	for range attempts {
+		if p.engine, err = engineOnFreePort(); !errors.Is(err, syscall.EADDRINUSE) {
+			break
+		}
+	}
+	return err
+}
+
+func engineOnFreePort() (*actor.Engine, error) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := free.Close(); err != nil {
-		return err
+		return nil, err
 	}
-	p.engine, err = actor.NewEngine(actor.NewEngineConfig().WithRemote(remote.New(free.Addr().String(), remote.NewConfig())))
-	return err
+	return actor.NewEngine(actor.NewEngineConfig().WithRemote(remote.New(free.Addr().String(), remote.NewConfig())))
 }
 
 func (p *peer) Host(string) (string, error) {
@@ -96,7 +93,7 @@ func (p *peer) Entities(string) (contender.AskEntity, error) {
 
 func (p *peer) Counter(host string) (contender.Counter, error) {
 	c := &counterClient{isLocal: host == ""}
-	oneWay := func(i int) any { return tick{i} }
+	oneWay := func(i int) any { return message.Tick{N: i} }
 	if c.isLocal {
 		c.counter = p.engine.Spawn(newCounter, "counter", p.inbox)
 	} else {
@@ -104,11 +101,11 @@ func (p *peer) Counter(host string) (contender.Counter, error) {
 			return nil, err
 		}
 		c.counter = actor.NewPID(host, "counter/1")
-		oneWay = func(i int) any { return &note{Number: int32(i), Name: contender.Text} }
+		oneWay = func(i int) any { return &message.Note{Number: int32(i), Name: contender.Text} }
 	}
 	c.engine = p.engine
 	c.sender = p.engine.SpawnFunc(func(ctx *actor.Context) {
-		if question, ok := ctx.Message().(*number); ok {
+		if question, ok := ctx.Message().(*message.Number); ok {
 			for i := range int(question.Value) {
 				c.engine.Send(c.counter, oneWay(i)) // cheaper than ctx.Send, which names the sender
 			}
@@ -131,50 +128,33 @@ const lostAfter = 2 * time.Second
 // Ask makes a second attempt after a missing or wrong answer. Hollywood names each request by a
 // random number of 31 bits, so with 64 askers, about one in 30 million shares its name with another.
 func (c *counterClient) Ask(n int) (int, error) {
-	if got, err := valueOf(c.engine.Request(c.counter, c.question(n), lostAfter).Result()); err == nil && got == n {
+	if got, err := message.ValueOf(c.engine.Request(c.counter, message.Question(n, c.isLocal), lostAfter).Result()); err == nil && got == n {
 		return got, nil
 	}
 	fmt.Fprintln(os.Stderr, "Hollywood: repeating an ask after a missing or wrong answer")
-	return valueOf(c.engine.Request(c.counter, c.question(n), contender.Timeout).Result())
+	return message.ValueOf(c.engine.Request(c.counter, message.Question(n, c.isLocal), contender.Timeout).Result())
 }
 
 func (c *counterClient) Tell(n int) (int, error) {
-	return valueOf(c.engine.Request(c.sender, &number{Value: int64(n)}, contender.Timeout).Result())
-}
-
-// question returns the cheapest question with the number n that can reach the counter.
-func (c *counterClient) question(n int) any {
-	if c.isLocal {
-		return localNumber{int64(n)}
-	}
-	return &number{Value: int64(n)}
-}
-
-// valueOf returns the number in an answer.
-func valueOf(answer any, err error) (int, error) {
-	if local, ok := answer.(localNumber); ok {
-		return int(local.N), err
-	}
-	n, _ := answer.(*number) // any other answer counts as 0, and so fails the check of the result
-	return int(n.GetValue()), err
+	return message.ValueOf(c.engine.Request(c.sender, &message.Number{Value: int64(n)}, contender.Timeout).Result())
 }
 
 func (p *peer) PingPong(rounds int) (int, error) {
 	last := make(chan int, 1)
 	var ping *actor.PID
 	pong := p.engine.SpawnFunc(func(ctx *actor.Context) {
-		if _, ok := ctx.Message().(tick); ok {
+		if _, ok := ctx.Message().(message.Tick); ok {
 			p.engine.Send(ping, ctx.Message())
 		}
 	}, "pong", p.inbox)
 	ping = p.engine.SpawnFunc(func(ctx *actor.Context) {
-		if ball, ok := ctx.Message().(tick); ok && ball.N < rounds {
-			p.engine.Send(pong, tick{ball.N + 1})
+		if ball, ok := ctx.Message().(message.Tick); ok && ball.N < rounds {
+			p.engine.Send(pong, message.Tick{N: ball.N + 1})
 		} else if ok {
 			last <- ball.N
 		}
 	}, "ping", p.inbox)
-	p.engine.Send(ping, tick{})
+	p.engine.Send(ping, message.Tick{})
 	return <-last, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
 
 	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
+	"github.com/troupe-go/troupe/benchmarks/peers/internal/message"
 )
 
 const kind = "counter"
@@ -22,7 +23,7 @@ func (p *peer) hostEntities() string {
 func (p *peer) Entities(host string) (contender.AskEntity, error) {
 	c := p.newCluster(soleMember(host))
 	c.StartClient()
-	return func(id string, n int) (int, error) { return valueOf(c.Request(id, kind, &number{Value: int64(n)})) }, nil
+	return func(id string, n int) (int, error) { return message.ValueOf(c.Request(id, kind, &message.Number{Value: int64(n)})) }, nil
 }
 
 func (p *peer) newCluster(member soleMember) *cluster.Cluster {

@@ -11,37 +11,23 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
-	"google.golang.org/protobuf/types/known/typepb"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
+	"github.com/troupe-go/troupe/benchmarks/peers/internal/message"
 )
 
 func main() { os.Exit(contender.Main(start)) }
-
-// A message between processes must be a Protocol Buffer. These two have the right fields, and need
-// no generated code here.
-type (
-	note   = typepb.EnumValue
-	number = wrapperspb.Int64Value
-)
-
-// The messages within a process are plain structs, which are cheaper.
-type (
-	tick        struct{ N int }
-	localNumber struct{ N int64 }
-)
 
 type counter struct{ told int64 }
 
 func (c *counter) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
-	case tick, *note:
+	case message.Tick, *message.Note:
 		c.told++
-	case *number:
-		ctx.Respond(&number{Value: c.told + m.Value})
-	case localNumber:
-		ctx.Respond(localNumber{c.told + m.N})
+	case *message.Number:
+		ctx.Respond(&message.Number{Value: c.told + m.Value})
+	case message.LocalNumber:
+		ctx.Respond(message.LocalNumber{N: c.told + m.N})
 	case *sync.WaitGroup:
 		m.Done()
 	}
@@ -85,16 +71,16 @@ func (p *peer) Host(group string) (string, error) {
 
 func (p *peer) Counter(host string) (contender.Counter, error) {
 	c := &counterClient{root: p.sys.Root, isLocal: host == ""}
-	oneWay := func(i int) any { return tick{i} }
+	oneWay := func(i int) any { return message.Tick{N: i} }
 	if c.isLocal {
 		c.counter = p.sys.Root.Spawn(p.counters)
 	} else {
 		remote.NewRemote(p.sys, onLoopback()).Start()
 		c.counter = actor.NewPID(host, "counter")
-		oneWay = func(i int) any { return &note{Number: int32(i), Name: contender.Text} }
+		oneWay = func(i int) any { return &message.Note{Number: int32(i), Name: contender.Text} }
 	}
 	c.sender = p.spawn(func(ctx actor.Context) {
-		if question, ok := ctx.Message().(*number); ok {
+		if question, ok := ctx.Message().(*message.Number); ok {
 			for i := range int(question.Value) {
 				ctx.Send(c.counter, oneWay(i))
 			}
@@ -112,46 +98,29 @@ type counterClient struct {
 }
 
 func (c *counterClient) Ask(n int) (int, error) {
-	return valueOf(c.root.RequestFuture(c.counter, c.question(n), contender.Timeout).Result())
+	return message.ValueOf(c.root.RequestFuture(c.counter, message.Question(n, c.isLocal), contender.Timeout).Result())
 }
 
 func (c *counterClient) Tell(n int) (int, error) {
-	return valueOf(c.root.RequestFuture(c.sender, &number{Value: int64(n)}, contender.Timeout).Result())
-}
-
-// question returns the cheapest question with the number n that can reach the counter.
-func (c *counterClient) question(n int) any {
-	if c.isLocal {
-		return localNumber{int64(n)}
-	}
-	return &number{Value: int64(n)}
-}
-
-// valueOf returns the number in an answer.
-func valueOf(answer any, err error) (int, error) {
-	if local, ok := answer.(localNumber); ok {
-		return int(local.N), err
-	}
-	n, _ := answer.(*number) // any other answer counts as 0, and so fails the check of the result
-	return int(n.GetValue()), err
+	return message.ValueOf(c.root.RequestFuture(c.sender, &message.Number{Value: int64(n)}, contender.Timeout).Result())
 }
 
 func (p *peer) PingPong(rounds int) (int, error) {
 	last := make(chan int, 1)
 	var ping *actor.PID
 	pong := p.spawn(func(ctx actor.Context) {
-		if _, ok := ctx.Message().(tick); ok {
+		if _, ok := ctx.Message().(message.Tick); ok {
 			ctx.Send(ping, ctx.Message())
 		}
 	})
 	ping = p.spawn(func(ctx actor.Context) {
-		if ball, ok := ctx.Message().(tick); ok && ball.N < rounds {
-			ctx.Send(pong, tick{ball.N + 1})
+		if ball, ok := ctx.Message().(message.Tick); ok && ball.N < rounds {
+			ctx.Send(pong, message.Tick{N: ball.N + 1})
 		} else if ok {
 			last <- ball.N
 		}
 	})
-	p.sys.Root.Send(ping, tick{})
+	p.sys.Root.Send(ping, message.Tick{})
 	return <-last, nil
 }
 
