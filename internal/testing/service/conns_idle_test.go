@@ -27,9 +27,12 @@ type idleServer struct {
 // serveIdle starts an idleServer on l. observe is called for each connection, one at a time.
 func serveIdle(t testing.TB, l net.Listener, observe func(net.Conn)) *idleServer {
 	s := &idleServer{entered: make(chan struct{})}
+	var observing sync.Mutex // handlers start in turn, but the race detector can't see an order that TCP imposes
 	s.Node = startWithSockets(t, troupe.Settings{}, func(n *troupe.Node) error {
 		return n.ServeConns(l, func(ctx context.Context, conn net.Conn) {
+			observing.Lock()
 			observe(conn)
+			observing.Unlock()
 			s.ended.Add(1)
 			context.AfterFunc(ctx, s.ended.Done)
 			s.entered <- struct{}{}
