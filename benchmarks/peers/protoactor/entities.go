@@ -23,7 +23,9 @@ func (p *peer) hostEntities() string {
 func (p *peer) Entities(host string) (contender.AskEntity, error) {
 	c := p.newCluster(soleMember(host))
 	c.StartClient()
-	return func(id string, n int) (int, error) { return message.ValueOf(c.Request(id, kind, &message.Number{Value: int64(n)})) }, nil
+	return func(id string, n int) (int, error) {
+		return message.ValueOf(c.Request(id, kind, &message.Number{Value: int64(n)}))
+	}, nil
 }
 
 func (p *peer) newCluster(member soleMember) *cluster.Cluster {
