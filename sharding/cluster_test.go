@@ -59,6 +59,7 @@ type world struct {
 	trouble []string
 	slow    time.Duration // how long a PostStop takes
 
+	mostAlive int // the largest size that alive has had; guarded by mu
 	rebalance time.Duration
 }
 
@@ -206,6 +207,7 @@ func (c *counter) PreStart(*actor.Context) error {
 	}
 	w.epochs[c.e.ID()] = c.e.Epoch()
 	w.alive[c.e.ID()] = c.node
+	w.mostAlive = max(w.mostAlive, len(w.alive))
 	w.lives[c.e.ID()]++
 	c.life = w.lives[c.e.ID()]
 	return nil

@@ -30,10 +30,13 @@ func TestEntitiesMaxPassivatesTheLeastRecentlyUsedAndLosesNoMessage(t *testing.T
 		for i := range 500 {
 			a.sh.Ref(fmt.Sprint(i % 15)).Tell(add{N: i})
 		}
-		synctest.Wait()
-		require.Equal(t, 10, a.sh.Stats().Entities)
+		// An entity that is evicted while it waits for its start may have to wait until the region's
+		// tick stops another one, so time must pass.
+		w.Until("every message is delivered", 5*time.Second, func() bool { return a.sh.Stats().Waiting == 0 })
+		require.LessOrEqual(t, a.sh.Stats().Entities, 10)
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		require.Equal(t, 10, w.mostAlive)
 		for i := range 15 {
 			got := w.got[fmt.Sprint(i)]
 			require.Len(t, got, (500-i+14)/15)
