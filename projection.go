@@ -24,10 +24,10 @@ type ProjectionConfig struct {
 	// type. Journal defaults to the node's store if no entity type is given, or if the type's
 	// journal isn't a persistence.ReadJournal.
 	Projection projection.Config
-	// HoldDeletions postpones the deletion of an entity's events until the projection has handled
-	// them; see [projection.HoldDeletions]. Default false: a projection that is behind misses the
-	// deleted events.
-	HoldDeletions bool
+	// MayMissDeleted lets entities delete events that the projection hasn't handled yet, so that it
+	// never delays an erasure. Default false: deletions wait for the projection; see
+	// [projection.HoldDeletions].
+	MayMissDeleted bool
 	// StateBytes is the size of the in-memory cache of entity states in a [StateProjection] or a
 	// [SQLStateProjection]. Default 64 MiB, which holds about 30,000 small states. With a lower
 	// value, states have to be read from the store more often.
@@ -103,7 +103,7 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 			return projection.New(c)
 		},
 	})
-	if err == nil && cfg.HoldDeletions {
+	if err == nil && !cfg.MayMissDeleted {
 		err = projection.HoldDeletions(n.System(), name, cfg.Projection.Filter, ref)
 	}
 	return ref, err

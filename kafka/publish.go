@@ -37,7 +37,7 @@ func Publish(n *troupe.Node, name string, of sharding.Region, cfg PublisherConfi
 	if len(optional) == 1 {
 		config = optional[0]
 	}
-	config.HoldDeletions = config.HoldDeletions || !cfg.MayMissDeleted
+	config.MayMissDeleted = config.MayMissDeleted || cfg.MayMissDeleted
 	if cfg.DeadLetterTopic == "" {
 		return troupe.Projection(n, name, of, p.Handle, config)
 	}

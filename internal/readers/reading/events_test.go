@@ -262,7 +262,7 @@ func TestEventsFailsAtADeletion(t *testing.T) {
 	for name, postponed := range map[string]bool{"erased": false, "postponed": true} {
 		t.Run(name, func(t *testing.T) {
 			s := &service{}
-			p := s.project(troupe.ProjectionConfig{HoldDeletions: postponed})
+			p := s.project(troupe.ProjectionConfig{MayMissDeleted: !postponed})
 			s.run(t, func(t *testing.T) {
 				p.do(t, projection.Pause{})
 				words := numbered(600)

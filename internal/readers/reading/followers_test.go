@@ -242,7 +242,7 @@ func TestTheHistoryHasTheEventsSinceTheLastDeletion(t *testing.T) {
 	s := &service{}
 	s.more = func(n *troupe.Node) error { // a stuck projection postpones the erasure
 		stuck := func(context.Context, troupe.State[tally], projectionEvent) error { return errDown }
-		_, err := troupe.StateProjection(n, "stuck", s.entities, stuck, troupe.ProjectionConfig{HoldDeletions: true})
+		_, err := troupe.StateProjection(n, "stuck", s.entities, stuck)
 		return err
 	}
 	s.run(t, func(t *testing.T) {

@@ -149,7 +149,7 @@ func TestAHistoryInProgressEndsAtALossOrAPostponedErasure(t *testing.T) {
 	for _, erases := range []bool{false, true} {
 		s := &service{}
 		s.useSpy()
-		p := s.project(troupe.ProjectionConfig{HoldDeletions: true})
+		p := s.project(troupe.ProjectionConfig{})
 		s.run(t, func(t *testing.T) {
 			p.do(t, projection.Pause{})
 			s.count(t, "a", repeated("old", length)...)

@@ -40,7 +40,7 @@ type archive struct {
 	sum                atomic.Int64
 	takes, stopTimeout time.Duration // the duration of a batch, and its stop timeout
 	tag                string        // the tag that the projection selects
-	released, skips    bool          // released omits HoldDeletions; skips sets SkipRecovery
+	released, skips    bool          // released sets MayMissDeleted; skips sets SkipRecovery
 }
 
 func (a *archive) setup(n *troupe.Node) (err error) {
@@ -63,7 +63,7 @@ func (a *archive) setup(n *troupe.Node) (err error) {
 		}
 		return nil
 	}, troupe.ProjectionConfig{
-		HoldDeletions: !a.released, Projection: projection.Config{StopTimeout: a.stopTimeout, Filter: persistence.Filter{Tag: a.tag}},
+		MayMissDeleted: a.released, Projection: projection.Config{StopTimeout: a.stopTimeout, Filter: persistence.Filter{Tag: a.tag}},
 	})
 	return err
 }
