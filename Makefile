@@ -41,10 +41,10 @@ fuzz: ## every fuzz target for a while (FUZZTIME=60s)
 lint: ## vet, gofmt, staticcheck, and the rules of internal/tools/lint
 	.ci/run --only gofmt,rules,vet,staticcheck
 
-api: ## record the Go API, configuration keys, commands, routes and metrics in api/; what a release has can't be removed
+api: ## record the Go API, configuration keys, commands, routes and metrics in api/; what a release has is removed only if api/removed lists it
 	go test ./internal/testing/service ./internal/tools/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
 
-pins: ## update what changed modules require of the others; ALL=1 includes unchanged modules; VERSION=v0.10.0 prepares tags
+pins: ## update what changed modules require of the others; ALL=1 includes unchanged modules; VERSION=v0.11.0 prepares tags
 	GOWORK=off go -C internal/tools/release run . pin $(if $(ALL),-all) $(VERSION)
 
 dist: ## write HEAD into dist/: a file GOPROXY, and the troupe binaries with checksums

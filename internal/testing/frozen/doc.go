@@ -3,6 +3,6 @@
 //
 // Each interface has a record: a file in the folder api with one line for each fact that a user's
 // program can depend on. "make api" adds new lines to the records, and removes a line only if it is
-// not part of the newest release. Tests that call [Check] must have "API" in their names so that
-// "make api" runs them.
+// not part of the newest release, or if the file api/removed lists it. Tests that call [Check] must
+// have "API" in their names so that "make api" runs them.
 package frozen

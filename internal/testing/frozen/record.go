@@ -16,7 +16,7 @@ import (
 // Check fails the test if lines, which describe the current API, differ from the file named record
 // in the folder api. If update is true, Check rewrites the file instead, or deletes it if lines is
 // empty. In either mode the test fails if the change would break programs written for the newest
-// release.
+// release, unless the file api/removed lists it.
 func Check(t *testing.T, record string, lines []string, update bool) {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -39,18 +39,21 @@ func Check(t *testing.T, record string, lines []string, update bool) {
 func check(folder, record string, lines []string, update bool) error {
 	lines = slices.Compact(slices.Sorted(slices.Values(lines)))
 	file := filepath.Join(folder, filepath.FromSlash(record))
-	text, err := os.ReadFile(file)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	recorded, err := recordedLines(folder, record)
+	if err != nil {
 		return err
 	}
-	recorded := split(text)
+	removals, err := ReadRemovals(folder)
+	if err != nil {
+		return err
+	}
 	withdrawn, added := without(recorded, lines), without(lines, recorded)
 	if len(withdrawn)+len(added) > 0 {
 		released, unknown := releasedLines(folder, record)
 		if unknown != nil {
 			released = recorded
 		}
-		if err := breaks(released, lines); err != nil {
+		if err := breaks(record, released, lines, removals); err != nil {
 			return errors.Join(err, unknown)
 		}
 	}
@@ -63,7 +66,7 @@ func check(folder, record string, lines []string, update bool) error {
 		}
 		return os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 	case len(withdrawn) > 0:
-		return fmt.Errorf("these were removed or changed:\n\t%s\nNo release has them, so withdraw them with make api",
+		return fmt.Errorf("these were removed or changed:\n\t%s\nThey are unreleased or listed in api/removed, so withdraw them with make api",
 			strings.Join(withdrawn, "\n\t"))
 	case len(added) > 0:
 		return fmt.Errorf("these are new:\n\t%s\nIf users need them, record them with make api", strings.Join(added, "\n\t"))
@@ -72,17 +75,32 @@ func check(folder, record string, lines []string, update bool) error {
 }
 
 // breaks returns an error if the current API, described by lines, would break a program written for
-// the API described by released.
-func breaks(released, lines []string) error {
-	if removed := without(released, lines); len(removed) > 0 {
+// the API described by released, in a way that removals doesn't list.
+func breaks(record string, released, lines []string, removals Removals) error {
+	var removed []string
+	for _, line := range without(released, lines) {
+		if !removals.Accepts(record, line) {
+			removed = append(removed, record+": "+line)
+		}
+	}
+	if len(removed) > 0 {
 		return fmt.Errorf("these were removed or changed, which breaks released programs:\n\t%s\n"+
-			"Keep them, mark them as deprecated, and add the new form", strings.Join(removed, "\n\t"))
+			"Keep them. If the change is intended, add these lines to api/removed, and run make api", strings.Join(removed, "\n\t"))
 	}
 	if methods := newInterfaceMethods(released, without(lines, released)); len(methods) > 0 {
 		return fmt.Errorf("these methods were added to interfaces that users implement, which breaks released programs:\n\t%s\n"+
 			"Declare a second, optional interface instead", strings.Join(methods, "\n\t"))
 	}
 	return nil
+}
+
+// recordedLines returns the lines of the file record in folder, or none if there is no such file.
+func recordedLines(folder, record string) ([]string, error) {
+	text, err := os.ReadFile(filepath.Join(folder, filepath.FromSlash(record)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return split(text), err
 }
 
 // releasedLines returns the lines that the file record had in the newest release. The file
@@ -120,16 +138,18 @@ var (
 )
 
 // newInterfaceMethods returns the lines of added that declare a new method on a released interface that
-// users can implement. Such a method would break the users' implementations.
+// users can implement. Such a method would break the users' implementations. A method with a changed
+// signature isn't new: the removal of its former line is what must be accepted.
 func newInterfaceMethods(released, added []string) (methods []string) {
-	open := map[string]bool{}
+	open, known := map[string]bool{}, map[string]bool{}
 	for _, line := range released {
+		known[interfaceMethod.FindString(line)] = true
 		if m := openInterface.FindStringSubmatch(line); m != nil {
 			open[m[1]] = true
 		}
 	}
 	for _, line := range added {
-		if m := interfaceMethod.FindStringSubmatch(line); m != nil && open[m[1]] {
+		if m := interfaceMethod.FindStringSubmatch(line); m != nil && open[m[1]] && !known[m[0]] {
 			methods = append(methods, line)
 		}
 	}

@@ -56,7 +56,7 @@ func TestWithoutTheHistoryEveryRecordedLineCountsAsReleased(t *testing.T) {
 	require.ErrorContains(t, err, "git fetch --unshallow")
 }
 
-func TestAReleasedRecordOnlyGrows(t *testing.T) {
+func TestAReleasedRecordOnlyGrowsIfNoRemovalIsListed(t *testing.T) {
 	released := []string{
 		"func F(int)",
 		"type Open interface, A()",

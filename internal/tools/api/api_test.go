@@ -52,14 +52,6 @@ func crossing(all []golist.Package) map[string]bool {
 	return found
 }
 
-// recordOf returns the name of a package's file in the folder api.
-func recordOf(importPath string) string {
-	if importPath+"/" == module {
-		return "troupe.txt"
-	}
-	return strings.ReplaceAll(strings.TrimPrefix(importPath, module), "/", ".") + ".txt"
-}
-
 // public returns the descriptions of the frozen packages, by the names of their files in the
 // folder api.
 func public(t *testing.T) map[string]description {
@@ -71,13 +63,13 @@ func public(t *testing.T) map[string]description {
 		if !ours(p.ImportPath) || p.Name == "main" {
 			continue
 		}
-		_, unrecorded := os.Stat(filepath.Join(root, "api", recordOf(p.ImportPath)))
+		_, unrecorded := os.Stat(filepath.Join(root, "api", frozen.RecordOf(p.ImportPath)))
 		if private.MatchString(p.ImportPath) && !shared[p.ImportPath] && unrecorded != nil {
 			continue
 		}
 		pkg, err := imports.Import(p.ImportPath)
 		require.NoError(t, err)
-		packages[recordOf(p.ImportPath)] = pkg
+		packages[frozen.RecordOf(p.ImportPath)] = pkg
 		if !isInternal(pkg) {
 			known.collect(pkg)
 		}
@@ -112,6 +104,10 @@ func TestPublicAPI(t *testing.T) {
 			frozen.Check(t, filepath.Base(path), nil, *update) // the package was removed
 		}
 	}
+}
+
+func TestEachListedRemovalHasHappened(t *testing.T) {
+	require.NoError(t, frozen.CheckRemovals(filepath.Join(root, "api")))
 }
 
 // releaseRow matches a row of the table of releases, and captures the commit.

@@ -1,9 +1,9 @@
 // Package api compares the exported names of every public package with the files in the folder api,
 // which have one line for each declaration. Declarations may be added, but a released declaration
-// may not be changed or removed:
+// may be changed or removed only if the file api/removed lists it:
 //
 //	go test ./internal/tools/api    # what changed?
-//	make api                        # record the changes; those that break the newest release are refused
+//	make api                        # record the changes; unlisted removals are refused
 //
 // An internal package that another published module imports counts as public. Parameter names are
 // left out, because callers don't depend on them. The test also reports every declaration that
