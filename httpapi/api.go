@@ -32,19 +32,6 @@ type Config struct {
 	// projection that writes it there. The status is 422. Default false: the character is accepted.
 	// The check covers the pattern's wildcards, and only those other parameters that fill fields.
 	RefuseNUL bool
-	// StrictFormats makes the checks of requests agree with the document in three more cases. Set it
-	// in new services.
-	//
-	//   - A string with the format "uuid" must have its hyphens, and no braces or prefix. If it is an
-	//     entity's id, it must also be in lower case, so that one UUID can't name several entities.
-	//   - A declaration fails if a request has an unknown format, which would check nothing, or the
-	//     format "duration", which accepts Go's syntax instead of the standard's.
-	//   - The constraints in a huma.SchemaProvider's schemas apply even if a schema has no type, as is
-	//     usual for the alternatives of anyOf and oneOf.
-	//
-	// Default false: the last two cases cause one warning at the start. Before you set it in an
-	// existing service, check that no entity's id has a spelling that it refuses.
-	StrictFormats bool
 	// AuthScheme is the scheme of the Authorization header, such as "Bearer" or "Basic". It appears
 	// in 401 responses, and in the document for the routes with [Authorize], [Set], [ID] or [Check];
 	// checking the credentials is up to your functions. [DocSecurity] describes cookies, API keys
@@ -89,7 +76,7 @@ type service struct {
 	requests, responses *schemas
 	operationIDs        []string // names of the routes so far
 	mistakes            []error  // errors of the declarations so far
-	unchecked           []string // values of requests that need Config.StrictFormats or another format
+	routes              []*route // the routes so far
 	finished            bool     // whether the function that declares the routes has returned
 }
 
@@ -114,7 +101,7 @@ func Mount(n *troupe.Node, mux *http.ServeMux, cfg Config, declare func(api *API
 	if _, err := s.build(declare); err != nil {
 		return err
 	}
-	s.warnOfFormats()
+	shareSpellings(s.routes)
 	n.OnHTTPOverload(s.refuseOverload)
 	return nil
 }
@@ -198,6 +185,7 @@ func (s *service) add(pattern string, t target, options []Option) (err error) {
 		return err
 	}
 	s.mux.Handle(rt.pattern.text, rt)
+	s.routes = append(s.routes, rt)
 	return rt.describe()
 }
 

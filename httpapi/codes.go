@@ -25,6 +25,7 @@ var ownCauses = []cause{
 	{http.StatusBadRequest, "troupe.BadRequest", "the JSON is malformed, or the id or the idempotency key is invalid", nil},
 	{http.StatusUnauthorized, "troupe.Unauthenticated", ErrUnauthenticated.Error(), nil},
 	{http.StatusForbidden, "troupe.Forbidden", ErrForbidden.Error(), nil},
+	{http.StatusForbidden, "troupe.Forbidden", "a page of another origin has sent a POST that isn't labelled as JSON", nil},
 	{http.StatusNotFound, "troupe.NotFound", ErrNotFound.Error(), nil},
 	{http.StatusConflict, "troupe.saga.Compensated", "a saga has failed, and was undone", saga.ErrCompensated},
 	{http.StatusConflict, "troupe.saga.Status", "the status of a saga doesn't allow the request", saga.ErrStatus},

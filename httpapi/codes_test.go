@@ -58,9 +58,9 @@ func TestAProblemHasTheCodeOfItsCause(t *testing.T) {
 		})
 	})
 	for i, c := range causes {
-		require.Equal(t, c.code, requireProblem(t, node.Request("GET", fmt.Sprint("/fail?cause=", i), ""), c.status, "").Code, c.err)
+		require.Equal(t, c.code, requireProblem(t, node.Request("GET", fmt.Sprint("/fail?Cause=", i), ""), c.status, "").Code, c.err)
 	}
-	require.Equal(t, "troupe.Invalid", requireProblem(t, node.Request("GET", "/fail?cause=x", ""), 422, "").Code)
+	require.Equal(t, "troupe.Invalid", requireProblem(t, node.Request("GET", "/fail?Cause=x", ""), 422, "").Code)
 }
 
 func TestACodeSurvivesTheWayThroughAnEntity(t *testing.T) {

@@ -72,26 +72,6 @@ func (rt *route) checkChecks() error {
 	return nil
 }
 
-// findID determines which wildcard is the entity's id.
-func (rt *route) findID() error {
-	if !rt.target.needsID() || rt.id != nil {
-		return nil
-	}
-	candidates := rt.pattern.wildcards
-	if len(candidates) > 1 {
-		candidates = slices.DeleteFunc(slices.Clone(candidates), func(name string) bool { return rt.input.parameter(inPath, name) != nil })
-	}
-	if len(candidates) != 1 {
-		return errors.New("exactly one wildcard must be the entity's id: compute the id with the option ID, for example from a tenant " +
-			"and a name, or bind the wildcards that don't identify the entity to a command's fields with the tag path")
-	}
-	rt.idWildcard = candidates[0]
-	if p := rt.input.parameter(inPath, rt.idWildcard); p != nil {
-		p.isID = true
-	}
-	return nil
-}
-
 // checkWildcards returns an error if a wildcard and a field have the same name, but no tag connects
 // them. A check of the path would then authorize one value, and the target would receive another.
 func (rt *route) checkWildcards() error {

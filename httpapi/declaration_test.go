@@ -171,7 +171,7 @@ func TestRoutesShareAMuxWithHandlersAndMiddleware(t *testing.T) {
 			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), tenantKey{}, "north")))
 		}))
 	})
-	require.Equal(t, "200 4", node.Request("GET", "/one?load=2", "").String())
+	require.Equal(t, "200 4", node.Request("GET", "/one?Load=2", "").String())
 	require.Equal(t, "200 6", node.Request("POST", "/any", `{"load":3}`).String())
 	require.Equal(t, `200 "north"`, node.Request("GET", "/", "").String())
 	require.Equal(t, "200 plain", node.Request("GET", "/plain", "").String())

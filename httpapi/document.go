@@ -23,7 +23,7 @@ func (s *service) beginDocument() error {
 	}
 	named := huma.NewMapRegistry(schemaPrefix, huma.DefaultSchemaNamer)
 	s.requests = newSchemas(named, namer, true)
-	s.requests.refuseNUL, s.requests.strictFormats = s.cfg.RefuseNUL, s.cfg.StrictFormats
+	s.requests.refuseNUL = s.cfg.RefuseNUL
 	s.responses = newSchemas(named, namer, false)
 	s.document = &huma.OpenAPI{
 		OpenAPI: "3.1.0", Info: &huma.Info{Title: s.cfg.Title, Version: s.cfg.Version},
@@ -149,7 +149,7 @@ func (rt *route) describeParameters() (all []*huma.Param) {
 
 func (p *parameter) describe() *huma.Param {
 	description := p.schema.Description
-	if p.lowerCaseUUID {
+	if p.spelling != nil && slices.Contains(p.spelling.formats, "uuid") {
 		description = strings.TrimSpace(description + "\n\nA UUID must be in lower case.")
 	}
 	return &huma.Param{Name: p.name, In: string(p.place), Required: p.required, Description: description, Schema: p.schema}

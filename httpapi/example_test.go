@@ -36,7 +36,7 @@ func Example() {
 		troupe.MustSucceed(httpapi.Mount(n, mux, httpapi.Config{}, func(api *httpapi.API) {
 			httpapi.Command[Add](api, "POST /counters/{id}", counters)
 		}))
-		return n.Serve(http.NewCrossOriginProtection().Handler(mux))
+		return n.Serve(http.MaxBytesHandler(mux, 1<<20))
 	}
 	ctx, args := context.Background(), strings.Fields("-listen 127.0.0.1:0 -http none -management none -log error")
 	node, err := troupe.Start(ctx, "counter", troupe.Options{Args: args}, setup)

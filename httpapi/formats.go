@@ -3,7 +3,6 @@ package httpapi
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -11,7 +10,7 @@ import (
 )
 
 // huma checks some schemas differently from what they mean in JSON Schema, and so from what the
-// document promises. Config.StrictFormats corrects or refuses those schemas. They matter only in
+// document promises. This file corrects or refuses those schemas. They matter only in
 // requests, because responses aren't validated.
 
 // checkedFormats lists the formats of strings that huma checks. It omits "duration", for which huma
@@ -36,44 +35,22 @@ var formatSynonyms = map[string]string{
 }
 
 // reviewFormats finds the schemas of the route's requests that wouldn't be checked as the document
-// describes them. With StrictFormats, it corrects those that it can, and returns an error for the
-// others. Otherwise it records them all for warnOfFormats.
+// describes them. It corrects those that it can, and returns an error for the others.
 func (rt *route) reviewFormats() error {
-	s := rt.service
+	requests := rt.service.requests
 	var mistakes []error
 	review := func(location string, schema *huma.Schema) {
-		mistake := formatMistake(schema)
-		switch {
-		case s.cfg.StrictFormats && mistake != "":
+		if mistake := formatMistake(schema); mistake != "" {
 			mistakes = append(mistakes, fmt.Errorf("%s %s", location, mistake))
-		case s.cfg.StrictFormats:
-			s.requests.addTypedForms(schema)
-		case mistake == "" && needsType(schema):
-			mistake = "has constraints in a schema without a type, which are ignored"
-			fallthrough
-		case mistake != "":
-			s.unchecked = append(s.unchecked, fmt.Sprintf("%s: %s %s", rt.pattern.text, location, mistake))
+			return
 		}
+		requests.addTypedForms(schema)
 	}
 	for _, p := range rt.parameters() {
-		s.requests.walk(p.location(), p.schema, func(location string, schema *huma.Schema) {
-			p.lowerCaseUUID = p.lowerCaseUUID || s.cfg.StrictFormats && p.isID && schema.Format == "uuid"
-			review(location, schema)
-		})
+		requests.walk(p.location(), p.schema, review)
 	}
-	s.requests.walk("body", rt.input.body.schema, review)
+	requests.walk("body", rt.input.body.schema, review)
 	return errors.Join(mistakes...)
-}
-
-// uncheckedListedMax limits the number of values that the warning of warnOfFormats lists.
-const uncheckedListedMax = 20
-
-// warnOfFormats logs one warning for everything that reviewFormats has recorded.
-func (s *service) warnOfFormats() {
-	if values := slices.Compact(s.unchecked); len(values) > 0 {
-		s.log().Warn("some values of requests aren't checked as the OpenAPI document describes them: correct their formats, and set httpapi.Config.StrictFormats",
-			"count", len(values), "values", strings.Join(values[:min(len(values), uncheckedListedMax)], "; "))
-	}
 }
 
 // formatMistake describes what is wrong with the format of schema, and what to use instead. The
@@ -146,9 +123,6 @@ func (s *schemas) typed(schema *huma.Schema, jsonType string) *huma.Schema {
 	return schema
 }
 
-// standardUUID matches the only form of a UUID that JSON Schema allows. huma also accepts one
-// without hyphens, in braces, or as a URN.
-var standardUUID = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
-
-// uuidLength is the length of a match of standardUUID. Each of huma's other forms has another length.
+// uuidLength is the length of the only form of a UUID that JSON Schema allows. huma also accepts one
+// without hyphens, in braces, or as a URN, and each of those has another length.
 const uuidLength = 36

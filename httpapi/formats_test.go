@@ -12,13 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe"
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/httpapi"
-	"github.com/troupe-go/troupe/testkit/troupetest"
 )
-
-var strictFormats = httpapi.Config{StrictFormats: true}
 
 const someUUID = "0b7e41c2-93da-4f58-a6c1-5d2e8f70b9a4"
 
@@ -29,7 +24,7 @@ func (reference) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: huma.TypeString, AnyOf: []*huma.Schema{{Format: "uuid"}, {MaxLength: new(5)}}}
 }
 
-func TestStrictFormatsRequireTheHyphensOfAUUID(t *testing.T) {
+func TestAUUIDMustHaveItsHyphens(t *testing.T) {
 	type line struct {
 		ID *string `format:"uuid"`
 	}
@@ -40,43 +35,14 @@ func TestStrictFormatsRequireTheHyphensOfAUUID(t *testing.T) {
 		Reference reference
 		Query     string `format:"uuid" query:"id"`
 	}]
-	strict, lenient := serve(t, strictFormats, declare), serve(t, httpapi.Config{}, declare)
+	node := serve(t, httpapi.Config{}, declare)
 	for text, status := range map[string]int{
 		someUUID: 200, strings.ToUpper(someUUID): 200, strings.ReplaceAll(someUUID, "-", ""): 422, "{" + someUUID + "}": 422, "urn:uuid:" + someUUID: 422,
 	} {
 		for _, request := range [][2]string{{"", `{"ID":"@"}`}, {"", `{"IDs":["@"]}`}, {"", `{"Lines":{"a":{"ID":"@"}}}`}, {"", `{"Reference":"@"}`}, {"?id=@", ""}} {
 			target, body := "/x"+strings.ReplaceAll(request[0], "@", text), strings.ReplaceAll(request[1], "@", text)
-			require.Equal(t, status, strict.Request("POST", target, body).Status, target+body)
-			require.Equal(t, 200, lenient.Request("POST", target, body).Status, target+body)
+			require.Equal(t, status, node.Request("POST", target, body).Status, target+body)
 		}
-	}
-}
-
-type addressedByUUID struct {
-	actor.MessageOf[FundCommand]
-	actor.Returns[int]
-	ID string `path:"id" format:"uuid"`
-}
-
-func TestStrictFormatsRequireLowerCaseInAUUIDThatIsAnID(t *testing.T) {
-	for strict, ofCapitals := range map[bool]int{true: 400, false: 200} {
-		node := troupetest.Start(t, func(n *troupe.Node) error {
-			troupe.MustSucceed(n.Register(troupe.Named[addressedByUUID]("test.UUID.v1"), troupe.Named[addressed[reference]]("test.Reference.v1")))
-			all := troupe.Must(troupe.Sharded(n, "seat", func(*troupe.Entity) actor.Receiver[FundCommand] { return acknowledger{} }))
-			return httpapi.Serve(n, httpapi.Config{StrictFormats: strict}, func(api *httpapi.API) {
-				httpapi.Command[addressedByUUID](api, "PUT /uuid/{id}", all)
-				httpapi.Command[addressed[reference]](api, "PUT /reference/{id}", all)
-				httpapi.Command[addressedByUUID](api, "PUT /halls/{hall}/{id}", all)
-			})
-		})
-		capitals := strings.ToUpper(someUUID)
-		for path, status := range map[string]int{
-			"/uuid/" + someUUID: 200, "/uuid/" + capitals: ofCapitals, "/reference/" + someUUID: 200, "/reference/" + capitals: ofCapitals,
-			"/reference/ADA": 200, "/halls/A/" + capitals: 200,
-		} {
-			require.Equal(t, status, node.Request("PUT", path, "").Status, path)
-		}
-		require.Equal(t, strict, strings.Contains(node.Request("GET", "/openapi.json", "").Body, "lower case"))
 	}
 }
 
@@ -93,7 +59,7 @@ func (homepage) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{AllOf: []*huma.Schema{{Not: &huma.Schema{Type: huma.TypeString, Format: "colour"}}}}
 }
 
-func TestStrictFormatsRefuseAFormatThatIsNotChecked(t *testing.T) {
+func TestAFormatThatIsNotCheckedIsRefused(t *testing.T) {
 	for mistake, declare := range map[string]func(*httpapi.API){
 		`body.Rows.*[].link has the unknown format "url": use "uri"`: routeAccept[struct{ Rows map[string][]*linked }],
 		`body.Page has the unknown format "colour": use a pattern`:   routeAccept[struct{ Page homepage }],
@@ -110,16 +76,9 @@ func TestStrictFormatsRefuseAFormatThatIsNotChecked(t *testing.T) {
 			Day int `format:"date"`
 		}],
 	} {
-		_, err := httpapi.Describe(strictFormats, declare)()
+		_, err := httpapi.Describe(httpapi.Config{}, declare)()
 		require.ErrorContains(t, err, mistake)
-		_, err = httpapi.Describe(httpapi.Config{}, declare)()
-		require.NoError(t, err)
 	}
-}
-
-// warningsAtStart returns the warnings of a node that has only the routes of declare.
-func warningsAtStart(t *testing.T, cfg httpapi.Config, declare func(*httpapi.API)) string {
-	return warningsOf(t, func(n *troupe.Node) error { return httpapi.Serve(n, cfg, declare) }, func(*troupetest.Node) {})
 }
 
 func TestOpenAPIsFormatsAndThoseOfResponsesStayValid(t *testing.T) {
@@ -145,8 +104,8 @@ func TestOpenAPIsFormatsAndThoseOfResponsesStayValid(t *testing.T) {
 		}](api)
 		httpapi.Func(api, "GET /x", echo[struct{}], httpapi.View(func(_ *http.Request, _ struct{}) (linked, error) { return linked{}, nil }))
 	}
-	require.Empty(t, warningsAtStart(t, strictFormats, declare))
-	require.Empty(t, warningsAtStart(t, httpapi.Config{}, declare))
+	_, err := httpapi.Describe(httpapi.Config{}, declare)()
+	require.NoError(t, err)
 }
 
 // untyped has constraints in schemas without a type.
@@ -164,32 +123,16 @@ func (untyped) Schema(huma.Registry) *huma.Schema {
 	}}
 }
 
-func TestStrictFormatsApplyTheConstraintsOfSchemasWithoutAType(t *testing.T) {
-	declare := routeAccept[struct{ V untyped }]
-	strict, lenient := serve(t, strictFormats, declare), serve(t, httpapi.Config{}, declare)
-	for member, statuses := range map[string][2]int{ // with and without the setting
-		`"any":"a@b.c"`: {200, 200}, `"any":"12"`: {200, 200}, `"any":"x"`: {422, 200}, `"any":"a@b.c "`: {422, 200},
-		`"one":-1`: {200, 422}, `"one":1e1`: {200, 422}, `"one":5`: {422, 422},
-		`"all":"ab"`: {200, 200}, `"all":1.5`: {200, 200}, `"all":true`: {200, 200}, `"all":"a"`: {422, 200}, `"all":"(("`: {422, 200}, `"all":1`: {422, 200},
-		`"not":"ada"`: {200, 422}, `"not":"root"`: {422, 422}, `"enum":1`: {200, 422}, `"enum":"a"`: {200, 200}, `"enum":2`: {422, 422},
-		`"list":["2030-01-02",1]`: {200, 200}, `"list":["x"]`: {422, 200}, `"table":{"k":"a"}`: {200, 200}, `"table":{"k":"b"}`: {422, 200},
+func TestTheConstraintsOfSchemasWithoutATypeApply(t *testing.T) {
+	node := serve(t, httpapi.Config{}, routeAccept[struct{ V untyped }])
+	for member, status := range map[string]int{
+		`"any":"a@b.c"`: 200, `"any":"12"`: 200, `"any":"x"`: 422, `"any":"a@b.c "`: 422,
+		`"one":-1`: 200, `"one":1e1`: 200, `"one":5`: 422,
+		`"all":"ab"`: 200, `"all":1.5`: 200, `"all":true`: 200, `"all":"a"`: 422, `"all":"(("`: 422, `"all":1`: 422,
+		`"not":"ada"`: 200, `"not":"root"`: 422, `"enum":1`: 200, `"enum":"a"`: 200, `"enum":2`: 422,
+		`"list":["2030-01-02",1]`: 200, `"list":["x"]`: 422, `"table":{"k":"a"}`: 200, `"table":{"k":"b"}`: 422,
 	} {
-		body := `{"V":{` + member + `}}`
-		require.Equal(t, statuses, [2]int{strict.Request("POST", "/x", body).Status, lenient.Request("POST", "/x", body).Status}, member)
-	}
-}
-
-func TestWithoutStrictFormatsOneWarningListsWhatIsNotChecked(t *testing.T) {
-	warnings := warningsAtStart(t, httpapi.Config{}, func(api *httpapi.API) {
-		httpapi.Func(api, "POST /links", echo[linked])
-		routeAccept[struct {
-			Length    string `format:"duration"`
-			Reference reference
-		}](api)
-	})
-	require.Equal(t, 1, strings.Count(warnings, "\n"), warnings)
-	for _, part := range []string{"httpapi.Config.StrictFormats", "POST /links: body.link has", "POST /x: body.Length has", "POST /x: body.Reference has"} {
-		require.Contains(t, warnings, part)
+		require.Equal(t, status, node.Request("POST", "/x", `{"V":{`+member+`}}`).Status, member)
 	}
 }
 
@@ -231,7 +174,7 @@ func (formatted) Schema(huma.Registry) *huma.Schema {
 }
 
 func TestFormatsAreCheckedAsTheReferenceDescribes(t *testing.T) {
-	node := serve(t, strictFormats, routeAccept[struct{ V formatted }])
+	node := serve(t, httpapi.Config{}, routeAccept[struct{ V formatted }])
 	for format, samples := range formatSamples {
 		for i, status := range []int{200, 422} {
 			for _, text := range samples[i] {

@@ -29,7 +29,7 @@ type goType struct {
 // noteType records that values with the given schema are decoded into a variable of type declared.
 func (s *schemas) noteType(schema *huma.Schema, declared reflect.Type) {
 	t := goType{Type: withoutPointers(declared)}
-	t.plain = !implements[json.Unmarshaler](t.Type) && !implements[encoding.TextUnmarshaler](t.Type)
+	t.plain = !decodesItself(t.Type)
 	t.fallible = !t.plain && t.Type != timeType && t.Type != reflect.TypeFor[json.RawMessage]() || schema.ContentEncoding == "base64"
 	t.textKeys = t.Kind() == reflect.Map && implements[encoding.TextUnmarshaler](t.Key())
 	if !t.plain && t.Kind() == reflect.Struct {
@@ -46,6 +46,11 @@ func (s *schemas) noteType(schema *huma.Schema, declared reflect.Type) {
 	s.goTypes[schema] = t
 	s.hasSpecialTexts = s.hasSpecialTexts || t.big
 	s.hasFallible = s.hasFallible || t.fallible || t.textKeys
+}
+
+// decodesItself reports whether encoding/json leaves the decoding of a t to one of its methods.
+func decodesItself(t reflect.Type) bool {
+	return implements[json.Unmarshaler](t) || implements[encoding.TextUnmarshaler](t)
 }
 
 // floatBits returns the size of a plain float, and 0 for other types.

@@ -3,8 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
-	"encoding"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -75,7 +73,7 @@ func (in *input) checkStruct(base reflect.Type) error {
 	if base.Kind() != reflect.Struct || in.typ != base && in.typ.Elem() != base {
 		return fmt.Errorf("the input is a %v: use a struct, or a pointer to a struct", in.typ)
 	}
-	if implements[json.Unmarshaler](base) || implements[encoding.TextUnmarshaler](base) {
+	if decodesItself(base) {
 		return fmt.Errorf("%v decodes itself, so the route can't control which fields a client sets: "+
 			"move UnmarshalJSON or UnmarshalText to the type of a named field", base)
 	}

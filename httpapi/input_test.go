@@ -104,11 +104,13 @@ func TestParametersFillFields(t *testing.T) {
 	caller := node.WithHeader("Accept-Language", "de")
 	require.Equal(t, `200 {"Shelf":3,"limit":10,"Locale":"de"}`, caller.Request("GET", "/shelves/3?shelf=4", "").String())
 	require.Equal(t, `200 {"Shelf":3,"limit":0,"Tags":["1","b"],"Since":"2030-01-02T03:04:05Z","Lent":true,"Locale":"de"}`,
-		caller.Request("GET", "/shelves/03?limit=0&lent=True&tag=1&tag=b&since=2030-01-01T22:04:05-05:00", "").String())
+		caller.Request("GET", "/shelves/03?limit=0&Lent=True&tag=1&tag=b&Since=2030-01-01T22:04:05-05:00", "").String())
 	for target, cause := range map[string]string{
 		"300": "path.shelf", "x": "path.shelf: expected integer", "3?limit=51": "query.limit", "3?limit=null": "not null",
-		"3?limit=1&LIMIT=2": "more than once", "3?since=today": "query.Since", "3?tag=%ff": "UTF-8",
-		"3?since=9999-12-31T23:59:59-05:00": "year in UTC",
+		"3?limit=1&limit=2": "more than once", "3?Since=today": "query.Since", "3?tag=%ff": "UTF-8",
+		"3?Since=9999-12-31T23:59:59-05:00": "year in UTC",
+		// Authorize wouldn't find these names, whether they come from a query tag, a json tag or Go.
+		"3?Tag=a": `write it as "tag"`, "3?limit=1&LIMIT=2": `write it as "limit"`, "3?lent=true": `write it as "Lent"`, "3?%C5%BFince=": `write it as "Since"`,
 	} {
 		requireProblem(t, caller.Request("GET", "/shelves/"+target, ""), 422, cause)
 	}

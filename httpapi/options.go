@@ -88,7 +88,9 @@ func (set setter) option(valid bool) Option {
 }
 
 // ID computes the entity's id from the request, instead of taking it from the pattern's wildcard.
-// Use it for a route such as "GET /my/wallet", or to combine a tenant and a name.
+// Use it for a route such as "GET /my/wallet", or to combine a tenant and a name. Escape the parts
+// of such an id, for example with url.PathEscape, because a wildcard may contain any character. The
+// result is used as it is, so return the same spelling for all texts that name one entity.
 //
 // An Idempotency-Key works only if id returns the same result for a repeated request. After a
 // failed ask, id is called again, and the response allows a retry only if the result is the same.

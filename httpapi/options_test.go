@@ -37,8 +37,8 @@ func TestACheckSeesWhatTheTargetWouldReceive(t *testing.T) {
 		}))
 	})
 	ada := node.WithHeader("User", "ada")
-	require.Equal(t, `200 {"Customer":"ada"}`, ada.Request("GET", "/invoices?customer=ada", "").String())
-	requireProblem(t, ada.Request("GET", "/invoices?CUSTOMER=bert", ""), 403, "allowed")
+	require.Equal(t, `200 {"Customer":"ada"}`, ada.Request("GET", "/invoices?Customer=ada", "").String())
+	requireProblem(t, ada.Request("GET", "/invoices?Customer=bert", ""), 403, "allowed")
 	requireProblem(t, ada.Request("POST", "/invoices", `{"customer":"bert"}`), 403, "allowed")
 
 	keyed := ada.WithHeader(key, "k")

@@ -27,15 +27,13 @@ const (
 
 // parameter is a field that is read from the path, the query or a header.
 type parameter struct {
-	field         field
-	place         place
-	name          string
-	required      bool
-	anyCase       bool // whether the name of a query parameter matches in any letter case, as in a body
-	isID          bool // whether the parameter is a wildcard that is also the entity's id
-	lowerCaseUUID bool // whether the parameter is an id in which Config.StrictFormats refuses a UUID with capitals
-	schema        *huma.Schema
-	schemas       *schemas
+	field    field
+	place    place
+	name     string
+	required bool
+	spelling *spelling // set if the parameter is an entity's id, and its values could be spelt in several ways
+	schema   *huma.Schema
+	schemas  *schemas
 }
 
 // parameterTag returns the parameter to which a tag binds f. The place is empty if there is none.
@@ -50,8 +48,6 @@ func parameterTag(f field) (place, string) {
 
 func newParameter(f field, place place, name string, schemas *schemas) (*parameter, error) {
 	p := &parameter{field: f, place: place, name: name, required: place == inPath || f.isRequired(), schemas: schemas}
-	tag, _ := parameterTag(f)
-	p.anyCase = tag == ""
 	p.schema = huma.SchemaFromField(schemas, f.StructField, f.Name)
 	p.schema.Nullable = false // a parameter is absent instead of null
 	p.schema.WriteOnly = p.schema.WriteOnly || f.writeOnly
@@ -98,22 +94,14 @@ func (p *parameter) textsIn(r *http.Request, query url.Values) (texts []string, 
 		}
 		return r.Header.Values(p.name), nil
 	}
-	var spellings []string
-	for name := range query { //det:ok the names are sorted below
-		if strings.EqualFold(name, p.name) {
-			spellings = append(spellings, name)
-		}
-	}
-	slices.Sort(spellings)
-	for _, name := range spellings {
+	for name := range query { //det:ok every such name has the same error
 		// Authorize and middleware look for the exact name, so another spelling must not fill the field.
 		// Ignoring it would be dangerous too, as with ?DryRun=true.
-		if name != p.name && !p.anyCase {
+		if name != p.name && strings.EqualFold(name, p.name) {
 			return nil, invalid(FieldError{p.location(), fmt.Sprintf("the name is in another letter case: write it as %q", p.name)})
 		}
-		texts = append(texts, query[name]...)
 	}
-	return texts, nil
+	return query[p.name], nil
 }
 
 // fill stores the parameter of r in the variable into. query is the parsed query of r.
@@ -122,31 +110,10 @@ func (p *parameter) fill(r *http.Request, query url.Values, into reflect.Value) 
 	if err != nil {
 		return err
 	}
-	if err := p.decode(texts, into); err != nil || !p.isID {
+	if err := p.decode(texts, into); err != nil || p.spelling == nil {
 		return err
 	}
-	// The entity's id is the wildcard's text, so two spellings of one value would be two entities.
-	if form := p.standardFormUnless(texts[0]); form != "" {
-		return refuse(http.StatusBadRequest, "the id is invalid: want %s", form)
-	}
-	return nil
-}
-
-var standardInteger = regexp.MustCompile(`^(0|-?[1-9][0-9]*)$`)
-
-// standardFormUnless describes the standard spelling of the parameter's values, or returns "" if text
-// has that spelling. Times, floats and booleans have none, because each language prints them in its
-// own way. What a type's own method accepts isn't known.
-func (p *parameter) standardFormUnless(text string) string {
-	switch t := p.schemas.goTypes[p.schema]; {
-	case p.schema.Type == huma.TypeInteger && !standardInteger.MatchString(text):
-		return "an integer in its shortest form, such as 7 instead of 07 or 7.0"
-	case p.lowerCaseUUID && text != strings.ToLower(text) && standardUUID.MatchString(text): // the schema may allow other texts too
-		return "a UUID in lower case"
-	case (isEmail(p.schema) || p.schema.Type != huma.TypeString && t.Kind() != reflect.String) && text != strings.TrimSpace(text):
-		return "a value without white space around it"
-	}
-	return ""
+	return p.spelling.check(texts[0])
 }
 
 // decode stores the occurrences of the parameter in the variable into. It converts them to JSON

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"runtime/debug"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -19,6 +17,8 @@ type route struct {
 	input      *input
 	key        idempotency
 	idWildcard string // name of the wildcard with the entity's id; empty if there is none
+	// sharedSpellings apply to an id that fills no field. They come from the entity type's other routes.
+	sharedSpellings []*spelling
 }
 
 // progress records how far a request has got, which determines what an error response may claim.
@@ -49,6 +49,9 @@ func (rt *route) fail(w http.ResponseWriter, r *http.Request, err error, p progr
 // serve handles a request, and keeps p up to date. If it returns an error, it has written nothing.
 func (rt *route) serve(w http.ResponseWriter, r *http.Request, p *progress) (err error) {
 	defer recoverWithStack(&err)
+	if err := checkOrigin(w, r); err != nil {
+		return err
+	}
 	// The program's checks come first, so that a stranger can't make the node parse a body.
 	for _, authorize := range rt.authorizers {
 		if err := authorize(r); err != nil {
@@ -128,32 +131,3 @@ func recoverWithStack(err *error) {
 
 // panicError describes the panic with the value v, which the caller has just recovered.
 func panicError(v any) error { return fmt.Errorf("panic: %v\n%s", v, debug.Stack()) }
-
-// entityIDMax is the length, in bytes, of the longest entity id that sharding accepts.
-const entityIDMax = 170
-
-// entityID returns the id of the entity that r addresses, or "" if the target isn't an entity.
-func (rt *route) entityID(r *http.Request) (id string, err error) {
-	switch {
-	case !rt.target.needsID():
-		return "", nil
-	case rt.id == nil:
-		id = r.PathValue(rt.idWildcard)
-	default:
-		if id, err = rt.id(r); err != nil {
-			return "", err
-		}
-	}
-	if id == "" || !isText(id, entityIDMax) {
-		return "", refuse(http.StatusBadRequest, "the id is invalid: want 1 to %d bytes of UTF-8 without zero bytes", entityIDMax)
-	}
-	if rt.target.entities != nil && rt.target.entities.ShardOf(id) < 0 {
-		return "", refuse(http.StatusBadRequest, "the id is invalid: it doesn't have the form that this service uses")
-	}
-	return id, nil
-}
-
-// isText reports whether s has at most limit bytes, and is text that every database can store.
-func isText(s string, limit int) bool {
-	return len(s) <= limit && utf8.ValidString(s) && !strings.Contains(s, "\x00")
-}

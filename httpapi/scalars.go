@@ -57,7 +57,7 @@ func (c *checker) validate(schema *huma.Schema, value any) {
 			message = detail.Message // without the value, which may be a secret
 		}
 		// The message for a format may end with a parser's error, which quotes the value.
-		if strings.HasPrefix(message, "expected string to be RFC ") || strings.HasPrefix(message, "expected duration") {
+		if strings.HasPrefix(message, "expected string to be RFC ") {
 			message, _, _ = strings.Cut(message, ": ")
 		}
 		c.fail("%s", message)

@@ -30,11 +30,10 @@ type schemas struct {
 	expanding     []reflect.Type // the maps and slices whose schemas are being generated
 
 	// The remaining fields are for checking requests.
-	goTypes       map[*huma.Schema]goType
-	seed          maphash.Seed               // seed of the hash that yields fingerprints
-	refuseNUL     bool                       // the value of Config.RefuseNUL
-	strictFormats bool                       // the value of Config.StrictFormats
-	typedForms    map[typedForm]*huma.Schema // empty without StrictFormats
+	goTypes    map[*huma.Schema]goType
+	seed       maphash.Seed               // seed of the hash that yields fingerprints
+	refuseNUL  bool                       // the value of Config.RefuseNUL
+	typedForms map[typedForm]*huma.Schema // copies of the schemas that have constraints but no type
 	// These fields let the checker skip work that no type needs.
 	hasDefaults     bool // whether any field has a default value
 	hasFallible     bool // whether any goType is fallible or has textKeys

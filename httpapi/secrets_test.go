@@ -56,7 +56,6 @@ func TestTroupesOwnErrorsQuoteNoValue(t *testing.T) {
 	node := serve(t, httpapi.Config{}, routeAccept[struct {
 		URI      string `format:"uri"`
 		Email    string `format:"email"`
-		Duration string `format:"duration"`
 		UUID     string `format:"uuid"`
 		Regex    string `format:"regex"`
 		Time     time.Time
@@ -68,7 +67,7 @@ func TestTroupesOwnErrorsQuoteNoValue(t *testing.T) {
 		PIN      pin
 	}])
 	for _, body := range []string{
-		`{"URI":"https://ada:4711@a b"}`, `{"Email":"a@b 4711"}`, `{"Duration":"4711x"}`, `{"UUID":"4711` + strings.Repeat("a", 41) + `"}`, `{"Regex":"(4711"}`,
+		`{"URI":"https://ada:4711@a b"}`, `{"Email":"a@b 4711"}`, `{"UUID":"4711` + strings.Repeat("a", 41) + `"}`, `{"Regex":"(4711"}`,
 		`{"Time":"4711"}`, `{"ByNumber":{"4711":1}}`, `{"Quoted":"4711"}`, `{"Quoted":"x4711"}`, `{"Flag":"x4711"}`,
 		`{"Small":47114711471147}`, `{"Any":4711e999}`, `{"PIN":{"Digits":4711.5}}`,
 	} {

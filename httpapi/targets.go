@@ -14,9 +14,10 @@ import (
 //
 //	httpapi.Command[Bid](api, "POST /auctions/{id}/bids", auctions)
 //
-// pattern has the syntax of http.ServeMux, and must begin with a method. Its wildcard, whatever its
-// name, is the entity's id. If there are several wildcards, all but one must fill fields, or the
-// route needs the option [ID].
+// pattern has the syntax of http.ServeMux, and must begin with a method. Its first wildcard,
+// whatever its name, is the entity's id, and all further wildcards must fill fields. Otherwise the
+// route needs the option [ID]. If the id also fills a field, such as an integer or a UUID, it must
+// have that type's standard spelling, so that one value can't name several entities.
 //
 // A field with the tag `path:"name"`, `query:"name"` or `header:"Name"` is read from that
 // parameter. The other fields are read from the JSON body, or from the query if the method is GET
@@ -69,6 +70,7 @@ func Func[In, Out any](api *API, pattern string, handle func(ctx context.Context
 func State[S, E any](api *API, pattern string, reader troupe.Reader[S, E], options ...Option) {
 	api.declare(pattern, target{
 		kind: stateTarget, output: reflect.TypeFor[S](), missing: reader == troupe.Reader[S, E]{},
+		reader: reader,
 		get: func(ctx context.Context, id string) (any, bool, error) {
 			state, err := reader.Get(ctx, id)
 			return state.Value, state.Seq > 0 && !state.Deleted, err
@@ -127,8 +129,9 @@ type target struct {
 	get    func(ctx context.Context, id string) (state any, exists bool, err error)
 	follow func(ctx context.Context, id string, yield func(liveState, error) bool)
 
-	// These fields are set together with follow, for the states that clients share.
-	reader  routebridge.Reader
+	// reader is set only if the target reads states.
+	reader routebridge.Reader
+	// stateOf is set together with follow, for the states that clients share.
 	stateOf func(id string, state any, seq uint64, deleted bool) liveState
 }
 
@@ -142,10 +145,14 @@ const (
 	liveTarget
 )
 
-// name returns the name under which the node records how the receiver treats repeated commands.
+// name returns the name of the target's entity type, or the path of its ref. The target must not be
+// missing, or a function.
 func (t *target) name() string {
-	if t.kind == entityTarget {
+	switch {
+	case t.kind == entityTarget:
 		return t.entities.Name()
+	case t.readsStates():
+		return routebridge.EntityTypeOf(t.reader)
 	}
 	return t.ref.Path()
 }

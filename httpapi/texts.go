@@ -43,7 +43,7 @@ func (c *checker) checkString(schema *huma.Schema) fingerprint {
 		standard = text
 	case schema.Format == "regex" && schema.Type == huma.TypeString:
 		ok = c.checkRegexp(schema, string(text))
-	case schema.Format == "uuid" && c.schemas.strictFormats && len(text) != uuidLength:
+	case schema.Format == "uuid" && len(text) != uuidLength:
 		c.fail("expected a UUID with hyphens, such as 123e4567-e89b-42d3-a456-426614174000")
 		ok = false
 	}

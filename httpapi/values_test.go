@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/httpapi"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
@@ -41,15 +40,15 @@ func requireVerdicts(t *testing.T, node *troupetest.Node, causes map[string]stri
 	}
 }
 
-func TestATaggedQueryParameterHasOneSpelling(t *testing.T) {
+func TestAQueryParameterHasOneSpelling(t *testing.T) {
 	type search struct {
 		Kind  string   `query:"kind"`
 		Tags  []string `query:"tags"`
 		Limit int
 	}
 	node := serve(t, httpapi.Config{}, func(api *httpapi.API) { httpapi.Func(api, "GET /x", echo[search]) })
-	require.Equal(t, `200 {"Kind":"a","Tags":["b"],"Limit":1}`, node.Request("GET", "/x?%6Bind=a&tags=b&LIMIT=1&other=1", "").String())
-	for _, query := range []string{"Kind=a", "kind=a&KIND=a", "\u212Aind=a", "tags=a&tag\u017F=b", "KIND"} {
+	require.Equal(t, `200 {"Kind":"a","Tags":["b"],"Limit":1}`, node.Request("GET", "/x?%6Bind=a&tags=b&Limit=1&other=1", "").String())
+	for _, query := range []string{"Kind=a", "kind=a&KIND=a", "\u212Aind=a", "tags=a&tag\u017F=b", "KIND", "limit=1"} {
 		requireProblem(t, node.Request("GET", "/x?"+query, ""), 422, "another letter case")
 	}
 	requireProblem(t, node.Request("GET", "/x?kind=a&kind=b", ""), 422, "more than once")
@@ -221,50 +220,6 @@ func TestAddressesAndTimesAreReadAsPeopleTypeThem(t *testing.T) {
 		`{"Email":" "}`: "email", `{"Due":{"a":"2030-01-02 10:00:00"}}`: "expected a time", `{"Due":{"a":"2030-01-02 10:00:00 01:00"}}`: "expected a time",
 		`{"Due":{"a":"2030-01-02 10:00:00+1"}}`: "expected a time", `{"Text":"2030-01-02 10:00:00Z"}`: "RFC 3339", `{"Text":"2030-01-02T10:00:00+01"}`: "RFC 3339",
 	})
-}
-
-// addressed is a command with a field that a wildcard fills.
-type addressed[T any] struct {
-	actor.MessageOf[FundCommand]
-	actor.Returns[int]
-	ID T `path:"id"`
-}
-
-type addressedByEmail struct {
-	actor.MessageOf[FundCommand]
-	actor.Returns[int]
-	ID string `path:"id" format:"email"`
-}
-
-// acknowledger answers every request with 1.
-type acknowledger struct{}
-
-func (acknowledger) Receive(ctx *actor.Context, _ FundCommand) { ctx.Sender().Tell(1) }
-
-func TestAnIntegerOrAddressThatIsAlsoTheIDHasOneSpelling(t *testing.T) {
-	node := troupetest.Start(t, func(n *troupe.Node) error {
-		troupe.MustSucceed(n.Register(troupe.Named[addressed[*int]]("test.Int.v1"), troupe.Named[addressed[float64]]("test.Float.v1"),
-			troupe.Named[addressed[bool]]("test.Bool.v1"), troupe.Named[addressed[time.Time]]("test.Time.v1"),
-			troupe.Named[addressed[string]]("test.String.v1"), troupe.Named[addressedByEmail]("test.Email.v1")))
-		all := troupe.Must(troupe.Sharded(n, "seat", func(*troupe.Entity) actor.Receiver[FundCommand] { return acknowledger{} }))
-		return httpapi.Serve(n, httpapi.Config{}, func(api *httpapi.API) {
-			httpapi.Command[addressed[*int]](api, "PUT /int/{id}", all)
-			httpapi.Command[addressed[*int]](api, "PUT /month/{year}/{id}", all)
-			httpapi.Command[addressed[float64]](api, "PUT /float/{id}", all)
-			httpapi.Command[addressed[bool]](api, "PUT /bool/{id}", all)
-			httpapi.Command[addressed[time.Time]](api, "PUT /time/{id}", all)
-			httpapi.Command[addressed[string]](api, "PUT /string/{id}", all)
-			httpapi.Command[addressedByEmail](api, "PUT /email/{id}", all)
-		})
-	})
-	for _, path := range strings.Fields(`int/7 int/0 int/-70 month/2030/03 string/07%20 email/a@b.c float/1.5 float/2.0 float/15e-1 bool/true bool/True
-		time/2030-01-02T10:00:00Z time/2030-01-02T10:00:00.000Z time/2030-01-02T11:00:00+01:00`) {
-		require.Equal(t, "200 1", node.Request("PUT", "/"+path, "").String(), path)
-	}
-	for _, path := range strings.Fields(`int/07 int/00 int/7.0 int/7e0 int/-0 int/%207 int/7%0A email/a@b.c%20`) {
-		requireProblem(t, node.Request("PUT", "/"+path, ""), 400, "the id is invalid")
-	}
-	requireProblem(t, node.Request("PUT", "/int/+7", ""), 422, "expected integer")
 }
 
 func TestACompressedBodyGets415(t *testing.T) {

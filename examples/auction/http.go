@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/httpapi"
 )
 
-var apiConfig = httpapi.Config{Title: "Auctions", AuthScheme: "Bearer", RefuseNUL: true, StrictFormats: true, Statuses: troupe.Statuses{
+var apiConfig = httpapi.Config{Title: "Auctions", AuthScheme: "Bearer", RefuseNUL: true, Statuses: troupe.Statuses{
 	errInvalid: http.StatusBadRequest, errUnknown: http.StatusNotFound,
 	errExists: http.StatusConflict, errClosed: http.StatusConflict, errTooLow: http.StatusConflict,
 }}

@@ -21,6 +21,9 @@ func Redact(state any) (any, error) { return reading.Redact(state) }
 // Reader is a troupe.Reader with any type arguments.
 type Reader = reading.Reader
 
+// EntityTypeOf returns the name of the entity type whose states reader reads.
+func EntityTypeOf(reader Reader) string { return reading.TypeOf(reader).Name() }
+
 // Renderer converts the states of an entity for the clients of one route.
 type Renderer struct {
 	// Key identifies the route.

@@ -103,6 +103,9 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 	return t, states.Set(sys, cfg.Name, t)
 }
 
+// Name returns the name of the entity type.
+func (t *Type) Name() string { return t.cfg.Name }
+
 func (t *Type) persistenceID(entityID string) string { return t.cfg.Name + "/" + entityID }
 
 func (t *Type) errStopped() error {

@@ -35,11 +35,7 @@ func serveForPages(n *troupe.Node, origin string, cfg httpapi.Config, routes fun
 	if err := httpapi.Mount(n, mux, cfg, routes); err != nil {
 		return err
 	}
-	protection := http.NewCrossOriginProtection()
-	if err := protection.AddTrustedOrigin(origin); err != nil {
-		return err
-	}
-	return n.Serve(policy.Handler(protection.Handler(mux)))
+	return n.Serve(policy.Handler(mux))
 }
 
 const sessionToken = "the-session-of-ada"
