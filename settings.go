@@ -51,7 +51,8 @@ type StoreSettings struct {
 	// [Options].Drivers that accepts the URL. Default: the database of a driver that has the
 	// program's own pool or configuration; else the service's name with ".db", or no store if there
 	// is no driver. With [None], the node has no store, and can only send to persistent entities
-	// that nodes with other roles host.
+	// that nodes with other roles host. If a flag, a variable or the file gives URL, SQL or Schema an
+	// empty value, the node uses the default only if that file or schema already exists.
 	URL string
 	// SQL is the URL or file path of an additional SQL database, for a node whose store doesn't
 	// support SQL. That database is returned by [Node.DB], and holds the offset of each
@@ -78,6 +79,8 @@ type StoreSettings struct {
 	// the driver's limits, which permit 21. With a lower value, more nodes can share one server,
 	// but each node runs fewer queries in parallel.
 	ConnectionsMax int
+
+	emptySchema string // the variable or the line of the file that has left Schema empty, if any
 }
 
 // HTTPSettings configure the server of [Node.Serve]. Drain, Grace and RequestsMax also apply to the

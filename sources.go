@@ -8,7 +8,6 @@ import (
 	"os"
 	"reflect"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -24,9 +23,6 @@ const (
 	// alsoVariable holds a second secret that the node accepts while the first is being replaced.
 	alsoVariable = "CLUSTER_SECRET_ALSO"
 )
-
-// storeVariable is the environment variable from which package config reads Store.URL.
-const storeVariable = "TROUPE_STORE_URL"
 
 // Check reads the configuration file, the environment and the flags as [Run] does, and returns the
 // error with which a node would reject the settings; see [config.Check]. It also returns the
@@ -106,27 +102,20 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 		return invocation{}, fmt.Errorf("-backup is empty: name a new directory; %w", errUsage)
 	}
 	var warnings []string
+	empty := map[string]string{}
 	err = read(config.Loader{
 		Forms: o.Forms,
 		Warn:  func(warning string) { warnings = append(warnings, warning) },
+		Empty: func(key, place string) { empty[key] = place },
 		Complete: func(isSet func(key string) bool) error {
-			programURL := s.Store.URL
+			sources := storeSources{initial: s.Store, flags: given, empty: empty, isSet: isSet}
 			if err := s.readFlags(flags.FlagSet, o.Args, isSet("cluster.remote.plaintext")); err != nil {
 				return err
 			}
 			if err := s.complete(o); err != nil {
 				return err
 			}
-			chosen := setting.Trim(s.Store.URL) != "" && (s.Store.URL != programURL || isSet("store.url"))
-			source, fallback := emptyStoreSource(given, isSet("store.url")), cmp.Or(setting.Trim(s.Store.URL), defaultStore(name, o.Drivers))
-			if source == "" || chosen || len(o.Drivers) == 0 || !isNewFile(fallback) {
-				return nil
-			}
-			warning, err := checkNewFile(source, fallback, o.Drivers)
-			if err == nil {
-				warnings = append(warnings, warning)
-			}
-			return err
+			return sources.refuseNewStore(name, &s.Store, o.Drivers)
 		},
 	}, given["config"], into)
 	asked := invocation{settings: s.clone(), warnings: warnings}
@@ -148,47 +137,6 @@ func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
 	}
 	trial := config.Loader{Forms: forms, Warn: func(string) {}}
 	return trial.Load(file, reflect.New(t.Elem()).Interface()) == nil
-}
-
-// emptyStoreSource finds out where the user has set the store's URL to an empty value, so that a
-// message can name that place. It returns the name of the first that applies: the flag -data, the
-// environment variable, or the configuration key "store.url". keyIsSet specifies whether the
-// configuration has that key. The result is "" if none applies.
-func emptyStoreSource(flags map[string]string, keyIsSet bool) string {
-	if value, given := flags["data"]; given && setting.Trim(value) == "" {
-		return "-data"
-	}
-	if value, given := os.LookupEnv(storeVariable); given && setting.Trim(value) == "" {
-		return storeVariable
-	}
-	if keyIsSet {
-		return "store.url"
-	}
-	return ""
-}
-
-// isNewFile reports whether url, the location of a store, is the path of a file that doesn't exist
-// yet.
-func isNewFile(url string) bool {
-	if url == None || strings.Contains(url, "://") || strings.Contains(url, "=") {
-		return false
-	}
-	_, err := os.Stat(strings.TrimPrefix(url, "sqlite:"))
-	return err != nil
-}
-
-// checkNewFile decides whether the node may create file as its store after the user has given an
-// empty store URL. source names the flag, variable or key with the empty value.
-//
-// An empty URL is usually a mistake, such as an unset shell variable. If drivers includes one for
-// another kind of database, the service's data is probably in such a database, and a node with a
-// new, empty file would give wrong answers. checkNewFile returns an error in that case, and a
-// warning otherwise.
-func checkNewFile(source, file string, drivers []persistence.Driver) (warning string, err error) {
-	if slices.ContainsFunc(drivers, func(d persistence.Driver) bool { return d == nil || !d.Accepts(file) }) {
-		return "", fmt.Errorf("%s is empty: name a database or a file, or leave it out to create %s; %w", source, file, errUsage)
-	}
-	return fmt.Sprintf("%s is empty, so the node creates %s: name a file on a disk that outlasts the process, or leave it out", source, file), nil
 }
 
 // readFlags applies the flags in args to s. It also reads the management token and the cluster

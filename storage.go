@@ -57,7 +57,7 @@ func locateStore(name string, s *Settings, drivers []persistence.Driver) (persis
 	}
 	at := persistence.Location{
 		URL: cmp.Or(url, defaultStore(name, drivers)), Schema: setting.Trim(s.Store.Schema), Owner: s.owner(name), TakeOverFrom: setting.Trim(s.Store.TakeOverFrom),
-		ConnectionsMax: s.Store.ConnectionsMax,
+		ConnectionsMax: s.Store.ConnectionsMax, SchemaMustExist: s.Store.emptySchema != "",
 	}
 	driver, err := driverFor(at.URL, "-data", drivers)
 	if err != nil && url == "" {
@@ -69,6 +69,9 @@ func locateStore(name string, s *Settings, drivers []persistence.Driver) (persis
 // driverFor returns the first of drivers that accepts url. flag names the command-line flag for the
 // error message.
 func driverFor(url, flag string, drivers []persistence.Driver) (persistence.Driver, error) {
+	if strings.HasPrefix(url, "-") { // as after "-data $UNSET -plaintext"; it must not become the name of a file
+		return nil, fmt.Errorf("%s has no value, and took the next flag for one: name a database or a file, with ./ before a leading dash; %w", flag, errUsage)
+	}
 	i := slices.IndexFunc(drivers, func(d persistence.Driver) bool { return d != nil && d.Accepts(url) })
 	if i < 0 {
 		return nil, errNoDriver(url, flag, drivers)
@@ -101,6 +104,8 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 		err = st.openStore(ctx, driver, at)
 	}
 	switch {
+	case at.SchemaMustExist && errors.Is(err, persistence.ErrNoSchema):
+		err = fmt.Errorf("%s is empty: name the schema, or leave it out to create the default one: %w; %w", s.Store.emptySchema, err, errUsage)
 	case err != nil || st.separate.driver == nil:
 	case st.pools.application != nil:
 		err = fmt.Errorf("-sql is for a store without SQL, but the driver %s keeps reminders and tables in the database of -data: leave -sql out", st.driver)

@@ -30,7 +30,12 @@ type decoder struct {
 	blamed   []leaf   // config fields whose values have already been reported as failing validation
 	secrets  redactor
 	keys     map[*transport.TLS]*transport.Keys
+
+	emptyVariables []emptyVariable
 }
+
+// emptyVariable is an environment variable that would set a key, but has no effect because it is empty.
+type emptyVariable struct{ name, key string }
 
 func newDecoder(forms catalog, into any) *decoder {
 	v := reflect.ValueOf(into).Elem()

@@ -40,6 +40,10 @@ type Loader struct {
 	// Warn receives each warning about a variable that is ignored or overridden. Default: the
 	// warning goes to the default logger of package slog.
 	Warn func(warning string)
+	// Empty receives each key that the file or a variable mentions with an empty value, with blanks
+	// only, or with null. place names the variable, or the file's line and the key. Empty is called
+	// before Complete, for a program to which such a value is likely a mistake. Default: none.
+	Empty func(key, place string)
 	// Complete applies the program's further sources of settings, after the file and the
 	// environment. isSet reports whether the file or a variable has set a key such as
 	// "cluster.remote.plaintext", even to its zero value. Load calls Complete only if it has found
@@ -73,12 +77,28 @@ func (l Loader) Check(file string, into any) error {
 }
 
 func (l Loader) complete(d *decoder) error {
+	if l.Empty != nil {
+		d.reportEmpty(l.Empty)
+	}
 	if l.Complete == nil {
 		return nil
 	}
 	return l.Complete(func(key string) bool {
 		return slices.ContainsFunc(d.leaves, func(l leaf) bool { return l.path == key && l.from.sets(l.field.Type()) })
 	})
+}
+
+// reportEmpty calls report as [Loader].Empty describes. Variables come last, as they do in the order
+// of precedence.
+func (d *decoder) reportEmpty(report func(key, place string)) {
+	for _, l := range d.leaves {
+		if l.from.kind == nothing || l.from.kind == text && setting.Trim(l.from.text) == "" {
+			report(l.path, l.from.at()+": "+l.path)
+		}
+	}
+	for _, v := range d.emptyVariables {
+		report(v.key, v.name)
+	}
 }
 
 func (l Loader) decode(file string, into any) (*decoder, error) {

@@ -58,3 +58,16 @@ func TestCheckSeesWhatCompleteAdds(t *testing.T) {
 		return nil
 	}}.Check(file, &c))
 }
+
+func TestEmptyReceivesTheKeysWithoutAValue(t *testing.T) {
+	file := write(t, "shop.yaml", "cluster:\n  name:\n  zone: \" \"\n  appVersion: 1.0.0\n")
+	t.Setenv("TROUPE_CLUSTER_APP_VERSION", `""`)
+	t.Setenv("TROUPE_CLUSTER_NO_SUCH_KEY", "")
+	empty := map[string]string{}
+	var c Config
+	require.NoError(t, Loader{Empty: func(key, place string) { empty[key] = place }}.Load(file, &c))
+	require.Equal(t, map[string]string{
+		"cluster.name": file + ":2: cluster.name", "cluster.zone": file + ":3: cluster.zone", "cluster.appVersion": "TROUPE_CLUSTER_APP_VERSION",
+	}, empty)
+	require.Equal(t, "1.0.0", c.Cluster.AppVersion, "an empty variable has no effect")
+}

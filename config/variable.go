@@ -105,22 +105,28 @@ func (d *decoder) override(root *value) {
 	for _, v := range variables {
 		name, content, _ := strings.Cut(v, "=")
 		name = setting.Trim(name)
-		if !strings.HasPrefix(strings.ToUpper(name), prefix) || trimLine(content) == "" {
+		if !strings.HasPrefix(strings.ToUpper(name), prefix) {
 			continue
 		}
 		at, found := d.settingOf(name[len(prefix):])
 		if !found || !strings.HasPrefix(name, prefix) {
-			if !foreign.MatchString(v) {
+			if trimLine(content) != "" && !foreign.MatchString(v) {
 				d.unknownVariable(name, strings.HasPrefix(v, name+"=") && strings.HasPrefix(name, prefix))
 			}
 			continue
 		}
-		if given := d.given(name, content, at); given.kind != text || given.text != "" {
-			if other := root.excludedBy(at.steps); other != "" {
-				d.warn(&value{source: name}, "overrides %s, which sets this in another way: unset one of the two variables", other)
-			}
-			root.put(at.steps, given)
+		var given *value
+		if trimLine(content) != "" {
+			given = d.given(name, content, at)
 		}
+		if given == nil || given.kind == text && given.text == "" {
+			d.emptyVariables = append(d.emptyVariables, emptyVariable{name, at.path})
+			continue
+		}
+		if other := root.excludedBy(at.steps); other != "" {
+			d.warn(&value{source: name}, "overrides %s, which sets this in another way: unset one of the two variables", other)
+		}
+		root.put(at.steps, given)
 	}
 }
 

@@ -28,6 +28,10 @@ type DurableStore interface {
 	Close() error
 }
 
+// ErrNoSchema means that the database has no journal in the schema, and that
+// [Location].SchemaMustExist forbids creating one.
+var ErrNoSchema = errors.New("the schema has no journal")
+
 // Diagnoser is an optional interface of a store: it reports dangerous settings of its database. A
 // node calls it after its start and at long intervals, and its doctor shows the results.
 type Diagnoser interface {
@@ -88,6 +92,10 @@ type Location struct {
 	URL string
 	// Schema is the schema of the journal, in databases that have schemas. Default: the driver's.
 	Schema string
+	// SchemaMustExist forbids creating the journal in a database that has schemas: OpenStore returns
+	// [ErrNoSchema] instead. Other drivers ignore it. A node sets it if its setting for the schema
+	// is present but empty, which is usually a mistake. Default false.
+	SchemaMustExist bool
 	// Owner identifies the cluster that the journal belongs to; see [OwnerError]. Default: none.
 	Owner string
 	// TakeOverFrom names the cluster that currently owns the journal, in order to transfer the

@@ -187,6 +187,9 @@ func (o *options) validate() error {
 	if o.stopBudget > 0 && o.role == "" {
 		return errors.New("-stop-budget is for a single node")
 	}
+	if data := strings.TrimSpace(o.data); o.role != roleEndpoint && (strings.Trim(data, `"' `) == "" || data[0] == '-') {
+		return errors.New("-data has no value: name a database or a file, or leave it out to use " + defaultData)
+	}
 	if o.role == roleEndpoint && (o.takeOverFrom != "" || o.verifyReads) {
 		return errors.New("-take-over-from and -verify-reads are for entity nodes, which have the data")
 	}

@@ -79,6 +79,8 @@ func TestWrongOptionsSayWhat(t *testing.T) {
 		"-stop-budget -1s: it must not":       {"-node", "entity", "-stop-budget", "-1s"},
 		"-stop-budget is for a single node":   {"-stop-budget", "50s"},
 		"-drain 1h0m0s: choose":               {"-drain", "1h"},
+		"-data has no value":                  {"-data", " "},
+		"name a database or a file":           {"-node", "entity", "-data", "-verify-reads"},
 		"are for entity nodes":                {"-node", "endpoint", "-verify-reads"},
 		"flag provided but not defined":       {"-frobnicate"},
 		"-discover is for a single node":      {"-discover", "dns:shop"},

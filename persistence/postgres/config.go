@@ -83,6 +83,8 @@ type Config struct {
 	// limits holds the connection limits that a Driver has computed. If it is nil, the limits
 	// follow from Writers and Readers.
 	limits *shares
+	// schemaMustExist forbids creating the journal; see [persistence.Location].
+	schemaMustExist bool
 }
 
 const (

@@ -101,6 +101,7 @@ func (d Driver) config(at persistence.Location) (Config, error) {
 	}
 	cfg := d.Config
 	cfg.Schema, cfg.Owner, cfg.TakeOverFrom = cmp.Or(at.Schema, cfg.Schema), cmp.Or(at.Owner, cfg.Owner), cmp.Or(at.TakeOverFrom, cfg.TakeOverFrom)
+	cfg.schemaMustExist = at.SchemaMustExist
 	if at.OnChange != nil {
 		cfg.OnChange = at.OnChange
 	}

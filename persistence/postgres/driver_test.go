@@ -2,6 +2,8 @@ package postgres_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strconv"
 	"testing"
 
@@ -60,4 +62,26 @@ func TestAServiceWithItsOwnPoolNeedsNoURL(t *testing.T) {
 	require.NoError(t, run("-data-connections", "4"))
 	_, err = pool.Exec(t.Context(), "SELECT FROM troupe.head")
 	require.NoError(t, err)
+}
+
+func TestAnEmptySchemaNeverCreatesAJournal(t *testing.T) {
+	t.Parallel()
+	url, config := pgtest.Database(t), filepath.Join(t.TempDir(), "test.yaml")
+	run := func(store string) error {
+		require.NoError(t, os.WriteFile(config, []byte("store: "+store), 0o600))
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		args := []string{"-config", config, "-data", url, "-listen", "127.0.0.1:0", "-management", "none", "-log", "fatal"}
+		return troupe.Run(ctx, "test", troupe.Options{Drivers: []persistence.Driver{postgres.Driver{}}, Args: args}, func(n *troupe.Node) error {
+			return n.OnUp(func(context.Context) error { stop(); return nil })
+		})
+	}
+	require.NoError(t, run("{schema: shop}"))
+	for range 2 { // the refusal creates nothing
+		err := run(`{schema: "${UNSET:-}"}`)
+		require.ErrorIs(t, err, persistence.ErrNoSchema)
+		require.ErrorContains(t, err, "store.schema is empty: name the schema, or leave it out")
+	}
+	require.NoError(t, run("{}"))
+	require.NoError(t, run(`{schema: ""}`), "a node that has run this way keeps its data")
 }

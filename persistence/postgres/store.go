@@ -116,6 +116,9 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 					return err
 				}
 			}
+			if err := s.checkSchema(ctx, conn.Conn()); err != nil {
+				return err
+			}
 			if err := s.migrator.migrate(ctx, conn.Conn()); err != nil {
 				return err
 			}
@@ -151,6 +154,18 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.finder(markersSQL)})
 	s.purger.SearchUnmarked(s.finder(unfinishedSQL), s)
 	return s, nil
+}
+
+// checkSchema returns [persistence.ErrNoSchema] if the journal doesn't exist, and may not be created.
+func (s *Store) checkSchema(ctx context.Context, conn *pgx.Conn) error {
+	if !s.cfg.schemaMustExist {
+		return nil
+	}
+	var exists bool
+	if err := conn.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", s.sql("@head")).Scan(&exists); err != nil || exists {
+		return err
+	}
+	return permanentError{fmt.Errorf("%q: %w", s.cfg.schema(), persistence.ErrNoSchema)}
 }
 
 // ID returns the journal's unique identifier, which was generated at random when its tables were

@@ -65,6 +65,7 @@ var noFileName = regexp.MustCompile(`(?i)` +
 	`^[\w ]+=|(password|pwd)\s*=` + // a list of keywords, as for libpq, .NET or ODBC
 	`|^[^/\\:]{2,}:.*@|@(tcp|unix)\(|^[\w.-]+:\d+(/|$)|^(jdbc|postgres|postgresql|mysql|cassandra):` + // an address without "://"
 	`|//[^/]*:.*@|^(postgres|postgresql|mysql|cassandra)//` + // a URL without its colon or its scheme
+	`|^["']\s*["']$` + // an empty value whose quotes no shell has removed
 	// A placeholder, or a template's output for a missing value.
 	`|\$[{(a-z_]|\{\{|^%\w+%$|^(none|null|nil|undefined|<no value>)$`)
 

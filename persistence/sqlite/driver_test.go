@@ -25,6 +25,7 @@ func TestDriverAcceptsOnlyFiles(t *testing.T) {
 		"Server=db;Database=shop": false, "Data Source=shop.db": false, "service=shop": false, "app:secret@tcp(db:3306)/shop": false,
 		"app:secret@db/shop": false, "db:5432/shop": false, "postgres:shop": false, "$DATABASE_URL": false, "${DATA}/shop.db": false,
 		"postgres//app:secret@db/shop": false, "//app:secret@db/shop": false, "postgres//db/shop": false, "cassandra//db/shop": false, "cassandra:db/shop": false, "data//shop.db": true,
+		`""`: false, "' '": false, "sqlite:": false,
 		"{{ .Values.data }}": false, "null": false, "data/env=prod/shop.db": true, "shop-10.0.0.1:2551.db": true, "sqlite:env=prod.db": true,
 	} {
 		require.Equal(t, want, sqlite.Driver{}.Accepts(url), url)

@@ -24,7 +24,7 @@ var lockRetry = actor.Backoff{Min: 200 * time.Microsecond, Max: 4 * time.Millise
 // SQLite's "unable to open". It must not open the file, because closing it would release the locks
 // that this process's other connections hold on it.
 func checkPath(path string) (existed bool, err error) {
-	if path == "" || strings.Contains(path, ":memory:") {
+	if strings.TrimSpace(path) == "" || strings.Contains(path, ":memory:") {
 		return false, errors.New("a path of a file is needed; persistence.NewMemory is the store without a file")
 	}
 	dir := filepath.Dir(path)

@@ -82,34 +82,65 @@ func TestAFlagOfTheApplicationMeansNothingToTheNode(t *testing.T) {
 	}
 }
 
-func TestAnEmptyStoreIsAWarningIfTheProgramSupportsOnlyFiles(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("TROUPE_STORE_URL", "")
-	warnings, err := troupe.Check("bank", troupe.Options{Drivers: []persistence.Driver{anyStore{}}})
-	require.NoError(t, err)
-	require.Contains(t, strings.Join(warnings, "\n"), "TROUPE_STORE_URL is empty, so the node creates bank.db")
+// storeCheck checks the settings of a program that has the given defaults, and a driver for any URL.
+func storeCheck(defaults troupe.StoreSettings, args ...string) error {
+	_, err := troupe.Check("bank", troupe.Options{Settings: &troupe.Settings{Store: defaults}, Args: args, Drivers: []persistence.Driver{anyStore{}}})
+	return err
 }
 
-// serverOnly is a driver that opens no files.
-type serverOnly struct{ persistence.Driver }
-
-func (serverOnly) Accepts(url string) bool { return strings.Contains(url, "://") }
-
-func TestAnEmptyStoreNeverBecomesANewFileInsteadOfADatabase(t *testing.T) {
-	t.Chdir(t.TempDir())
-	check := func(args ...string) error {
-		_, err := troupe.Check("bank", troupe.Options{Args: args, Drivers: []persistence.Driver{anyStore{}, serverOnly{}}})
-		return err
+func TestAnEmptyStoreNeverCreatesAFile(t *testing.T) {
+	for name, c := range map[string]struct {
+		args            []string
+		variable, place string
+	}{
+		"flag":             {args: []string{"-data", ""}, place: "-data"},
+		"flag with blanks": {args: []string{"-data= \r"}, place: "-data"},
+		"variable":         {variable: "=", place: "TROUPE_STORE_URL"},
+		"variable, blanks": {variable: "= \t", place: "TROUPE_STORE_URL: store.url"},
+		"file":             {args: []string{"-config", fileWith(t, `store: {url: ""}`)}, place: ":1: store.url"},
+		"file, reference":  {args: []string{"-config", fileWith(t, `store: {url: "${UNSET:-}"}`)}, place: ":1: store.url"},
+		"file, null":       {args: []string{"-config", fileWith(t, "store:\n  url:\n")}, place: ":2: store.url"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			if value, ok := strings.CutPrefix(c.variable, "="); ok {
+				t.Setenv("TROUPE_STORE_URL", value)
+			}
+			programs := []troupe.StoreSettings{{}, {URL: "bank.db"}, {URL: "sqlite://bank.db"}}
+			for _, program := range programs {
+				require.ErrorContains(t, storeCheck(program, c.args...), c.place+" is empty: name a database or a file, or leave it out")
+				require.NoError(t, storeCheck(program, append(c.args, "-data", "bank.db")...), "a flag names the file")
+			}
+			require.NoError(t, os.WriteFile("bank.db", nil, 0o600))
+			for _, program := range programs {
+				require.NoError(t, storeCheck(program, c.args...), "a node that has run this way keeps its data")
+			}
+		})
 	}
-	require.NoError(t, check())
-	require.ErrorContains(t, check("-data", " "), "-data is empty")
-	require.ErrorContains(t, check("-config", fileWith(t, `store: {url: "${UNSET:-}"}`)), "store.url is empty")
-	require.NoError(t, check("-data", "", "-config", fileWith(t, "store: {url: other.db}")))
-	t.Setenv("TROUPE_STORE_URL", "")
-	require.ErrorContains(t, check(), "TROUPE_STORE_URL is empty")
-	require.NoError(t, check("-data", "other.db"))
-	require.NoError(t, os.WriteFile("bank.db", nil, 0o600))
-	require.NoError(t, check("-data", ""), "a node that has run this way keeps its data")
+}
+
+func TestAnEmptyStoreIsAcceptedIfItCreatesNoDefaultFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, storeCheck(troupe.StoreSettings{}), "the flag is left out")
+	require.NoError(t, storeCheck(troupe.StoreSettings{}, "-data", "", "-config", fileWith(t, "store: {url: other.db}")))
+	for _, url := range []string{"postgres://db/bank", "host=db dbname=bank", troupe.None} {
+		require.NoError(t, storeCheck(troupe.StoreSettings{URL: url}, "-data", "", "-sql", ""), url)
+	}
+}
+
+func TestAnEmptySQLDatabaseNeverCreatesAFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	program := troupe.StoreSettings{URL: "cassandra://db/bank", SQL: "data/region=eu/tables.db"}
+	require.NoError(t, storeCheck(program))
+	require.ErrorContains(t, storeCheck(program, "-sql", ""), "-sql is empty")
+	t.Setenv("TROUPE_STORE_SQL", "")
+	require.ErrorContains(t, storeCheck(program), "TROUPE_STORE_SQL is empty")
+}
+
+func TestTheNextFlagNeverBecomesTheNameOfTheStore(t *testing.T) {
+	options := troupe.Options{Args: anywhere("-data", "-proof-of-death"), Drivers: []persistence.Driver{anyStore{}}}
+	err := troupe.Run(t.Context(), "bank", options, func(*troupe.Node) error { return errSeen })
+	require.ErrorContains(t, err, "-data has no value")
 }
 
 func TestTheNodeKeepsDoubtfulSettingsAndLogsWarnings(t *testing.T) {
