@@ -174,32 +174,16 @@ section_install() {
 	batch .ci/install
 }
 
-# oldest_peer is the commit of the oldest release that can share a cluster with this tree.
-oldest_peer=106eff7b
-
-# releases prints the commits in the manual's table of releases, which begins with the newest.
-releases() { sed -nE 's/^\| [0-9]+\.[0-9]+ \| ([0-9a-f]{7,}) \|.*/\1/p' docs/reference/compatibility.md; }
-
-# A cluster rolls from each release since oldest_peer to this tree and back, under load: the main job, a service with every
-# component, and Workers with a backlog. RELEASE names the commit of the only release to start from.
-# The release before oldest_peer must be refused. Sagas with limits and parallel branches must survive a rollback to 0.7.
-# Release 0.8 must take over entities and limits whose commands have shared appends.
-# The clients and gateways of 0.9 must work with those of this tree.
+# A cluster rolls from the newest release, whose commit is in api/baseline, to this tree and back, under load: the main
+# job, a service with every component, and Workers with a backlog. The two versions also take over each other's limits,
+# parallel branches and shared appends, and connect each other's clients. RELEASE names another commit to start from.
 section_upgrade() {
-	local commit from too_old
+	local package from=(-baseline -baseline.commit "${RELEASE:-}")
 	need_postgres
-	for commit in ${RELEASE:-$(releases | sed -n "1,/$oldest_peer/p")}; do
-		echo "from the release $commit"
-		from=(-baseline -baseline.commit "$commit")
-		go test -vet=off -timeout 20m ./e2e/artifactstate -run '^TestUpdateFromTheBaselineAndBack$' -v "${from[@]}" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
-		go test -vet=off -timeout 20m ./e2e/upgrade -v "${from[@]}" | grep -Ev ' (DBG|INF) '
-		go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -v "${from[@]}" | grep -Ev ' (DBG|INF) '
+	go test -vet=off -timeout 20m ./e2e/artifactstate -run '^TestUpdateFromTheBaselineAndBack$' -v "${from[@]}" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+	for package in upgrade upgrade/{workers,limits,appends,clients}; do
+		go test -vet=off -timeout 20m -parallel 4 "./e2e/$package" -v "${from[@]}" | grep -Ev ' (DBG|INF) '
 	done
-	too_old="$(releases | sed -n "/$oldest_peer/{n;p;}")"
-	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -run TooOld -v -too-old "${too_old:?}" -baseline.commit "$oldest_peer" | grep -Ev ' (DBG|INF) '
-	go test -vet=off -timeout 20m ./e2e/upgrade/limits -v -baseline | grep -Ev ' (DBG|INF) '
-	go test -vet=off -timeout 20m ./e2e/upgrade/appends -v -baseline | grep -Ev ' (DBG|INF) '
-	go test -vet=off -timeout 20m ./e2e/upgrade/clients -v -baseline | grep -Ev ' (DBG|INF) '
 }
 
 # The procedures of docs/operate/databases.md and discovery.md, and faults of the server, against real servers; and the

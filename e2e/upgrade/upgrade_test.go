@@ -44,11 +44,7 @@ type build struct{ path, version string }
 
 // buildBoth compiles the service with the newest release, and with the working tree.
 func buildBoth(t *testing.T) (released, working build) {
-	const folder = "examples/internal/upgrade" // in a module of the release
-	old := baseline.Released(t)
-	require.NoError(t, os.RemoveAll(old.Folder(folder)))
-	require.NoError(t, os.CopyFS(old.Folder(folder), os.DirFS(".")))
-	return build{old.Build(t, folder, releasedVersion), releasedVersion},
+	return build{baseline.Released(t).BuildCopy(t, releasedVersion), releasedVersion},
 		build{baseline.Working(t).Build(t, "e2e/upgrade", workingVersion), workingVersion}
 }
 

@@ -32,12 +32,7 @@ func Released(t *testing.T) Tree {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return At(t, cmp.Or(*earlier, strings.TrimSpace(string(line))))
-}
-
-// At copies the source code of a commit to a temporary folder.
-func At(t *testing.T, commit string) Tree {
-	t.Helper()
+	commit := cmp.Or(*earlier, strings.TrimSpace(string(line)))
 	root := string(Working(t))
 	if exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		t.Fatalf("this checkout lacks the release %s: run git fetch --unshallow", commit)
@@ -82,6 +77,17 @@ func (tree Tree) Build(t *testing.T, folder, version string) string {
 		}
 	}
 	return executable
+}
+
+// BuildCopy copies the program in the current folder into the tree of a release, and builds it there
+// like [Tree.Build]. So the program may use only the API that both versions have.
+func (tree Tree) BuildCopy(t *testing.T, version string) string {
+	t.Helper()
+	const folder = "e2e/copied" // in a module of the release
+	if err := os.CopyFS(tree.Folder(folder), os.DirFS(".")); err != nil {
+		t.Fatal(err)
+	}
+	return tree.Build(t, folder, version)
 }
 
 // outputOf runs a command in dir and returns its standard output.

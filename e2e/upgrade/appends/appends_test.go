@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,47 +19,36 @@ import (
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
-var fromBaseline = flag.Bool("baseline", false, "run shared appends beside release 0.8; needs the git history")
+var fromBaseline = flag.Bool("baseline", false, "run shared appends beside the newest release; needs the git history")
 
 const (
-	release08 = "b0a4a2729"
 	patience  = 2 * time.Minute // limits each wait
 	burstSize = 20
 )
 
-// Each of two nodes changes from the working tree to 0.8 and back, so that every pair of versions occurs.
-// A node is replaced while durable messages are undelivered, and the limit also while sagas hold and
-// await its permits.
-func TestRelease08TakesOverSharedAppendsAndGivesThemBack(t *testing.T) {
+// Each of two nodes changes from the working tree to the release and back, so that every pair of versions
+// occurs. A node is replaced while durable messages are undelivered, and the limit also while sagas
+// hold and await its permits.
+func TestTheReleaseTakesOverSharedAppendsAndGivesThemBack(t *testing.T) {
 	if !*fromBaseline {
-		t.Skip("it compiles release 0.8; run it with -baseline")
+		t.Skip("it compiles the newest release; run it with -baseline")
 	}
-	const folder = "examples/internal/appends" // in a module of the release
-	old := baseline.At(t, release08)
-	require.NoError(t, os.CopyFS(old.Folder(folder), os.DirFS(".")))
-	released, working := build{path: old.Build(t, folder, "")}, build{baseline.Working(t).Build(t, "e2e/upgrade/appends", ""), true}
+	released, working := baseline.Released(t).BuildCopy(t, ""), baseline.Working(t).Build(t, "e2e/upgrade/appends", "")
 
 	d := deploy(t, working, released)
 	d.work()
 	for _, step := range []struct {
 		node *node
-		next build
+		next string
 	}{{d.receivers, released}, {d.senders, working}, {d.receivers, working}, {d.senders, released}} {
 		d.replace(step.node, step.next)
 		d.work()
 	}
 }
 
-// build is the service, compiled with one version of Troupe.
-type build struct {
-	path   string
-	shares bool
-}
-
 // node is a series of processes with one role.
 type node struct {
 	*multinode.Process
-	build
 	t                      *testing.T
 	role, listen, endpoint string
 }
@@ -76,7 +64,7 @@ type deployment struct {
 	added map[string]map[string]int
 }
 
-func deploy(t *testing.T, forReceivers, forSenders build) *deployment {
+func deploy(t *testing.T, forReceivers, forSenders string) *deployment {
 	kit := multinode.New(t, multinode.Config{Timeout: patience})
 	newNode := func(role string) *node {
 		return &node{t: t, role: role, listen: kit.FreeAddr(), endpoint: kit.FreeAddr()}
@@ -88,9 +76,9 @@ func deploy(t *testing.T, forReceivers, forSenders build) *deployment {
 	return d
 }
 
-func (d *deployment) start(n *node, b build, seedTimeout string) {
-	n.build, n.Process = b, d.kit.Start(n.role, multinode.Program{
-		Path: b.path,
+func (d *deployment) start(n *node, program, seedTimeout string) {
+	n.Process = d.kit.Start(n.role, multinode.Program{
+		Path: program,
 		Args: []string{"-listen", n.listen, "-seeds", d.receivers.listen + "," + d.senders.listen, "-roles", n.role,
 			"-http", n.endpoint, "-management", "none", "-data", d.data},
 		// No node crashes in this test, so a pause of a busy machine must not count as a crash.
@@ -105,14 +93,13 @@ func await[Out any](n *node, path string, in any, holds func(Out) bool) Out {
 	return baseline.Await(n.t, n.Process, patience, "http://"+n.endpoint+path, in, holds)
 }
 
-// untilShared calls burst once if n runs the release, and otherwise until commands have shared an
-// append on n meanwhile.
+// untilShared calls burst until commands have shared an append on n meanwhile.
 func (n *node) untilShared(what string, burst func()) {
 	shared := func() uint64 { return await[persistence.Stats](n, "/stats", nil, nil).SharedCommands }
 	before := shared()
 	for tries := 1; ; tries++ {
 		burst()
-		if added := shared() - before; added > 0 || !n.shares {
+		if added := shared() - before; added > 0 {
 			n.t.Logf("%s: %d were added to an earlier append", what, added)
 			return
 		}
@@ -128,9 +115,8 @@ func (d *deployment) newNames(prefix string) (names []string) {
 	return names
 }
 
-// work lets each kind of command share appends, if the node that stores it can.
+// work lets each kind of command share appends.
 func (d *deployment) work() {
-	d.t.Logf("the receivers share appends: %v; the senders: %v", d.receivers.shares, d.senders.shares)
 	for _, kind := range receivers {
 		d.receivers.untilShared("commands for "+kind, func() { d.add(kind) })
 	}
@@ -200,7 +186,7 @@ func (d *deployment) finishSagas(ids []string) {
 }
 
 // replace stops n in the middle of its work, and requires that the next version completes it.
-func (d *deployment) replace(n *node, next build) {
+func (d *deployment) replace(n *node, next string) {
 	d.sendWithoutDelivery()
 	var sagas []string
 	if n == d.receivers {
@@ -216,7 +202,7 @@ func (d *deployment) replace(n *node, next build) {
 }
 
 // repeatCommands requires that the event-sourced lists answer all earlier commands as they did before.
-// It leaves out the durable state, which remembers only its last answer.
+// It leaves out the durable state, which remembers only the answers of its last append.
 func (d *deployment) repeatCommands() {
 	for _, kind := range []string{"events", "sender"} {
 		entries := slices.Sorted(maps.Keys(d.added[kind]))

@@ -1,6 +1,5 @@
-// Command appends is the service with which a test runs shared appends beside release 0.8, which gives
-// each command its own append. The test builds this file with that release and with the working tree,
-// so it may use only the API of 0.8.
+// Command appends is the service with which a test hands shared appends over between the newest release
+// and the working tree. The test builds this file with both, so it may use only the API of the release.
 //
 // A node with the role "receivers" hosts two lists and a limit. A node with the role "senders" hosts a
 // third list, which sends durable messages to the others, and the sagas that use the limit.
@@ -11,7 +10,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -102,9 +100,7 @@ func (s *service) setup(n *troupe.Node) error {
 
 func listConfig(role string) (cfg troupe.EntityConfig[List, any]) {
 	cfg.Sharding.Role, cfg.Persistence.RememberCommands = role, 1000
-	if setting := reflect.ValueOf(&cfg.Persistence).Elem().FieldByName("CommandsPerAppend"); setting.IsValid() { // 0.8 lacks it
-		setting.SetInt(8)
-	}
+	cfg.Persistence.CommandsPerAppend = 8
 	return cfg
 }
 

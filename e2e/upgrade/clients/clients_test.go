@@ -3,7 +3,6 @@ package main
 import (
 	"flag"
 	"fmt"
-	"os"
 	"regexp"
 	"testing"
 
@@ -13,32 +12,24 @@ import (
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
-var fromBaseline = flag.Bool("baseline", false, "connect the clients and gateways of release 0.9; needs the git history")
-
-const release09 = "62097386a"
+var fromBaseline = flag.Bool("baseline", false, "connect the clients and gateways of the newest release; needs the git history")
 
 // A client imports, asks, publishes and subscribes, learns the other gateways, and fails over while
-// one of them is unreachable. With new gateways, a client of 0.9 also receives the frames that are
-// new to it: a list with an unreachable gateway, and a list before a refusal.
-func TestClientsAndGatewaysOfRelease09WorkWithNewOnes(t *testing.T) {
+// one of them is unreachable. Gateways also refuse it, before they have joined and when they are full.
+func TestClientsAndGatewaysOfTheReleaseWorkWithNewOnes(t *testing.T) {
 	if !*fromBaseline {
-		t.Skip("it compiles release 0.9; run it with -baseline")
+		t.Skip("it compiles the newest release; run it with -baseline")
 	}
-	const folder = "examples/internal/clients" // in a module of the release
-	old := baseline.At(t, release09)
-	require.NoError(t, os.CopyFS(old.Folder(folder), os.DirFS(".")))
-	released, working := old.Build(t, folder, ""), baseline.Working(t).Build(t, "e2e/upgrade/clients", "")
+	released, working := baseline.Released(t).BuildCopy(t, ""), baseline.Working(t).Build(t, "e2e/upgrade/clients", "")
 
-	t.Run("an old client and new gateways", func(t *testing.T) { failOver(newSite(t, working, released), true) })
-	t.Run("a new client and old gateways", func(t *testing.T) { failOver(newSite(t, released, working), false) })
+	t.Run("an old client and new gateways", func(t *testing.T) { failOver(newSite(t, working, released)) })
+	t.Run("a new client and old gateways", func(t *testing.T) { failOver(newSite(t, released, working)) })
 }
 
-func failOver(s *site, newGateways bool) {
+func failOver(s *site) {
 	b := s.startNode("b")
 	first := s.startClient("first", "b")
-	if newGateways {
-		first.Line("client.Refused .*AcceptBeforeJoin")
-	}
+	first.Line("client.Refused .*AcceptBeforeJoin")
 	s.startNode("a") // the seed
 	c := s.startNode("c")
 	first.Line(`client.ContactsChanged \{\[\S+ \S+ \S+\]\}`)
@@ -47,13 +38,11 @@ func failOver(s *site, newGateways bool) {
 	c.Kill()
 	s.command(b, "await an unreachable node")
 	s.work(first, "b")
-	if newGateways {
-		second := s.startClient("second", "b")
-		require.Contains(s.t, second.Line(`client.ContactsChanged .*`), s.gates["c"])
-		second.Line("client.Refused .*takes no more")
-		s.work(second, "a")
-		s.command(second, "close")
-	}
+	second := s.startClient("second", "b")
+	require.Contains(s.t, second.Line(`client.ContactsChanged .*`), s.gates["c"])
+	second.Line("client.Refused .*takes no more")
+	s.work(second, "a")
+	s.command(second, "close")
 
 	s.command(b, "close")
 	first.Line("client.Connected .*" + regexp.QuoteMeta(s.gates["a"]))

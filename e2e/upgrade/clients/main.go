@@ -1,5 +1,6 @@
-// Command clients is the program with which a test connects the clients and gateways of release 0.9
-// to those of the working tree. The test builds this file with both, so it may use only the API of 0.9.
+// Command clients is the program with which a test connects the clients and gateways of the newest
+// release to those of the working tree. The test builds this file with both, so it may use only the API
+// of the release.
 //
 //	clients node NAME LISTEN SEED GATEWAY
 //	clients client GATEWAY

@@ -1,6 +1,5 @@
-// Command limits is the service with which a test rolls limits and parallel branches back to release
-// 0.7, which has neither. The test builds this file with that release and with the working tree, so
-// it may use only the API of 0.7. For the release, testdata/steps.go replaces steps.go.
+// Command limits is the service with which a test hands limits and parallel branches over between the
+// newest release and the working tree. The test builds it with both, so it may use only the API of the release.
 package main
 
 import (

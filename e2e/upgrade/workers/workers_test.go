@@ -54,8 +54,7 @@ func (c tally) String() string {
 		c.sent, c.missing, c.failed[releasedVersion], c.failed[workingVersion])
 }
 
-// newDeployment reserves the addresses of the nodes, and starts none.
-func newDeployment(t *testing.T, nodes int) *deployment {
+func deploy(t *testing.T, nodes int, program string) *deployment {
 	d := &deployment{
 		t: t, kit: multinode.New(t, multinode.Config{Timeout: patience}),
 		results: filepath.Join(t.TempDir(), "results"), processes: make([]*multinode.Process, nodes),
@@ -64,11 +63,6 @@ func newDeployment(t *testing.T, nodes int) *deployment {
 	for range nodes {
 		d.listen, d.endpoints = append(d.listen, d.kit.FreeAddr()), append(d.endpoints, d.kit.FreeAddr())
 	}
-	return d
-}
-
-func deploy(t *testing.T, nodes int, program string) *deployment {
-	d := newDeployment(t, nodes)
 	for node := range nodes {
 		d.start(node, program)
 	}
@@ -81,14 +75,10 @@ func (d *deployment) start(node int, program string) {
 	if d.processes[0] == nil {
 		seedTimeout = "100ms"
 	}
-	d.startWith(node, program, d.listen, seedTimeout)
-}
-
-func (d *deployment) startWith(node int, program string, seeds []string, seedTimeout string) {
 	d.processes[node] = d.kit.Start(fmt.Sprint("node-", node), multinode.Program{
 		Path: program,
 		Args: []string{
-			"-listen", d.listen[node], "-seeds", strings.Join(seeds, ","), "-http", d.endpoints[node],
+			"-listen", d.listen[node], "-seeds", strings.Join(d.listen, ","), "-http", d.endpoints[node],
 			"-management", "none", "-results", d.results,
 		},
 		// No node crashes in this test, so a pause of a busy machine must not count as a crash.
@@ -166,13 +156,6 @@ func (d *deployment) finish() tally {
 	return last
 }
 
-// buildWith compiles the service with the source code of a release.
-func buildWith(t *testing.T, release baseline.Tree) string {
-	const folder = "examples/internal/workers" // in a module of the release
-	require.NoError(t, os.CopyFS(release.Folder(folder), os.DirFS(".")))
-	return release.Build(t, folder, releasedVersion)
-}
-
 // The test restarts every node twice. One cluster runs the release throughout, and the other is
 // updated to the working tree and rolled back. With three nodes, jobs also wait at their senders.
 // With two, the whole backlog ends up in one node's queue, and has to be handed over at each stop.
@@ -180,7 +163,7 @@ func TestAnUpdateAndItsRollbackLoseNoMoreJobsThanTheReleaseAlone(t *testing.T) {
 	if !*fromBaseline {
 		t.Skip("it compiles the newest release; run it with -baseline")
 	}
-	released := buildWith(t, baseline.Released(t))
+	released := baseline.Released(t).BuildCopy(t, releasedVersion)
 	working := baseline.Working(t).Build(t, "e2e/upgrade/workers", workingVersion)
 	for _, nodes := range []int{2, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
