@@ -7,7 +7,7 @@ import (
 )
 
 // releasedImports lists the internal packages of the root module that a released version of another
-// published module imports. Such a module must work with every later root module, and go mod tidy
+// published module imports. Such a module may meet a later root module, and go mod tidy
 // resolves even the imports of its tests, so these paths can never be removed.
 //
 // The values are the names that only released tests use from a runtime package. The records in the
