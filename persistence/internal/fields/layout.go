@@ -44,6 +44,9 @@ type field struct {
 	index    int  // index of the field in its struct's layout.members
 	embedded bool // whether the field is embedded; its fields are inlined if possible
 	nilable  bool // whether the field's absence in a payload means nil, not a zero struct
+	// startsZero is set if the field has the tag `troupe:"startsZero"`, or is in an embedded struct that
+	// has it. The tag declares that no event from before the field existed affects it.
+	startsZero bool
 }
 
 // root is the layout of a registered type.
@@ -52,6 +55,7 @@ type root struct {
 	name    string
 	sizeMax int
 	syntax  syntax
+	listing func() typeListing // computed at the first call, because only the types of snapshots need it
 }
 
 // Index caches the field layouts of registered types. The zero Index is ready for use, and safe for
@@ -77,6 +81,7 @@ func (x *Index) root(reg *codec.Registry, name string) *root {
 	if r.syntax != nil {
 		r.layout = builder{r.syntax, map[reflect.Type]*layout{}}.layout(t.GoType())
 	}
+	r.listing = sync.OnceValue(func() typeListing { return listType(r.layout, "") })
 	x.roots.Store(t, r)
 	return r
 }
@@ -166,6 +171,7 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type, isK
 		if isKey {
 			f.role = declaredKey
 		}
+		f.startsZero = slices.ContainsFunc(strings.Split(sf.Tag.Get("troupe"), ","), func(o string) bool { return strings.TrimSpace(o) == "startsZero" })
 		add(cmp.Or(tag[0], sf.Name), f)
 		for _, option := range tag[1:] {
 			if alias, ok := strings.CutPrefix(option, "alias:"); ok {
@@ -178,7 +184,11 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type, isK
 		}
 	}
 	for _, f := range embedded {
+		outer := len(l.members)
 		b.addFields(l, f.goType, append(slices.Clone(around), t), f.role == declaredKey)
+		for _, inner := range l.members[outer:] {
+			inner.startsZero = inner.startsZero || f.startsZero
+		}
 	}
 }
 
