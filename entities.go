@@ -44,10 +44,11 @@ type EntityConfig[S, C any] struct {
 	// provided that the command has an id ([persistence.Identified]). The ask then succeeds if the
 	// failover completes before its deadline. If the second host fails too, the ask fails.
 	//
-	// To detect duplicates, Persistence.RememberCommands must exceed the number of commands that
-	// one entity receives from all nodes during a failover. A command that stores no events may
-	// reach Decide twice. Nothing is resent while any host lacks RememberCommands. The setting may
-	// differ between nodes. Default false: such an ask fails, and its outcome is unknown.
+	// The entity must still remember the command when it arrives again, so raise
+	// Persistence.RememberCommands if one entity receives more than that from all nodes during a
+	// failover. A command that stores no events may reach Decide twice. Nothing is resent while any host
+	// remembers no commands. The setting may differ between nodes. Default false: such an ask fails, and
+	// its outcome is unknown.
 	ResendCommands bool
 }
 
@@ -363,15 +364,16 @@ func (s *storedType) redactor() reading.Redactor {
 // If resend is set, it also allows sharding to resend commands that have an id, or returns an error
 // if the type can't deduplicate them.
 func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type, hosts bool) error {
-	c := s.commands()
+	c, identified := s.commands(), reflect.TypeFor[persistence.Identified]()
 	switch {
 	case !resend:
 	case hosts && !c.Deduplicated:
-		return errors.New("ResendCommands: a command that comes again would take effect twice: set Persistence.RememberCommands")
-	case commands.Kind() != reflect.Interface && !commands.Implements(reflect.TypeFor[persistence.Identified]()):
+		return errors.New("ResendCommands: a command that comes again would take effect twice, because Persistence.SkipRecovery is set: remove one of the two")
+	case commands.Kind() != reflect.Interface && !commands.Implements(identified) && !reflect.PointerTo(commands).Implements(identified):
 		return fmt.Errorf("ResendCommands: a %v has no id: give it the method CommandID of persistence.Identified", commands)
 	default:
-		c.HasID = hasCommandID
+		declared := s.config.RememberCommands > 0
+		c.HasID = func(msg any) bool { return hasCommandID(msg, declared) }
 	}
 	failover.SetCommands(n.System(), s.name, c)
 	return nil
@@ -379,13 +381,21 @@ func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type
 
 // commands describes how the actors treat a repeated command.
 func (s *storedType) commands() failover.Commands {
-	remembers := s.config.RememberCommands > 0
+	remembers := !s.config.SkipRecovery
 	return failover.Commands{Deduplicated: remembers, IgnoresIDs: !remembers}
 }
 
-func hasCommandID(msg any) bool {
+// hasCommandID reports whether an entity would recognise a duplicate of msg. declared specifies whether
+// the entity has RememberCommands, without which the ids of deliveries don't count.
+func hasCommandID(msg any, declared bool) bool {
+	if _, ok := msg.(persistence.Identified); !ok && msg != nil { // the method may have a pointer receiver
+		pointer := reflect.New(reflect.TypeOf(msg))
+		pointer.Elem().Set(reflect.ValueOf(msg))
+		msg = pointer.Interface()
+	}
+	_, isDelivery := msg.(interface{ Confirm() })
 	command, ok := msg.(persistence.Identified)
-	return ok && command.CommandID().Key != ""
+	return ok && (declared || !isDelivery) && command.CommandID().Key != ""
 }
 
 // fillEntityStores is like fillStores, but first rejects the fields that differ between entities.

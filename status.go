@@ -31,7 +31,8 @@ type Statuses map[error]int
 //   - 404 for an unknown saga, and 409 for a saga that was compensated or whose status doesn't
 //     allow the call;
 //   - 409 for a repeated command that took effect before, and whose reply isn't stored
-//     (persistence.ErrRepeated);
+//     (persistence.ErrRepeated), or whose key was used for a different request
+//     (persistence.ErrKeyReused);
 //   - 503 if the same request may succeed later: after a timeout, overload, or the failure of a
 //     node or database. This includes a write whose outcome is unknown; only [NotDone] proves that
 //     a request had no effect;
@@ -160,6 +161,8 @@ func (s Statuses) classify(err error) (status int, text string) {
 		return http.StatusNotFound, "not found"
 	case errors.Is(err, persistence.ErrRepeated):
 		return http.StatusConflict, textRepeated
+	case errors.Is(err, persistence.ErrKeyReused):
+		return http.StatusConflict, persistence.ErrKeyReused.Error()
 	case isPanicOfHandler(err): // 500: a retry would panic again
 	case class == errclass.Invalid: // the other invalid requests have their cases above
 		return http.StatusRequestEntityTooLarge, "the request is too large"

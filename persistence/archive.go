@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -19,7 +20,12 @@ type snapshotContent struct {
 	// regained lists the fields, from data written before Troupe 0.5, that were ignored when the
 	// snapshot was saved but that the running release knows.
 	regained ignoredFields
+	// newField is a field of the state that the snapshot's writer didn't know, or "".
+	newField fields.Path
 }
+
+// isIncomplete reports whether a replay of the events before the snapshot may result in a fuller state.
+func (c *snapshotContent) isIncomplete() bool { return c.newField != "" || len(c.regained) > 0 }
 
 // read decodes a stored snapshot. It rejects a snapshot whose writer ignored stored fields that the
 // running release knows, because the state lacks their effect. Fields from data written before
@@ -39,6 +45,7 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	}
 	listed, outcomes = cutIgnored(outcomes, obsoleteNumber)
 	obsolete, regained := a.stillIgnored(listed)
+	outcomes, knownFields := cutNotes(outcomes, journals.MinuteOf(stored.Time))
 	value, err := a.cfg.Adapters.decodeOne(a.sys.Scope(), snap.Name, snap.Payload)
 	if err != nil {
 		return failed(err)
@@ -48,6 +55,10 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 		return snapshotContent{}, fmt.Errorf("snapshot of event %d is a %T, not a %v", stored.Seq, value, a.behaviour.signature().state)
 	}
 	content := snapshotContent{state: state, outcomes: outcomes, omissions: omissions{ignored: ignored, obsolete: obsolete}, regained: regained}
+	if a.cfg.Adapters.reads(snap.Name) { // the fields that count are those of the stored type
+		value, _ = a.sys.Registry().Decode(a.sys.Scope(), snap.Name, snap.Payload) // this has just succeeded
+	}
+	content.newField = a.counts.layouts.Lacking(a.sys.Scope(), snap.Name, snap.Payload, value, knownFields)
 	if a.preserves(snap.Name, snap.Payload) {
 		content.ignored = a.addUnknown(ignored, snap.Name, snap.Payload)
 	} else {
@@ -155,7 +166,7 @@ func (a archive) findOlder(l *idleTimeout, kept []uint64, most int) ([]uint64, e
 			return kept, err
 		}
 		l.progress()
-		if read, err := a.read(older); err == nil && len(read.ignored) == 0 && len(read.regained) == 0 {
+		if read, err := a.read(older); err == nil && len(read.ignored) == 0 && !read.isIncomplete() {
 			kept = append([]uint64{older.Seq}, kept...)
 		}
 		to = older.Seq - 1

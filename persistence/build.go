@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
@@ -21,6 +22,8 @@ type write struct {
 	// They are separate from the command's own position, which is still needed if the deletion is
 	// refused.
 	surviving positions
+	// inheritsTags is set if the command deletes, and plan.tags are those of the deleted events.
+	inheritsTags bool
 
 	deletion uint64 // sequence number of the DeletedName event, if the command deletes
 	batch    batch
@@ -79,7 +82,7 @@ func (w *write) reserveOutcome() {
 //
 //	events      [messages…] [command] [position] [tokens] events…
 //	tail        [messages…] events… [earlier commands] [command] [checkpoint] last event
-//	deletion    [messages…] Deleted [earlier commands] [command] [all positions]
+//	deletion    [messages…] Deleted… [earlier commands] [command] [all positions]
 func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	w.batch = batch{after: e.seq, time: ctx.Now(), events: slices.Grow(w.single[:0], len(w.plan.events))}
 	if e.gathering != nil {
@@ -93,7 +96,7 @@ func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	}
 	switch {
 	case w.plan.deletes:
-		e.layOutDeletion(w)
+		err = e.layOutDeletion(w)
 	case e.store.readsTail():
 		err = e.layOutTail(ctx, w)
 	default:
@@ -122,7 +125,7 @@ func (e *entity) checkLimits(w *write) error {
 // maxOutcome is an upper bound on the encoded size of a command's id and replies. maxAnswers counts
 // three times, because a reply takes at least one byte and its two length prefixes add at most two
 // bytes for each of its bytes.
-const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers
+const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers + journals.RequestSize
 
 // outcomeFiller is a placeholder payload of the maximum size. It stands in for a command's id and
 // replies when limits are checked before the replies are known.
@@ -196,25 +199,37 @@ func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
 	return e.encode(ctx, w, events[last:])
 }
 
-// maxDeletionEvents is the maximum number of events that layOutDeletion adds to an append: the
-// deletion event and three bookkeeping records.
+// maxDeletionEvents is the maximum number of events at the end of a deletion that a recovery needs: the
+// last deletion event and three bookkeeping records.
 const maxDeletionEvents = 4
 
 // layOutDeletion adds the [DeletedName] event to the batch, followed by the command ids and feed
 // positions that are needed to recognise redeliveries after the deletion.
-func (e *entity) layOutDeletion(w *write) {
-	w.deletion = w.batch.add(Event{Name: DeletedName, Tags: w.plan.tags}).Seq
+func (e *entity) layOutDeletion(w *write) error {
+	tags := w.plan.tags
+	if w.inheritsTags && len(tags) > maxInheritedTags {
+		return badData(fmt.Errorf("%w: nothing is deleted, because the events have more than %d different tags, which the deletion would take over: "+
+			"give it the tags by which readers select this entity's events, with Delete().Tag", ErrInvalid, maxInheritedTags))
+	}
+	// Tags that don't fit one event go into further ones. The last deletion event erases those, like any
+	// other event, once the projections have handled them.
+	for w.inheritsTags && len(tags) > TagsMax {
+		w.batch.add(Event{Name: DeletedName, Tags: tags[:TagsMax:TagsMax]})
+		tags = tags[TagsMax:]
+	}
+	w.deletion = w.batch.add(Event{Name: DeletedName, Tags: tags}).Seq
 	e.addCommands(w)
 	if len(w.surviving) > 0 {
 		w.addPositions(w.surviving.record())
 	}
+	return nil
 }
 
 // addCommands adds a record with the hashed ids of the remembered commands to the batch, and
 // reserves an event for the current command's id and replies.
 func (e *entity) addCommands(w *write) {
-	if earlier := e.commands.erasedRecord(); len(earlier.Values) > 0 {
-		w.batch.addRecord(earlier)
+	if !e.commands.isEmpty() {
+		w.batch.addRecord(e.commands.erasedRecord(!w.plan.deletes))
 	}
 	w.reserveOutcome()
 }
@@ -302,11 +317,27 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	if err != nil {
 		return err
 	}
-	answers, err := encodeAnswers(e.store.sys.Scope(), replies)
-	if err != nil {
-		ctx.Log().Warn().Str("id", at.ID).Err(err).Msg("can't store the reply to a command; a duplicate of the command will get an error")
+	w.outcome = outcome{Key: w.id.Key, Number: w.id.Number, Request: w.request, At: journals.MinuteOf(w.batch.time)}
+	// This record outlasts a deletion, and its key and replies may contain the data that is to be erased.
+	// With Config.RememberCommands, the program has asked for them to be stored.
+	if w.plan.deletes && e.commands.policy != remembersAsDeclared {
+		w.outcome.Key = digested(w.id.Key)
+		if slices.ContainsFunc(replies, mayHoldData) {
+			replies = nil
+		}
 	}
-	w.outcome = outcome{Key: w.id.Key, Number: w.id.Number, Values: answers}
+	w.outcome.Values, err = encodeAnswers(e.store.sys.Scope(), replies)
+	if err != nil {
+		e.store.logUnstoredReply(ctx, err)
+	}
 	w.batch.events[w.outcomeAt].Payload = w.outcome.Append(nil)
 	return nil
+}
+
+// mayHoldData reports whether reply may identify somebody: whether it is anything but a number, a boolean
+// or a zero value.
+func mayHoldData(reply any) bool {
+	value := reflect.Indirect(reflect.ValueOf(reply))
+	isScalar := value.Kind() == reflect.Bool || value.CanInt() || value.CanUint() || value.CanFloat()
+	return value.IsValid() && !isScalar && !value.IsZero()
 }

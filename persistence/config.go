@@ -49,8 +49,8 @@ type Config[S any] struct {
 	// suits actors that only record events, such as measurements, and don't need their state to
 	// decide: they start at once, however many events there are. New events are numbered after the
 	// stored ones. No snapshots are saved, because they would lack the earlier events. Evolve must
-	// accept each event both in the partial state in memory and in the state of a full recovery.
-	// Default false.
+	// accept each event both in the partial state in memory and in the state of a full recovery. The
+	// actor remembers no ids of commands. Default false.
 	SkipRecovery bool
 	// RecoveryTimeout is how long a recovery may go without progress before it fails.
 	// Default 30 s. Raise it for a slow store.
@@ -65,16 +65,17 @@ type Config[S any] struct {
 	// actor that was replaced but doesn't know it yet may give outdated answers.
 	VerifyOwner bool
 	// RememberCommands is the number of recent commands that the actor remembers in order to
-	// recognise duplicates. Only commands that are [Identified] and produced events count. A
-	// duplicate has no second effect, and its sender receives the stored reply. The ids and replies
-	// are stored with the events and in snapshots, so they survive crashes. Default 0: none; at
-	// most 10,000.
+	// recognise duplicates. Default: the last 100, and up to 1,000 of the last day; a durable state
+	// remembers 100. At most 10,000. The actor always remembers four times CommandsPerAppend or more.
 	//
-	// Choose more than the number of commands that can arrive between the first and the last
-	// attempt of one command. A higher value takes more memory, and makes snapshots larger. Enable
-	// the setting only when all nodes that may run the actor support it, because older releases
-	// can't read the stored ids. With every change, a durable state stores 20 bytes for each
-	// remembered command, and only the replies of its last append.
+	// Only commands that are [Identified] and produced events count. A duplicate has no second effect,
+	// and its sender receives the stored reply. The ids and replies are stored with the events and in
+	// snapshots, so they survive crashes. With every change, a durable state stores 20 to 30 bytes for
+	// each remembered command, and only the replies of its last append.
+	//
+	// Raise the number if more commands can arrive between the first and the last attempt of one
+	// command. A higher value takes more memory, and makes snapshots larger. Setting it also declares
+	// that storing a command completes its delivery, so that the ids of package delivery count too.
 	RememberCommands int
 	// CommandsPerAppend is the largest number of commands that may share one append to the journal.
 	// Set it, for example to 256, if one entity receives commands faster than the store commits. Only
@@ -88,8 +89,8 @@ type Config[S any] struct {
 	// commands fail.
 	//
 	// A command with [Effect.Then] is the last of its append. The node logs a warning if the setting
-	// has no effect, as with an actor.Mailbox that has a Priority, and if RememberCommands is set but
-	// doesn't exceed it. With VerifyOwner, commands without events can join an append, but don't begin one.
+	// has no effect, as with an actor.Mailbox that has a Priority. With VerifyOwner, commands without
+	// events can join an append, but don't begin one.
 	CommandsPerAppend int
 	// Reminders lets effects set and cancel reminders; see [Effect.Remind]. Pass the result of
 	// reminder.Service.Of. Default: such effects are refused.
@@ -149,7 +150,7 @@ func (c *settings) validate() error {
 	case c.SnapshotEvery > 0 && c.Snapshots == nil:
 		return fmt.Errorf("%w: SnapshotEvery is set without Snapshots; set Config.Snapshots%s", ErrInvalid, inEntityConfig)
 	case c.RememberCommands < 0 || c.RememberCommands > maxRemember:
-		return fmt.Errorf("%w: RememberCommands is %d; choose 1 to %d, or 0 for none", ErrInvalid, c.RememberCommands, maxRemember)
+		return fmt.Errorf("%w: RememberCommands is %d; choose 1 to %d, or 0 for the default", ErrInvalid, c.RememberCommands, maxRemember)
 	case c.CommandsPerAppend < 0 || c.CommandsPerAppend > maxCommandsPerAppend:
 		return fmt.Errorf("%w: CommandsPerAppend is %d; choose 2 to %d, or 0 to give each command its own append",
 			ErrInvalid, c.CommandsPerAppend, maxCommandsPerAppend)

@@ -30,7 +30,7 @@ type cursor struct {
 //go:noinline
 func (s *storage) newCursor(sys *actor.System) states.Cursor {
 	s.sys, s.counts = sys, countsOf(sys)
-	s.cfg.RememberCommands, s.cfg.SkipRecovery, s.cfg.Reminders = 0, false, Reminders{}
+	s.cfg.SkipRecovery, s.cfg.Reminders = false, Reminders{}
 	return &cursor{store: s}
 }
 
@@ -443,7 +443,7 @@ func (c *cursor) Snapshot() (name string, payload []byte, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	snap = snapshotParts{}.around(snap, c.current.omissions)
+	snap = c.store.withRecords(snap, nil, c.current.omissions)
 	read, err := archive{c.store}.read(snap)
 	if err != nil {
 		return "", nil, err

@@ -2,62 +2,19 @@ package persistence
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 )
-
-// Identified is a command with an id, by which an actor recognises duplicates if
-// [Config].RememberCommands is set.
-//
-// If the command also has a method Confirm(), as those of package delivery do, the actor calls
-// Confirm on a duplicate instead of replying. If such a command produced no events, its duplicates
-// still reach Decide, unless the actor has deleted its data in the meantime.
-//
-// If a CommandID method can have no effect, for example because RememberCommands is 0, the actor
-// logs the mistake "command-id" once for the type.
-type Identified interface {
-	// CommandID returns the same value each time the command is sent, and another one for any
-	// other command.
-	CommandID() CommandID
-}
-
-// CommandID identifies a command across retries. A command with the zero CommandID isn't
-// deduplicated.
-type CommandID struct {
-	// Key identifies the command. For example, it can be a random string that the sender generates
-	// once and uses for every attempt. If Number is set, Key identifies the sender instead. It has
-	// at most [IDMax] bytes.
-	Key string
-	// Number is for senders that number their commands from 1, and send the next one when the
-	// last one is done. An actor remembers only the last number of such a sender, so the sender
-	// takes a single place among the remembered commands.
-	Number uint64
-}
-
-// check returns an error if the key is too long or reserved, or if storing the id takes the append
-// over [AppendMax]. events is the number of events in the append, including the one that stores the
-// id.
-func (id CommandID) check(events int) error {
-	switch {
-	case len(id.Key) > IDMax:
-		err := fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), IDMax)
-		return errclass.Mark(err, errclass.ErrCommandKey)
-	case id.Key == journals.PositionsKey || strings.HasPrefix(id.Key, erasedKey):
-		return fmt.Errorf("%w: the key %q of the command is reserved", ErrInvalid, id.Key)
-	case id.Key != "" && events == AppendMax+1:
-		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events-1, AppendMax-1)
-	}
-	return nil
-}
 
 const (
 	// HandledName is the name of Troupe's bookkeeping events. They record a command's id and
@@ -68,49 +25,103 @@ const (
 	// erasedKey is the reserved key of the bookkeeping record that lists the hashed ids of earlier
 	// commands, as stored by a deletion. It is also the prefix of hashed keys in a [dedupWindow].
 	erasedKey = "\x00troupe.erased"
-	// maxRemember limits Config.RememberCommands, so that the ids and replies of all remembered
-	// commands fit into a snapshot.
-	maxRemember = 10_000
 	// maxAnswers is the maximum total size, in bytes, of the replies that are stored with a command
 	// in order to answer its duplicates.
 	maxAnswers = 4 << 10
 )
 
+// The number of commands that an entity remembers.
+const (
+	// maxRemember limits Config.RememberCommands, so that the ids and replies of all remembered
+	// commands fit into a snapshot.
+	maxRemember = 10_000
+	// By default, an entity remembers its last rememberAlways commands, and up to rememberRecent that
+	// are younger than rememberFor. Without the limit on their age, every long-lived entity would
+	// eventually carry the larger number in its memory and in each snapshot.
+	rememberAlways = 100
+	rememberRecent = 1000
+	rememberFor    = 24 * time.Hour
+	// rememberedAppends is the number of full shared appends whose commands an entity remembers at
+	// least. After an append in doubt, each retry would otherwise evict the id of another command
+	// that is about to be retried.
+	rememberedAppends = 4
+)
+
+// idPolicy specifies whose ids an entity remembers.
+type idPolicy uint8
+
+const (
+	remembersNothing    idPolicy = iota // the entity is a replica, has a partial state, or only reads
+	remembersByDefault                  // all ids count, except those of deliveries; see [Identified]
+	remembersAsDeclared                 // Config.RememberCommands is set, so all ids count
+	idPolicies
+)
+
+// windowLimits specifies which commands a [dedupWindow] holds. The zero value admits none.
+type windowLimits struct {
+	policy idPolicy
+	// hashesKeys is set for a durable state. It stores all hashed keys again with each change, so it
+	// keeps them in that form.
+	hashesKeys bool
+	always     uint16 // number of commands that stay, however old they are
+	most       uint16 // largest number of commands
+}
+
+// limitsOfWindow derives the limits of the entity's [dedupWindow] from its settings.
+func (s *storage) limitsOfWindow() windowLimits {
+	policy, always, most := remembersByDefault, rememberAlways, rememberRecent
+	switch declared := s.cfg.RememberCommands; {
+	case declared > 0:
+		policy, always, most = remembersAsDeclared, declared, declared
+	case s.cfg.partial() || s.isReplica():
+		return windowLimits{}
+	case s.durableState: // each change stores all ids again
+		most = rememberAlways
+	}
+	shared := rememberedAppends * s.cfg.CommandsPerAppend
+	return windowLimits{policy: policy, hashesKeys: s.durableState, always: uint16(max(always, shared)), most: uint16(max(most, shared))}
+}
+
 // outcome is a bookkeeping record. For a command that produced events, it holds the command's id
 // and its encoded replies, unless they can't be stored. For the other kinds of record, see
-// [positions.record], [tokens.record], [ignoredFields.record] and [dedupWindow.erasedRecord].
+// [positions.record], [tokens.record], [ignoredFields.record], [withNotes] and
+// [dedupWindow.erasedRecord].
 type outcome = journals.Record
 
 // dedupWindow holds the ids and replies of the most recent commands that produced events. Looking
-// up a duplicate doesn't refresh its entry, so the contents depend only on the journal. A nil
-// dedupWindow remembers nothing.
+// up a duplicate doesn't refresh its entry, so the contents depend only on the journal.
 type dedupWindow struct {
-	commands *simplelru.LRU[string, outcome]
-	erased   bool // whether some command keys may be hashed, as they are after a deletion
+	commands *simplelru.LRU[string, outcome] // nil until a command is remembered
+	windowLimits
+	hasHashed bool // whether some command keys may be hashed, as they are after a deletion
 }
 
-func newDedupWindow(size int) *dedupWindow {
-	if size <= 0 {
-		return nil
-	}
-	commands, err := simplelru.NewLRU[string, outcome](size, nil)
-	if err != nil { // only for a size below 1
-		return nil
-	}
-	return &dedupWindow{commands: commands}
-}
+// isEmpty reports whether w remembers no command.
+func (w *dedupWindow) isEmpty() bool { return w.commands == nil }
 
-// add remembers a command, and forgets the oldest one if there are too many.
+// add remembers a command, and forgets the oldest ones that exceed the limits.
 func (w *dedupWindow) add(o outcome) {
-	if w == nil || o.Key == "" {
+	if o.Key == "" || w.most == 0 {
 		return
 	}
+	if w.commands == nil {
+		w.commands, _ = simplelru.NewLRU[string, outcome](int(w.most), nil) // the size is positive
+	}
+	if w.hashesKeys {
+		o.Key = digested(o.Key)
+	}
 	if strings.HasPrefix(o.Key, erasedKey) {
-		w.erased = true
-	} else if w.erased {
+		w.hasHashed = true
+	} else if w.hasHashed {
 		w.commands.Remove(digested(o.Key))
 	}
 	w.commands.Add(o.Key, o)
+	for w.commands.Len() > int(w.always) {
+		if _, oldest, _ := w.commands.GetOldest(); o.At-oldest.At <= journals.Minute(rememberFor/time.Minute) {
+			return
+		}
+		w.commands.RemoveOldest()
+	}
 }
 
 // digested returns the hash that replaces a command's key after a deletion, because the key may
@@ -128,12 +139,20 @@ func digest(key string) string {
 }
 
 // erasedRecord returns a record with the hashed key and the number of each remembered command,
-// without the replies. A deletion stores it, so that a redelivered command can't bring deleted data
-// back.
-func (w *dedupWindow) erasedRecord() outcome {
-	record := outcome{Key: erasedKey}
-	for _, o := range w.all() {
-		record.Values = append(record.Values, journals.Value{Name: digested(o.Key)[len(erasedKey):], Payload: wire.AppendUvarint(nil, o.Number)})
+// without the replies. A durable state stores it with each change, and then includes the digests of
+// the commands' requests. A deletion stores it without them, so that a redelivered command can't bring
+// deleted data back.
+func (w *dedupWindow) erasedRecord(withRequests bool) outcome {
+	all := w.all()
+	record := outcome{Key: erasedKey, Values: make([]journals.Value, len(all))}
+	payloads := make([]byte, 0, len(all)*(binary.MaxVarintLen64+journals.RequestSize))
+	for i, o := range all {
+		from := len(payloads)
+		payloads = wire.AppendUvarint(payloads, o.Number)
+		if withRequests {
+			payloads = o.Request.Append(payloads) // release 0.10 reads only the number
+		}
+		record.Values[i] = journals.Value{Name: digested(o.Key)[len(erasedKey):], Payload: payloads[from:]}
 	}
 	return record
 }
@@ -142,11 +161,10 @@ func (w *dedupWindow) erasedRecord() outcome {
 // [dedupWindow.erasedRecord]. Duplicates of those commands are still recognised, but their replies
 // are gone.
 func (w *dedupWindow) setErased(record outcome) {
-	if w != nil {
-		w.commands.Purge()
-	}
+	w.commands = nil
 	for _, a := range record.Values {
-		w.add(outcome{Key: erasedKey + a.Name, Number: wire.NewReader(a.Payload).Uvarint()})
+		r := wire.NewReader(a.Payload)
+		w.add(outcome{Key: erasedKey + a.Name, Number: r.Uvarint(), Request: journals.ReadRequest(r.Rest()), At: record.At})
 	}
 }
 
@@ -163,11 +181,11 @@ func (w *dedupWindow) restoreReplies(records map[string]outcome) {
 // find reports whether the command id is a duplicate, and returns its stored outcome. The outcome
 // has no replies if a command with a higher number from the same sender has replaced it.
 func (w *dedupWindow) find(id CommandID) (o outcome, ok bool) {
-	if w == nil || id.Key == "" {
+	if id.Key == "" || w.isEmpty() {
 		return outcome{}, false
 	}
 	o, ok = w.commands.Peek(id.Key)
-	if !ok && w.erased {
+	if !ok && w.hasHashed {
 		o, ok = w.commands.Peek(digested(id.Key))
 	}
 	if !ok || id.Number > o.Number {
@@ -181,41 +199,31 @@ func (w *dedupWindow) find(id CommandID) (o outcome, ok bool) {
 
 // all returns the remembered commands, oldest first.
 func (w *dedupWindow) all() []outcome {
-	if w == nil {
+	if w.isEmpty() {
 		return nil
 	}
 	return w.commands.Values()
 }
 
-// identify returns the id of a command, if the entity remembers commands.
-func (e *entity) identify(command any) CommandID {
-	c, ok := command.(Identified)
-	if !ok || e.commands == nil {
-		return CommandID{}
-	}
-	id := c.CommandID()
-	if id.Key == "" && id.Number != 0 {
-		e.store.reportKeyless(command)
-	}
-	return id
-}
-
-// confirmer is a command that its sender repeats until it is confirmed, such as a delivery.Delivery.
-type confirmer interface{ Confirm() }
-
-// answerAgain answers a duplicate of a command with the original replies, which o holds.
-func answerAgain(ctx *actor.Context, o outcome) {
-	if ref.PeekSender(ctx).IsZero() {
-		return
-	}
-	for _, stored := range o.Values {
-		msg, err := ctx.System().Registry().Decode(ctx.System().Scope(), stored.Name, stored.Payload)
-		if err != nil {
-			msg = actor.Failure{Err: fmt.Errorf("%w: %w", ErrRepeated, err)}
+// answerAgain answers a command whose id is remembered. o holds the original replies. request is the
+// digest that came with the command; if it shows that the id was reused, the command is refused.
+func answerAgain(ctx *actor.Context, o outcome, request journals.Request) {
+	reused := request.Contradicts(o.Request)
+	switch sender := ref.PeekSender(ctx); {
+	case reused && sender.IsZero():
+		ctx.Log().Warn().Err(ErrKeyReused).Msg(unansweredRefusalMessage)
+	case reused:
+		ctx.Reply(actor.Failure{Err: ErrKeyReused})
+	case sender.IsZero():
+	case len(o.Values) > 0:
+		for _, stored := range o.Values {
+			msg, err := ctx.System().Registry().Decode(ctx.System().Scope(), stored.Name, stored.Payload)
+			if err != nil {
+				msg = actor.Failure{Err: fmt.Errorf("%w: %w", ErrRepeated, err)}
+			}
+			ctx.Reply(msg)
 		}
-		ctx.Reply(msg)
-	}
-	if len(o.Values) == 0 && ref.IsAsker(ref.PeekSender(ctx)) { // only an ask is certain to expect a reply
+	case ref.IsAsker(sender): // only an ask is certain to expect a reply
 		ctx.Reply(actor.Failure{Err: ErrRepeated})
 	}
 }

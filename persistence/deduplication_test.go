@@ -105,7 +105,7 @@ func TestARepeatedCommandHasOneEffect(t *testing.T) {
 
 			cfg.RememberCommands = 0
 			ref, _ = open(t, sys, cfg)
-			require.Equal(t, 42, ask(t, ref, payBy("a", 0, 10)), "it is switched off, and reads the same data")
+			require.Equal(t, 32, ask(t, ref, payBy("a", 0, 10)), "the default recognises the same ids")
 		})
 	}
 }

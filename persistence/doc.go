@@ -45,10 +45,10 @@
 //     one of the writers is refused. A new owner claims the id under a newer epoch before it reads;
 //     from then on the former owner can't write, even if it doesn't know yet that it was replaced.
 //     The former owner stops when it learns of the replacement.
-//   - With [Config].RememberCommands, commands are deduplicated: a duplicate of a recent command
-//     has no second effect, even after a crash or on another node. The duplicate's sender receives
-//     the stored reply, or else [ErrRepeated]; a durable state stores only the replies of its
-//     last append.
+//   - Commands that are [Identified], and the occurrences of reminders, are deduplicated: a duplicate
+//     of a recent command has no second effect, even after a crash or on another node. The duplicate's
+//     sender receives the stored reply, or else [ErrRepeated]; a durable state stores only the replies
+//     of its last append. With [WithRequest], an id that is reused for another request is refused.
 //   - A record from a feed (package feed) takes effect once, however often it is delivered, because
 //     its position in the feed is stored with its events.
 //   - A reminder that an effect sets or cancels ([Effect.Remind]) changes if and only if the
@@ -56,8 +56,9 @@
 //   - A durable message ([Effect.Send]) exists if and only if the effect's events are stored. Its
 //     receiver stores exactly one decision about it, and receives the messages of one sender in
 //     order. Deleting events never loses a message, unless the actor runs on Troupe 0.5.
-//   - Snapshots are only an optimization. A damaged or unreadable snapshot is skipped, and events
-//     are deleted only when a stored snapshot covers them.
+//   - Snapshots are only an optimization. Events are deleted only when a stored snapshot covers them.
+//     A damaged or unreadable snapshot is skipped. So is one that is older than a field of the state,
+//     if the events before it can be replayed and the field lacks the tag `troupe:"startsZero"`.
 //   - A snapshot, and the deletion of old events, snapshots or states, continues after its actor
 //     has stopped. It delays a passivation or a hand-off by at most half a second, and the system's
 //     shutdown by at most half of the last phase's timeout. If it is cut short, the next deletion
@@ -74,8 +75,8 @@
 //     remain.
 //   - A redelivery doesn't bring back data that [Effects.Delete] has erased. This holds for
 //     confirmed and refused feed records, unless the actor or its store fails just after the reply.
-//     With [Config].RememberCommands it also holds for commands that produced events, and for the
-//     messages of a durable producer (package delivery).
+//     It also holds for remembered commands and, with [Config].RememberCommands, for the messages of a
+//     durable producer (package delivery).
 //   - An erasure that was interrupted or postponed is completed by the actor's next recovery at the
 //     latest.
 //

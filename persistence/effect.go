@@ -47,10 +47,13 @@ func (Effects[S, E]) None() Effect[S, E] { return Effect[S, E]{} }
 func (Effects[S, E]) Refuse(err error) Effect[S, E] { return Effect[S, E]{plan: refusal(err)} }
 
 // Delete erases the actor's stored data: its events or states, its snapshots, and its remembered
-// commands. The data needed to recognise redeliveries remains: feed positions and, with
-// [Config].RememberCommands, the hashed ids of earlier commands and the deleting command's own id
-// and replies. The actor continues with its initial state, and sequence numbers keep counting up.
-// Readers of the journal receive a [Deleted], and may miss the events before it.
+// commands. The actor continues with its initial state, and sequence numbers keep counting up. Readers
+// of the journal receive a [Deleted]. Unless the effect has tags of its own, that event takes over the
+// tags of the stored events, which the actor has to read for that purpose.
+//
+// The data needed to recognise redeliveries remains: feed positions and the hashed ids of commands. The
+// reply to the deleting command remains only if it is a number, a boolean or a zero value. With
+// [Config].RememberCommands, that command's id and replies remain as they are.
 //
 // Replies and other side effects run once the data is erased, or once the erasure has been
 // postponed for a reader that still needs the events. If the store fails during the erasure, the
@@ -68,8 +71,8 @@ func (Effects[S, E]) Stash() Effect[S, E] { return Effect[S, E]{plan: plan{verdi
 func (Effects[S, E]) Unhandled() Effect[S, E] { return Effect[S, E]{plan: plan{verdict: unhandled}} }
 
 // Tag adds tags to all events of the effect, in addition to those of a [Tagger]. The tags may
-// depend on the state and the command. Tag an [Effects.Delete] too if readers that filter by tag
-// should see the deletion.
+// depend on the state and the command. On an [Effects.Delete], they replace the tags that the deletion
+// would take over from the events. Those outlast the erasure, so replace them if they hold personal data.
 //
 //	return w.Persist(Deposited{10}).Tag(state.Region)
 func (e Effect[S, E]) Tag(tags ...string) Effect[S, E] {

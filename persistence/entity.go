@@ -42,7 +42,7 @@ type entity struct {
 	erased   uint64       // sequence number up to which Effects.Delete erases the data
 	sizeHint int          // size of the last encoded event, used to size the next buffer
 
-	commands  *dedupWindow
+	commands  dedupWindow
 	feeds     feedPositions
 	reminders reminderSet
 	snapshots snapshotter
@@ -85,7 +85,7 @@ func (e *entity) start(ctx *actor.Context) error {
 	e.store.checkHooks()
 	e.store.checkEpoch(ctx.Self())
 	e.store.checkMailbox(ctx)
-	e.store.checkRemembered()
+	e.store.prepareIDs()
 	begin := func(c context.Context, done func(*recovered, error)) {
 		e.store.beginRecovery(provisional.With(c, &e.claim), done)
 	}
@@ -128,11 +128,14 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	e.snapshots.warnOfIgnored(ctx)
 	store.logFields(ctx, zerolog.InfoLevel, r.obsolete, obsoleteMessage)
 	store.logLost(ctx, r.lost, r.lostBy)
+	store.logIncomplete(ctx, r.incomplete, r.lostBy)
 	if observer, ok := store.hooks.(journals.DeletionObserver); ok && r.deletion > 0 {
 		observer.RecoveredDeletion(journals.Deletion{})
 	}
 	e.signal(ctx, RecoveryCompleted{Seq: r.seq, Snapshot: r.snapshot})
-	if cfg.SnapshotEvery > 0 && r.seq-r.snapshot >= uint64(cfg.SnapshotEvery) {
+	// After a failed replay, a new snapshot would keep later recoveries from trying again.
+	replacesOutdated := r.outdated && r.lostBy == nil
+	if replacesOutdated || cfg.SnapshotEvery > 0 && r.seq-r.snapshot >= uint64(cfg.SnapshotEvery) {
 		e.saveSnapshot(ctx) // the last due snapshot is missing or unusable
 	}
 	if r.deletion > 1 && !store.readOnly() {
@@ -149,11 +152,9 @@ func (e *entity) saveSnapshot(ctx *actor.Context) {
 	if e.store.cfg.partial() || e.erasingTo() > 0 {
 		return
 	}
-	content := snapshotParts{outcomes: e.commands.all(), remembers: e.commands != nil}
-	content.outcomes = e.feeds.appendRecord(content.outcomes)
-	content.outcomes = e.reminders.appendRecord(content.outcomes)
+	records := e.reminders.appendRecord(e.feeds.appendRecord(e.commands.all()))
 	seq := e.seq
-	e.snapshots.save(ctx, seq, e.state, content, func(err error) { e.snapshotEnded(ctx, seq, err) })
+	e.snapshots.save(ctx, seq, e.state, records, func(err error) { e.snapshotEnded(ctx, seq, err) })
 }
 
 func (e *entity) snapshotEnded(ctx *actor.Context, seq uint64, err error) {

@@ -31,6 +31,10 @@ var (
 	// the original reply isn't stored. Don't send the command again under another key; query the
 	// entity if you need its state.
 	ErrRepeated = codec.NewError("troupe.persistence.Repeated", "the command was carried out before, and its answer isn't stored")
+	// ErrKeyReused means that a command with the same id has already taken effect, and was sent for a
+	// different request; see [WithRequest]. The present command had no effect.
+	ErrKeyReused = codec.NewError("troupe.persistence.KeyReused",
+		"a different request with this key has already taken effect: repeat that request unchanged, or use a new key")
 	// ErrRecovery means that an event-sourced actor could not rebuild its state.
 	ErrRecovery = codec.NewError("troupe.persistence.Recovery", "recovery failed")
 )

@@ -9,7 +9,11 @@ import "github.com/troupe-go/troupe/actor"
 // passed to Decide; if not, it takes care of the reply or confirmation.
 func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
 	message := e.commandForFilters()
-	c.id = e.identify(message)
+	c.id = e.identify(ctx, message)
+	if c.id.Key == "" && c.record == nil {
+		return e.filterReminder(ctx, c, message)
+	}
+	c.request = requestOf(ctx, c.id)
 	original, repeated := e.commands.find(c.id)
 	if c.record != nil && !e.filterRecord(ctx, c, repeated) {
 		return false
@@ -25,20 +29,11 @@ func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
 	case !repeated:
 		return e.filterReminder(ctx, c, message)
 	case e.gathering != nil:
-		e.gathering.addDuplicate(ctx, original)
+		e.gathering.addDuplicate(ctx, original, c.request)
 	default:
-		answerAgain(ctx, original)
+		answerAgain(ctx, original, c.request)
 	}
 	return false
-}
-
-// commandForFilters returns the current command if the entity remembers commands or has reminders.
-// Otherwise it returns nil, which saves an allocation.
-func (e *entity) commandForFilters() any {
-	if e.commands == nil && e.store.reminderStore() == nil {
-		return nil
-	}
-	return e.currentCommand().Interface()
 }
 
 // filterRecord reports whether a command from a feed should be passed to Decide, and otherwise

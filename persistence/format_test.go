@@ -362,7 +362,8 @@ func (r *rehearsal) playEveryWrite() {
 	r.ask("the balance", instruction{})
 }
 
-// Commit cf2af5e2 wrote the files in testdata/writes. Other releases read these bytes, so a file never changes.
+// Other releases read the bytes in testdata/writes. So a file changes only together with a new fixture of stored data, and
+// with a test that the previous release can read the new bytes.
 func TestEveryCombinationOfFeaturesWritesTheRecordedBytes(t *testing.T) {
 	for _, f := range allFeatures() {
 		t.Run(f.String(), func(t *testing.T) {

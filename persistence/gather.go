@@ -126,10 +126,10 @@ func (g *gathering) Awaits() int { return len(g.waiting) }
 // redelivered durable messages confirm them or use the store, so those have to wait.
 func (g *gathering) mayDecide(ctx *actor.Context, record *relay.Step) bool {
 	e, message := g.entity, g.entity.commandForFilters()
-	_, isDelivery := message.(confirmer)
+	_, confirms := message.(confirmer)
 	_, isReminder := e.reminders.delivered(message)
 	_, hasNoCommand := ctx.Message().(relay.NoCommand)
-	if g.closed || isDelivery || isReminder || hasNoCommand {
+	if g.closed || confirms && e.commands.policy == remembersAsDeclared || isReminder || hasNoCommand {
 		return false
 	}
 	if record == nil {
@@ -215,8 +215,8 @@ func (g *gathering) addWithoutEvents(ctx *actor.Context, c command) {
 
 // addDuplicate lets a repeated command join. The command that it repeats, whose replies are in
 // original, may be part of the same append.
-func (g *gathering) addDuplicate(ctx *actor.Context, original outcome) {
-	g.join(ctx, &command{}, func() { answerAgain(ctx, original) })
+func (g *gathering) addDuplicate(ctx *actor.Context, original outcome, request journals.Request) {
+	g.join(ctx, &command{}, func() { answerAgain(ctx, original, request) })
 }
 
 // postponeStage postpones c, which continues with stage after the append.
@@ -339,7 +339,7 @@ func (g *gathering) committed(ctx *actor.Context) {
 	e.gathering = nil
 	g.forgetEnd()
 	g.release(nil)
-	if e.commands != nil { // a recovery needs the replies of all commands; see recovery.restoreReplies
+	if !e.commands.isEmpty() { // a recovery needs the replies of all commands; see recovery.restoreReplies
 		e.states.dropOutdated(ctx, g.events)
 	} else {
 		e.states.dropOutdated(ctx, g.last.batch.events)

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
 func mistakesOf(sys *actor.System) *mistake.Reporter {
@@ -25,17 +26,9 @@ func findTags(t reflect.Type) (reflect.Method, bool)          { return t.MethodB
 func findSnapshotAfter(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("SnapshotAfter") }
 
 // checkHooks warns about methods that look like optional methods of the behaviour but will never be
-// called. If the command type isn't an interface, it checks that type's CommandID method too.
+// called.
 func (s *storage) checkHooks() {
 	s.counts.mistakes.CheckHooks(reflect.TypeOf(s.hooks), s.behaviour.optionalMethods)
-	if s.readOnly() { // a read-only actor needs no deduplication
-		return
-	}
-	commands := reflect.TypeOf(s.behaviour.commandVariable()).Elem()
-	s.mixedCommands = commands.Kind() == reflect.Interface
-	if !s.mixedCommands {
-		s.checkIdentified(commands)
-	}
 }
 
 // checkEpoch warns if self is a singleton or a sharded entity that writes without an epoch. The
@@ -55,17 +48,6 @@ func (s *storage) checkMailbox(ctx *actor.Context) {
 	if s.cfg.CommandsPerAppend > 1 && !access.Turn(ctx).CanGather() {
 		s.cfg.CommandsPerAppend = 0
 		s.reportUnshared("its mailbox has a Priority; remove one of the two settings")
-	}
-}
-
-// checkRemembered warns if the commands of one shared append can fill the window of remembered commands.
-// Each retry after a write in doubt would then evict the id of another command that is being retried.
-func (s *storage) checkRemembered() {
-	remembered, shared := s.cfg.RememberCommands, s.cfg.CommandsPerAppend
-	if shared > 1 && remembered > 0 && remembered <= shared && !s.readOnly() {
-		s.counts.mistakes.Report(mistake.CommandID, reflect.TypeOf(s.hooks),
-			"%q remembers only %d commands, but %d can share an append, so retries after a failed append may take effect twice: "+
-				"raise RememberCommands to several times CommandsPerAppend", s.cfg.ID, remembered, shared)
 	}
 }
 
@@ -105,41 +87,23 @@ func epochFix(path string) string {
 	return ""
 }
 
-// checkIdentified warns if the type command has a CommandID method that can have no effect. It
-// never calls the method, and examines each type only once.
-func (s *storage) checkIdentified(command reflect.Type) {
-	examined := &s.counts.commandTypes[min(s.cfg.RememberCommands, 1)]
-	if _, known := examined.Load(command); known || command == nil {
+// checkIdentified warns if the type command has a CommandID method that can have no effect. source is
+// the result of [methodOf].
+func (s *storage) checkIdentified(command reflect.Type, source idSource) {
+	var fix string
+	switch policy := s.window.policy; {
+	// Without RememberCommands, the name may belong to the program's own deduplication.
+	case source == noID && policy == remembersAsDeclared && (hasIDMethod(command) || hasIDMethod(reflect.PointerTo(command)) || hasIDField(command)):
+		fix = "the command doesn't implement persistence.Identified; give it the method CommandID() persistence.CommandID"
+	// Deliveries and reminders have the method, whether or not the program needs it.
+	case source == noID || policy != remembersNothing || isDelivery(command, nil) || remind.IsCarriedBy(command):
 		return
-	}
-	examined.Store(command, nil)
-	if fix := s.identifiedFix(command); fix != "" {
-		s.counts.mistakes.Report(mistake.CommandID, command, "CommandID of %v has no effect, so a repeated command is applied again: %s", command, fix)
-	}
-}
-
-// identifiedFix returns advice on why the CommandID method of the type command has no effect, or ""
-// if there is no problem.
-func (s *storage) identifiedFix(command reflect.Type) string {
-	identified, pointer := reflect.TypeFor[Identified](), reflect.PointerTo(command)
-	remembers := s.cfg.RememberCommands > 0
-	switch {
-	case !command.Implements(identified) && pointer.Implements(identified):
-		return "the method has a pointer receiver, but the command is a value; give the method a value receiver"
-	case !command.Implements(identified):
-		// Without RememberCommands, the name may belong to the program's own deduplication.
-		if remembers && (hasIDMethod(command) || hasIDMethod(pointer) || hasIDField(command)) {
-			return "the command doesn't implement persistence.Identified; give it the method CommandID() persistence.CommandID"
-		}
-		return ""
-	case remembers || command.Implements(reflect.TypeFor[confirmer]()): // a delivery has the method, whether or not the program needs it
-		return ""
 	case s.isReplica():
-		return "replicas can't recognise repeated commands; remove the method, or recognise the command in Decide"
-	case s.cfg.SkipRecovery:
-		return fmt.Sprintf("%T has SkipRecovery, which rules out RememberCommands; set only RememberCommands, or remove the method", s.hooks)
+		fix = "replicas can't recognise repeated commands; remove the method, or recognise the command in Decide"
+	default:
+		fix = fmt.Sprintf("%T has SkipRecovery, so it remembers no commands; remove that setting or the method", s.hooks)
 	}
-	return fmt.Sprintf("%T remembers no commands; set RememberCommands in EntityConfig.Persistence, or in the Config of persistence.New", s.hooks)
+	s.counts.mistakes.Report(mistake.CommandID, command, "CommandID of %v has no effect, so a repeated command is applied again: %s", command, fix)
 }
 
 func hasIDMethod(t reflect.Type) bool {
@@ -161,10 +125,17 @@ func hasIDField(t reflect.Type) bool {
 	return found && field.Type == reflect.TypeFor[CommandID]()
 }
 
-// reportKeyless warns that command isn't deduplicated, because its CommandID has a Number but no
-// Key.
-func (s *storage) reportKeyless(command any) {
-	typ := reflect.TypeOf(command)
+// logUnstoredReply logs, with rate limiting, that a reply can't be stored with its command's id.
+func (s *storage) logUnstoredReply(ctx *actor.Context, err error) {
+	const message = "can't store the reply to a command; a duplicate of the command will get an error"
+	if due, _ := s.counts.faults.Take(ctx.Now(), reflect.TypeOf(s.hooks).String(), s.cfg.ID, message); due {
+		ctx.Log().Warn().Str("id", s.cfg.ID).Err(err).Msg(message)
+	}
+}
+
+// reportKeyless warns that a command of the type typ isn't deduplicated, because its CommandID has a
+// Number but no Key.
+func (s *storage) reportKeyless(typ reflect.Type) {
 	s.counts.mistakes.Report(mistake.CommandID, typ, "CommandID of %v has no effect, so a repeated command is applied again: "+
 		"the id has a Number but no Key; put the name of the sender into Key", typ)
 }

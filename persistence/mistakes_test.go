@@ -52,7 +52,7 @@ func (storing[C]) Evolve(n int, _ any) int { return n + 1 }
 type storable struct{}
 
 // warningsAbout sends a command three times to each of two entities, and returns the warnings that contain a text.
-func warningsAbout[C actor.Request[int]](t *testing.T, text string, remember int, event any, command C) (found []string) {
+func warningsAbout[C actor.Request[int]](t *testing.T, text string, cfg persistence.Config[int], event any, command C) (found []string) {
 	sys := system(t)
 	require.NoError(t, codec.Register[storable](sys.Registry(), "storable"))
 	var mu sync.Mutex
@@ -65,7 +65,7 @@ func warningsAbout[C actor.Request[int]](t *testing.T, text string, remember int
 	})
 	defer stop()
 	for _, id := range []string{"storing/ada", "storing/bob"} {
-		cfg := persistence.Config[int]{ID: id, Journal: persistence.NewMemory(), RememberCommands: remember}
+		cfg.ID, cfg.Journal = id, persistence.NewMemory()
 		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[C] { return persistence.New(storing[C]{event: event}, cfg) })
 		require.NoError(t, err)
 		for range 3 {
@@ -78,27 +78,30 @@ func warningsAbout[C actor.Request[int]](t *testing.T, text string, remember int
 
 func TestACommandIDWithoutEffectIsNamedOnce(t *testing.T) {
 	keyed := withID{id: persistence.CommandID{Key: "a"}}
+	var unset, declared, skips persistence.Config[int]
+	declared.RememberCommands, skips.SkipRecovery = 10, true
 	for title, c := range map[string]struct {
-		command  actor.Request[int]
-		remember int
-		want     string
+		command actor.Request[int]
+		cfg     persistence.Config[int]
+		want    string
 	}{
-		"no RememberCommands":    {keyed, 0, "set RememberCommands"},
-		"a pointer receiver":     {idOfPointer{}, 10, "pointer receiver"},
-		"another signature":      {idAsText{}, 10, "doesn't implement persistence.Identified"},
-		"another spelling":       {idMisspelt{}, 10, "doesn't implement persistence.Identified"},
-		"a field":                {idEmbedded{}, 10, "doesn't implement persistence.Identified"},
-		"a number without a key": {withID{id: persistence.CommandID{Number: 1}}, 10, "a Number but no Key"},
+		"SkipRecovery":           {keyed, skips, "has SkipRecovery"},
+		"another signature":      {idAsText{}, declared, "doesn't implement persistence.Identified"},
+		"another spelling":       {idMisspelt{}, declared, "doesn't implement persistence.Identified"},
+		"a field":                {idEmbedded{}, declared, "doesn't implement persistence.Identified"},
+		"a number without a key": {withID{id: persistence.CommandID{Number: 1}}, declared, "a Number but no Key"},
 
-		"right: a key":                          {keyed, 10, ""},
-		"right: the zero id":                    {withID{}, 10, ""},
-		"right: a pointer":                      {&idOfPointer{}, 10, ""},
-		"right: no id":                          {withoutID{}, 10, ""},
-		"right: a delivery":                     {confirmedWithID{keyed}, 0, ""},
-		"right: a method for the program's use": {idAsText{}, 0, ""},
+		"right: a key":                          {keyed, declared, ""},
+		"right: the zero id":                    {withID{}, declared, ""},
+		"right: a pointer":                      {&idOfPointer{}, declared, ""},
+		"right: a pointer receiver":             {idOfPointer{}, declared, ""},
+		"right: no setting":                     {keyed, unset, ""},
+		"right: no id":                          {withoutID{}, declared, ""},
+		"right: a delivery":                     {confirmedWithID{keyed}, skips, ""},
+		"right: a method for the program's use": {idAsText{}, unset, ""},
 	} {
 		t.Run(title, func(t *testing.T) {
-			found := warningsAbout(t, "command-id", c.remember, storable{}, c.command)
+			found := warningsAbout(t, "command-id", c.cfg, storable{}, c.command)
 			if c.want == "" {
 				require.Empty(t, found)
 				return
@@ -109,13 +112,13 @@ func TestACommandIDWithoutEffectIsNamedOnce(t *testing.T) {
 		})
 	}
 	t.Run("a concrete type of commands", func(t *testing.T) {
-		require.Len(t, warningsAbout(t, "set RememberCommands", 0, storable{}, keyed), 1)
-		require.Empty(t, warningsAbout(t, "command-id", 10, storable{}, keyed))
+		require.Len(t, warningsAbout(t, "has SkipRecovery", skips, storable{}, keyed), 1)
+		require.Empty(t, warningsAbout(t, "command-id", declared, storable{}, keyed))
 	})
 }
 
 func TestAFaultOfTheProgramIsLoggedAlthoughTheSenderGetsTheError(t *testing.T) {
-	require.Len(t, warningsAbout[actor.Request[int]](t, "withoutID is not registered", 0, withoutID{}, withoutID{}), 1)
+	require.Len(t, warningsAbout[actor.Request[int]](t, "withoutID is not registered", persistence.Config[int]{}, withoutID{}, withoutID{}), 1)
 }
 
 func TestFieldsThatAnEntityFillsInDoNotMakeARequestLookStale(t *testing.T) {
@@ -123,5 +126,5 @@ func TestFieldsThatAnEntityFillsInDoNotMakeARequestLookStale(t *testing.T) {
 		withoutID
 		persistence.Timed
 	}
-	require.Empty(t, warningsAbout(t, "isn't the message being handled", 0, storable{}, timed{}))
+	require.Empty(t, warningsAbout(t, "isn't the message being handled", persistence.Config[int]{}, storable{}, timed{}))
 }

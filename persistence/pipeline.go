@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // A command passes through up to seven stages, all on the actor's turns:
@@ -46,20 +47,21 @@ import (
 //  5. A command whose side effects need its own state, or affect the next message, is the last of its
 //     append.
 //  6. An error before Evolve refuses the command, and the entity keeps running, unless a deletion
-//     can't read the feed positions. Any later error ends the incarnation: Evolve may have changed
+//     can't read the feed positions or the tags. Any later error ends the incarnation: Evolve may have changed
 //     the state in place, and only a recovery can resolve a write in doubt. A failed append fails
 //     all commands that wait for it, whereas a panic spares the commands before it.
 
 // command holds the data that the pipeline's stages collect about the message being handled.
 type command struct {
 	// The following fields are set before the behaviour's Decide is called.
-	id       CommandID   // id for deduplication; zero if the command isn't deduplicated
-	record   *relay.Step // feed record or durable message that carried the command, or nil
-	position positions   // position of the command in its feed; nil if none is stored
-	delivery bool        // whether the command has an id and is resent until confirmed
-	reminder string      // name of the reminder that the command delivers, if any
-	once     bool        // whether the command delivers a non-repeating reminder
-	durable  bool        // whether the command arrived as a durable message
+	id       CommandID        // id for deduplication; zero if the command isn't deduplicated
+	request  journals.Request // digest of the request that has caused the command, or 0
+	record   *relay.Step      // feed record or durable message that carried the command, or nil
+	position positions        // position of the command in its feed; nil if none is stored
+	delivery bool             // whether the command has an id and is resent until confirmed
+	reminder string           // name of the reminder that the command delivers, if any
+	once     bool             // whether the command delivers a non-repeating reminder
+	durable  bool             // whether the command arrived as a durable message
 	// stateBefore is the stored form of a durable state. It is set only in tests; see state_check.go.
 	stateBefore *Event
 
@@ -102,9 +104,6 @@ func (e *entity) currentCommand() reflect.Value {
 // receive starts to handle the current command. It filters out duplicates, calls Decide, and
 // carries out the resulting effect.
 func (e *entity) receive(ctx *actor.Context) {
-	if e.store.mixedCommands {
-		e.store.checkIdentified(reflect.TypeOf(ctx.Message()))
-	}
 	c := command{record: relay.OwnStep(ctx)}
 	switch {
 	case c.record != nil && c.record.Overtakes(e.gathering):
@@ -160,6 +159,9 @@ func (e *entity) decide(ctx *actor.Context, c *command) {
 	}
 	if c.once {
 		c.plan.endReminder(c.reminder)
+	}
+	if c.id.isOccurrence() && c.plan.repliesWithFailure() { // the program wants the reminder to be retried
+		c.id = CommandID{}
 	}
 	checkReplies(ctx, e.store.counts.mistakes, &c.plan)
 	if e.gathering != nil && !e.gathering.mayCarryOut(c) {
@@ -233,16 +235,29 @@ func (e *entity) carryOut(ctx *actor.Context, c *command) {
 	}
 }
 
-// prepareDeletion gathers the feed positions that must survive a deletion, and then commits the
-// deletion.
+// prepareDeletion gathers the feed positions and the tags that must survive a deletion, and then commits
+// the deletion.
 func (e *entity) prepareDeletion(ctx *actor.Context, w *write) {
+	fail := func(err error) {
+		e.abort(ctx, &w.command, "persist", fmt.Errorf("%w: nothing is deleted: %v", ErrUnavailable, err))
+	}
 	e.feeds.collect(ctx, w.positions(), func(all positions, err error) {
-		if err != nil {
-			e.abort(ctx, &w.command, "persist", fmt.Errorf("%w: nothing is deleted: %v", ErrUnavailable, err))
-			return
-		}
 		w.surviving = all
-		e.commit(ctx, w)
+		switch {
+		case err != nil:
+			fail(err)
+		case len(w.plan.tags) > 0 || e.seq == 0:
+			e.commit(ctx, w)
+		default:
+			actor.Await(ctx, e.store.storedTags(e.erased+1, e.seq), func(tags []string, err error) {
+				if err != nil {
+					fail(err)
+					return
+				}
+				w.plan.tags, w.inheritsTags = tags, true
+				e.commit(ctx, w)
+			})
+		}
 	})
 }
 
@@ -325,7 +340,9 @@ func (e *entity) adopt(w *write) {
 // and feed positions that are needed to recognise redeliveries.
 func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
 	e.state, e.erased, e.seq = w.next, w.deletion-1, w.batch.last()
-	e.commands.setErased(e.commands.erasedRecord())
+	earlier := e.commands.erasedRecord(false)
+	earlier.At = journals.MinuteOf(w.batch.time)
+	e.commands.setErased(earlier)
 	e.commands.add(w.outcome)
 	e.feeds.applyDeletion(w.surviving)
 	e.reminders.applyDeletion()
@@ -457,6 +474,8 @@ func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 	e.feeds.save(ctx, func() { e.reply(ctx, &c) })
 }
 
+const unansweredRefusalMessage = "command refused; nobody waits for its answer"
+
 // refuse replies with an error to a command whose effect can't be stored. Nothing was written and
 // the state hasn't changed, so the entity keeps running.
 func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
@@ -470,7 +489,7 @@ func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	case c.durable:
 		e.failMessage(ctx, c, err)
 	case ref.PeekSender(ctx).IsZero():
-		ctx.Log().Warn().Str("id", err.ID).Err(err).Msg("command refused; nobody waits for its answer")
+		ctx.Log().Warn().Str("id", err.ID).Err(err).Msg(unansweredRefusalMessage)
 	case c.record != nil && errors.Is(cause, codec.ErrUnregistered):
 		c.record.Fail(err) // the program is at fault, not the record
 	default:

@@ -117,6 +117,14 @@ func (p *plan) refusal() error {
 	return failure.Err
 }
 
+// repliesWithFailure reports whether the plan answers its command with an error, even if it stores events.
+func (p *plan) repliesWithFailure() bool {
+	return slices.ContainsFunc(p.then, func(s sideEffect) bool {
+		_, fails := s.value.(actor.Failure)
+		return fails
+	})
+}
+
 var errNoCause = errors.New("the entity has refused the command without an error")
 
 //go:noinline

@@ -36,7 +36,7 @@ func (e *entity) filterMessage(ctx *actor.Context, c *command, m *outbox.Posted)
 	if m.Purpose == outbox.Returned {
 		setRefusal(variable, m.Reason)
 	}
-	id := e.identify(variable.Interface())
+	id := e.identify(ctx, e.commandForFilters())
 	// The message is new, but its command already took effect. Store only the message's position.
 	if _, repeated := e.commands.find(id); repeated {
 		e.carryOut(ctx, c)

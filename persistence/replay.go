@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // recovered is the result of a recovery.
@@ -27,7 +28,7 @@ type recovered struct {
 	deletion uint64 // sequence number of the last replayed deletion event, or 0
 	whole    storedState
 
-	window    *dedupWindow
+	window    dedupWindow
 	reminders tokens
 	positions positions
 
@@ -35,8 +36,12 @@ type recovered struct {
 	// lost lists the fields that the running release knows but whose effect is missing from the
 	// state: the snapshot's writer ignored them, and their events are deleted or can't be replayed.
 	lost ignoredFields
+	// outdated is set if the newest snapshot is older than a field of the state, so that it should be
+	// replaced. incomplete names such a field if the snapshot that the recovery had to use lacks it too.
+	outdated   bool
+	incomplete fields.Path
 	// lostBy is the error that prevented a replay of older events, or nil. After such an error, the
-	// recovery has to use a snapshot whose writer ignored some fields of those events.
+	// recovery has to use a snapshot that lacks some of their effects.
 	lostBy   error
 	original *Event // stored durable state, kept only if it has unknown fields
 }
@@ -61,7 +66,7 @@ type recovery struct {
 	// The following fields let a recovery fall back to a snapshot that beginBefore skipped, if the
 	// events before that snapshot can't be replayed.
 	// passed is the sequence number of the newest readable snapshot that the recovery tries to do
-	// without, because the release that wrote it ignored fields that the running release knows.
+	// without, because the release that wrote it lacked fields that the running release knows.
 	passed      uint64
 	minStart    uint64 // sequence number of the event at which the previous replay attempt failed
 	undecodable bool   // whether the replay stopped at an event that can't be decoded
@@ -69,7 +74,7 @@ type recovery struct {
 
 func newRecovery(store *storage, limit *idleTimeout, highest uint64) *recovery {
 	r := &recovery{store: store, limit: limit, highest: highest}
-	r.state, r.window = store.behaviour.initialState(), newDedupWindow(store.cfg.RememberCommands)
+	r.state, r.window = store.behaviour.initialState(), dedupWindow{windowLimits: store.window}
 	return r
 }
 
@@ -137,7 +142,8 @@ func (r *recovery) loadSnapshot() error {
 				"restore the journal, or delete the snapshots after %d to accept the loss", ErrCorrupt, snap.Seq, r.highest, r.highest)
 		}
 		content, err := archive{r.store}.read(snap)
-		if err == nil && len(content.regained) > 0 {
+		if err == nil && content.isIncomplete() {
+			r.outdated = content.newField != ""
 			return r.beginBefore(snap.Seq, content)
 		}
 		if err == nil {
@@ -154,10 +160,10 @@ func (r *recovery) loadSnapshot() error {
 // beginBefore starts the recovery from a snapshot older than the one at seq, or from the first
 // event.
 //
-// It is needed for data from before Troupe 0.5, in this situation: the program that wrote the
-// snapshot ignored some event fields that it didn't know, and the running program does know them.
-// The snapshot lacks the effect of those fields, and replaying the events restores it. If early
-// events have been deleted, beginBefore goes back only as far as the remaining events allow.
+// It is needed if the release that wrote the snapshot lacked a field that the running release knows: a
+// field of the state, or a field of events from before Troupe 0.5. The snapshot lacks what the earlier
+// events contribute through that field, and replaying them restores it. If early events have been
+// deleted, beginBefore goes back only as far as the remaining events allow.
 func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 	cfg := &r.store.cfg
 	earliest, err := r.earliestStart(seq)
@@ -166,7 +172,7 @@ func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 	}
 	earliest = max(earliest, r.minStart)
 	r.passed = seq
-	for to := seq - 1; to > 0 && len(content.regained) > 0; {
+	for to := seq - 1; to > 0 && content.isIncomplete(); {
 		r.limit.progress()
 		older, err := cfg.Snapshots.LoadSnapshot(r.limit, cfg.ID, to)
 		if err != nil && !errors.Is(err, ErrCorrupt) {
@@ -180,7 +186,7 @@ func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 		}
 		to = older.Seq - 1
 	}
-	if earliest == 0 && len(content.regained) > 0 {
+	if earliest == 0 && content.isIncomplete() {
 		return nil // use no snapshot, and replay all events
 	}
 	return r.beginAt(seq, content)
@@ -205,7 +211,7 @@ func (r *recovery) beginAt(seq uint64, content snapshotContent) (err error) {
 		r.note(o)
 	}
 	r.state, r.seq, r.snapshot = content.state, seq, seq
-	r.omissions, r.lost = content.omissions, content.regained
+	r.omissions, r.lost, r.incomplete = content.omissions, content.regained, content.newField
 	n := len(content.outcomes)
 	hasTokens := n > 0 && content.outcomes[n-1].Key == ""
 	if rows := r.store.reminderStore(); rows != nil && !hasTokens {
@@ -294,6 +300,7 @@ func (r *recovery) readRecord(stored *Event) error {
 	if err != nil {
 		return fmt.Errorf("event %d (%s): %w", stored.Seq, stored.Name, err)
 	}
+	o.At = journals.MinuteOf(stored.Time)
 	r.note(o)
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 // as much as one can hold. It usually reaches the oldest stored event long before. Its pages begin small,
 // because each state in them may be large.
 func (r *recovery) restoreReplies() error {
-	if r.window == nil || r.store.cfg.CommandsPerAppend <= 1 {
+	if r.window.isEmpty() || r.store.cfg.CommandsPerAppend <= 1 {
 		return nil
 	}
 	replies, bytes := map[string]outcome{}, 0

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // snapshotter is the part of an [entity] that saves snapshots in the background, one at a time. A
@@ -77,22 +78,24 @@ func (s *snapshotter) warnOfIgnored(ctx *actor.Context) {
 	}
 }
 
-// snapshotParts holds the bookkeeping records that a snapshot stores besides the state: remembered
-// commands, feed positions and reminder tokens.
-type snapshotParts struct {
-	outcomes  []outcome
-	remembers bool // whether Config.RememberCommands is set
+// logIncomplete warns, once for each field in a system, that a recovery had to start from a snapshot that
+// is older than field. cause is the error that prevented a replay of the earlier events, or nil if they
+// were deleted.
+func (s *storage) logIncomplete(ctx *actor.Context, field fields.Path, cause error) {
+	const message = "a snapshot is older than this field of the state, and the events before it are deleted or can't be replayed, so the " +
+		"field lacks their effect; compute the field in an adapter of the state, or tag it `troupe:\"startsZero\"` if no earlier event affects it"
+	if field != "" && s.isFirstLog(loggedField{field, message}) {
+		ctx.Log().Warn().Str("id", s.cfg.ID).Stringer("field", field).Err(cause).Msg(message)
+	}
 }
 
-// around returns a copy of snap whose payload also contains the bookkeeping records of p, and the
-// list omitted. That list names the unknown fields that were ignored when the state was built.
-func (p snapshotParts) around(snap Snapshot, omitted omissions) Snapshot {
-	outcomes := p.outcomes
-	if records := omitted.records(); len(records) > 0 {
-		outcomes = append(records, outcomes...)
-	}
-	if p.remembers || outcomes != nil {
-		snap.Name, snap.Payload = journals.WrapSnapshot(journals.Value{Name: snap.Name, Payload: snap.Payload}, outcomes)
+// withRecords returns a copy of snap whose payload also contains bookkeeping records: the list omitted,
+// which names the unknown fields that were ignored when the state was built, the notes, and records,
+// which holds the remembered commands, feed positions and reminder tokens.
+func (s *storage) withRecords(snap Snapshot, records []outcome, omitted omissions) Snapshot {
+	known := s.counts.layouts.List(s.sys.Registry(), snap.Name, snap.Payload)
+	if all := append(omitted.records(), withNotes(records, known)...); len(all) > 0 {
+		snap.Name, snap.Payload = journals.WrapSnapshot(journals.Value{Name: snap.Name, Payload: snap.Payload}, all)
 	}
 	return snap
 }
@@ -107,7 +110,7 @@ var (
 // save stores a snapshot of state at the sequence number seq in the background, and calls ended
 // with the result on a turn of the actor, unless the actor has stopped by then. It encodes the
 // state before it returns, so later commands may change the state.
-func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, parts snapshotParts, ended func(error)) {
+func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, records []outcome, ended func(error)) {
 	store := s.store
 	snap, err := store.encodeSnapshot(state, seq)
 	if err != nil {
@@ -118,7 +121,7 @@ func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, p
 	snap.Time = ctx.Now()
 	s.saving = true
 	forget := access.Turn(ctx).Incarnation().OnEnd(func(bool, error) { store.mayBeErased.Store(true) })
-	task := snapshotTask{archive: archive{store}, snap: snap, parts: parts, kept: s.kept, omissions: s.omissions}
+	task := snapshotTask{archive: archive{store}, snap: snap, records: records, kept: s.kept, omissions: s.omissions}
 	cleanUp(ctx, store, cleanUpKey{kind: historyCleanUp}, task.run, func(after snapshotTask, err error) {
 		forget()
 		s.saving = false
@@ -139,9 +142,9 @@ func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, p
 // because it runs on another goroutine and may outlive the actor.
 type snapshotTask struct {
 	archive
-	snap  Snapshot
-	parts snapshotParts
-	kept  keptSnapshots
+	snap    Snapshot
+	records []outcome
+	kept    keptSnapshots
 	omissions
 }
 
@@ -161,7 +164,7 @@ func (t snapshotTask) run(job context.Context) (_ snapshotTask, err error) {
 			return t, err
 		}
 	}
-	stored, snap, kept := t.archive, t.parts.around(t.snap, t.omissions), t.kept
+	stored, snap, kept := t.archive, t.withRecords(t.snap, t.records, t.omissions), t.kept
 	complete, err := timed(t.storage, func(l *idleTimeout) (bool, error) { return stored.save(l, snap) })(ctx)
 	// Even a save that has failed or was cancelled may have stored the snapshot.
 	if t.mayBeErased.Load() {

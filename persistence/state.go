@@ -35,8 +35,9 @@ func (StateEffects[S]) Persist(next S) Effect[S, S] {
 }
 
 // Deleted is the event that readers of a journal receive when an actor has deleted its data; see
-// [Effects.Delete]. Readers that filter by tag receive it only if the deleting effect has that tag;
-// see [Effect.Tag].
+// [Effects.Delete]. It has the tags of the deleted events, so that readers that filter by tag receive it
+// too, unless the deleting effect has tags of its own. If there are more than [TagsMax], a deletion stores
+// several such events.
 type Deleted struct{}
 
 // DeletedName is the name under which a [Deleted] event is stored.

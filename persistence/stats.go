@@ -69,10 +69,9 @@ type counts struct {
 	logged  sync.Map
 	senders sync.Map // maps each entity type that sends durable messages to its *senders
 
-	// commandTypes holds the sets of command types whose CommandID method was already checked:
-	// index 0 for actors without RememberCommands, and 1 for those with it.
-	commandTypes [2]sync.Map
-	faults       logging.Causes // rate-limits the logging of refused commands, per behaviour type
+	// idSources maps each command type that was examined to its idSource, under each idPolicy.
+	idSources [idPolicies]sync.Map
+	faults    logging.Causes // rate-limits the logging of refused commands, per behaviour type
 	// damaged holds the damaged events of which readers have already warned.
 	damaged *lru.Cache[Position, struct{}]
 

@@ -20,6 +20,11 @@ type storage struct {
 	// mixedCommands is set if the behaviour's command type is an interface, so that the concrete
 	// type of each command has to be checked when it arrives.
 	mixedCommands bool
+	// commandsAreReferences is set if the command type is an interface or a pointer, so that converting a
+	// command to an interface allocates nothing.
+	commandsAreReferences bool
+	idSource              idSource     // how to obtain a command's id, unless mixedCommands is set
+	window                windowLimits // which commands the entity remembers; zero for a cursor
 	// hasSent is set if the entity may have sent durable messages, so that deleting its events must
 	// wait for their delivery. It is set before the first message is stored, and before a recovery
 	// deletes anything.

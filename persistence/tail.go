@@ -13,7 +13,7 @@ import (
 // neither. It is the second last event, because Troupe 0.3 expects the last event to be the durable
 // state.
 //
-// A durable state with RememberCommands also repeats its remembered commands before the checkpoint,
+// A durable state also repeats its remembered commands before the checkpoint,
 // in the same form as a deletion: the hashed ids of the earlier commands, and then the current
 // command with its reply.
 
@@ -60,13 +60,15 @@ func (r *recovery) tail(count uint64) iter.Seq2[Event, error] {
 // precede the newest state or deletion, and returns the events from that one onwards for the caller
 // to replay.
 func (r *recovery) lastState() (iter.Seq2[Event, error], error) {
+	// Most states are stored alone, and earlier ones may be large, so two events are read first. If the
+	// first of them is a record, there may be more: two for the commands, and a checkpoint.
 	count := uint64(2)
-	if r.window != nil {
-		count = maxDeletionEvents // enough for a state, two command records and a checkpoint
+	if r.window.policy == remembersAsDeclared {
+		count = maxDeletionEvents
 	}
 	tail, err := r.lastEvents(count)
-	if err == nil && count == 2 && len(tail) == 2 && tail[0].Name == HandledName && tail[1].Name == HandledName {
-		tail, err = r.lastEvents(maxDeletionEvents) // the writer may have had RememberCommands set
+	if err == nil && count == 2 && len(tail) == 2 && tail[0].Name == HandledName {
+		tail, err = r.lastEvents(maxDeletionEvents)
 	}
 	r.seq = r.highest - 1
 	if len(tail) > 0 {

@@ -2,10 +2,13 @@ package reminder
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/persistence"
@@ -54,6 +57,27 @@ func parseToken(name, token string) (row remind.Row, ok bool) {
 type carrier interface{ delivery() Delivery }
 
 func (d Delivery) delivery() Delivery { return d }
+
+// CommandID returns the id by which a persistent entity recognises a duplicate of this occurrence, and
+// confirms it without calling Decide. All occurrences of a reminder share the id's key, so they take a
+// single place among the entity's remembered commands.
+//
+// The id is zero for a non-repeating reminder that an effect has set. Storing events ends such a
+// reminder, so the entity needs no id for it.
+func (d Delivery) CommandID() persistence.CommandID {
+	if d.ID == "" || strings.HasPrefix(d.ID, oncePrefix) {
+		return persistence.CommandID{}
+	}
+	series, number := d.ID, uint64(0)
+	if due := d.Due.UnixNano(); due > 0 && strings.HasSuffix(d.ID, dueSuffix(d.Due)) {
+		series, number = strings.TrimSuffix(d.ID, dueSuffix(d.Due)), uint64(due)
+	}
+	sum := sha256.Sum256([]byte(d.Name + "\x00" + series)) // the name may be long, or hold personal data
+	return persistence.CommandID{Key: remind.KeyPrefix + hex.EncodeToString(sum[:12]), Number: number}
+}
+
+// dueSuffix returns the end of a [Delivery].ID, which distinguishes the occurrences of one reminder.
+func dueSuffix(due time.Time) string { return "." + strconv.FormatInt(due.UnixNano(), 36) }
 
 func (e effectRows) Add(ctx context.Context, seq uint64, r remind.Reminder) (token string, err error) {
 	s := e.service

@@ -33,6 +33,13 @@ func (p planner) Decide(_ string, command any) effect {
 		return persistence.ReplyWith(command.(effect), actor.Returns[string]{}, func(state string) string { return state })
 	case d.Value == "no event":
 		return persistence.Reply(p.None(), d, reminder.Done{})
+	case d.Value == "answers in Then":
+		return p.Persist("[" + d.Name + "]").Then(func(ctx *actor.Context, _ string) { actor.Reply(ctx, d, reminder.Done{}) })
+	case d.Value == "fails at first" && d.Tries == 0:
+		return persistence.Reply(p.Persist("[failed]"), actor.Returns[actor.Failure]{}, actor.Failure{Err: errors.New("busy")})
+	case d.Value == "two steps":
+		d.Value = nil
+		return persistence.Reply(p.Persist("[begun]"), d, reminder.Done{}).Then(func(ctx *actor.Context, _ string) { ctx.Self().Tell(d) })
 	case d.Value == "no answer":
 		return p.Persist("[" + d.Name + "]")
 	}
@@ -319,4 +326,31 @@ func TestShardedEntityGetsTheReminderOfItsEffect(t *testing.T) {
 		}
 		require.Contains(t, string(last.Payload), "overdue")
 	})
+}
+
+func TestAnOccurrenceIsAppliedOnceAlthoughItsAppendWasInDoubt(t *testing.T) {
+	for _, value := range []string{"", "answers in Then"} {
+		withDiary(t, func(t *testing.T, d *diary, p planner) {
+			d.do(p.Persist("").Remind(persistence.Reminder{Name: "rent", After: time.Minute, Every: time.Hour, Value: value}))
+			require.NoError(t, d.reminders.Set(t.Context(), reminder.Reminder{Entity: "1", Name: "call", At: time.Now().Add(30 * time.Minute), Value: value}))
+			for _, want := range []string{"[rent]", "[rent][call]", "[rent][call][rent]"} {
+				_, err := d.try("in doubt", effect{}) // stores nothing, so the fault awaits the reminder
+				require.NoError(t, err)
+				time.Sleep(29 * time.Minute)
+				require.Equal(t, want, d.do(effect{}))
+			}
+			left, err := d.reminders.List(t.Context(), "1")
+			require.NoError(t, err)
+			require.Len(t, left, 1, "the call was confirmed")
+		})
+	}
+}
+
+func TestAnOccurrenceReachesDecideAgainIfTheProgramWantsThat(t *testing.T) {
+	for value, want := range map[string]string{"fails at first": "[failed][call]", "two steps": "[begun][call]"} {
+		withDiary(t, func(t *testing.T, d *diary, _ planner) {
+			require.NoError(t, d.reminders.Set(t.Context(), reminder.Reminder{Entity: "1", Name: "call", At: time.Now(), Value: value}))
+			d.expect(want)
+		})
+	}
 }

@@ -8,11 +8,11 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
@@ -242,11 +242,12 @@ func (w *worker) conclude(ctx *actor.Context, wrote bool, event any, err error) 
 // isn't nil or the value can't be decoded, the delivery fails without being sent.
 func (w *worker) deliver(ctx *actor.Context, due core.Delivery, obstacle error) {
 	d := Delivery{
-		ID:   due.Revision + "." + strconv.FormatInt(due.Due.UnixNano(), 36),
+		ID:   due.Revision + dueSuffix(due.Due),
 		Name: nameOf(due.Record), Due: due.Due, Missed: due.Missed, Tries: due.Tries,
 	}
 	then := func(err error) {
-		if err != nil {
+		// ErrRepeated confirms the occurrence too: the entity has stored it, but not its reply.
+		if err != nil && !errors.Is(err, persistence.ErrRepeated) {
 			w.failed(ctx, Failed{Kind: w.kind, Entity: due.Entity, Delivery: d, Err: err})
 			w.failing.failed(due.Record, err)
 			failed := core.Failed{Delivery: due}

@@ -2,6 +2,8 @@ package journals
 
 import (
 	"bytes"
+	"encoding/binary"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -24,6 +26,46 @@ type Record struct {
 	Key    string
 	Number uint64
 	Values []Value
+
+	// Request is the digest of the request that has caused a command, or 0.
+	Request Request
+	// At is the time of the event that holds the record. It isn't part of the record's stored form.
+	At Minute
+}
+
+// Minute is a time, as the number of whole minutes since the Unix epoch.
+type Minute int64
+
+// MinuteOf returns the minute that contains t.
+func MinuteOf(t time.Time) Minute { return Minute(t.Unix() / 60) }
+
+// Request is the digest of a request; see persistence.WithRequest. 0 means that it isn't known.
+type Request uint64
+
+const (
+	// RequestSize is the largest number of bytes that [Request.Append] adds.
+	RequestSize = 9
+	// requestMark precedes a stored Request, so that later releases can add other data in its place.
+	requestMark = 'R'
+)
+
+// Contradicts reports whether r and other are both known, and differ.
+func (r Request) Contradicts(other Request) bool { return r != 0 && other != 0 && r != other }
+
+// Append appends the stored form of r to b. An unknown request takes no bytes.
+func (r Request) Append(b []byte) []byte {
+	if r == 0 {
+		return b
+	}
+	return binary.BigEndian.AppendUint64(append(b, requestMark), uint64(r))
+}
+
+// ReadRequest returns the Request at the beginning of b, or 0 if there is none.
+func ReadRequest(b []byte) Request {
+	if len(b) < RequestSize || b[0] != requestMark {
+		return 0
+	}
+	return Request(binary.BigEndian.Uint64(b[1:]))
 }
 
 // Value is a named item of a [Record].
@@ -32,8 +74,13 @@ type Value struct {
 	Payload []byte
 }
 
-// Append appends the stored form of rec to b.
-func (rec Record) Append(b []byte) []byte {
+// Append appends rec to b, as the payload of an event. The request comes last, where release 0.10
+// ignores it.
+func (rec Record) Append(b []byte) []byte { return rec.Request.Append(rec.appendFixed(b)) }
+
+// appendFixed appends the parts that every record has. A snapshot holds only those, because its records
+// follow each other without their lengths.
+func (rec Record) appendFixed(b []byte) []byte {
 	b = wire.AppendString(b, rec.Key)
 	b = wire.AppendUvarint(b, rec.Number)
 	b = wire.AppendUvarint(b, uint64(len(rec.Values)))
@@ -55,7 +102,10 @@ func readRecord(r *wire.Reader) Record {
 func DecodeRecord(payload []byte) (Record, error) {
 	r := wire.NewReader(payload)
 	rec := readRecord(r)
-	return rec, r.Err() // a newer version may add fields
+	if r.Err() == nil {
+		rec.Request = ReadRequest(r.Rest()) // a newer version may add further fields
+	}
+	return rec, r.Err()
 }
 
 // WrapSnapshot returns the name and payload to store for a snapshot that holds records as well as
@@ -63,7 +113,7 @@ func DecodeRecord(payload []byte) (Record, error) {
 func WrapSnapshot(state Value, records []Record) (name string, payload []byte) {
 	b := wire.AppendUvarint(nil, uint64(len(records)))
 	for _, rec := range records {
-		b = rec.Append(b)
+		b = rec.appendFixed(b)
 	}
 	return snapshotWithRecords, append(wire.AppendString(b, state.Name), state.Payload...)
 }

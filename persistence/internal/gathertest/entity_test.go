@@ -348,7 +348,7 @@ func (reminderStore) Rows(context.Context) ([]remind.Row, error) { return nil, n
 func (reminderStore) Confirmation() any                          { return "done" }
 
 func (reminderStore) Delivered(command any) (remind.Row, bool) {
-	if c, _ := command.(do); c.What == "due" {
+	if c, _ := command.(*do); c.What == "due" {
 		return remind.Row{Name: "r", Token: "outdated", Once: true}, true
 	}
 	return remind.Row{}, false

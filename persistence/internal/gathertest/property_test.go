@@ -28,7 +28,7 @@ var commands = strings.Fields("add add add add add add add add two at read read 
 type outcome struct {
 	answers, decided, reminders []string
 	events                      []persistence.Event
-	// restoresReplies is set for a durable state that remembers commands. If it shares appends, it can
+	// restoresReplies is set for a durable state. If it shares appends, it can
 	// answer more duplicates after a restart.
 	restoresReplies bool
 }
@@ -38,7 +38,7 @@ type outcome struct {
 func runProgram(t *testing.T, seed uint64, commandsPerAppend int) (o outcome, shared uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	f := &fixture{durableState: random.IntN(3) == 0, eventsMax: []int{0, 0, 7}[random.IntN(3)]}
-	f.config = config{CommandsPerAppend: commandsPerAppend, RememberCommands: []int{0, 3, 50}[random.IntN(3)], VerifyOwner: random.IntN(4) == 0}
+	f.config = config{CommandsPerAppend: commandsPerAppend, RememberCommands: []int{0, 50}[random.IntN(2)], VerifyOwner: random.IntN(4) == 0}
 	f.system.MessageAges = random.IntN(4) == 0
 	if !f.durableState {
 		f.config.SnapshotEvery = []int{0, 1, 7}[random.IntN(3)]
@@ -46,7 +46,7 @@ func runProgram(t *testing.T, seed uint64, commandsPerAppend int) (o outcome, sh
 	f.run(t, func(*testing.T) {
 		for range 100 {
 			command := commands[random.IntN(len(commands))]
-			if f.config.RememberCommands > 0 && random.IntN(3) == 0 {
+			if random.IntN(3) == 0 {
 				command += fmt.Sprint("/", random.IntN(12))
 			}
 			f.send(command)
@@ -65,7 +65,7 @@ func runProgram(t *testing.T, seed uint64, commandsPerAppend int) (o outcome, sh
 		e.Time = time.Time{}
 		o.events = append(o.events, e)
 	}
-	o.decided, o.reminders, o.restoresReplies = f.decided, f.reminders, f.durableState && f.config.RememberCommands > 0
+	o.decided, o.reminders, o.restoresReplies = f.decided, f.reminders, f.durableState
 	return o, shared
 }
 

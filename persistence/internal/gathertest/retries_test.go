@@ -7,12 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/testkit"
 )
 
 // keyed returns the commands add/from to add/to, and the answers to them if each follows the command
@@ -65,12 +63,12 @@ func TestTheRetriesOfADurableStateReceiveTheRepliesOfItsLastAppend(t *testing.T)
 }
 
 func TestRestoredRepliesKeepTheOrderInWhichCommandsAreForgotten(t *testing.T) {
-	f := &fixture{durableState: true, config: config{RememberCommands: 3}}
+	f := &fixture{durableState: true, config: config{RememberCommands: 8, CommandsPerAppend: 2}}
 	f.run(t, func(t *testing.T) {
-		f.send("add/a add/b add/c add/d add/a") // a was forgotten, so it takes effect again
+		f.send("add/a add/b add/c add/d add/e add/f add/g add/h add/i add/a") // a was forgotten, so it takes effect again
 		f.move()
-		require.Equal(t, []string{"3", "4", "5"}, f.answersTo("add/c add/d add/a"))
-		require.Equal(t, []string{"6", "4", "5", "7"}, f.answersTo("add/e add/d add/a add/c"))
+		require.Equal(t, []string{"9", "10"}, f.answersTo("add/i add/a"))
+		require.Equal(t, []string{"11", "9", "10", "12"}, f.answersTo("add/j add/i add/a add/c"))
 	})
 }
 
@@ -121,26 +119,19 @@ func TestARecoveryReadsLittleMoreThanTheLargestAppend(t *testing.T) {
 	})
 }
 
-func TestAnEntityWarnsIfOneAppendCanFillItsRememberedCommands(t *testing.T) {
-	for name, c := range map[string]struct {
-		fixture             *fixture
-		remember, perAppend int
-		warnings            int
-	}{
-		"as many as share an append": {&fixture{}, 100, 100, 1},
-		"a durable state":            {&fixture{durableState: true}, 10, 100, 1},
-		"more":                       {&fixture{}, 101, 100, 0},
-		"no shared appends":          {&fixture{}, 1, 1, 0},
-		"a mailbox that rules out shared appends": {with(actor.Mailbox{Priority: func(any) int { return 0 }}), 10, 100, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := c.fixture
-			f.config = config{RememberCommands: c.remember, CommandsPerAppend: c.perAppend}
-			f.run(t, func(t *testing.T) {
-				f.move()
-				f.settle()
-				require.Equal(t, c.warnings, f.logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: "raise RememberCommands"}))
-			})
+// If the entity remembered fewer commands than share an append, each retry would evict the id of the next one.
+func TestAnEntityRemembersAllCommandsOfASharedAppend(t *testing.T) {
+	for _, remember := range []int{0, 10} {
+		f := &fixture{config: config{RememberCommands: remember, CommandsPerAppend: 1000}}
+		f.run(t, func(t *testing.T) {
+			var commands strings.Builder
+			for i := range 1200 {
+				fmt.Fprintf(&commands, "add/%d ", i)
+			}
+			first := f.answersTo(commands.String())
+			require.Len(t, first, 1200)
+			f.move()
+			require.Equal(t, first, f.answersTo(commands.String()))
 		})
 	}
 }

@@ -2,6 +2,8 @@ package remind
 
 import (
 	"context"
+	"reflect"
+	"slices"
 	"time"
 )
 
@@ -13,6 +15,24 @@ type Reminder struct {
 	Every      time.Duration
 	Cron, Zone string
 	Value      any
+}
+
+// KeyPrefix begins the key of the persistence.CommandID of a reminder's occurrence.
+const KeyPrefix = "troupe.reminder/"
+
+// IsCarriedBy reports whether commands of the type t embed a reminder.Delivery.
+func IsCarriedBy(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t.Kind() == reflect.Struct && (isDelivery(t) || slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+		return f.Anonymous && isDelivery(f.Type)
+	}))
+}
+
+// isDelivery reports whether t is reminder.Delivery, which this package can't import.
+func isDelivery(t reflect.Type) bool {
+	return t.Name() == "Delivery" && t.PkgPath() == "github.com/troupe-go/troupe/persistence/reminder"
 }
 
 // Row identifies a stored reminder that an effect has set.
@@ -34,7 +54,8 @@ type Store interface {
 	Remove(ctx context.Context, token string) error
 	// Rows returns the reminders that Add has stored and that are still to be delivered.
 	Rows(ctx context.Context) ([]Row, error)
-	// Delivered reports whether a command is the delivery of a reminder that Add has stored.
+	// Delivered reports whether a command, or a pointer to one, is the delivery of a reminder that Add has
+	// stored.
 	Delivered(command any) (Row, bool)
 	// Confirmation returns the reply with which an entity confirms the delivery of a reminder.
 	Confirmation() any

@@ -1,0 +1,95 @@
+package persistence
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
+)
+
+// A snapshot's notes are one record, which follows the lists of ignored fields. It holds what the other
+// records have no place for: the fields that the snapshot's writer knew, and the time and the request
+// of each remembered command.
+//
+// Release 0.10 must be able to read the snapshot. It takes a record without a key for a list of
+// reminders, and a value without a payload for a cancellation. So each note is the name of such a value.
+// That release then cancels reminders that don't exist, and doesn't copy the notes to its own snapshots.
+const (
+	notesNumber = 3 // the record's Number; see also ignoredNumber
+
+	// The prefixes of the notes.
+	fieldsNote   = "\x00fields "   // followed by a [fields.Listing]
+	timesNote    = "\x00times "    // followed by each command's distance in minutes from the one before
+	requestsNote = "\x00requests " // followed by eight bytes for each command
+)
+
+// withNotes returns a snapshot's records, preceded by its notes if there is anything to note. known
+// lists the fields of the state.
+func withNotes(records []outcome, known fields.Listing) []outcome {
+	notes := outcome{Number: notesNumber}
+	note := func(text string) { notes.Values = append(notes.Values, journals.Value{Name: text}) }
+	if known != "" {
+		note(fieldsNote + string(known))
+	}
+	if commands := leadingCommands(records); len(commands) > 0 {
+		times, requests, previous := []byte(timesNote), []byte(requestsNote), journals.Minute(0)
+		for _, o := range commands {
+			times, previous = wire.AppendUvarint(times, uint64(max(o.At-previous, 0))), max(o.At, previous)
+			requests = binary.BigEndian.AppendUint64(requests, uint64(o.Request))
+		}
+		note(string(times))
+		if slices.ContainsFunc(commands, func(o outcome) bool { return o.Request != 0 }) {
+			note(string(requests))
+		}
+	}
+	switch {
+	case len(notes.Values) == 0:
+		return records
+	case len(records) == 0:
+		// If the notes came last, release 0.10 would conclude that the entity has no reminders.
+		return []outcome{notes, {Key: journals.PositionsKey}}
+	}
+	return append([]outcome{notes}, records...)
+}
+
+// cutNotes reverses [withNotes], and modifies records in place. A command whose time isn't noted, as in
+// a snapshot of release 0.10, receives savedAt, so that it doesn't expire early.
+func cutNotes(records []outcome, savedAt journals.Minute) (others []outcome, known fields.Listing) {
+	var notes []journals.Value
+	if len(records) > 0 && records[0].Key == "" && records[0].Number == notesNumber {
+		notes, records = records[0].Values, records[1:]
+	}
+	find := func(prefix string) string {
+		for _, note := range notes {
+			if text, ok := strings.CutPrefix(note.Name, prefix); ok {
+				return text
+			}
+		}
+		return ""
+	}
+	times, requests, at := wire.NewReader([]byte(find(timesNote))), []byte(find(requestsNote)), journals.Minute(0)
+	commands := leadingCommands(records)
+	for i := range commands {
+		at += journals.Minute(times.Uvarint())
+		if times.Err() != nil {
+			at = savedAt
+		}
+		commands[i].At = at
+		if len(requests) == 8*len(commands) {
+			commands[i].Request = journals.Request(binary.BigEndian.Uint64(requests[8*i:]))
+		}
+	}
+	return records, fields.Listing(find(fieldsNote))
+}
+
+// leadingCommands returns the remembered commands among a snapshot's records. They precede the feed
+// positions and the reminders.
+func leadingCommands(records []outcome) []outcome {
+	if end := slices.IndexFunc(records, func(o outcome) bool { return o.Key == "" || o.Key == journals.PositionsKey }); end >= 0 {
+		return records[:end]
+	}
+	return records
+}
