@@ -65,11 +65,10 @@
 //     catches up.
 //   - An older release of the application doesn't destroy unknown fields: stored fields that its Go
 //     types lack. A durable state keeps an unknown field with the struct that contained it, until
-//     that struct is removed or replaced. The struct is identified by its fields with the tag
-//     `troupe:"key"`, or else by its key in a map. If the struct has neither, and it is unclear
-//     whether a command edits or replaces the struct, the command fails with [ErrUnavailable]. A
-//     snapshot that was saved while unknown fields were ignored causes no deletion of events, and a
-//     release that knows the fields skips it.
+//     that struct is removed or replaced. If a command may have changed or moved such a struct, and
+//     the struct has no key (see [NewState]), the command fails with [ErrUnavailable]. A snapshot
+//     that was saved while unknown fields were ignored causes no deletion of events, and a release
+//     that knows the fields skips it.
 //   - Unknown fields in data from before Troupe 0.5 never cause a command to fail, and don't
 //     prevent the deletion of events. A release that knows such a field replays the events that
 //     remain.

@@ -1,7 +1,6 @@
 package persistence
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -54,18 +52,24 @@ const DeletedName = "troupe.persistence.Deleted.v1"
 // lack. When the state is stored again, each unknown field is copied to the struct that has the
 // same key as before. A struct's key is the values of its fields with the tag `troupe:"key"`. If
 // that tag is on a field named _, the key is the struct's location in the state. Otherwise it is
-// the struct's key in a map.
+// the struct's id field, such as ID, UUID, Key, SKU, or TaskID in a Task. A command fails with
+// [ErrUnavailable] if it may have changed or moved a struct that has unknown fields and no key.
 //
-//   - Key fields that are unique in the state identify a struct wherever it moves. Otherwise they
-//     identify the struct within its list or map. A command that changes several structs with the
-//     same key may fail with [ErrUnavailable].
-//   - An empty key counts as no key. The number 0 is a key, unless several structs of one list or
-//     map have it.
-//   - If key fields change, the struct and all structs in it lose their unknown fields.
-//   - Locations and map keys are relative to the enclosing struct, which needs its own key. An
-//     index in a list doesn't count as a location.
+//   - The whole state needs no key. It keeps its unknown fields even if a command sets it to zero,
+//     so use [Effects.Delete] to start afresh.
+//   - A key that is unique in the state identifies a struct wherever it moves. Otherwise it
+//     identifies the struct within its field, list or map, and a move may fail.
+//   - An empty key counts as no key. The number 0 is a key only in a tagged field.
+//   - If tagged key fields change, the struct is replaced, together with all structs in it. The
+//     command fails instead if a part of it reappears unchanged, and so may have moved.
+//   - An id field isn't declared to be constant. So a command fails if the other values of a changed
+//     struct reappear under another id, as when ids are renumbered.
+//   - A location is a field or a map key, and never an index in a list. Locations, and keys that
+//     aren't unique, are relative to the enclosing struct. If that has no key, it must not be in a
+//     list, and its own values must stay unchanged.
+//   - If a struct that is a map key has an unknown field, the state can't be stored.
 //   - A state of another registered type starts without unknown fields. Unknown fields aren't kept
-//     inside types that encode themselves, inside structs with as_array, or in map keys.
+//     inside types that encode themselves, or inside structs with as_array.
 func NewState[S, C any](behaviour StateBehaviour[S, C], cfg Config[S]) actor.Receiver[C] {
 	a := &eventSourced[S, C, S]{behaviour: stateful[S, C]{behaviour}}
 	a.entity.init((*settings)(&cfg), a, behaviour, true)
@@ -120,17 +124,13 @@ func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byt
 	if t, err := sys.Registry().Named(w.original.Name); err != nil || t.Name() != name {
 		return payload, nil
 	}
-	payload, report, err := w.store.counts.layouts.KeepUnknown(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
-	if errors.Is(err, fields.ErrAmbiguous) {
-		err = fmt.Errorf("%w; %s", err, keyHelp)
-	}
+	payload, dropped, err := w.store.counts.layouts.KeepUnknown(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
 	// Report a temporary error: a release that knows the fields can handle the command, so a feed
 	// must redeliver the record instead of rejecting it.
 	if err != nil {
 		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks: %w; %s", ErrUnavailable, err, unknownHelp)
 	}
-	w.store.logFields(ctx, zerolog.WarnLevel, report.Dropped, droppedMessage)
-	w.store.logGuesses(ctx, report.Guessed)
+	w.store.logFields(ctx, zerolog.WarnLevel, dropped, droppedMessage)
 	return payload, nil
 }
 

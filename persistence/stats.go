@@ -65,7 +65,7 @@ type counts struct {
 	layouts     fields.Index
 	replyCloner clone.Cloner
 	// logged is the set of messages about unknown fields that were already logged. Its keys are
-	// loggedField values, and the reflect.Types of structs that lack a key.
+	// loggedField values.
 	logged  sync.Map
 	senders sync.Map // maps each entity type that sends durable messages to its *senders
 

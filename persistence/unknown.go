@@ -2,7 +2,6 @@ package persistence
 
 import (
 	"errors"
-	"reflect"
 	"slices"
 
 	"github.com/rs/zerolog"
@@ -141,13 +140,9 @@ func (r *recovery) inspect(stored *Event) {
 }
 
 const (
-	unknownHelp = "run a release that has the fields, or name them in a struct tag `removed` if they were removed on purpose"
-	keyHelp     = "tag the fields that identify the struct with `troupe:\"key\"`"
-
-	droppedMessage = "a command has replaced a struct or changed its key, or may have, so a stored field that this release lacks is dropped; " +
-		"if the struct was only edited or moved, " + keyHelp
-	guessedMessage = "a changed struct has no key, so it was matched by a heuristic on its field names, and keeps a stored field that this release lacks; " +
-		keyHelp
+	unknownHelp    = "run a release that has the fields, or name them in a struct tag `removed` if they were removed on purpose"
+	droppedMessage = "a durable state has dropped a field from before Troupe 0.5 that this release lacks; " +
+		"if the field is still needed, tag the fields that identify its struct with `troupe:\"key\"`"
 )
 
 // loggedField is the key that ensures that a message about a field is logged only once.
@@ -169,17 +164,6 @@ func (s *storage) logFields(ctx *actor.Context, level zerolog.Level, paths []fie
 	for _, path := range paths {
 		if s.isFirstLog(loggedField{path, message}) {
 			ctx.Log().WithLevel(level).Str("id", s.cfg.ID).Stringer("field", path).Msg(message)
-		}
-	}
-}
-
-// logGuesses warns that, in order to preserve unknown fields, changed values of the given struct
-// types had to be matched to their stored versions by a heuristic, because the types declare no key
-// field. It warns once for each type in a system.
-func (s *storage) logGuesses(ctx *actor.Context, structs []reflect.Type) {
-	for _, t := range structs {
-		if s.isFirstLog(t) {
-			ctx.Log().Warn().Str("id", s.cfg.ID).Stringer("struct", t).Msg(guessedMessage)
 		}
 	}
 }

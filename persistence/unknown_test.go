@@ -208,33 +208,29 @@ func TestACommandThatWouldLoseAnUnknownFieldIsUnavailableAndNotInvalid(t *testin
 	})
 }
 
-// tab has a struct without a key, and structs under map keys.
-type tab[B any] struct {
-	Open    B
-	ByGuest map[string]B
-}
+// tab has structs under map keys.
+type tab[B any] struct{ ByGuest map[string]B }
 
 func (tab[B]) total() int { return 0 }
 
-func TestTheLogNamesTheKeyTagOnce(t *testing.T) {
+func TestADroppedOldFieldIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, logs := persistence.NewMemory(), testkit.NewLogs(t)
-		lastBills[tab[withTip]](t, store, tab[withTip]{withTip{1, 100}, map[string]withTip{"ann": {10, 200}}})
+		storeUnmarked(t, store, tab[withTip]{map[string]withTip{"ann": {1, 100}, "bob": {2, 200}}})
 		sys := testkit.New(t, actor.Config{Logger: logs.Logger()})
 		require.NoError(t, codec.Register[tab[oldBill]](sys.Registry(), "bill.Billed.v1"))
 		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[any] {
 			return persistence.NewState(lastBill[tab[oldBill]]{}, persistence.Config[tab[oldBill]]{ID: id, Journal: store})
 		})
 		require.NoError(t, err)
-		warningsAfter := func(open int, guest string, with map[string]string) int {
-			ref.Tell(tab[oldBill]{oldBill{open}, map[string]oldBill{guest: {20}}})
+		warningsAfter := func(first, second string) int {
+			ref.Tell(tab[oldBill]{map[string]oldBill{first: {1}, second: {3}}})
 			synctest.Wait()
-			return logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: `troupe:"key"`, Fields: with})
+			return logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: `troupe:"key"`, Fields: map[string]string{"field": "ByGuest.Tip"}})
 		}
-		require.Zero(t, warningsAfter(1, "ann", nil), "the map's key decides")
-		require.Equal(t, 1, warningsAfter(2, "ann", map[string]string{"struct": "oldBill"}))
-		require.Equal(t, 1, warningsAfter(3, "ann", nil))
-		require.Equal(t, 1, warningsAfter(3, "bob", map[string]string{"field": "ByGuest.Tip"}))
+		require.Zero(t, warningsAfter("ann", "bob"))
+		require.Equal(t, 1, warningsAfter("eve", "bob"))
+		require.Equal(t, 1, warningsAfter("eve", "tom"))
 	})
 }
 
@@ -256,7 +252,7 @@ func TestAnUnmarkedStateKeepsItsFieldsAndRefusesNoCommand(t *testing.T) {
 		lastBills[oldBills](t, store, oldBills{[]oldBill{{1}, {5}}})
 		require.Equal(t, 101, lastBills[newBills](t, store))
 		lastBills[oldBills](t, store, oldBills{[]oldBill{{2}, {5}}})
-		require.Equal(t, 2, lastBills[newBills](t, store))
+		require.Equal(t, 102, lastBills[newBills](t, store))
 	})
 }
 
@@ -428,22 +424,14 @@ func TestARegainedFieldFailsNoRecoveryThatASnapshotAllows(t *testing.T) {
 	require.Equal(t, -1, total, "an outage gives up no field")
 }
 
-func TestAZeroedStateIsRefusedIfAnEditHasTheSameResult(t *testing.T) {
+func TestAStateThatCountsDownToZeroKeepsItsUnknownFields(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := persistence.NewMemory()
 		lastBills[withTip](t, store, withTip{1, 100})
-		require.Equal(t, 1, lastBills[oldBill](t, store, oldBill{}))
-		require.Equal(t, 0, lastBills[pinnedBill](t, store, pinnedBill{}))
+		require.Equal(t, 0, lastBills[oldBill](t, store, oldBill{}))
 		require.Equal(t, 100, lastBills[withTip](t, store))
 	})
 }
-
-type pinnedBill struct {
-	_     struct{} `troupe:"key"`
-	Cents int
-}
-
-func (a pinnedBill) total() int { return a.Cents }
 
 func TestAnAdapterForAnAliasCannotFailEventsOfTheCurrentName(t *testing.T) {
 	reg := codec.NewRegistry()

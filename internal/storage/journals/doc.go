@@ -9,4 +9,6 @@
 //
 // [Record] is the stored format of an entity's bookkeeping. Package persistence writes it, and a
 // courier reads it if a receiver's type no longer exists, so that the entity can't be asked.
+//
+// [DeclaresKey] and [IsIDField] define the keys of the structs in a durable state.
 package journals

@@ -3,36 +3,36 @@
 // application from destroying data that a newer one has written. The package reads msgpack and
 // JSON. It doesn't look inside types that encode themselves.
 //
-// The owner of an unknown field is the struct that contains it. With tags, a struct can declare
-// which fields identify it, and which fields were removed on purpose:
+// With tags, which the codec ignores, a struct can declare the fields that identify it, that its
+// location identifies it, and which fields were removed on purpose:
 //
 //	Article string   `troupe:"key"`
+//	_       struct{} `troupe:"key"`
 //	_       struct{} `removed:"Tip,Note"`
 //
-// The codec ignores both tags. The declared key determines which struct of the new payload receives
-// the owner's unknown fields. Without one, the struct's key in a map does. Other structs are
-// matched by their values, using the fallback heuristics that docs/guides/schema-evolution.md
-// describes.
+// An unknown field stays with the struct that contains it. That struct is recognised in the new
+// payload by its key, and a struct without a key by being unchanged in the same field, map entry or
+// list. If it isn't found, it was removed, unless the new payload has another struct that could be
+// it. In that case the new payload is refused.
 package fields
 
 // # Design
 //
 // Decoding drops unknown fields, and a command then returns a whole new state. Nothing records
-// whether a struct was edited, moved or replaced, so the package has to infer that by comparing the
-// stored state with the next state.
+// whether a struct was edited, moved or replaced, so the package compares the stored state with the
+// next state.
 //
 // An Index caches a layout for each registered type, which lists the fields that the type expects.
 // The syntax interface hides the difference between msgpack and JSON. Index.KeepUnknown parses both
-// states into trees of nodes. A matcher pairs each stored node with its counterpart in the next
-// state, called its partner, and gives it a verdict: same, replaced or unclear. A keeper then
-// selects the unknown fields to preserve, and write adds them to the partners.
+// states into trees of nodes. match pairs each stored node with its counterpart in the next state,
+// called its partner, and markDoubts separates the removed nodes from those that may still exist.
+// handOver then gives the unknown fields to the partners, and write encodes the result.
 //
-// A struct is "pinned" if it has the tag `troupe:"key"` on a field named _, and so is identified by
-// its location. An unknown field is "old" if it was first stored before Troupe 0.5; see mark.go.
+// A struct is "pinned" if its location identifies it. An unknown field is "old" if it was first
+// stored before Troupe 0.5; see mark.go and old.go.
 //
 // Two invariants hold. The merged payload decodes to the same value as the next state. A non-zero
-// unknown field whose owner's verdict is unclear is never attached by guesswork: KeepUnknown fails, or
-// drops the field if it is old. Layouts are immutable once cached, and trees belong to one call, so
-// the package needs no locks of its own.
+// unknown field of a struct in doubt makes KeepUnknown fail, unless the field is old. Layouts are
+// immutable once cached, and trees belong to one call, so the package needs no locks of its own.
 //
-// Start reading with keep.go, then tree.go and match.go.
+// Start reading with keep.go, then match.go and doubt.go.

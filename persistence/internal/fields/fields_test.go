@@ -73,13 +73,13 @@ func TestUnknownFieldsStayWithTheirStruct(t *testing.T) {
 	for _, opts := range [][]codec.Option{nil, {codec.WithSerializer(codec.JSON{})}} {
 		before := cart[newLine]{Common{at}, []newLine{pen, ink, pad}, map[string]newLine{"a": pen, "b": pad}, &pen, pad, []float64{0.5}, nil}
 		got, err := changed(t, before, func(c *cart[oldLine]) {
-			c.Lines = []oldLine{{"pad", 7}, c.Lines[1], {"new", 1}}
+			c.Lines = []oldLine{{"pad", 7}, c.Lines[1], {"new", 5}}
 			c.ByName = map[string]oldLine{"b": {"pad", 2}, "c": {"pen", 1}}
 			c.Gift, c.First = nil, oldLine{}
 		}, opts...)
 		require.NoError(t, err)
 		require.Equal(t, cart[newLine]{
-			Common{at}, []newLine{{"pad", 7, "lined"}, ink, {"new", 1, ""}}, map[string]newLine{"b": {"pad", 2, "lined"}, "c": pen},
+			Common{at}, []newLine{{"pad", 7, "lined"}, ink, {"new", 5, ""}}, map[string]newLine{"b": {"pad", 2, "lined"}, "c": pen},
 			nil, newLine{}, []float64{0.5}, nil,
 		}, got)
 

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -87,6 +86,11 @@ func (l *layout) folded(name string) *field {
 	return nil
 }
 
+func (jsonText) encodeName(name string) []byte {
+	key, _ := json.Marshal(name) // every string can be encoded
+	return key
+}
+
 func (jsonText) isNil(value []byte) bool { return string(value) == "null" }
 
 func (jsonText) isZero(value []byte) bool {
@@ -100,8 +104,6 @@ func (jsonText) isZero(value []byte) bool {
 func (jsonText) isZeroArray(value []byte) bool {
 	return string(value) == `"00000000-0000-0000-0000-000000000000"`
 }
-
-func (jsonText) equalsCount(value []byte, n int) bool { return string(value) == strconv.Itoa(n) }
 
 func (jsonText) typed([]byte) (string, []byte, bool) { return "", nil, false }
 
@@ -142,7 +144,7 @@ func (j jsonText) isOld(key []byte) bool {
 	return bytes.HasSuffix(key, []byte(oldKeyEnd)) || bytes.HasPrefix(key, escape) && !bytes.HasPrefix(j.plainKey(key), escape)
 }
 
-func (jsonText) plainKey(key []byte) []byte {
+func (j jsonText) plainKey(key []byte) []byte {
 	key = bytes.TrimSpace(key)
 	if !bytes.Contains(key, []byte(`\`)) {
 		return key
@@ -151,6 +153,5 @@ func (jsonText) plainKey(key []byte) []byte {
 	if err := json.Unmarshal(key, &name); err != nil {
 		return key
 	}
-	plain, _ := json.Marshal(name) // every string can be encoded
-	return plain
+	return j.encodeName(name)
 }

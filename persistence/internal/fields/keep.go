@@ -2,73 +2,67 @@ package fields
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/troupe-go/troupe/codec"
 )
 
-// ErrAmbiguous means that [Index.KeepUnknown] can't tell whether a struct with unknown fields was
-// edited, moved or replaced.
-var ErrAmbiguous = errors.New("it is unclear whether the command edits, moves or replaces the struct")
-
-// Report lists the results of [Index.KeepUnknown] that the caller should log as warnings.
-type Report struct {
-	// Dropped lists the unknown fields that were discarded, except those whose struct was clearly
-	// just removed.
-	Dropped []Path
-	// Guessed lists the types of changed structs that have no key, so that heuristics decided to
-	// keep their unknown fields.
-	Guessed []reflect.Type
-}
-
 // KeepUnknown copies the unknown fields of the payload stored into the payload next, and returns
 // the result. name is the wire name of both payloads.
 //
-// An unknown field stays with the struct that contained it, and is dropped if that struct is
-// removed or replaced. If KeepUnknown can't tell what happened to the struct, it fails with
-// [ErrAmbiguous].
+// An unknown field stays with the struct that contained it, and disappears if that struct is
+// removed. If KeepUnknown can't tell what happened to the struct, it fails with [ErrAmbiguous]. It
+// also fails if a struct that is a map key has an unknown field.
 //
 // Fields that were first stored before Troupe 0.5 are an exception. They come from a payload that
 // lacks the flag of [Index.Mark]. KeepUnknown drops these fields rather than fail because of them.
-// It also drops them if the result would exceed sizeMax bytes.
-func (x *Index) KeepUnknown(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, report Report, err error) {
+// It also drops them if the result would exceed sizeMax bytes. dropped lists them.
+func (x *Index) KeepUnknown(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, dropped []Path, err error) {
 	r := x.root(s.Registry, name)
 	if r == nil || r.kind == opaque {
-		return next, Report{}, nil
+		return next, nil, nil
 	}
-	k := keeper{allOld: !r.syntax.isMarked(stored)}
+	allOld := !r.syntax.isMarked(stored)
+	unknown := func() []Path { return x.Unknown(s.Registry, nil, name, stored) }
+	p := parser{x, s.Registry, search{index: x, reg: s.Registry, root: r}.findOwners(stored)}
+	var inMapKeys []Path
+	if p.owners.inMapKeys {
+		inMapKeys = slices.DeleteFunc(unknown(), func(p Path) bool { return !p.isInMapKey() })
+	}
+	if len(inMapKeys) > 0 && !allOld { // without the field, the key would be a different one
+		return nil, nil, fmt.Errorf("the field %v is part of a map's keys, where it can't be preserved", inMapKeys[0])
+	}
 	// Re-encode the stored state without its unknown fields, so that its values can be compared
 	// with those of next byte by byte.
 	_, known, err := recoded(s, name, stored)
-	if err != nil && k.allOld {
-		return next, Report{Dropped: x.Unknown(s.Registry, nil, name, stored)}, nil
+	if err != nil && allOld {
+		return next, unknown(), nil
 	}
 	if err != nil {
-		return nil, Report{}, err
+		return nil, nil, err
 	}
-	p := parser{x, s.Registry, search{index: x, reg: s.Registry, root: r}.findOwners(stored)}
-	before := p.parse(node{shape: shape{syntax: r.syntax}, layout: r.layout, value: known, stored: stored, path: r.name})
-	after := p.parse(node{shape: shape{syntax: r.syntax}, layout: r.layout, value: next, path: r.name})
+	before := p.parse(node{shape: shape{syntax: r.syntax}, layout: r.layout, value: known, stored: stored, path: r.name}, nil)
+	after := p.parse(node{shape: shape{syntax: r.syntax}, layout: r.layout, value: next, path: r.name}, nil)
 	if before == nil || after == nil {
-		return next, Report{}, nil
+		return next, nil, nil
 	}
 	match(before, after)
-	if err := k.sift(before, ruling{}); err != nil {
-		return nil, Report{}, err
+	if dropped, err = handOver(before, after, allOld); err != nil {
+		return nil, nil, err
 	}
 	merged, _ = write(after)
 	if len(merged)+MarkSize > min(sizeMax, r.sizeMax) {
-		k.dropOld(before)
+		dropped = dropOld(after, dropped)
 		merged, _ = write(after)
 	}
 	merged, err = verified(s, name, merged, next)
-	if err != nil && k.allOld {
-		return next, Report{Dropped: x.Unknown(s.Registry, nil, name, stored)}, nil
+	if err != nil && allOld {
+		return next, unknown(), nil
 	}
-	return merged, k.Report, err
+	return merged, append(dropped, inMapKeys...), err
 }
 
 // recoded returns the value in a payload, and this release's encoding of that value.
@@ -99,111 +93,36 @@ func verified(s codec.Scope, name string, merged, next []byte) ([]byte, error) {
 	return merged, nil
 }
 
-// keeper decides which unknown fields of an entity's stored state are copied into the state that
-// replaces it, and reports those that are dropped.
-type keeper struct {
-	Report
-	// allOld is set if the stored payload lacks the mark of [Index.Mark], so that its unknown
-	// fields may be dropped instead of causing an error.
-	allOld bool
-}
-
-// ruling records whether a value in the stored state counts as kept, replaced or unclear, taking
-// into account what happened to the values that enclose it. It decides whether the value's unknown
-// fields are written back.
-type ruling struct {
-	fate verdict
-	// cause is the stored value whose fate, such as having been replaced, decides whether the
-	// unknown fields are kept. It is the value in question or one that encloses it.
-	cause *node
-	// guessed is set if a heuristic decided that this value is still the same object in the new
-	// state. It points to the struct that the heuristic matched: this value or an enclosing one,
-	// which has changed and declares no key.
-	guessed *node
-}
-
-// within determines what an update did to n, a value in the stored state. From best to worst, the
-// outcomes are kept, replaced and unclear. r is the outcome for the value that contains n.
-//
-// The result is normally the worse of r and n's own outcome. For example, the contents of a
-// replaced struct count as replaced too. r is ignored in these cases:
-//
-//   - n has moved.
-//   - n's own key shows what happened to it.
-//   - Of n and its container, only one has a counterpart in the new state.
-func (r ruling) within(n *node) ruling {
-	inherits := n.parent != nil && !n.moved && (n.partner == nil) == (n.parent.partner == nil) && !n.isSettled()
-	if !inherits || n.fate > r.fate {
-		r.fate, r.cause = n.fate, n
-	}
-	if !inherits || n.isIdentified() {
-		r.guessed = nil
-	}
-	if n.kind == structure && n.parent != nil && n.partner != nil && !n.isIdentified() && !onlyPinnedPartsDiffer(n, n.partner) {
-		r.guessed = n
-	}
-	return r
-}
-
-// ambiguity returns the [ErrAmbiguous] error for the unknown field at path.
-func (r ruling) ambiguity(path Path) error {
-	if r.cause.hasKey() {
-		return fmt.Errorf("%w %v, whose key isn't unique, and which has the field %v", ErrAmbiguous, r.cause.goType, path)
-	}
-	return fmt.Errorf("%w %v, which has the field %v", ErrAmbiguous, r.cause.layout.goType, path)
-}
-
-// sift removes, from the stored value n and the values inside it, the unknown fields that must not
-// be copied into the next state, for example because their struct was replaced. around records what
-// happened to the value that contains n. sift fails if it can't tell whether to keep a field.
-func (k *keeper) sift(n *node, around ruling) error {
-	r := around.within(n)
-	var kept []unknownField
-	for _, f := range n.unknown {
-		isOld := k.allOld || n.syntax.isOld(f.key)
-		if isOld {
-			f.key = n.syntax.markOld(f.key)
-		}
-		switch {
-		case r.fate == same:
-			kept = append(kept, f)
-			if r.guessed != nil && !blank(n.syntax, f.value) && !slices.Contains(k.Guessed, r.guessed.goType) {
-				k.Guessed = append(k.Guessed, r.guessed.goType)
-			}
-		case blank(n.syntax, f.value): // a missing field decodes to zero, so nothing is lost
-		case r.fate == unclear && !isOld:
-			return r.ambiguity(f.path)
-		default:
-			k.Dropped = Add(k.Dropped, f.path)
-		}
-	}
-	n.unknown = kept
-	for _, child := range n.children {
-		if err := k.sift(child, r); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// dropOld removes the unknown fields that were first stored before Troupe 0.5 from tree, and adds
-// them to the report. It must run after sift.
-func (k *keeper) dropOld(tree *node) {
-	for _, n := range appendStructs(nil, tree) {
-		var kept []unknownField
+// handOver gives the unknown fields of the stored state to their structs in the next state, and
+// returns the old fields that it had to drop. allOld is set if the stored payload lacks the mark of
+// [Index.Mark]. handOver fails if the struct of any other field is in doubt.
+func handOver(stored, next *node, allOld bool) (dropped []Path, err error) {
+	heirs := sync.OnceValue(func() map[*node]*node { return findHeirs(stored, next) })
+	for _, n := range appendNodes(nil, stored) {
 		for _, f := range n.unknown {
-			if n.syntax.isOld(f.key) {
-				k.Dropped = Add(k.Dropped, f.path)
-			} else {
-				kept = append(kept, f)
+			isOld := allOld || n.syntax.isOld(f.key)
+			if isOld {
+				f.key = n.syntax.markOld(f.key)
+			}
+			switch {
+			case n.doubt == nil && n.partner != nil:
+				n.partner.unknown = append(n.partner.unknown, f)
+			case n.doubt == nil: // the struct was removed
+			case blank(n.syntax, f.value): // a missing field decodes to zero, so nothing is lost
+			case !isOld:
+				return nil, refusal(n, f.path)
+			case heirs()[n] != nil:
+				heirs()[n].unknown = append(heirs()[n].unknown, f)
+			default:
+				dropped = Add(dropped, f.path)
 			}
 		}
-		n.unknown = kept
 	}
+	return dropped, nil
 }
 
-// write encodes n, a node of the next state, adding to n and its descendants the unknown fields of
-// their counterparts in the stored state. changed reports whether it added any.
+// write encodes n, a node of the next state, with the unknown fields that n and its descendants have
+// received. changed reports whether there are any.
 func write(n *node) (value []byte, changed bool) {
 	form := n.kind
 	if form == structure {
@@ -216,17 +135,13 @@ func write(n *node) (value []byte, changed bool) {
 			continue
 		case child.at >= 0:
 			items[child.at] = value
-		// The encoder omitted this struct because it is zero. Its stored partner is in the same
-		// field, so reuse that key.
-		default:
-			items = append(items, child.partner.key, value)
+		default: // the encoder omitted this struct, because its known fields are zero
+			items = append(items, n.syntax.encodeName(child.slot), value)
 		}
 		changed = true
 	}
-	if n.partner != nil {
-		for _, f := range n.partner.unknown {
-			items, changed = append(items, f.key, f.value), true
-		}
+	for _, f := range n.unknown {
+		items, changed = append(items, f.key, f.value), true
 	}
 	if !changed {
 		return n.value, false

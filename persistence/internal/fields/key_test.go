@@ -2,7 +2,6 @@ package fields_test
 
 import (
 	"math/rand/v2"
-	"reflect"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,7 +40,14 @@ type (
 		Meter        meter
 		Seats        []seat
 	}
+	crew struct {
+		Name  string `troupe:"key"`
+		Seats []seat
+		Jobs  []order
+	}
 	venue struct {
+		Crews        map[string]crew
+		ByDay        map[string]meter
 		Lines, Sold  map[string]line
 		Orders       map[int]*order
 		Lists        map[string][]line
@@ -66,86 +72,83 @@ type (
 // has stored the known fields of want.
 type keyCase struct {
 	stored, want venue
-	warns        bool
+	refused      bool
 }
 
 // store calls inOlderRelease with a command that stores the known fields of c.want.
-func (c keyCase) store(t *testing.T, encoding string) (venue, fields.Report, error) {
-	var known venue
-	_, _, err := inOlderRelease(t, encodings[encoding], c.want, func(v *venue) { known = *v })
-	require.NoError(t, err)
-	return inOlderRelease(t, encodings[encoding], c.stored, func(v *venue) { *v = known })
+func (c keyCase) store(t *testing.T, encoding string) (venue, error) {
+	r := newOlderRelease[venue](t, encodings[encoding])
+	return inOlderRelease(t, encodings[encoding], c.stored, func(v *venue) { *v = r.decode(r.write(c.want)) })
 }
 
 func runKeyCases(t *testing.T, cases map[string]keyCase) {
 	for name, c := range cases {
 		for encoding := range encodings {
 			t.Run(name+"/"+encoding, func(t *testing.T) {
-				got, report, err := c.store(t, encoding)
+				got, err := c.store(t, encoding)
+				if c.refused {
+					require.ErrorIs(t, err, fields.ErrAmbiguous)
+					return
+				}
 				require.NoError(t, err)
 				require.Equal(t, c.want, got)
-				require.Equal(t, c.warns, len(report.Dropped) > 0)
-				require.Empty(t, report.Guessed)
 			})
 		}
 	}
 }
 
-func TestAMapKeyIdentifiesItsEntry(t *testing.T) {
+func TestAMapKeyAloneIdentifiesNoStruct(t *testing.T) {
 	type lines = map[string]line
 	type lists = map[string][]line
 	type tenants = map[string]tenant
-	pen, ink, newPen := line{1, "pen", "p"}, line{2, "ink", "i"}, line{1, "pen", ""}
+	pen, ink, home := line{1, "pen", "p"}, line{2, "ink", "i"}, &address{"Elm", "Ash", "h"}
 	two := venue{Lines: lines{"a": pen, "b": ink}}
 	runKeyCases(t, map[string]keyCase{
-		"another key":          {two, venue{Lines: lines{"c": newPen, "b": ink}}, true},
-		"another key, edited":  {two, venue{Lines: lines{"c": {5, "pen", ""}, "b": ink}}, true},
-		"onto an occupied key": {two, venue{Lines: lines{"b": {1, "pen", "i"}}}, true},
-		"removed":              {two, venue{Lines: lines{"b": ink}}, false},
-		"replaced and zeroed":  {two, venue{Lines: lines{"a": {7, "cap", "p"}, "b": {X: "i"}}}, false},
-		"swapped":              {two, venue{Lines: lines{"a": {2, "ink", "p"}, "b": {1, "pen", "i"}}}, false},
-		"another map":          {two, venue{Sold: lines{"a": pen, "b": ink, "0": newPen}}, false},
-		"another map and key":  {two, venue{Sold: lines{"c": newPen}}, true},
-		"pointers with ids":    {venue{Orders: map[int]*order{0: {ID: 7, X: "o"}}}, venue{Orders: map[int]*order{300: {ID: 7}}}, true},
-		"a list":               {venue{Lists: lists{"a": {pen}}}, venue{Lists: lists{"b": {newPen}}}, true},
-		"between lists":        {venue{Lists: lists{"a": {pen, ink}}}, venue{Lists: lists{"a": {ink}, "b": {pen}}}, false},
-		"an outer key":         {venue{Maps: map[string]map[int]line{"a": {1: pen}}}, venue{Maps: map[string]map[int]line{"b": {1: newPen}}}, true},
-		"the parts of an entry": {
-			venue{Tenants: tenants{"a": {Home: &address{"Elm", "Ash", "h"}, Lines: []line{pen}}}},
-			venue{Tenants: tenants{"b": {Home: &address{"Elm", "Ash", ""}, Lines: []line{newPen}}}}, true,
-		},
-		"a part of another entry": {
-			venue{Tenants: tenants{"a": {Home: &address{"Elm", "Ash", "h"}}, "b": {}}},
-			venue{Tenants: tenants{"a": {}, "b": {Home: &address{"Elm", "Ash", ""}}}}, true,
-		},
+		"added":                   {two, venue{Lines: lines{"a": pen, "b": ink, "c": {1, "pen", ""}}}, false},
+		"removed":                 {two, venue{Lines: lines{"b": ink}}, false},
+		"another key":             {two, venue{Lines: lines{"c": pen, "b": ink}}, true},
+		"onto an occupied key":    {two, venue{Lines: lines{"b": pen}}, true},
+		"swapped":                 {two, venue{Lines: lines{"a": ink, "b": pen}}, true},
+		"another map":             {two, venue{Sold: lines{"a": pen, "b": ink}}, true},
+		"a list":                  {venue{Lists: lists{"a": {pen}}}, venue{Lists: lists{"b": {pen}}}, true},
+		"within a list":           {venue{Lists: lists{"a": {pen, ink}}}, venue{Lists: lists{"a": {ink}}}, false},
+		"an outer key":            {venue{Maps: map[string]map[int]line{"a": {1: pen}}}, venue{Maps: map[string]map[int]line{"b": {1: pen}}}, true},
+		"a part of another entry": {venue{Tenants: tenants{"a": {Home: home}, "b": {}}}, venue{Tenants: tenants{"a": {}, "b": {Home: home}}}, true},
+		"a part of a changed one": {venue{Tenants: tenants{"a": {Home: home}}}, venue{Tenants: tenants{"a": {Home: home, Lines: []line{{}}}}}, true},
 	})
 }
 
-func TestAMoveBetweenTheListsOfAMapIgnoresWhetherTheTargetExisted(t *testing.T) {
-	type lists = map[string][]line
+func TestAnIDFieldIsAKeyWhileItSeemsStable(t *testing.T) {
 	type board = map[string][]order
-	pen, newPen, job := line{1, "pen", "p"}, line{1, "pen", ""}, order{ID: 7, X: "o"}
-	for name, target := range map[string]string{"existing": "b", "new": "c"} {
-		lines, jobs := venue{Lists: lists{"a": {pen}, "b": {}}}, venue{Board: board{"a": {job}, "b": {}}}
-		runKeyCases(t, map[string]keyCase{
-			name + ", with an id":         {jobs, venue{Board: board{target: {job}}}, false},
-			name + ", from a removed key": {lines, venue{Lists: lists{target: {newPen}}}, true},
-			name + ", from an empty list": {lines, venue{Lists: lists{"a": {}, target: {pen}}}, false},
-			name + ", from a nil list":    {lines, venue{Lists: lists{"a": nil, target: {pen}}}, false},
-		})
-	}
+	type crews = map[string]crew
+	ann, bob, edited := order{ID: 1, Buyer: "ann", X: "a"}, order{ID: 2, Buyer: "bob", X: "b"}, order{ID: 1, Buyer: "Ann", X: "a"}
+	two, first := venue{Board: board{"a": {ann, bob}}}, venue{Crews: crews{"a": {Name: "a", Jobs: []order{ann}}, "b": {Name: "b"}}}
+	runKeyCases(t, map[string]keyCase{
+		"edited and moved":       {two, venue{Board: board{"a": {bob}, "b": {edited}}}, false},
+		"another map key":        {venue{Orders: map[int]*order{0: &ann}}, venue{Orders: map[int]*order{300: &edited}}, false},
+		"replaced":               {two, venue{Board: board{"a": {{ID: 3, Buyer: "eve"}, bob}}}, false},
+		"corrected":              {two, venue{Board: board{"a": {{ID: 3, Buyer: "ann"}, bob}}}, true},
+		"renumbered":             {venue{Board: board{"a": {ann, {ID: 2, Buyer: "bob"}}}}, venue{Board: board{"a": {{ID: 1, Buyer: "bob"}}}}, true},
+		"to another struct":      {first, venue{Crews: crews{"a": {Name: "a"}, "b": {Name: "b", Jobs: []order{ann}}}}, false},
+		"perhaps a different id": {first, venue{Crews: crews{"a": {Name: "a"}, "b": {Name: "b", Jobs: []order{edited}}}}, true},
+	})
 }
 
-func TestANewEntryInheritsNoKeyedPartOfARemovedEntry(t *testing.T) {
+func TestTheStructsInAReplacedStructAreReplacedToo(t *testing.T) {
 	type tenants = map[string]tenant
-	with := func(guest string, x float64) tenant { return tenant{Seats: []seat{{guest, 1, Newer{x}}}} }
-	stored := venue{Tenants: tenants{"a": with("ann", 1)}}
+	type crews = map[string]crew
+	seats := func(guest string, x float64) []seat { return []seat{{guest, 1, Newer{x}}} }
+	keyless, keyed := venue{Tenants: tenants{"a": {Seats: seats("ann", 1)}}}, venue{Crews: crews{"a": {Name: "a", Seats: seats("ann", 1)}}}
 	runKeyCases(t, map[string]keyCase{
-		"another part":        {stored, venue{Tenants: tenants{"b": with("bob", 0)}}, true},
-		"an equal part":       {stored, venue{Tenants: tenants{"b": with("ann", 0)}}, true},
-		"another map and key": {stored, venue{Former: tenants{"b": with("bob", 0)}}, true},
-		"another map":         {stored, venue{Former: tenants{"a": with("bob", 1)}}, false},
-		"the entry remains":   {stored, venue{Tenants: tenants{"a": {}, "b": with("bob", 1)}}, false},
+		"replaced":          {keyed, venue{Crews: crews{"a": {Name: "b", Seats: seats("bob", 0)}}}, false},
+		"perhaps moved":     {keyed, venue{Crews: crews{"a": {Name: "b", Seats: seats("ann", 0)}}}, true},
+		"perhaps renamed":   {keyless, venue{Tenants: tenants{"b": {Seats: seats("bob", 0)}}}, true},
+		"another map":       {keyless, venue{Former: tenants{"a": {Seats: seats("bob", 1)}}}, false},
+		"the entry remains": {keyed, venue{Crews: crews{"a": {Name: "a"}, "b": {Name: "b", Seats: seats("bob", 1)}}}, false},
+		"the same key in each entry": {
+			venue{Tenants: tenants{"a": {Seats: seats("ann", 1)}, "b": {Seats: seats("bob", 2)}}},
+			venue{Tenants: tenants{"a": {Seats: seats("eve", 1)}, "b": {Seats: seats("tom", 2)}}}, false,
+		},
 	})
 }
 
@@ -156,7 +159,8 @@ func TestKeyFieldsDecideAlone(t *testing.T) {
 	runKeyCases(t, map[string]keyCase{
 		"edited and moved":     {two, venue{Spare: []seat{tom, eve}}, false},
 		"zeroed but the key":   {two, venue{Seats: []seat{{"", 0, Newer{1}}, {"", 1, Newer{2}}}}, false},
-		"other keys":           {two, venue{Seats: []seat{{Guest: "ann", No: 2}, {Guest: "bob", No: 3}}}, true},
+		"other keys":           {two, venue{Seats: []seat{{Guest: "ann", No: 2}, {Guest: "bob", No: 3}}}, false},
+		"a placeholder is set": {venue{Seats: []seat{ann, eve}}, venue{Seats: []seat{{Guest: "ann", No: 2}, eve}}, true},
 		"against the map keys": {venue{ByName: map[string]*seat{"a": &ann, "b": &bob}}, venue{ByName: map[string]*seat{"a": &tom, "c": &eve}}, false},
 		"below another map key": {
 			venue{Rows: map[string][]seat{"a": {bob}}}, venue{Rows: map[string][]seat{"b": {tom}}}, false,
@@ -169,11 +173,10 @@ func TestKeyFieldsDecideAlone(t *testing.T) {
 		"unique in each list": {
 			venue{Seats: []seat{bob}, Spare: []seat{{"tom", 1, Newer{3}}}}, venue{Seats: []seat{tom}, Spare: []seat{{"bob", 1, Newer{3}}}}, false,
 		},
-		"several zeros are no keys": {
+		"duplicate keys": {
 			venue{Seats: []seat{ann, {"bob", 0, Newer{2}}}}, venue{Seats: []seat{{"bob", 0, Newer{2}}, {Guest: "eve"}}}, true,
 		},
-		"an empty key is set": {venue{Drafts: map[int]keyed{1: {X: "d"}}}, venue{Drafts: map[int]keyed{1: {Code: "k", X: "d"}}}, false},
-		"onto an empty key":   {venue{Drafts: map[int]keyed{1: {X: "d"}, 2: {Code: "k", X: "k"}}}, venue{Drafts: map[int]keyed{1: {Code: "k", X: "k"}}}, false},
+		"an empty key is set": {venue{Drafts: map[int]keyed{1: {X: "d"}}}, venue{Drafts: map[int]keyed{1: {Code: "k", X: "d"}}}, true},
 		"an embedded key": {
 			venue{Cells: []cell{{Coordinates{1, 2}, "a", Newer{1}}}},
 			venue{Cells: []cell{{Coordinates{1, 3}, "a", Newer{}}, {Coordinates{1, 2}, "b", Newer{1}}}}, false,
@@ -188,37 +191,51 @@ func TestADeclaredPlaceDecidesAlone(t *testing.T) {
 		"the value of a neighbour": {two, venue{Meters: meters{of("l", 5, 1), of("l", 6, 2)}}, false},
 		"all values":               {two, venue{Meters: meters{of("kg", 8, 1), of("t", 9, 2)}}, false},
 		"zeroed":                   {two, venue{Meters: meters{of("", 0, 1), of("", 0, 2)}}, false},
-		"another place":            {venue{Left: new(of("l", 4, 1))}, venue{Right: new(of("l", 4, 0))}, true},
-		"in an unclear struct":     {venue{Site: site{"Elm", "Ash", of("l", 4, 1), nil}}, venue{Site: site{"Oak", "Ash", of("l", 5, 1), nil}}, false},
+		"another place":            {venue{Left: new(of("l", 4, 1))}, venue{Right: new(of("l", 4, 0))}, false},
+		"a map key":                {venue{ByDay: map[string]meter{"a": of("l", 4, 1), "b": of("l", 5, 2)}}, venue{ByDay: map[string]meter{"a": of("t", 5, 1), "c": of("l", 5, 0)}}, false},
+		"in an unclear struct":     {venue{Site: site{"Elm", "Ash", of("l", 4, 1), nil}}, venue{Site: site{"Oak", "Ash", of("l", 5, 1), nil}}, true},
 	})
 }
 
 func TestARefusalNamesTheStructThatNeedsAKey(t *testing.T) {
 	for want, c := range map[string]keyCase{
-		"seat, whose key isn't unique": {
+		"seat, which has the field Seats.Y of state; its key doesn't identify it": {
 			stored: venue{Seats: []seat{{"ann", 1, Newer{1}}, {"bob", 1, Newer{2}}}}, want: venue{Spare: []seat{{Guest: "eve", No: 1}}},
 		},
-		"site, which has the field Sites.Meter.Y": {
+		"add the field _ struct{} `troupe:\"key\"`": {
+			stored: venue{Lines: map[string]line{"a": {1, "pen", "p"}}}, want: venue{Lines: map[string]line{"a": {}}},
+		},
+		"site, which has the field Sites.Meter.Y of state; tag the fields that identify the struct with `troupe:\"key\"`": {
 			stored: venue{Sites: []site{{"Elm", "Ash", meter{Newer: Newer{1}}, nil}}}, want: venue{Sites: []site{{Street: "Oak", City: "Ash"}}},
 		},
 	} {
 		for encoding := range encodings {
-			_, _, err := c.store(t, encoding)
+			_, err := c.store(t, encoding)
 			require.ErrorIs(t, err, fields.ErrAmbiguous)
 			require.ErrorContains(t, err, want)
 		}
 	}
 }
 
-func TestTheFallbackIsReportedAndComparesNothingAcrossMapKeys(t *testing.T) {
-	calls := func(n int) venue {
-		return venue{Tenants: map[string]tenant{"a": {Calls: counter{n, "a"}}, "b": {Calls: counter{n + 1, "b"}}}}
+func TestAnEmbeddedStructSharesTheKeyOfItsOwner(t *testing.T) {
+	type Base struct {
+		No int `troupe:"key"`
+		Newer
 	}
-	for encoding := range encodings {
-		got, report, err := keyCase{stored: calls(4), want: calls(5)}.store(t, encoding)
+	type Extra struct {
+		Text string
+		Newer
+	}
+	type row struct {
+		Base  `msgpack:"base,noinline" json:"base"`
+		Extra `msgpack:"extra,noinline,omitempty" json:"extra,omitzero"`
+	}
+	type table struct{ Rows []row }
+	for _, opts := range encodings {
+		stored := table{[]row{{Base{1, Newer{1}}, Extra{"a", Newer{2}}}, {Base{2, Newer{3}}, Extra{"b", Newer{4}}}}}
+		got, err := inOlderRelease(t, opts, stored, func(s *table) { s.Rows = s.Rows[1:]; s.Rows[0].Text = "" })
 		require.NoError(t, err)
-		require.Equal(t, calls(5), got)
-		require.Equal(t, fields.Report{Guessed: []reflect.Type{reflect.TypeFor[counter]()}}, report)
+		require.Equal(t, table{[]row{{Base{2, Newer{3}}, Extra{"", Newer{4}}}}}, got)
 	}
 }
 
@@ -242,7 +259,7 @@ func TestUniqueKeysSurviveAnyCommand(t *testing.T) {
 	for range short.Count(200) {
 		c := keyCase{stored: random(0), want: random(rng.IntN(3))}
 		for encoding := range encodings {
-			got, _, err := c.store(t, encoding)
+			got, err := c.store(t, encoding)
 			require.NoError(t, err)
 			require.Equal(t, c.want, got)
 		}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // kind classifies a type or an encoded value by how it is traversed.
@@ -29,6 +30,7 @@ type layout struct {
 	fields  map[string]*field // struct's fields by stored name, including aliases
 	members []*field          // the stored fields of a struct, each once
 	elem    *layout
+	mapKey  *layout // layout of a map's keys, if they contain structs
 	// plain lists the names of the struct's fields that can't contain unknown fields, in
 	// declaration order.
 	plain []string
@@ -118,14 +120,16 @@ func (b builder) layout(t reflect.Type) *layout {
 	case reflect.Struct:
 		l.kind, l.fields = structure, map[string]*field{}
 		b.addFields(l, t, nil, false)
-		settleRoles(l.members)
 	case reflect.Map, reflect.Slice, reflect.Array:
 		l.kind = list
 		if t.Kind() == reflect.Map {
 			l.kind = mapping
 		}
 		l.elem = b.layout(t.Elem())
-		if l.elem.kind == opaque {
+		if l.kind == mapping && b.layout(t.Key()).kind != opaque {
+			l.mapKey = b.layout(t.Key())
+		}
+		if l.elem.kind == opaque && l.mapKey == nil {
 			l.kind = opaque
 		}
 	}
@@ -157,7 +161,7 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type, isK
 				add(name, &field{layout: &layout{kind: removed}})
 			}
 		}
-		if sf.Name == "_" && declaresKey(sf) {
+		if sf.Name == "_" && journals.DeclaresKey(sf.Tag) {
 			l.pinned = true
 		}
 		if tag[0] == "-" && (len(tag) == 1 || b.syntax.tag() == "msgpack") {

@@ -144,6 +144,11 @@ func (msgpack) field(l *layout, key []byte) ([]byte, *field) {
 	return name, l.fields[string(name)]
 }
 
+func (msgpack) encodeName(name string) []byte {
+	key, _ := library.Marshal(name) // every string can be encoded
+	return key
+}
+
 func (msgpack) isNil(value []byte) bool { return len(value) == 1 && value[0] == 0xc0 }
 
 func (msgpack) isZero(value []byte) bool {
@@ -157,11 +162,6 @@ func (msgpack) isZero(value []byte) bool {
 
 func (msgpack) isZeroArray(value []byte) bool {
 	return value[0] == 0xc4 && !slices.ContainsFunc(content(value), func(b byte) bool { return b != 0 })
-}
-
-func (msgpack) equalsCount(value []byte, n int) bool {
-	var found int64
-	return library.Unmarshal(value, &found) == nil && found == int64(n)
 }
 
 func (msgpack) typed(value []byte) (name string, payload []byte, ok bool) {

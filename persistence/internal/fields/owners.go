@@ -10,13 +10,15 @@ import (
 type owners struct {
 	types    map[reflect.Type]bool
 	contains map[*layout]bool // caches whether a layout can contain a struct with unknown fields
+	// inMapKeys is set if a struct that is a map key has unknown fields.
+	inMapKeys bool
 }
 
 // findOwners returns the types of the structs that have unknown fields in payload.
 func (s search) findOwners(payload []byte) owners {
-	s.owners = map[reflect.Type]bool{}
+	s.owners = &owners{types: map[reflect.Type]bool{}, contains: map[*layout]bool{}}
 	s.finds(s.root.layout, payload, "", nil)
-	return owners{s.owners, map[*layout]bool{}}
+	return *s.owners
 }
 
 // mayBeIn reports whether a value with the layout l can contain a struct of a type that has unknown

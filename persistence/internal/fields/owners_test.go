@@ -8,10 +8,15 @@ import (
 )
 
 func TestAListWithoutUnknownFieldsIsNotTakenApart(t *testing.T) {
+	type basket struct {
+		Lines []line
+		Total int
+		Newer
+	}
 	const lines = 5000
 	before := basket{Lines: slices.Repeat([]line{{Count: 1}}, lines), Total: 1, Newer: Newer{20}}
 	allocations := testing.AllocsPerRun(1, func() {
-		got, _, err := inOlderRelease(t, nil, before, func(b *basket) { b.Total++ })
+		got, err := inOlderRelease(t, nil, before, func(b *basket) { b.Total++ })
 		require.NoError(t, err)
 		require.Equal(t, before.Newer, got.Newer)
 	})
@@ -21,8 +26,8 @@ func TestAListWithoutUnknownFieldsIsNotTakenApart(t *testing.T) {
 func TestAReplacedStructWithManyEqualPartsInheritsNothing(t *testing.T) {
 	const lines = 2000
 	before := state{Order: order{1, "ann", slices.Repeat([]line{{1, "pen", "a"}}, lines), "b"}, Today: counter{N: 1}}
-	replacement := order{ID: 2, Buyer: "bob", Lines: slices.Repeat([]line{{Count: 1, Article: "pen"}}, lines-1)}
-	got, _, err := inOlderRelease(t, nil, before, func(s *state) { s.Order = replacement })
+	replacement := order{ID: 2, Buyer: "bob", Lines: slices.Repeat([]line{{Count: 2, Article: "pen"}}, lines-1)}
+	got, err := inOlderRelease(t, nil, before, func(s *state) { s.Order = replacement })
 	require.NoError(t, err)
 	require.Equal(t, replacement, got.Order)
 }

@@ -19,13 +19,13 @@ type syntax interface {
 	// field decodes key, and returns the name and the field of l with that name. f is nil if the
 	// field is unknown.
 	field(l *layout, key []byte) (name []byte, f *field)
+	// encodeName encodes the name of a field as a map key.
+	encodeName(name string) []byte
 	isNil(value []byte) bool
 	// isZero reports whether a scalar value encodes a Go zero value.
 	isZero(value []byte) bool
 	// isZeroArray reports whether value encodes an all-zero byte array, such as a nil UUID.
 	isZeroArray(value []byte) bool
-	// equalsCount reports whether a value is the integer n, which isn't negative.
-	equalsCount(value []byte, n int) bool
 	// typed splits a value that is tagged with its wire name into that name and its payload. ok is
 	// false for any other value.
 	typed(value []byte) (name string, payload []byte, ok bool)
@@ -55,17 +55,13 @@ func split(s syntax, k kind, value []byte) (items [][]byte, ok bool) {
 	return items, k == list || len(items)%2 == 0
 }
 
-// blank reports whether a value contains nothing but zero values.
+// blank reports whether value is a zero scalar, or an empty list or map. A map that has only zero
+// values isn't blank: it may be a zero struct, but also a set.
 func blank(s syntax, value []byte) bool {
-	k, _ := s.open(value)
+	k, items := s.open(value)
 	if k == opaque {
 		return s.isZero(value)
 	}
-	items, _ := split(s, k, value)
-	for i := 1; k == mapping && i < len(items); i += 2 {
-		if !blank(s, items[i]) {
-			return false
-		}
-	}
-	return k == mapping || len(items) == 0
+	first, _ := s.next(items)
+	return len(first) == 0
 }

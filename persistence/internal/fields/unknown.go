@@ -1,7 +1,6 @@
 package fields
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 
@@ -9,10 +8,15 @@ import (
 )
 
 // Path names a field: the name of a registered type, and the stored names that lead from there to
-// the field, separated by zero bytes. Lists and maps on the way add no name. Snapshots store paths.
+// the field, separated by zero bytes. Lists and maps on the way add no name, except for the keys of
+// a map. Snapshots store paths.
 type Path string
 
-const separator = "\x00"
+const (
+	separator = "\x00"
+	// mapKeyName leads from a map to its keys in a path.
+	mapKeyName = "(map key)"
+)
 
 // String returns the path for messages.
 func (p Path) String() string {
@@ -25,6 +29,8 @@ func (p Path) Type() string {
 	typ, _, _ := strings.Cut(string(p), separator)
 	return typ
 }
+
+func (p Path) isInMapKey() bool { return strings.Contains(string(p), separator+mapKeyName+separator) }
 
 // maxPaths limits the length of a list of unknown fields, which a recursive type could otherwise
 // make unbounded.
@@ -56,7 +62,7 @@ type search struct {
 	reg   *codec.Registry
 	root  *root
 
-	owners map[reflect.Type]bool // if not nil, collects the struct types with unknown fields
+	owners *owners // if not nil, collects the struct types with unknown fields
 }
 
 // finds reports whether value contains fields that the layout l lacks. If paths isn't nil, it adds
@@ -83,6 +89,12 @@ func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found 
 		if len(item) == 0 {
 			break
 		}
+		if l.mapKey != nil && s.finds(l.mapKey, key, at+separator+mapKeyName, paths) {
+			found = true
+			if s.owners != nil {
+				s.owners.inMapKeys = true
+			}
+		}
 		if l.kind != structure {
 			found = s.finds(l.element(), item, at, paths) || found
 			continue
@@ -98,7 +110,7 @@ func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found 
 		case !syn.isNil(item):
 			found = true
 			if s.owners != nil {
-				s.owners[l.goType] = true
+				s.owners.types[l.goType] = true
 			}
 			if paths != nil {
 				*paths = Add(*paths, Path(inner))
@@ -137,7 +149,14 @@ func (x *Index) Status(reg *codec.Registry, p Path) Status {
 	l := r.layout
 	for _, name := range names[1:] {
 		for depth := 0; (l.kind == list || l.kind == mapping) && depth < codec.MaxDepth; depth++ {
+			if name == mapKeyName && l.mapKey != nil {
+				break
+			}
 			l = l.elem
+		}
+		if name == mapKeyName && l.mapKey != nil {
+			l = l.mapKey
+			continue
 		}
 		f := l.fields[name]
 		if f == nil && r.syntax == (jsonText{}) {
