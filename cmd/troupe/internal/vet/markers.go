@@ -35,8 +35,7 @@ var markers = map[string]marker{
 
 // markerSearch collects the reports about one package.
 type markerSearch struct {
-	*program        // has no indexes, because building them needs complete type information
-	home     string // import path under which the user can edit types
+	*program // has no indexes, because building them needs complete type information
 	reports  []Report
 }
 
@@ -45,7 +44,7 @@ func missingMarkers(pkg *packages.Package) []Report {
 	if len(pkg.TypeErrors) == 0 || pkg.TypesInfo == nil {
 		return nil
 	}
-	s := markerSearch{program: &program{Info: pkg.TypesInfo, pkg: pkg.Types, fset: pkg.Fset}, home: pkg.PkgPath}
+	s := markerSearch{program: &program{Info: pkg.TypesInfo, pkg: pkg.Types, fset: pkg.Fset, home: pkg.PkgPath}}
 	if pkg.Module != nil {
 		s.home = pkg.Module.Path
 	}

@@ -20,6 +20,7 @@ const module = "github.com/troupe-go/troupe"
 type program struct {
 	*types.Info
 	pkg     *types.Package
+	home    string // import path under which the user can edit types; empty if unknown
 	fset    *token.FileSet
 	files   []*ast.File
 	parents map[ast.Node]ast.Node
@@ -50,6 +51,9 @@ func newProgram(pass *analysis.Pass) *program {
 		calls: map[*ast.FuncDecl][]*ast.CallExpr{}, references: map[*ast.FuncDecl][]ast.Expr{},
 		values: map[*types.Var][]ast.Expr{}, targetOf: map[ast.Expr]*types.Var{},
 		definitions: map[*types.Var]*ast.Ident{}, mentions: map[*types.Var][]*ast.Ident{}, offTurn: map[ast.Node]bool{},
+	}
+	if pass.Module != nil {
+		p.home = pass.Module.Path
 	}
 	for _, file := range p.files {
 		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {

@@ -16,7 +16,7 @@ import (
 
 type (
 	Command interface{ command() }
-	Join    struct {
+	Join    struct { // want statekey "Join is in a durable state"
 		actor.Returns[string]
 		Player string
 	}
