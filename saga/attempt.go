@@ -25,8 +25,8 @@ type attempt struct {
 	queued atomic.Bool  // the attempt is waiting because of MaxConcurrentSteps
 	stop   *attemptStop // nil unless the step has a limit or parallel branches
 	// cause is a cancellation or deadline that arrived during the attempt and isn't stored yet. The
-	// saga is compensated for this reason, unless the attempt succeeds and no further step follows;
-	// see [entity.interrupt].
+	// saga gives up for this reason, unless the attempt succeeds and no further step follows; see
+	// [entity.interrupt].
 	cause      error
 	cancellers []actor.PID // callers of Cancel who wait for the attempt's outcome
 }
@@ -229,8 +229,7 @@ func (e *entity) interrupt(cause error) bool {
 //   - It repeats the saga's last step, which can't be undone and may already have succeeded, for
 //     example just before a crash.
 //
-// If the deadline applied, a long queue could make the saga undo its earlier steps although its
-// last step is done.
+// If the deadline applied, a long queue would park sagas whose repetition can settle the doubt.
 func (e *entity) extendDeadline() bool {
 	a := e.attempt
 	if queued := e.awaitsPermit() || a != nil && a.queued.Load(); !queued || !e.doubt || !e.mayHaveCompleted() {
@@ -277,12 +276,8 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 		e.local.setCompletion(e.id, completion{at: e.at, events: events})
 	}
 	e.persist(ctx, events, func() {
-		var reply answer
-		if err := e.refuseUnless(e.cause != nil); err != nil && len(a.cancellers) > 0 {
-			reply.Refusal = e.failureOf(err)
-		}
 		for _, asker := range a.cancellers {
-			ctx.Tell(asker, reply)
+			ctx.Tell(asker, e.answerToCancel())
 		}
 	})
 }
@@ -298,8 +293,11 @@ func (e *entity) unlessInterrupted(done event, cause error) []event {
 		return []event{done}
 	}
 	after := e.apply(branchingForm(done))
-	if next, err := e.release.rules.choose(after); err == nil && after.apply(next).closing() {
+	switch next, err := e.release.rules.choose(after); {
+	case err == nil && after.apply(next).closing():
 		return []event{done, next}
+	case err != nil && !errors.Is(err, ErrMaxVisits) && after.lastActionMayStand(true):
+		return []event{done} // the choice fails again when the event is stored, and parks the saga
 	}
 	return append([]event{done}, e.abort(cause)...)
 }
@@ -319,6 +317,9 @@ func (e *entity) failedByStop(r result) bool {
 // (backoff) before the step is retried.
 func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 	retry, step := a.retry, e.step().Name
+	// A refusal also answers the earlier attempts, because they had the same key. A Permanent error
+	// that wraps an outage doesn't, because the service may not have seen this attempt.
+	inDoubt := e.doubt && failureKindOf(r) != refused
 	switch {
 	case r.err == nil && e.undoing():
 		return []event{{Kind: eventCompensated, Step: step, JSON: r.state}}
@@ -327,7 +328,7 @@ func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 	case r.succeeded && e.mustComplete():
 		return []event{{Kind: eventDone, Step: step, Failure: e.failureOf(r.err)}}
 	case a.cause != nil:
-		return e.abort(a.cause)
+		return e.giveUp(a.cause, inDoubt)
 	case e.cause != nil && !e.reversed:
 		return []event{e.reversal()}
 	case r.err == nil:
@@ -346,11 +347,23 @@ func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 	case e.reversed:
 		return []event{{Kind: eventParked, Step: step, Failure: e.failureOf(fmt.Errorf("compensation of %q: %w", step, r.err))}}
 	}
-	return e.abort(fmt.Errorf("step %q: %w", step, r.err))
+	return e.giveUp(fmt.Errorf("step %q: %w", step, r.err), inDoubt)
 }
 
-// abort returns the events that make the saga give up because of cause. They also start the
-// compensations, unless an attempt is still running and must return first.
+// giveUp returns the events with which the saga stops trying to complete, because of cause. They
+// abort the saga, or park it if its last action may stand. inDoubt specifies whether the current
+// step's action may have had an effect.
+func (e *entity) giveUp(cause error, inDoubt bool) []event {
+	if !e.lastActionMayStand(inDoubt) {
+		return e.abort(cause)
+	}
+	cause = fmt.Errorf("%s: %w", lastActionInDoubt, cause)
+	return []event{{Kind: eventParked, Step: e.step().Name, Failure: e.failureOf(cause), InDoubt: true}}
+}
+
+// abort returns the events that make the saga fail because of cause. They also start the
+// compensations, unless an attempt is still running and must return first. Use [entity.giveUp]
+// unless the last action certainly doesn't stand.
 func (e *entity) abort(cause error) []event {
 	events := []event{{Kind: eventAborted, Step: e.step().Name, Failure: e.failureOf(cause)}}
 	if e.attempt == nil {

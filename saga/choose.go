@@ -66,7 +66,7 @@ func (r rules) choose(p progress) (event, error) {
 	return q.close(), nil
 }
 
-const fixAndRetry = "correct the program and retry the saga, or cancel the saga"
+const fixAndRetry = "correct the program and retry the saga, or compensate the saga"
 
 // successor returns the name of the step that follows the latest visit according to its OnTimeout,
 // Choose or Next. It returns "" if the saga continues with the next step in the list.

@@ -49,8 +49,9 @@ type Config[S any] struct {
 	// succeeded.
 	MaxConcurrentSteps int
 	// Deadline is how long a saga may take. After that time, the saga is compensated with the cause
-	// [ErrDeadline]. The deadline doesn't apply to the compensations. Default 0: no limit. A change
-	// applies only to new sagas. If a step has a [Limit], also set its [Step].LimitTimeout.
+	// [ErrDeadline], or parked if its last step has no compensation and may have taken effect. The
+	// deadline doesn't apply to the compensations. Default 0: no limit. A change applies only to new
+	// sagas. If a step has a [Limit], also set its [Step].LimitTimeout.
 	Deadline time.Duration
 	// KeepFor is how long a finished saga is kept before it is deleted automatically, as if by
 	// [Type.Delete]. Default 0: sagas are kept. Setting it costs one reminder and one deletion for

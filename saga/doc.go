@@ -31,6 +31,9 @@
 //   - If the last step has no compensation and succeeds, the saga completes, even after its
 //     deadline or a cancellation. After a crash or a move, that step is repeated even if the
 //     deadline has passed meanwhile.
+//   - If the last step has no compensation and may have taken effect, the saga is parked instead of
+//     being compensated, whatever made it give up. A [Permanent] refusal settles that doubt, also
+//     for earlier attempts. Otherwise only [Type.Compensate] starts the compensations.
 //   - A saga never reports success without its last step's changes to the state. If they can't be
 //     stored, [Sagas.Wait] returns [ErrResultLost], and a final action is parked before it runs.
 //   - An attempt that fails while its node is stopping is repeated, and doesn't count towards the
@@ -63,6 +66,8 @@
 //   - In a loop, each successful [Send] satisfies one visit of the waiting step, even if values are
 //     equal or a request is resent after a crash. Calls of [SendWithKey] with the same key count
 //     once.
+//   - A step counts as the last one if the saga can end after it: it has a Choose, its Next is
+//     [End], or all steps that follow it have an If.
 //   - Loops terminate: a saga that would exceed [Config].MaxVisits is compensated with
 //     [ErrMaxVisits].
 //   - An unknown successor, or a panic in [Step].If or [Step].Choose, parks the saga. The results
@@ -79,6 +84,8 @@
 //   - Make actions and compensations idempotent: pass [Call].Key to the services that they change.
 //   - A compensation must succeed even if its action had no effect. It should also make the service
 //     refuse that action from then on, because a request that timed out may still arrive.
+//   - Give every step a compensation unless it is the last one, or its effect may remain in a saga
+//     that has failed. This includes an action that only a sleep or a wait follows.
 //   - Use [SendWithKey] if you may retry sending a signal that a loop waits for.
 //   - Return from a step when its context is done. Store everything that later steps need in the
 //     saga's state.

@@ -96,10 +96,6 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 		return
 	}
 	e.overtime = due(p.deadline, ctx.Now()) && p.mayHaveCompleted()
-	if e.overtime && e.parking != "" {
-		_, err := e.release.prepare(p, e.call())
-		e.overtime = err == nil
-	}
 	// Likewise store the results of its branches, so that those which have succeeded don't run again.
 	forget := func() { e.local.setCompletion(e.id, completion{}) }
 	if results := e.unstoredResults(c.fanOut); results != nil {
@@ -315,7 +311,10 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	}
 	step := e.step()
 	switch {
-	case e.abortable() && due(e.deadline, now) && !e.overtime:
+	case due(e.activeDeadline(), now) && !e.overtime && e.attempt == nil && e.resumedInDoubt():
+		e.overtime = true // otherwise the deadline would park the saga again without an attempt
+		return e.next(ctx, now)
+	case due(e.activeDeadline(), now) && !e.overtime:
 		if e.extendDeadline() {
 			return nil
 		}
@@ -323,10 +322,10 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 		if e.interrupt(ErrDeadline) {
 			return nil
 		}
-		return e.abort(ErrDeadline)
+		return e.giveUp(ErrDeadline, e.doubt)
 	case due(e.permitDeadline(), now):
-		return e.abort(fmt.Errorf("step %q: %w: the limit %q has granted no permit within the LimitTimeout of %v",
-			step.Name, ErrTimeout, e.ticket.Limit, e.limitTimeout()))
+		return e.giveUp(fmt.Errorf("step %q: %w: the limit %q has granted no permit within the LimitTimeout of %v",
+			step.Name, ErrTimeout, e.ticket.Limit, e.limitTimeout()), e.doubt)
 	case e.attempt != nil:
 		if e.cause != nil && !e.reversed {
 			e.attempt.abort.Open()

@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/failure/clusterclass"
+	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/persistence"
 )
 
 // Errors that the functions and methods of this package return. Test for them with errors.Is.
@@ -23,7 +26,8 @@ var (
 	// or an error named with codec.NewError or codec.RegisterError.
 	ErrCompensated = codec.NewError("troupe.saga.Compensated", "compensated")
 	// ErrParked means that the saga waits for an operator, because a compensation, the final action
-	// or the choice of the next step has failed.
+	// or the choice of the next step has failed, or because its last step has no compensation and
+	// may have taken effect.
 	ErrParked = codec.NewError("troupe.saga.Parked", "parked")
 	// ErrResultLost means that the saga's last step has succeeded, but its changes to the state
 	// can't be stored, for example because they contain text that isn't UTF-8. That step has no
@@ -31,7 +35,7 @@ var (
 	ErrResultLost = codec.NewError("troupe.saga.ResultLost", "the last step has succeeded, but its changes to the state are lost")
 )
 
-// Causes for which a saga is compensated, besides the errors of its steps.
+// Causes for which a saga gives up, besides the errors of its steps.
 var (
 	// ErrTimeout means that an attempt has exceeded [Step].Timeout, or that an awaited signal
 	// or a permit didn't arrive in time.
@@ -40,7 +44,7 @@ var (
 	ErrDeadline = codec.NewError("troupe.saga.Deadline", "the deadline of the saga has passed")
 	// ErrMaxVisits means that a loop would have run a step more than [Config].MaxVisits times.
 	ErrMaxVisits = codec.NewError("troupe.saga.MaxVisits", "too many visits")
-	// ErrCancelled means that the saga was cancelled with [Type.Cancel].
+	// ErrCancelled means that the saga was cancelled with [Type.Cancel] or [Type.Compensate].
 	ErrCancelled = codec.NewError("troupe.saga.Cancelled", "cancelled")
 )
 
@@ -52,9 +56,17 @@ func resultLost(cause *failure) error { return fmt.Errorf("%w: %s", ErrResultLos
 // recognised as the caller's mistake.
 var errTooLarge = codec.NewError("troupe.saga.TooLarge", "too large")
 
-// Permanent wraps err to declare that the attempt had no effect and must not be retried, because it
-// would fail again. If an action returns such an error, the saga starts its compensations. If a
+// lastActionInDoubt explains to an operator why a saga is parked instead of being compensated.
+const lastActionInDoubt = "the last step may have taken effect, and has no Compensate function; " +
+	"retry the saga, skip the step if it has taken effect, or compensate the saga if it hasn't"
+
+// Permanent wraps err to declare that the call was refused, and must not be retried because it would
+// fail again. If an action returns such an error, the saga starts its compensations. If a
 // compensation or [Config].Finally returns one, the saga is parked. Permanent(nil) is nil.
+//
+// A last step without a compensation must return it only if no attempt with the same [Call].Key has
+// taken effect. The step's outcome stays unknown if err wraps a timeout, a lost connection or
+// [ErrParked], or if the attempt's context was cancelled before it returned.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -69,6 +81,13 @@ func (e permanentError) Unwrap() error { return e.error }
 func isPermanent(err error) bool {
 	_, ok := errors.AsType[permanentError](err)
 	return ok
+}
+
+// mayHaveTakenEffect reports whether err shows that a call may have had an effect, even if a step has
+// marked it as [Permanent]. The call may have run another saga.
+func mayHaveTakenEffect(err error) bool {
+	return clusterclass.Of(err) == errclass.InDoubt ||
+		errors.Is(err, ErrParked) || errors.Is(err, ErrResultLost) || errors.Is(err, persistence.ErrRepeated)
 }
 
 // failure is an error in its stored form.

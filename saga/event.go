@@ -115,7 +115,7 @@ const (
 	eventReversed    eventKind = "reversed"    // no attempt is running, and the compensations begin
 	eventCompensated eventKind = "compensated" // the compensation of one step has succeeded
 	// eventParked records that a compensation, the final action or the choice of the next step has
-	// failed permanently.
+	// failed permanently, or that the saga has given up while its last action may have taken effect.
 	eventParked       eventKind = "parked"
 	eventIncompatible eventKind = "incompatible" // parked, because the release can't continue the saga
 	eventResumed      eventKind = "resumed"

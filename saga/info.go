@@ -19,7 +19,8 @@ const (
 	Waiting      Status = "waiting"      // the saga is sleeping, or waiting for a signal or a permit
 	Compensating Status = "compensating" // the saga failed or was cancelled, and is undoing its steps
 	// Parked means that the saga can't proceed: a compensation, the final action or the choice of
-	// the next step has failed, or the running release is incompatible with the saga.
+	// the next step has failed, the last step has no compensation and may have taken effect, or the
+	// running release is incompatible with the saga.
 	Parked      Status = "parked"
 	Completed   Status = "completed"   // all steps are done
 	Compensated Status = "compensated" // all steps that may have had an effect are undone
@@ -45,13 +46,16 @@ type Info struct {
 	// Incompatible reports that the saga is parked because the running release of the application
 	// can't continue it.
 	Incompatible bool
+	// InDoubt reports that the saga is parked, and its last step has no compensation and may have
+	// taken effect. Neither the deadline nor [Type.Cancel] compensates it, but [Type.Compensate] does.
+	InDoubt bool
 	// Cause is why the saga is or was compensated.
 	Cause string
 	// Started and Updated are the times of the first and the last event.
 	Started, Updated time.Time
 	// Wake is when the saga's current sleep, wait for a signal or retry backoff ends.
 	Wake time.Time
-	// Deadline is when the saga is compensated, unless it has completed.
+	// Deadline is when the saga gives up, unless it has completed.
 	Deadline time.Time
 	// Limit is the name of the [Limit] whose permit the saga waits for, if any. Its status is then
 	// Waiting, or Compensating if it was aborted.
@@ -118,7 +122,7 @@ func (t *Type) Inspect(ctx context.Context, id string) (Details, error) {
 func (p progress) info(id string) Info {
 	i := Info{
 		ID: id, Status: p.status(), Step: p.step().Name, Failures: p.failures, Error: p.failure.text(), Incompatible: p.parking == eventIncompatible,
-		Cause: p.cause.text(), Started: p.started, Updated: p.updated, Deadline: p.deadline,
+		InDoubt: p.parkedInDoubt(), Cause: p.cause.text(), Started: p.started, Updated: p.updated, Deadline: p.deadline,
 	}
 	if p.unstored != nil && p.failure == nil {
 		i.Error = resultLost(p.unstored).Error()

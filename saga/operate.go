@@ -16,22 +16,27 @@ func (t *Type) Name() string { return t.name }
 // stored.
 //
 // If the saga has already failed or been cancelled, Cancel does nothing. If it has completed, or
-// only its final action remains, Cancel returns [ErrStatus]. If the saga's last step is running and
-// has no compensation, Cancel waits for that attempt, and the saga completes if the attempt
-// succeeds.
+// only its final action remains, Cancel returns [ErrStatus].
+//
+// If the saga's last step has no compensation, Cancel waits for a running attempt of it, and the saga
+// completes if that attempt succeeds. If the step may have taken effect, the saga makes no further
+// attempt and is parked, and Cancel returns [ErrStatus], however often it is called. An operator then
+// decides; see [Type.Compensate].
 func (t *Type) Cancel(ctx context.Context, id, reason string) error {
 	_, err := t.ask(ctx, id, request{Op: opCancel, Text: cmp.Or(reason[:min(len(reason), maxFailureText)], "no reason given")})
 	return t.wrap("cancel", id, err)
 }
 
 // Retry resumes a parked saga at its current step, and resets the step's count of failed attempts.
-// It returns [ErrStatus] if the saga isn't parked.
+// After the saga's deadline, a last step that may have taken effect gets one more attempt. Retry
+// returns [ErrStatus] if the saga isn't parked.
 func (t *Type) Retry(ctx context.Context, id string) error { return t.unpark(ctx, id, opRetry, "") }
 
 // Skip resumes a parked saga without running its current step. Use it if you have performed the
-// compensation by other means, or can do without a step that the running release lacks. A skipped
-// action is never compensated. Skip returns [ErrStatus] if the saga isn't parked. Calling it twice
-// may skip two steps; [Type.SkipStep] is safe to repeat.
+// compensation by other means, know that the last step has taken effect, or can do without a step
+// that the running release lacks. A skipped action doesn't change the state, and is never
+// compensated. Skip returns [ErrStatus] if the saga isn't parked. Calling it twice may skip two
+// steps; [Type.SkipStep] is safe to repeat.
 func (t *Type) Skip(ctx context.Context, id string) error { return t.unpark(ctx, id, opSkip, "") }
 
 // SkipStep is like [Type.Skip], but returns [ErrStatus] unless the saga is parked at the named
@@ -44,9 +49,18 @@ func (t *Type) SkipStep(ctx context.Context, id, step string) error {
 	return t.unpark(ctx, id, opSkip, step)
 }
 
-// unpark retries or skips the step at which the saga id is parked, depending on op. If step isn't
-// empty, it must name that step. The request identifies the event that parked the saga, so a
-// duplicate of the request has no effect if the saga is parked again later.
+// Compensate makes a parked saga compensate its steps, with the cause [ErrCancelled]. Unlike
+// [Type.Cancel], it does so even if the last step has no compensation and may have taken effect. Call
+// it once you know that the step had no effect and can no longer have one, or have undone it yourself.
+//
+// It returns [ErrStatus] if the saga isn't parked, or is parked at a compensation or its final action.
+func (t *Type) Compensate(ctx context.Context, id string) error {
+	return t.unpark(ctx, id, opCompensate, "")
+}
+
+// unpark applies op to the parked saga id. If step isn't empty, it must name the step at which the
+// saga is parked. The request identifies the event that parked the saga, so a duplicate of the
+// request has no effect if the saga is parked again later.
 func (t *Type) unpark(ctx context.Context, id string, op operation, step string) error {
 	p, err := t.read(ctx, id, nil)
 	if err == nil {
@@ -54,6 +68,9 @@ func (t *Type) unpark(ctx context.Context, id string, op operation, step string)
 	}
 	if err == nil && op == opSkip && p.undecided() { // before the name is compared, for the better error
 		err = errBetweenSteps
+	}
+	if err == nil && op == opCompensate && !p.abortable() {
+		err = errNothingToAbort
 	}
 	if err == nil && step != "" && step != p.label() {
 		err = fmt.Errorf("%w: the saga is parked at the step %q, not at %.80q", ErrStatus, p.label(), step)

@@ -26,7 +26,8 @@ import (
 // If the step fails after it has begun, its compensation runs when all branches have returned. It
 // receives the state with the stored results applied, and their names in [Call].Succeeded. Any other
 // branch may have had an effect too; see [Call.BranchKey]. A saga that moves to another node waits
-// at most a second for its cancelled branches, and can't wait for those of a frozen process.
+// at most a second for its cancelled branches, and can't wait for those of a frozen process. If
+// the step is the last one and has no compensation, even a Permanent error therefore parks the saga.
 //
 // A new release may add a branch. If a release lacks a branch whose result is stored, it parks a saga
 // that must finish or compensate this step; see [BranchOf].Inactive. There are two exceptions, in

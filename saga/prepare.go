@@ -7,9 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"time"
-
-	"github.com/troupe-go/troupe/internal/failure/clusterclass"
-	"github.com/troupe-go/troupe/internal/failure/errclass"
 )
 
 // task is the user code that a saga runs next.
@@ -207,7 +204,7 @@ func (do action) run(ctx context.Context, call Call, state *loaded) (r result) {
 	r.err = do(ctx, call, state.value)
 	if r.err != nil {
 		r.final = isPermanent(r.err)
-		r.harmless = r.final && clusterclass.Of(r.err) != errclass.InDoubt
+		r.harmless = r.final && !mayHaveTakenEffect(r.err)
 		return r
 	}
 	r.state, r.err = state.changed()

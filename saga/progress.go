@@ -255,13 +255,39 @@ func (p progress) mustComplete() bool {
 	return p.atLastIrreversible() && (p.path == nil || p.path.mustEndAfter(p.step()))
 }
 
+// atLastAction is like [progress.atLastIrreversible], but excludes a sleep and a wait for a signal,
+// which have no effect outside the saga.
+func (p progress) atLastAction() bool { return p.atLastIrreversible() && !p.step().Kind.waits() }
+
+// lastActionMayStand reports whether compensating the saga now could leave the effect of its last
+// action behind. The saga must then be parked instead. inDoubt specifies whether the current step's
+// action may have had an effect.
+func (p progress) lastActionMayStand(inDoubt bool) bool {
+	if !p.undecided() {
+		return inDoubt && p.atLastAction()
+	}
+	// The latest step has succeeded, and it is unknown whether another one follows.
+	v := p.path.last
+	return p.abortable() && v != nil && !v.Compensates && !v.Kind.waits() && p.path.mayEndAfter(v.planned)
+}
+
+// parkedInDoubt reports whether the saga is parked, for whatever reason, while its last action may
+// stand. Only [Type.Compensate] can abort such a saga.
+func (p progress) parkedInDoubt() bool { return p.parking != "" && p.lastActionMayStand(p.inDoubt) }
+
+// resumedInDoubt reports whether the saga is to repeat a last action that may have taken effect, and
+// has no failed attempt on record, as after [Type.Retry].
+func (p progress) resumedInDoubt() bool {
+	return p.parking == "" && p.failures == 0 && p.inDoubt && p.atLastAction()
+}
+
 // mayHaveCompleted reports whether the saga is at an irreversible last action, and an attempt of
 // that action could have started before the deadline. That attempt may have succeeded on a node
 // that then failed to store the result.
 func (p progress) mayHaveCompleted() bool {
 	since, attempted := p.updated, p.parking == ""
-	if p.path != nil { // release 0.5 may have parked the saga meanwhile
-		since, attempted = p.path.entered, attempted || p.inDoubt
+	if p.path != nil {
+		since = p.path.entered
 	}
 	inTime := since.Before(p.deadline)
 	// The events of a permit or a branch may be stored after the deadline, but only for a step that
@@ -271,7 +297,7 @@ func (p progress) mayHaveCompleted() bool {
 	} else if p.branchResults() != nil {
 		inTime = true
 	}
-	return p.atLastIrreversible() && !p.step().Kind.waits() && attempted && inTime && p.until.Before(p.deadline)
+	return p.atLastAction() && attempted && inTime && p.until.Before(p.deadline)
 }
 
 // signalled reports whether the signal that the current step awaits has arrived.
@@ -306,7 +332,7 @@ func (p progress) wake() (at time.Time) {
 
 // activeDeadline returns the saga's deadline, or zero if there is none that can still abort the saga.
 func (p progress) activeDeadline() time.Time {
-	if !p.abortable() {
+	if !p.abortable() || p.parkedInDoubt() {
 		return time.Time{}
 	}
 	return p.deadline

@@ -19,8 +19,8 @@ type request struct {
 	Text string `msgpack:"text,omitempty"`
 	// JSON is the saga's initial state, or the value of a signal, depending on Op.
 	JSON []byte `msgpack:"json,omitempty"`
-	// Parked is the number of the event that parked the saga, as the caller of Retry or Skip saw
-	// it. If the saga has been resumed since, the request has no effect.
+	// Parked is the number of the event that parked the saga, as the caller of Retry, Skip or
+	// Compensate saw it. If the saga has been resumed since, the request has no effect.
 	Parked int `msgpack:"parked,omitempty"`
 	// Token is the deduplication token of a signal. It identifies one call of Send, or all calls of
 	// SendWithKey with the same key, so that a loop doesn't count a retried request as a new
@@ -47,6 +47,8 @@ const (
 	opRetry  operation = "retry"
 	opSkip   operation = "skip"
 	opDelete operation = "delete"
+
+	opCompensate operation = "compensate"
 )
 
 // answer is a saga's reply to a [request]. If the request waits for the saga's result, the zero
@@ -56,7 +58,7 @@ type answer struct {
 	JSON    []byte   `msgpack:"json,omitempty"`
 	Failure *failure `msgpack:"failure,omitempty"`
 	// Refusal is the error with which the saga has rejected the request, or nil. A rejected request
-	// had no effect.
+	// had no effect, except that a cancellation may have parked the saga.
 	Refusal *failure `msgpack:"refusal,omitempty"`
 }
 
@@ -80,11 +82,14 @@ const (
 func (e *entity) handle(ctx *actor.Context, r request) {
 	asker := ctx.Sender()
 	reply := func() {
-		if (r.Op == opRun || r.Op == opWait) && len(e.waiters) < maxWaiters {
+		switch {
+		case (r.Op == opRun || r.Op == opWait) && len(e.waiters) < maxWaiters:
 			e.waiters = append(e.waiters, waiter{asker, ctx.Now().Add(waitFor)})
-			return
+		case r.Op == opCancel:
+			ctx.Tell(asker, e.answerToCancel())
+		default:
+			ctx.Tell(asker, answer{})
 		}
-		ctx.Tell(asker, answer{})
 	}
 	if r.Op == opCancel && e.interrupt(cancellation(r)) {
 		if len(e.attempt.cancellers) < maxWaiters { // the others ask again after their timeout
@@ -131,10 +136,12 @@ func (e *entity) decide(now time.Time, r request) ([]event, error) {
 	case opSignal:
 		return e.decideSignal(r)
 	case opCancel:
-		if e.abortable() {
-			return e.abort(cancellation(r)), nil
+		if e.abortable() && !e.parkedInDoubt() {
+			return e.giveUp(cancellation(r), e.doubt), nil
 		}
-		return nil, e.refuseUnless(e.cause != nil)
+		return nil, nil
+	case opCompensate:
+		return e.decideCompensate(r)
 	case opRetry, opSkip:
 		if e.parking == "" || e.parkedVersion != r.Parked {
 			return nil, nil // the saga has been resumed since the caller saw it parked
@@ -153,6 +160,30 @@ func (e *entity) decide(now time.Time, r request) ([]event, error) {
 }
 
 func cancellation(r request) error { return fmt.Errorf("%w: %s", ErrCancelled, r.Text) }
+
+// answerToCancel returns the reply to a cancellation whose events, if there are any, are stored.
+func (e *entity) answerToCancel() answer {
+	err := e.refuseUnless(e.cause != nil)
+	if e.parkedInDoubt() {
+		err = fmt.Errorf("%w, because %s", err, lastActionInDoubt)
+	}
+	if err != nil {
+		return answer{Refusal: e.failureOf(err)}
+	}
+	return answer{}
+}
+
+func (e *entity) decideCompensate(r request) ([]event, error) {
+	switch {
+	case e.parking != "" && e.parkedVersion == r.Parked && e.abortable():
+		return e.abort(fmt.Errorf("%w: an operator has compensated the parked saga", ErrCancelled)), nil
+	case e.cause == nil: // a later attempt may have taken effect, of which the caller doesn't know
+		return nil, fmt.Errorf("%w: the saga has been resumed meanwhile, and is %s; inspect it again", ErrStatus, e.status())
+	}
+	return nil, nil // the request is a duplicate
+}
+
+var errNothingToAbort = fmt.Errorf("%w: the saga is parked at a compensation or at its final action; retry the saga, or skip that step", ErrStatus)
 
 var errDeleted = fmt.Errorf("%w: it was deleted, and its id can't be used again", ErrNotFound)
 

@@ -24,7 +24,11 @@ type Step[S any] struct {
 	Do func(ctx context.Context, call Call, state *S) error
 	// Compensate undoes the action if the saga fails. It is called and retried like Do. It also
 	// runs if the action's outcome is unknown, and the state then lacks the action's changes.
-	// Default nil: there is nothing to undo.
+	// Default nil: the step leaves nothing that must be undone if a later step fails.
+	//
+	// If the last step has no compensation, its effect is final. A saga that gives up while that step
+	// may have taken effect is therefore parked, not compensated. If such an effect is harmless, as
+	// that of a mail may be, give the step a Compensate that just returns nil.
 	Compensate func(ctx context.Context, call Call, state *S) error
 	// Timeout is how long one attempt may run before its context is cancelled. Default 30 s. A
 	// higher value tolerates slower services, but delays the retry after a lost request.
@@ -45,7 +49,7 @@ type Step[S any] struct {
 	// don't wait behind the tenant's other sagas.
 	LimitKey func(state S) string
 	// LimitTimeout is how long each attempt of the action may wait for its permit. After that time,
-	// the saga is compensated with [ErrTimeout], without further attempts. Default 0: the saga waits
+	// the saga gives up with [ErrTimeout], without further attempts. Default 0: the saga waits
 	// until [Config].Deadline, if there is one. A lower value gives up more sagas during a burst.
 	//
 	// Set it if the saga has a Deadline, and leave enough time for the call and all other steps.
@@ -179,7 +183,8 @@ type Call struct {
 // Retry specifies how often, and at what intervals, an action or a compensation is attempted.
 type Retry struct {
 	// Attempts is the number of attempts, 1 to 10,000. Default 10. After the last one, a failed action
-	// starts the compensations, and a failed compensation parks the saga. Each failure stores an event.
+	// starts the compensations, but a last step without a compensation parks the saga, as a failed
+	// compensation does. Each failure stores an event.
 	Attempts int
 	// Backoff sets the pause between attempts, which starts at Min and doubles up to Max. Default
 	// 500 ms and 1 minute.

@@ -40,18 +40,16 @@ func TestTheResultOfAnIrreversibleLastStepDecidesAfterADeadlineOrACancellation(t
 					require.NoError(t, s.Begin(t.Context(), "1", trip{}))
 					w.awaitCall("1", "charge")
 					if cause == saga.ErrCancelled {
-						err := s.Cancel(t.Context(), "1", "")
-						require.Equal(t, result == nil, errors.Is(err, saga.ErrStatus), "%v", err)
-						require.Equal(t, result != nil, err == nil, "%v", err)
+						require.ErrorIs(t, s.Cancel(t.Context(), "1", ""), saga.ErrStatus)
 					}
 					_, err := s.Wait(t.Context(), "1")
+					require.Equal(t, []string{"flight", "charge"}, w.called("1"))
 					if result == nil {
 						require.NoError(t, err)
-						require.Equal(t, []string{"flight", "charge"}, w.called("1"))
 						return
 					}
+					require.ErrorIs(t, err, saga.ErrParked)
 					require.ErrorIs(t, err, cause)
-					require.Equal(t, []string{"flight", "charge", "flight:compensate"}, w.called("1"))
 				})
 			})
 		}
@@ -284,7 +282,7 @@ func TestTheExpiryOfRelease03OutlivesAFailedWrite(t *testing.T) {
 }
 
 func TestAnIrreversibleLastStepThatWasUnderWayDecidesAfterAMoveAndADeadline(t *testing.T) {
-	for result, want := range map[error]saga.Status{nil: saga.Completed, errFull: saga.Compensated} {
+	for result, want := range map[error]saga.Status{nil: saga.Completed, errFull: saga.Parked, saga.Permanent(errFull): saga.Compensated} {
 		t.Run(string(want), func(t *testing.T) {
 			run(t, func(t *testing.T, w *world) {
 				charge := w.action("charge")
@@ -304,7 +302,7 @@ func TestAnIrreversibleLastStepThatWasUnderWayDecidesAfterAMoveAndADeadline(t *t
 				w.Stop(nodes[0])
 				w.awaitStatus(startAs(w, nodes[1], cfg).Type, "1", want)
 				calls := []string{"flight", "charge", "charge"}
-				if result != nil {
+				if want == saga.Compensated {
 					calls = append(calls, "flight:compensate")
 				}
 				require.Equal(t, calls, w.called("1"))

@@ -43,6 +43,7 @@ type agency struct {
 	cancelled map[string]bool     // by the key of the booking
 	sagas     map[*simtest.Node]*saga.Sagas[journey]
 	repeated  int
+	inDoubt   int // how often an operator has found a saga parked at its last step
 	branches  bool
 	reported  map[string]saga.Status // by the final action
 }
@@ -98,6 +99,9 @@ func (a *agency) open(n *simtest.Node, cl *cluster.Cluster) (err error) {
 			a.step("flight"), saga.Sleep[journey]("nap", 4*time.Second), a.step("hotel"), saga.Await[journey](permit, time.Minute, nil), a.step("car"),
 		},
 	}
+	// A car can't be cancelled, and its few attempts often leave the booking in doubt.
+	car := &cfg.Steps[4]
+	car.Compensate, car.Retry.Attempts = nil, 2
 	if a.branches {
 		a.addBranches(&cfg)
 	}
@@ -191,8 +195,8 @@ func (a *agency) ended(s *saga.Sagas[journey], id string, acknowledged bool) (sa
 		require.Equal(a.w.T(), want, a.booked[id])
 	case status == saga.Parked:
 		page, _ := s.List(ctx, saga.Query{Status: saga.Parked})
-		if slices.ContainsFunc(page.Sagas, func(i saga.Info) bool { return i.ID == id }) {
-			_ = s.Retry(ctx, id) // tried again in the next round
+		if i := slices.IndexFunc(page.Sagas, func(i saga.Info) bool { return i.ID == id }); i >= 0 {
+			_ = a.resolve(ctx, s, page.Sagas[i]) // tried again in the next round
 		}
 		fallthrough
 	default:
@@ -202,6 +206,21 @@ func (a *agency) ended(s *saga.Sagas[journey], id string, acknowledged bool) (sa
 		require.Equal(a.w.T(), status, a.reported[id], "the report of the saga %s", id)
 	}
 	return status, true
+}
+
+// resolve plays the operator of a parked saga. If a car is in doubt and isn't booked, the operator
+// makes the agency refuse a late request, and compensates the saga.
+func (a *agency) resolve(ctx context.Context, s *saga.Sagas[journey], parked saga.Info) error {
+	if !parked.InDoubt {
+		return s.Retry(ctx, parked.ID)
+	}
+	a.inDoubt++
+	car := "journey/" + parked.ID + "/car"
+	if slices.Contains(a.booked[parked.ID], car) {
+		return s.Retry(ctx, parked.ID)
+	}
+	a.cancelled[car] = true
+	return s.Compensate(ctx, parked.ID)
 }
 
 func TestEverySagaCompletesOrIsFullyCompensated(t *testing.T) {
@@ -230,7 +249,7 @@ func simulateJourneys(t *testing.T, branches bool) {
 		w.Until("all are up again", 5*time.Minute, w.AllUp(nodes...))
 		w.Until("the clients have ended", 10*time.Minute, done)
 
-		counts := map[saga.Status]int{}
+		counts, compensated := map[saga.Status]int{}, []string{}
 		for round, open := 0, slices.Sorted(maps.Keys(begun)); len(open) > 0; round++ {
 			require.Less(w.T(), round, 40, "these sagas don't end: %v", open)
 			w.Run(15 * time.Second)
@@ -238,6 +257,9 @@ func simulateJourneys(t *testing.T, branches bool) {
 				open = slices.DeleteFunc(open, func(id string) bool {
 					status, ended := a.ended(a.sagas[nodes[0]], id, begun[id])
 					counts[status]++
+					if status == saga.Compensated {
+						compensated = append(compensated, id)
+					}
 					return ended
 				})
 			})
@@ -246,8 +268,13 @@ func simulateJourneys(t *testing.T, branches bool) {
 			w.Sometimes("sagas "+string(status), counts[status])
 		}
 		w.Sometimes("repeated bookings", a.repeated)
+		w.Sometimes("sagas parked at their last step", a.inDoubt)
 		w.Until("no saga is in memory", 5*time.Minute, simtest.That(func() bool {
 			return !slices.ContainsFunc(nodes, func(n *simtest.Node) bool { return a.sagas[n].Stats().InMemory > 0 })
 		}))
+		w.Run(time.Minute) // so that late requests arrive
+		for _, id := range compensated {
+			require.Empty(w.T(), a.booked[id], "the saga %s was reported as compensated, but an action stands", id)
+		}
 	})
 }

@@ -295,7 +295,8 @@ func (d *desk) poll(c *simtest.Client, what string, within time.Duration, missin
 	}
 }
 
-// awaitResult waits until an order has finished, or a review has been deleted.
+// awaitResult waits until an order has finished, or a review has been deleted. It retries an order
+// that is parked at its last step.
 func (d *desk) awaitResult(c *simtest.Client, id string) (r result) {
 	d.poll(c, id+" has finished", 3*time.Minute, func(ctx context.Context, p *program) error {
 		sagas := p.sagas[typeOf(id)]
@@ -306,6 +307,9 @@ func (d *desk) awaitResult(c *simtest.Client, id string) (r result) {
 			return nil
 		case err != nil:
 			return err
+		case info.InDoubt:
+			d.cases["an order is parked at its last step"]++
+			return errors.Join(errors.New(info.Error), sagas.Retry(ctx, id))
 		case typeOf(id) == "review" || info.Status != saga.Completed && info.Status != saga.Compensated:
 			return fmt.Errorf("%+v", info.Info)
 		}
@@ -334,16 +338,15 @@ func (d *desk) checkResult(id string, r result) {
 		d.cases["a saga completes"]++
 		return
 	}
+	require.False(t, s.notified, "%s is compensated, although its last step may have had an effect: %s", id, r.cause)
 	switch {
 	case strings.Contains(r.cause, errRefused.Error()) && r.state.Refused != "":
 		d.cases["a permanent error aborts a saga"]++
 	case strings.Contains(r.cause, saga.ErrCancelled.Error()) && d.cancelled[id]:
 		d.cases["a cancellation aborts a saga"]++
 	case strings.Contains(r.cause, saga.ErrDeadline.Error()) && typeOf(id) == "order":
-		require.False(t, s.notified, "%s has missed its deadline, although the latest attempt of its last step has succeeded", id)
 		d.cases["a deadline aborts a saga"]++
 	case strings.Contains(r.cause, "LimitTimeout") && d.limitTimeout > 0:
-		require.False(t, s.notified, "%s has given up its wait for a permit, although the latest attempt of its last step has succeeded", id)
 		d.cases["a LimitTimeout aborts a saga"]++
 	default:
 		d.w.Failf("%s is %s without a reason: %s", id, r.status, r.cause)

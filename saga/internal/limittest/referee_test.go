@@ -51,7 +51,7 @@ type record struct {
 	// compensated contains the key of each action whose compensation has begun. The value is true
 	// once the compensation has succeeded.
 	compensated map[string]bool
-	// notified is set if the saga is an order, and the latest call of its last step has succeeded.
+	// notified is set if the saga is an order, and a call of its last step may have had an effect.
 	notified bool
 	// final holds the outcome, cause and state that the final action of a review has received. It is
 	// nil until that action has run.
@@ -144,7 +144,7 @@ func (r *referee) begin(c *providerCall) {
 	case r.stored[c.Key] != "":
 		r.w.Failf("%s runs again, although its result is stored", c.Key)
 	case strings.HasSuffix(c.Key, "/notify"):
-		s.notified = false
+		s.notified = c.state.Refused == ""
 	case c.Outcome == "":
 		s.effects = append(s.effects, c.ActionKey)
 	}
@@ -154,13 +154,8 @@ func (r *referee) begin(c *providerCall) {
 func (r *referee) end(c *providerCall, err error) {
 	r.w.Note("%s ends on %v: %v", c.Key, c.machine, err)
 	r.open = slices.DeleteFunc(r.open, func(open *providerCall) bool { return open == c })
-	s := r.records[c.ID]
-	switch {
-	case err != nil || !r.counts(c):
-	case strings.HasSuffix(c.Key, ":compensate"):
-		s.compensated[c.ActionKey] = true
-	case strings.HasSuffix(c.Key, "/notify"):
-		s.notified = true
+	if err == nil && r.counts(c) && strings.HasSuffix(c.Key, ":compensate") {
+		r.records[c.ID].compensated[c.ActionKey] = true
 	}
 }
 
@@ -323,7 +318,7 @@ func (r *referee) reportCases() {
 		"Total is reached": 0, "PerKey is reached": 0, "Starts is reached": 0, "a replaced process has a call": 0,
 		"a saga refuses a grant": 0, "a step is compensated after some of its branches": 0, "a saga completes": 0,
 		"a permanent error aborts a saga": 0, "a cancellation aborts a saga": 0, "a deadline aborts a saga": 0,
-		"a LimitTimeout aborts a saga": 0, sharedAppend: 0,
+		"a LimitTimeout aborts a saga": 0, "an order is parked at its last step": 0, sharedAppend: 0,
 	}
 	maps.Copy(counts, r.cases)
 	for what, times := range counts {

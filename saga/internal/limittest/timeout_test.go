@@ -147,8 +147,51 @@ func TestALimitTimeoutEndsTheWaitOfARetryAfterTheDeadline(t *testing.T) {
 		require.NoError(t, o.node.System().Stop(t.Context()))
 		time.Sleep(time.Minute)
 		o.node.Restart()
-		o.awaitTimeout(time.Minute, "a")
+		o.awaitStatus(time.Minute, saga.Parked, "a")
+		require.Contains(t, o.info("a").Error, "LimitTimeout")
 	})
+}
+
+func TestTheEndOfAWaitForAPermitParksALastStepOnlyAfterAnAttempt(t *testing.T) {
+	for _, end := range []string{"LimitTimeout", "deadline", "cancelled"} {
+		t.Run(end, func(t *testing.T) {
+			o := &office{cfg: saga.LimitConfig{Starts: 1, Period: time.Hour}}
+			o.edit = func(call *saga.Step[job]) {
+				call.Compensate = nil
+				if end == "LimitTimeout" {
+					withLimitTimeout(call)
+				}
+			}
+			if end == "deadline" {
+				o.sagaCfg.Deadline = time.Minute
+			}
+			runOffice(t, o, func(t *testing.T) {
+				o.answerWith(func(context.Context, saga.Call) error { return errors.New("try again") })
+				o.begin("attempted")
+				o.until("the attempt has failed", soon, func() bool { return o.info("attempted").Failures == 1 })
+				o.begin("queued")
+				o.awaitUse(soon, 0, 2)
+				if end == "deadline" {
+					// The retry was due in time, so it may wait for its permit beyond the deadline.
+					o.awaitStatus(2*time.Minute, saga.Compensated, "queued")
+					time.Sleep(time.Hour)
+				}
+				if end == "cancelled" {
+					require.ErrorIs(t, o.jobs.Cancel(t.Context(), "attempted", ""), saga.ErrStatus)
+					require.NoError(t, o.jobs.Cancel(t.Context(), "queued", ""))
+				}
+				o.awaitStatus(2*time.Minute, saga.Parked, "attempted")
+				o.awaitStatus(2*time.Minute, saga.Compensated, "queued")
+				require.Contains(t, o.info("attempted").Error, end)
+				o.awaitUse(soon, 0, 0)
+
+				o.answerWith(nil)
+				require.NoError(t, o.jobs.Retry(t.Context(), "attempted"))
+				time.Sleep(time.Hour)
+				o.awaitStatus(2*time.Minute, saga.Completed, "attempted")
+			})
+		})
+	}
 }
 
 func TestANewLimitTimeoutAppliesToWaitingSagasAtTheirNextCheck(t *testing.T) {
@@ -188,10 +231,11 @@ func TestADeadlineAtALimitedStepLogsAdviceOnLimitTimeout(t *testing.T) {
 	for name, c := range map[string]struct {
 		arrange func(*office)
 		waits   bool // the saga never receives a permit
+		parks   bool
 		want    int
 	}{
 		"during the call":                 {arrange: func(*office) {}, want: 1},
-		"during an irreversible last one": {arrange: (*office).lastStep, want: 1},
+		"during an irreversible last one": {arrange: (*office).lastStep, parks: true, want: 1},
 		"in the queue":                    {arrange: func(*office) {}, waits: true, want: 1},
 		"not without a limit":             {arrange: func(o *office) { o.unused = true }},
 	} {
@@ -206,7 +250,7 @@ func TestADeadlineAtALimitedStepLogsAdviceOnLimitTimeout(t *testing.T) {
 				o.begin("first")
 				o.awaitStatus(soon, saga.Completed, "first")
 				o.begin("late")
-				o.awaitStatus(soon, saga.Compensated, "late")
+				o.awaitStatus(soon, map[bool]saga.Status{false: saga.Compensated, true: saga.Parked}[c.parks], "late")
 				require.Equal(t, c.want, o.logs.Count(adviceOnLimitTimeout))
 				fullWait := testkit.LogPattern{Level: zerolog.WarnLevel, Fields: map[string]string{"waited": "10s"}}
 				require.Equal(t, c.waits, o.logs.Count(fullWait) == 1)
