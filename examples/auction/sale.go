@@ -29,11 +29,12 @@ type house struct {
 	db       *sql.DB
 }
 
+// settlement returns the steps of a sale. A payment can't be taken back from the seller, so it must be
+// the last step: a saga that doesn't learn its outcome is then parked, instead of refunding the buyer.
 func (h *house) settlement() []saga.Step[Sale] {
 	return []saga.Step[Sale]{
 		{Name: "capture", Do: h.capture, Compensate: h.refund},
 		{Name: "pay", Do: h.pay},
-		{Name: "rank", Do: h.rank},
 	}
 }
 
@@ -57,15 +58,15 @@ func (h *house) pay(ctx context.Context, call saga.Call, s *Sale) error {
 	return err
 }
 
-func (h *house) rank(ctx context.Context, call saga.Call, s *Sale) error {
-	_, err := actor.Call(ctx, h.board, Score{Buyer: s.Best.Bidder, Cents: s.Best.Cents, Key: call.Key})
-	return err
-}
-
-func (h *house) conclude(ctx context.Context, call saga.Call, _ *Sale) error {
-	status := "settled"
-	if call.Outcome != saga.Completed {
-		status = "void"
+// conclude is the saga's final action. It updates the leaderboard, because a failure to do so must
+// not undo the sale.
+func (h *house) conclude(ctx context.Context, call saga.Call, s *Sale) error {
+	status := "void"
+	if call.Outcome == saga.Completed {
+		status = "settled"
+		if _, err := actor.Call(ctx, h.board, Score{Buyer: s.Best.Bidder, Cents: s.Best.Cents, Key: call.Key}); err != nil {
+			return err
+		}
 	}
 	_, err := actor.Call(ctx, h.auctions.Ref(call.ID), Conclude{Status: status})
 	return err
