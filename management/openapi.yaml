@@ -451,7 +451,7 @@ paths:
         "200": {description: The saga, content: {application/json: {schema: {$ref: "#/components/schemas/SagaDetails"}}}}
         default: {$ref: "#/components/responses/problem"}
     put:
-      summary: Retries or skips the step of a parked saga, cancels a saga, or deletes a finished one
+      summary: Retries or skips the step of a parked saga, compensates a parked saga, cancels a saga, or deletes a finished one
       requestBody: {$ref: "#/components/requestBodies/saga"}
       responses:
         "200": {description: The saga after the change was stored, content: {application/json: {schema: {$ref: "#/components/schemas/Saga"}}}}
@@ -647,7 +647,7 @@ components:
             type: object
             required: [operation]
             properties:
-              operation: {type: string, enum: [Retry, Skip, Cancel, Delete]}
+              operation: {type: string, enum: [Retry, Skip, Compensate, Cancel, Delete]}
               step: {type: string, description: "For Skip: the step at which the saga is parked"}
               reason: {type: string, description: "For Cancel: a text that is stored with the saga"}
           example: {operation: Retry}
@@ -1236,6 +1236,7 @@ components:
         failures: {type: integer, description: Failed attempts of the current step}
         error: {type: string, description: "The error of the last attempt, or why the saga is parked or unreadable"}
         incompatible: {type: boolean, description: Whether the saga is parked because the release can't continue it}
+        inDoubt: {type: boolean, description: "Whether the saga is parked, and its last step has no compensation and may have taken effect"}
         cause: {type: string, description: Why the saga is or was compensated}
         started: {type: string}
         updated: {type: string}

@@ -136,8 +136,8 @@ func (h sagasHandler) get(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// change retries, cancels or deletes a saga, or skips its current step. It responds with the saga's
-// status after the change.
+// change retries, compensates, cancels or deletes a saga, or skips its current step. It responds with
+// the saga's status after the change.
 func (h sagasHandler) change(w http.ResponseWriter, r *http.Request) {
 	h.serve(w, r, func(ctx context.Context, t *saga.Type, id string) (_ any, err error) {
 		switch operation := strings.ToLower(r.FormValue("operation")); {
@@ -149,12 +149,14 @@ func (h sagasHandler) change(w http.ResponseWriter, r *http.Request) {
 			err = badSagaRequest("name the step at which the saga is parked with step=, so that a repeated request can't skip another step")
 		case operation == "skip":
 			err = t.SkipStep(ctx, id, r.FormValue("step"))
+		case operation == "compensate":
+			err = t.Compensate(ctx, id)
 		case operation == "cancel":
 			err = t.Cancel(ctx, id, cmp.Or(r.FormValue("reason"), "by an operator"))
 		case operation == "delete":
 			return adminapi.Saga{Type: t.Name(), ID: id, Status: adminapi.SagaDeleted}, t.Delete(ctx, id)
 		default:
-			err = badSagaRequest("operation not supported: choose Retry, Skip, Cancel or Delete")
+			err = badSagaRequest("operation not supported: choose Retry, Skip, Compensate, Cancel or Delete")
 		}
 		if err != nil {
 			return nil, err
@@ -280,7 +282,7 @@ func (h sagasHandler) shownState(ctx context.Context, t *saga.Type, stored json.
 func sagaOf(t *saga.Type, i saga.Info) adminapi.Saga {
 	return adminapi.Saga{
 		Type: t.Name(), ID: i.ID, Status: cmp.Or(string(i.Status), adminapi.SagaUnreadable), Step: i.Step, Failures: i.Failures, Error: i.Error,
-		Incompatible: i.Incompatible, Cause: i.Cause, Started: i.Started.UTC(), Updated: i.Updated.UTC(), Wake: i.Wake.UTC(),
+		Incompatible: i.Incompatible, InDoubt: i.InDoubt, Cause: i.Cause, Started: i.Started.UTC(), Updated: i.Updated.UTC(), Wake: i.Wake.UTC(),
 		Deadline: i.Deadline.UTC(), Limit: i.Limit,
 	}
 }

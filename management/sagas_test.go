@@ -126,6 +126,28 @@ func TestThePathOfABranchingSagaIsShown(t *testing.T) {
 	})
 }
 
+func TestASagaWhoseLastStepIsInDoubtIsCompensatedButNotCancelled(t *testing.T) {
+	inClusterWith(t, withWrites, func(t *testing.T, nodes []*node) {
+		const path = "/api/v1/sagas/charges/1"
+		charge := saga.Step[int]{Name: "charge", Do: func(context.Context, saga.Call, *int) error { return errors.New("no answer") }}
+		charge.Retry.Attempts = 1
+		charges, err := saga.Start(nodes[0].cl, saga.Config[int]{
+			Name: "charges", Journal: persistence.NewMemory(), Reminders: &reminder.Memory{}, Steps: []saga.Step[int]{charge},
+		})
+		require.NoError(t, err)
+		_, err = charges.Run(t.Context(), "1", 0)
+		require.ErrorIs(t, err, saga.ErrParked)
+
+		n := nodes[1]
+		require.True(t, get[adminapi.SagaDetails](n, path).InDoubt)
+		n.refusesPut(409, "the last step may have taken effect", path+"?operation=Cancel")
+		after := put[adminapi.Saga](n, path+"?operation=Compensate")
+		require.Equal(t, "compensated", after.Status)
+		require.False(t, after.InDoubt)
+		n.refusesPut(409, "the saga is compensated", path+"?operation=Compensate")
+	})
+}
+
 func TestSagasAreOperatedThroughANodeThatDoesNotRunThem(t *testing.T) {
 	inClusterWith(t, withWrites, func(t *testing.T, nodes []*node) {
 		const id = "shop/17 ü?%2F/"
@@ -144,7 +166,7 @@ func TestSagasAreOperatedThroughANodeThatDoesNotRunThem(t *testing.T) {
 		time.Sleep(time.Second)
 		n.refusesPut(409, `parked at the step \"reserve\"`, path+"?operation=Skip&step=charge")
 		n.refusesPut(400, "with step=", path+"?operation=Skip")
-		n.refusesPut(400, "choose Retry, Skip, Cancel or Delete", path+"?operation=Stop")
+		n.refusesPut(400, "choose Retry, Skip, Compensate, Cancel or Delete", path+"?operation=Stop")
 		n.refusesPut(409, "the saga is parked", path+"?operation=Delete")
 		n.refusesPut(409, "the saga is waiting", "/api/v1/sagas/checkout/18?operation=Retry")
 		n.refusesPut(404, "no such saga", "/api/v1/sagas/checkout/19?operation=Cancel")

@@ -81,6 +81,7 @@ func clusterCommands() []command {
 		{"saga show", "TYPE ID", "show one saga, with its state and its latest events", "", sagaShow},
 		{"saga retry", "TYPE ID", "retry the step at which a saga is parked, and reset its count of attempts", "", sagaRetry},
 		{"saga skip", "TYPE ID STEP", "continue a parked saga after STEP, which you have dealt with by other means", "yes", sagaSkip},
+		{"saga compensate", "TYPE ID", "compensate the steps of a parked saga, once you know that its last step had no effect", "yes", sagaCompensate},
 		{"saga cancel", "TYPE ID [REASON]", "compensate the steps of a saga that hasn't completed", "yes", sagaCancel},
 		{"saga delete", "TYPE ID", "delete the events of a completed or compensated saga", "yes", sagaDelete},
 	}

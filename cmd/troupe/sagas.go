@@ -130,6 +130,13 @@ func sagaSkip(c *call, args []string) error {
 	return c.changeSaga(args, url.Values{"operation": {"Skip"}, "step": {args[2]}})
 }
 
+func sagaCompensate(c *call, args []string) error {
+	if !c.yes {
+		return usage("%s %s would compensate its steps, and any effect of its last step would remain. If you mean it, add -yes", args[0], args[1])
+	}
+	return c.changeSaga(args, url.Values{"operation": {"Compensate"}})
+}
+
 func sagaCancel(c *call, args []string) error {
 	if !c.yes {
 		return usage("%s %s would compensate its steps, and never complete. If you mean it, add -yes", args[0], args[1])

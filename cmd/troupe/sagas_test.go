@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -38,6 +40,32 @@ func (s *shop) startCheckouts() {
 		require.NoError(s.t, checkouts.Begin(s.t.Context(), id, purchase{item}))
 	}
 	time.Sleep(11 * time.Second) // until the parked sagas are counted
+}
+
+// startOrders starts a saga that is parked because its last step gets no answer.
+func (s *shop) startOrders() {
+	s.t.Helper()
+	nothing := func(context.Context, saga.Call, *purchase) error { return nil }
+	charge := func(context.Context, saga.Call, *purchase) error { return errors.New("no answer") }
+	orders, err := saga.Start(s.nodes[0], saga.Config[purchase]{
+		Name: "order", Journal: persistence.NewMemory(), Reminders: &reminder.Memory{}, Sharding: sharding.Config[any]{Shards: 1},
+		Steps: []saga.Step[purchase]{{Name: "reserve", Do: nothing, Compensate: nothing}, {Name: "charge", Do: charge, Retry: saga.Retry{Attempts: 1}}},
+	})
+	require.NoError(s.t, err)
+	_, err = orders.Run(s.t.Context(), "7", purchase{"pen"})
+	require.ErrorIs(s.t, err, saga.ErrParked)
+}
+
+func TestASagaWhoseLastStepIsInDoubtIsCompensatedButNotCancelled(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		s.startOrders()
+		require.Contains(t, enter(s.managements, "troupe saga cancel order 7 -yes"), "compensate the saga if it hasn't")
+		require.Contains(t, enter(s.managements, "troupe saga compensate order 7"), "any effect of its last step would remain. If you mean it, add -yes")
+		require.Contains(t, enter(s.managements, "troupe saga show order 7"), "status  parked")
+		require.Contains(t, enter(s.managements, "troupe saga compensate order 7 -yes"), "an operator has compensated the parked saga")
+		synctest.Wait()
+		require.Contains(t, enter(s.managements, "troupe saga compensate order 7 -yes"), "the saga is compensated")
+	})
 }
 
 // openDesk adds a node with a limit. Two sagas hold its permits, and two have waited for 40 s.

@@ -54,7 +54,7 @@ var workRules = []rule{
 			}
 			return s.Behind.Round(time.Minute).String()
 		})},
-	{"sagas-parked", false, "troupe saga list TYPE parked shows why; fix the cause, then run troupe saga retry or skip",
+	{"sagas-parked", false, "troupe saga list TYPE parked shows why; fix the cause, then run troupe saga retry, skip or compensate",
 		func(f *facts) string {
 			return nonZero("sagas are parked", f.work.parkedSagas)
 		}},

@@ -53,7 +53,8 @@ type Saga struct {
 	Failures     int       `json:"failures,omitempty"`
 	Error        string    `json:"error,omitempty"`
 	Incompatible bool      `json:"incompatible,omitempty"`
-	Cause        string    `json:"cause,omitempty"` // failure that made the saga start compensating
+	InDoubt      bool      `json:"inDoubt,omitempty"` // parked while its last step may have taken effect
+	Cause        string    `json:"cause,omitempty"`   // failure that made the saga start compensating
 	Started      time.Time `json:"started,omitzero"`
 	Updated      time.Time `json:"updated,omitzero"`
 	Wake         time.Time `json:"wake,omitzero"`

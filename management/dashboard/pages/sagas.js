@@ -89,7 +89,8 @@ function actions(saga, context) {
 	const offered = [
 		parked && button("Retry", { operation: "Retry" }),
 		parked && saga.step && button("Skip step", { operation: "Skip", step: saga.step }, `Continue ${name} as if step ${saga.step}, or its compensation, had been carried out?`),
-		!saga.cause && saga.status !== "completed" && button("Cancel saga", { operation: "Cancel" }, `Compensate the steps of ${name}? It will never complete.`),
+		saga.inDoubt && button("Compensate", { operation: "Compensate" }, `Compensate the steps of ${name}? If its last step has taken effect, that effect remains.`),
+		!saga.inDoubt && !saga.cause && saga.status !== "completed" && button("Cancel saga", { operation: "Cancel" }, `Compensate the steps of ${name}? It will never complete.`),
 	].filter(Boolean);
 	if (offered.length === 0) return null;
 	return saga.writes ? h("div", { class: "row" }, offered) : h("p", { class: "soft" }, "Changes need Writes in management.Config.");

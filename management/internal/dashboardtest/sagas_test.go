@@ -77,6 +77,31 @@ func TestSagasAreRetriedSkippedAndCancelled(t *testing.T) {
 	b.quiet()
 }
 
+func TestASagaWhoseLastStepIsInDoubtIsCompensated(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "10.0.0.1")
+	nothing := func(context.Context, saga.Call, *purchase) error { return nil }
+	charge := func(context.Context, saga.Call, *purchase) error { return errors.New("the bank doesn't answer") }
+	checkouts, err := saga.Start(s.nodes["10.0.0.1"], saga.Config[purchase]{
+		Name: "checkout", Journal: persistence.NewMemory(), Reminders: &reminder.Memory{}, Sharding: sharding.Config[any]{Role: "checkout", Shards: 2},
+		Steps: []saga.Step[purchase]{{Name: "reserve", Do: nothing, Compensate: nothing}, {Name: "charge", Do: charge, Retry: saga.Retry{Attempts: 1}}},
+	})
+	require.NoError(t, err)
+	_, err = checkouts.Run(t.Context(), "17", purchase{"piano", 900})
+	require.ErrorIs(t, err, saga.ErrParked)
+
+	b := newBrowser(t)
+	b.size(1400, 800)
+	b.signIn(s.url + "/dashboard/#sagas?status=parked&id=17")
+	b.sees(soon, "may have taken effect", "Skip step", "Compensate")
+	b.picture("sagas-in-doubt")
+	require.False(t, result(b, chromedp.Evaluate[bool](`Boolean(document.querySelector("button[name=Cancel]"))`)), "a cancellation would be refused")
+	result(b, chromedp.Evaluate[bool]("Boolean(window.confirm = () => true)"))
+	b.run(press("button[name=Compensate]"))
+	b.sees(soon, "an operator has compensated the parked saga", "No saga is parked.")
+	b.quiet()
+}
+
 func TestLimitsAreShownWithTheSagasThatWaitForThem(t *testing.T) {
 	t.Parallel()
 	s, desk := newShop(t, "10.0.0.1"), outboxtest.NewDesk()
