@@ -54,8 +54,8 @@
 //   - An attempt of a step with a [Limit] runs only while its saga holds a permit, and every permit
 //     returns, whatever happens to the saga.
 //   - A branch of [All] whose result is stored never runs again. The step's compensation begins only
-//     after all its branches on that node have returned. If a release lacks such a branch, the saga
-//     is parked instead of compensating the step; [All] lists the exceptions.
+//     after all its branches on that node have returned. If a release lacks a branch that has begun,
+//     the saga is parked instead of compensating the step.
 //
 // A saga is "branching" if any step has a condition or names a successor, or if there is a final
 // action. All other sagas are "linear". Branching sagas have these further guarantees:
@@ -119,7 +119,8 @@ package saga
 // bookkeeping records between its events, or even before its first event; see durable.go.
 //
 // A step with a limit exchanges durable messages with the limit's entity; see ticket.go. An attempt
-// with parallel branches stores their results while it is still running; see fanout.go.
+// with parallel branches stores their results while it is still running, and their names before it
+// first runs them; see fanout.go.
 //
 // An entity's state needs no lock. The sagas of one type on a node share the types local, limiter
 // and failing, each of which has its own mutex.

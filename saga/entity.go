@@ -368,11 +368,13 @@ func (e *entity) tryStep(ctx *actor.Context) []event {
 	case err == nil && e.parking != "":
 		return []event{{Kind: eventResumed, Step: step.Name}}
 	case err == nil:
-		events, admitted := e.admit(t)
-		if admitted {
-			e.begin(ctx, t)
+		if events, admitted := e.admit(t); !admitted {
+			return events
 		}
-		return events
+		if events := e.unrecordedBranches(t.fanOut); events != nil {
+			return events
+		}
+		e.begin(ctx, t)
 	case e.parking == "":
 		return []event{{Kind: eventIncompatible, Step: step.Name, Failure: e.failureOf(incompatibility(err)), InDoubt: e.doubt}}
 	}

@@ -37,6 +37,8 @@ type event struct {
 	Ticket *ticketRecord `msgpack:"ticket,omitempty"`
 	// Branch is set in an eventBranchDone.
 	Branch *branchRecord `msgpack:"branch,omitempty"`
+	// Begun holds the names of the branches in an eventBranchesBegun.
+	Begun []string `msgpack:"begun,omitempty"`
 
 	// Only branching sagas have the following fields.
 
@@ -123,6 +125,9 @@ const (
 	// eventBranchDone records the result of a parallel branch. Releases before 0.8 ignore it, but
 	// they park the saga, because they have no step of the kind kindParallel.
 	eventBranchDone eventKind = "branch-done"
+	// eventBranchesBegun names parallel branches before they first run, so that a release that lacks
+	// one of them doesn't compensate their step. Release 0.10 ignores it.
+	eventBranchesBegun eventKind = "branches-begun"
 )
 
 // The event kinds that only branching sagas store. Most are a prefixed variant of a linear saga's

@@ -44,6 +44,16 @@ func TestAResultOfRelease08DoesNotRequireItsBranch(t *testing.T) {
 	require.NoError(t, err, "the program may have removed the branch before Inactive existed")
 }
 
+func TestTheNamesOfBegunBranchesKeepTheirStoredForm(t *testing.T) {
+	reg := codec.NewRegistry()
+	require.NoError(t, Register(reg))
+	const stored = "\x83\xa4kind\xaebranches-begun\xa4step\xa4book\xa5begun\x91\xa3car"
+	begun, err := reg.Decode(codec.Scope{}, "troupe.saga.Event.v1", []byte(stored))
+	require.NoError(t, err)
+	p := progress{}.evolve(event{Kind: eventStarted, Plan: []planned{{Name: "book", Kind: kindParallel, Compensates: true}}})
+	require.Equal(t, []string{"car"}, p.evolve(begun.(event)).branchesBegun())
+}
+
 // Commit 0e9df265 first stored these commands, in the histories of the entities that send them.
 func TestTheCommandsOfDurableMessagesKeepTheirStoredForm(t *testing.T) {
 	reg := codec.NewRegistry()

@@ -48,6 +48,15 @@ func newFanOut(branches []branch, p progress, state *loaded) (*fanOut, error) {
 			}
 		}
 	}
+	if !p.undoing() {
+		return f, nil
+	}
+	for _, name := range p.branchesBegun() {
+		if !slices.ContainsFunc(branches, func(b branch) bool { return b.name == name }) {
+			return nil, fmt.Errorf("the step %q has no branch %q, which may have had an effect; declare that branch again as Inactive, and undo it in the step's compensation",
+				p.step().Name, name)
+		}
+	}
 	return f, nil
 }
 
@@ -164,6 +173,26 @@ func (e *entity) runningBranches() *fanOut {
 		return nil
 	}
 	return e.attempt.fanOut
+}
+
+// unrecordedBranches returns the event to store before an attempt runs the branches of f, or nil if
+// none is needed. f may be nil. A branch that fails or is interrupted stores no result, so only this
+// event shows that the step's compensation has to undo it.
+func (p progress) unrecordedBranches(f *fanOut) []event {
+	if f == nil || !p.step().Compensates {
+		return nil
+	}
+	var names []string
+	recorded := p.branchesBegun()
+	for _, b := range f.branches {
+		if !b.inactive && !slices.Contains(recorded, b.name) {
+			names = append(names, b.name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return []event{{Kind: eventBranchesBegun, Step: p.step().Name, Begun: names}}
 }
 
 // unstoredResults returns an event for each result in f that the saga hasn't stored. f may be nil.

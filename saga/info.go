@@ -101,7 +101,7 @@ const historyMax = 200
 func (t *Type) Inspect(ctx context.Context, id string) (Details, error) {
 	var history []Event
 	p, err := t.read(ctx, id, func(e event) {
-		if !e.Mirror {
+		if !e.Mirror && e.Kind != eventBranchesBegun {
 			history = append(history[max(0, len(history)+1-historyMax):], Event{e.At, e.shownKind(), e.shownStep(), e.Failure.text()})
 		}
 	})

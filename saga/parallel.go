@@ -29,11 +29,10 @@ import (
 // at most a second for its cancelled branches, and can't wait for those of a frozen process. If
 // the step is the last one and has no compensation, even a Permanent error therefore parks the saga.
 //
-// A new release may add a branch. If a release lacks a branch whose result is stored, it parks a saga
-// that must finish or compensate this step; see [BranchOf].Inactive. There are two exceptions, in
-// which the compensation runs anyway: a removed branch that has begun but stored no result, and a
-// finished step whose results Troupe 0.8 has stored. To replace an ordinary step with All, give the
-// new step another name.
+// A new release may add a branch. A release that lacks a branch parks the sagas that must apply its
+// stored result, or must compensate a step in which it has begun; see [BranchOf].Inactive. Of the
+// branches that ran before Troupe 0.11, a compensation requires only those whose results Troupe 0.9
+// or 0.10 has stored. To replace an ordinary step with All, give the new step another name.
 func All[S any](name string, branches ...BranchOf[S]) Step[S] {
 	s := Step[S]{Name: name, waiting: waiting{kind: kindParallel}}
 	for _, b := range branches {
@@ -153,10 +152,19 @@ type branchResult struct {
 	previous *branchResult
 }
 
-// withBranches returns p with the list of results changed according to e, an event of the current
+// begunBranches is an entry in the immutable list of the branches that a saga has begun, newest first.
+type begunBranches struct {
+	names    []string
+	visit    string // the label of the step's visit
+	previous *begunBranches
+}
+
+// withBranches returns p with the lists of branches changed according to e, an event of the current
 // step.
 func (p progress) withBranches(e event) progress {
 	switch {
+	case e.Kind == eventBranchesBegun:
+		p.begun = &begunBranches{e.Begun, p.label(), p.begun}
 	case e.Kind == eventBranchDone && e.Branch != nil:
 		p.results = &branchResult{*e.Branch, p.label(), p.results}
 	case (e.Kind == eventDone || e.Kind == pathDone) && !e.Mirror:
@@ -184,6 +192,19 @@ func (p progress) branchResults() (results []branchRecord) {
 		}
 	}
 	return results
+}
+
+// branchesBegun returns the names of the current step's branches that may have run.
+func (p progress) branchesBegun() (names []string) {
+	visit := p.label()
+	for b := p.begun; b != nil; b = b.previous {
+		if b.visit == visit {
+			names = append(names, b.names...)
+		} else if names != nil || !p.reversed { // only a compensation returns to an earlier visit
+			break
+		}
+	}
+	return names
 }
 
 func (p progress) succeededBranches() BranchNames {

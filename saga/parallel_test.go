@@ -241,6 +241,50 @@ func TestACompensationWaitsForAReleaseThatHasEachSuccessfulBranch(t *testing.T) 
 	}
 }
 
+func TestACompensationWaitsForAReleaseThatHasEachBranchInDoubt(t *testing.T) {
+	for name, c := range map[string]struct{ loops, added bool }{"linear": {}, "branching": {loops: true}, "added during the step": {added: true}} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				n, wait := w.Start("a:1")[0], awaitVisa(0)
+				if c.loops {
+					wait.Next = "book"
+				}
+				w.hang("1/book.flight")
+				w.hang("1/book.car")
+				require.NoError(t, w.host(n, w.withCar(c.added), wait).Begin(t.Context(), "1", trip{}))
+				w.awaitCall("1", "book.flight")
+				if c.added {
+					replace(w, &n, w.withCar(false), wait)
+				}
+				w.awaitCall("1", "book.car")
+				w.fail("1/book.flight", nil)
+
+				s := replace(w, &n, w.booking("flight"), wait)
+				w.awaitStatus(s.Type, "1", saga.Waiting)
+				require.NoError(t, s.Cancel(t.Context(), "1", "no need"))
+				w.awaitStatus(s.Type, "1", saga.Parked)
+				require.Regexp(t, `has no branch "car", which may have had an effect.*Inactive`, w.inspect(s.Type, "1").Error)
+				require.NotContains(t, w.called("1"), "book:compensate")
+
+				_, err := replace(w, &n, w.withCar(true), wait).Wait(t.Context(), "1")
+				require.ErrorIs(t, err, saga.ErrCancelled)
+				require.Contains(t, w.called("1"), "book:compensate")
+			})
+		})
+	}
+}
+
+func TestABranchThatWasRemovedBeforeItBeganParksNoSaga(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		n := w.Start("a:1")[0]
+		require.NoError(t, w.host(n, awaitVisa(0), w.withCar(false)).Begin(t.Context(), "1", trip{}))
+		s := replace(w, &n, awaitVisa(0), w.booking("flight"))
+		w.fail("1/book.flight", saga.Permanent(errFull))
+		require.NoError(t, saga.Send(t.Context(), s, "1", visa, "granted"))
+		w.awaitStatus(s.Type, "1", saga.Compensated)
+	})
+}
+
 func TestARemovedBranchParksOnlySagasThatMustUndoIt(t *testing.T) {
 	run(t, func(t *testing.T, w *world) {
 		n := w.Start("a:1")[0]

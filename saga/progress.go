@@ -16,7 +16,8 @@ type progress struct {
 	// signals holds the values that a linear saga has received, by signal name. A value becomes nil
 	// once its step has consumed it.
 	signals map[string][]byte
-	results *branchResult // the parallel branches that have succeeded
+	results *branchResult  // the parallel branches that have succeeded
+	begun   *begunBranches // the parallel branches that may have run
 
 	// omittable names the fields of the application's state that were tagged omitempty or omitzero
 	// when the saga began.
@@ -82,7 +83,7 @@ func (p progress) apply(e event) progress {
 	if e.Ticket != nil {
 		return p.applyTicket(e)
 	}
-	if e.Branch != nil || p.results != nil {
+	if e.Branch != nil || e.Begun != nil || p.results != nil {
 		p = p.withBranches(e)
 	}
 	if p.path != nil || e.Kind == eventStarted && e.Route != nil {
