@@ -9,6 +9,11 @@ var saga = area{
 		new:    `if e.attempt == nil || e.exists() {`,
 		breaks: "a saga is compensated although its irreversible last step has succeeded",
 	}, {
+		name: "doubtful-last-step-is-undone", file: "saga/attempt.go",
+		old:    `if !e.lastActionMayStand(inDoubt) {`,
+		new:    `if !e.lastActionMayStand(inDoubt && e.failures > 0) {`,
+		breaks: "a saga is compensated although the interrupted attempt of its last step may have taken effect",
+	}, {
 		name: "stop-counts-as-an-attempt", file: "saga/attempt.go",
 		old:    `&& e.failedByStop(r) {`,
 		new:    `&& e.failedByStop(result{}) {`,
