@@ -102,9 +102,24 @@ func (j journal) dump() string {
 	script = strings.ReplaceAll(script[strings.Index(script, "CREATE TABLE"):], `"`+j.keyspace+`".troupe_`, "@")
 	script = regexp.MustCompile(`ID = \S+\s+AND `).ReplaceAllString(script, "")
 	for _, table := range regexp.MustCompile(`@(\w+)`).FindAllStringSubmatch(script, -1) {
-		script += strings.Join(j.dumpTable(table[1]), "")
+		script += strings.Join(j.dumpSettled(table[1]), "")
 	}
 	return script
+}
+
+// dumpSettled repeats [journal.dumpTable] until the table hasn't changed meanwhile. That method reads one
+// column at a time, so a heartbeat of the open log could otherwise tear a row into cells of two
+// writes. No real database holds such a row, and readers can't remove it.
+func (j journal) dumpSettled(table string) []string {
+	last := j.dumpTable(table)
+	for tries := 0; ; tries++ {
+		again := j.dumpTable(table)
+		if slices.Equal(last, again) {
+			return again
+		}
+		require.Less(j.t, tries, 100, "the table %s keeps changing", table)
+		last = again
+	}
 }
 
 // dumpTable returns a statement for each cell, or for each row of a table that has only keys.
