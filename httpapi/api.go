@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -77,6 +78,7 @@ type service struct {
 	operationIDs        []string // names of the routes so far
 	mistakes            []error  // errors of the declarations so far
 	routes              []*route // the routes so far
+	sendsETags          bool     // whether any route has the option ETag
 	finished            bool     // whether the function that declares the routes has returned
 }
 
@@ -102,8 +104,27 @@ func Mount(n *troupe.Node, mux *http.ServeMux, cfg Config, declare func(api *API
 		return err
 	}
 	shareSpellings(s.routes)
+	s.checkLateRegistrations()
 	n.OnHTTPOverload(s.refuseOverload)
 	return nil
+}
+
+// checkLateRegistrations repeats checkEncoding, once the node is Up, for the commands that the program
+// hasn't registered yet. An error then stops the node.
+func (s *service) checkLateRegistrations() {
+	for _, rt := range s.routes {
+		if _, err := s.node.System().Registry().OfType(rt.input.typ); err == nil || rt.target.protocol == nil {
+			continue
+		}
+		// OnUp fails only after the setup function has returned, and so after the registrations.
+		_ = s.node.OnUp(func(context.Context) (err error) {
+			defer recoverAsError(&err)
+			if err := rt.checkEncoding(); err != nil {
+				return fmt.Errorf("httpapi: route %q: %w", rt.pattern.text, err)
+			}
+			return nil
+		})
+	}
 }
 
 // Describe returns a function that creates the OpenAPI document, as JSON, without a node. Set it as
@@ -185,7 +206,7 @@ func (s *service) add(pattern string, t target, options []Option) (err error) {
 		return err
 	}
 	s.mux.Handle(rt.pattern.text, rt)
-	s.routes = append(s.routes, rt)
+	s.routes, s.sendsETags = append(s.routes, rt), s.sendsETags || rt.etag
 	return rt.describe()
 }
 

@@ -22,7 +22,7 @@ type cause struct {
 // ownCauses lists the causes that don't come from the application. The first match applies. The
 // code of a cause with an error is that error's registered name, as it would be in Config.Statuses.
 var ownCauses = []cause{
-	{http.StatusBadRequest, "troupe.BadRequest", "the JSON is malformed, or the id or the idempotency key is invalid", nil},
+	{http.StatusBadRequest, "troupe.BadRequest", "the JSON is malformed, the id or the idempotency key is invalid, or a header isn't supported", nil},
 	{http.StatusUnauthorized, "troupe.Unauthenticated", ErrUnauthenticated.Error(), nil},
 	{http.StatusForbidden, "troupe.Forbidden", ErrForbidden.Error(), nil},
 	{http.StatusForbidden, "troupe.Forbidden", "a page of another origin has sent a POST that isn't labelled as JSON", nil},
@@ -30,7 +30,7 @@ var ownCauses = []cause{
 	{http.StatusConflict, "troupe.saga.Compensated", "a saga has failed, and was undone", saga.ErrCompensated},
 	{http.StatusConflict, "troupe.saga.Status", "the status of a saga doesn't allow the request", saga.ErrStatus},
 	{http.StatusConflict, "troupe.persistence.Repeated", "an earlier attempt has succeeded (the outcome is then done)", persistence.ErrRepeated},
-	{http.StatusConflict, "troupe.KeyConflict", "the request conflicts with an earlier one", nil},
+	{http.StatusConflict, "troupe.KeyConflict", "the idempotency key was used for a different request, or differs from the key in the body", nil},
 	{http.StatusRequestEntityTooLarge, "troupe.TooLarge", "the request is too large", nil},
 	{http.StatusUnsupportedMediaType, "troupe.UnsupportedEncoding", "the body has a Content-Encoding, and isn't JSON", nil},
 	{http.StatusUnprocessableEntity, "troupe.Invalid", "a field is unknown, missing or invalid", nil},

@@ -53,6 +53,9 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 		password struct {
 			A string `writeOnly:"true"`
 		}
+		login struct {
+			Identity `writeOnly:"true"`
+		}
 		unusedKey struct {
 			carrying[int]
 			Key string `header:"Idempotency-Key"`
@@ -126,6 +129,7 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 		{"no wildcard {a}", routeEcho[misspelt]},
 		{"minimum", routeEcho[badTag]},
 		{"writeOnly", routeEcho[password]},
+		{"writeOnly field User", routeEcho[login]},
 		{"tag minimum has no effect", routeEcho[quoted]},
 	} {
 		_, err := httpapi.Describe(config, func(api *httpapi.API) { new(charity).routes(api); c.declare(api) })()

@@ -32,6 +32,10 @@ package httpapi
 // http.Handlers instead of huma operations, because an operation needs its input as a compile-time
 // type, whereas the fields that a client may set differ from route to route.
 //
+// An entity's id has one spelling (entityid.go and spelling.go). A request with an idempotency key
+// carries a digest of its content, so that an entity refuses the key for another request
+// (requesttext.go).
+//
 // The document depends only on the declarations, never on the node, so that Describe returns the
 // document that is served. That is why error codes need the option DocErrors (codes.go).
 //

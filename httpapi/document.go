@@ -141,7 +141,8 @@ func (rt *route) describeParameters() (all []*huma.Param) {
 	}
 	if rt.key.header != nil {
 		key := rt.key.header.describe()
-		key.Description = "A unique text, such as a UUID. Send the same key when you repeat the request, so that its changes are stored once."
+		key.Description = "A unique text, such as a UUID. Send the same key when you repeat the request, so that its changes are stored once. " +
+			"A different request needs a new key."
 		all = append(all, key)
 	}
 	return all

@@ -8,9 +8,11 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
@@ -154,4 +156,18 @@ func TestAPartThatStaysBehindCausesAWarning(t *testing.T) {
 		})
 	}, func(*troupetest.Node) {})
 	require.Contains(t, warnings, `"route":"POST /{id}","field":"Load.Hash"`)
+}
+
+func TestACommandThatIsRegisteredAfterItsRouteIsCheckedToo(t *testing.T) {
+	args := strings.Fields("-listen 127.0.0.1:0 -http none -management none")
+	var settings troupe.Settings
+	settings.System.Logger = new(zerolog.Nop())
+	err := troupe.Run(t.Context(), "late", troupe.Options{Args: args, Settings: &settings}, func(n *troupe.Node) error {
+		all := troupe.Must(troupe.Sharded(n, "seat", func(*troupe.Entity) actor.Receiver[FundCommand] { return acknowledger{} }))
+		troupe.MustSucceed(httpapi.Serve(n, config, func(api *httpapi.API) {
+			httpapi.Command[hiding[string]](api, "POST /{id}", all, httpapi.Set("Load", userOf))
+		}))
+		return n.Register(troupe.Named[hiding[string]]("test.Load.v1"))
+	})
+	require.ErrorContains(t, err, "would be lost between nodes")
 }

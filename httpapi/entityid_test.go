@@ -75,7 +75,8 @@ func (p prefixed) MarshalText() ([]byte, error) { return []byte(p), nil }
 
 func (p *prefixed) UnmarshalText(text []byte) error {
 	rest, ok := strings.CutPrefix(string(text), "no-")
-	if *p = prefixed(rest); !ok {
+	*p = prefixed(rest)
+	if !ok {
 		return errors.New("want the prefix no-")
 	}
 	return nil

@@ -20,7 +20,9 @@ type field struct {
 	tagged     bool   // whether jsonName comes from a tag
 	viaPointer bool   // whether the field is promoted through an embedded pointer, which may be nil
 	readOnly   bool   // whether Troupe fills the field in, or it has the tag readOnly
-	writeOnly  bool   // whether the field, or an embedded struct around it, is marked as a secret
+	writeOnly  bool   // whether the field, or an embedded struct around it, has the tag writeOnly
+	secret     bool   // whether one of them has that tag, or the format password
+	varies     bool   // whether the field, or an embedded struct around it, may change in a retry
 }
 
 // filledByTroupe lists the parts of commands that Troupe sets, and that an entity therefore trusts.
@@ -59,13 +61,14 @@ func collectFields(t reflect.Type, outer field, enclosing []reflect.Type) (all [
 			StructField: sf, jsonName: cmp.Or(name, sf.Name), tagged: name != "", viaPointer: outer.viaPointer,
 			readOnly:  outer.readOnly || cmp.Or(sf.Tag.Get("readOnly"), sf.Tag.Get("readonly")) == "true" || slices.Contains(filledByTroupe, base),
 			writeOnly: outer.writeOnly || sf.Tag.Get("writeOnly") == "true",
+			secret:    outer.secret || marksSecret(sf.Tag),
+			varies:    outer.varies || mayVary(sf.Tag),
 		}
 		if tag == "-" {
 			f.jsonName = ""
 		}
 		if sf.Anonymous && name == "" && base.Kind() == reflect.Struct {
 			f.viaPointer = f.viaPointer || sf.Type != base
-			f.writeOnly = f.writeOnly || sf.Tag.Get("format") == "password" // the struct has no schema that could show the format
 			all = append(all, collectFields(base, f, append(enclosing, t))...)
 		} else if sf.IsExported() {
 			all = append(all, f)
@@ -80,6 +83,17 @@ func (f field) hasOption(option string) bool {
 }
 
 func (f field) isRequired() bool { return f.Tag.Get("required") == "true" }
+
+// mayVary reports whether a field has the tag `troupe:"varies"`.
+func mayVary(tag reflect.StructTag) bool {
+	return slices.Contains(strings.Split(tag.Get("troupe"), ","), "varies")
+}
+
+// needsWriteOnly reports whether the schema of f must be marked as writeOnly in requests. That is also
+// so within an embedded struct with the format password, which has no schema that could show the format.
+func (f field) needsWriteOnly() bool {
+	return f.writeOnly || f.secret && f.Tag.Get("format") != "password"
+}
 
 // withoutPointers returns the type that t points to, through any number of pointers. The result is
 // a pointer only if there is no such type, as with "type P *P".

@@ -46,7 +46,11 @@ func (h *responseHeader) option(valid bool) Option {
 // The tag is a hash of the body, so it also changes if a [View] shows something else for the same
 // state. It saves traffic, but not the read of the state, and [Authorize] still runs. Unless
 // [Header] or middleware sets Cache-Control, that header is "private, no-cache", so that a browser
-// asks each time. If-Match is ignored, so the tag doesn't prevent lost updates.
+// asks each time.
+//
+// An entity can't compare such a tag with its state. So the API refuses a write with the tag in
+// If-Match, whose client would rely on the condition, unless a field reads that header. To prevent
+// lost updates, send a version in the command, and compare it in Decide.
 func ETag() Option { return newOption(true, "", func(s *settings) { s.etag = true }) }
 
 // token matches the names that HTTP allows for headers, cookies and authentication schemes.
@@ -117,6 +121,18 @@ func setETag(header http.Header, r *http.Request, body []byte) (unchanged bool) 
 		}
 	}
 	return false
+}
+
+// ownTag matches the tags of setETag, and hardly those that a program creates and evaluates itself.
+var ownTag = regexp.MustCompile(`(^|[" ,])[-_0-9A-Za-z]{24}($|[" ,])`)
+
+// checkIfMatch refuses a write whose client wants it to depend on a tag of the option ETag.
+func (rt *route) checkIfMatch(r *http.Request) error {
+	if !rt.service.sendsETags || rt.pattern.method == http.MethodGet ||
+		!slices.ContainsFunc(r.Header["If-Match"], ownTag.MatchString) || rt.input.parameter(inHeader, "If-Match") != nil {
+		return nil
+	}
+	return refuse(http.StatusBadRequest, "this route can't evaluate the header If-Match, and would overwrite newer changes: remove the header")
 }
 
 // describeHeaders adds the options Header and ETag to an operation that has its success response.

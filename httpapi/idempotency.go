@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,10 +20,11 @@ const keyHeader = "Idempotency-Key"
 // idempotency handles the header Idempotency-Key for one route, and determines which of the route's
 // requests are safe to repeat.
 type idempotency struct {
-	header     *parameter // decodes the header into its field; nil if no field receives it
-	required   bool       // whether the key must be present, in the header or in its field
-	identified bool       // whether the input has a CommandID method
-	parts      []keyField // the optional fields that form the key, if none of them receives the header
+	header     *parameter    // decodes the header into its field; nil if no field receives it
+	required   bool          // whether the key must be present, in the header or in its field
+	identified bool          // whether the input has a CommandID method
+	parts      []keyField    // the optional fields that form the key, if none of them receives the header
+	texts      *requestTexts // nil if the route's requests have no key
 	// declared is set if the program has declared that a request with a key is safe to repeat. A
 	// key alone doesn't prove that: an entity forgets a command that stores nothing, although that
 	// command may have had another effect, such as sending a text message.
@@ -38,7 +40,7 @@ type idempotency struct {
 // which requests are safe to repeat.
 func (rt *route) findKey() error {
 	in, k := rt.input, &rt.key
-	k.identified = in.typ.Implements(reflect.TypeFor[persistence.Identified]())
+	k.identified = implements[persistence.Identified](in.typ)
 	k.header = in.parameter(inHeader, keyHeader)
 	in.parameters = slices.DeleteFunc(in.parameters, func(p *parameter) bool { return p == k.header })
 	if k.header == nil && k.identified {
@@ -50,6 +52,9 @@ func (rt *route) findKey() error {
 	empty, _ := in.newValue()
 	k.harmless = rt.pattern.method == http.MethodGet || actor.TraitsOf(empty.Elem().Interface()).ReadOnly || rt.idempotent && k.header == nil
 	k.declared = rt.idempotent
+	if k.identified || k.header != nil {
+		k.texts = newRequestTexts(rt.pattern, in)
+	}
 	if k.harmless || rt.target.protocol == nil {
 		return nil
 	}
@@ -85,17 +90,18 @@ func (rt *route) checkDeduplication() error {
 		remembers, known = routebridge.RemembersCommands(rt.service.node.System(), rt.target.name())
 	}
 	if k.header != nil && (!k.identified || rt.input.influenceOf(k.header.field) == noInfluence) {
-		remedy := fmt.Sprintf("give %v a CommandID method with a value receiver that uses the field %s", rt.input.typ, k.header.field.Name)
+		remedy := fmt.Sprintf("give %v a CommandID method that uses the field %s", rt.input.typ, k.header.field.Name)
 		if !rt.idempotent {
 			return fmt.Errorf("%s: %s, or add the option Idempotent if the actor checks the key itself", twice, remedy)
 		}
-		if remembers { // the program may rely on RememberCommands, or on a check of its own
+		if remembers { // the program has declared the route safe, but may have forgotten the method
 			rt.service.log().Warn("unless the actor checks the key itself, "+twice+": "+remedy, "route", rt.pattern.text)
 		}
 		return nil
 	}
 	if known && !remembers && k.header != nil {
-		return fmt.Errorf("%s, because the receiver remembers no commands: set Persistence.RememberCommands in its config, also on nodes that only send to it", twice)
+		return fmt.Errorf("%s, because the receiver remembers no commands: remove Persistence.SkipRecovery from its config, "+
+			"or route a command without a key", twice)
 	}
 	// If the server chooses the key, it may choose another for a retry.
 	serverChooses := k.header == nil && len(rt.setters) > 0
@@ -116,37 +122,38 @@ func (in *input) makeOptional(f field) {
 	}
 }
 
-// apply copies the header into the input, checks the resulting key, and reports whether the request
-// is safe to repeat. pointer and fields are the results of input.newValue, and are already filled.
-func (k *idempotency) apply(pointer, fields reflect.Value, r *http.Request) (repeatable bool, err error) {
+// apply copies the header into the input, and checks the resulting key. It returns the input's id, if
+// it has one, and whether the request is safe to repeat. pointer and fields are the results of
+// input.newValue, and are already filled.
+func (k *idempotency) apply(pointer, fields reflect.Value, r *http.Request) (id persistence.CommandID, repeatable bool, err error) {
 	texts, hasKey := r.Header[keyHeader], false
 	if k.header != nil {
 		variable := fields.FieldByIndex(k.header.field.Index)
 		if err := k.decodeHeader(texts, variable); err != nil {
-			return false, err
+			return id, false, err
 		}
 		hasKey = !variable.IsZero()
 	} else if len(texts) > 0 && !k.harmless {
 		// The client would rely on the header, and some HTTP libraries repeat such a request unasked.
-		return false, refuse(http.StatusBadRequest, "this route doesn't support the header %s: remove it", keyHeader)
+		return id, false, refuse(http.StatusBadRequest, "this route doesn't support the header %s: remove it", keyHeader)
 	}
-	var key string
 	if k.identified {
-		key = commandID(pointer).Key
+		id = commandID(pointer)
 	}
+	key := id.Key
 	// A CommandID such as Bidder + "/" + Key isn't empty without a key. All requests without one
 	// would then count as repetitions of the first, and be lost.
 	if k.header != nil && !hasKey && (k.required || key != "") {
-		return false, invalid(FieldError{k.header.location(), "the request needs a key: send a unique text in this header"})
+		return id, false, invalid(FieldError{k.header.location(), "the request needs a key: send a unique text in this header"})
 	}
 	if i := slices.IndexFunc(k.parts, func(f keyField) bool { return fields.FieldByIndex(f.Index).IsZero() }); i >= 0 && key != "" {
-		return false, invalid(FieldError{k.parts[i].location(), "the field is required and must not be zero, because it identifies the request"})
+		return id, false, invalid(FieldError{k.parts[i].location(), "the field is required and must not be zero, because it identifies the request"})
 	}
 	// Troupe reserves some keys that begin with a zero byte.
 	if len(key) > persistence.IDMax || strings.HasPrefix(key, "\x00troupe") {
-		return false, refuse(http.StatusBadRequest, "the idempotency key is invalid: want a short text, such as a UUID")
+		return id, false, refuse(http.StatusBadRequest, "the idempotency key is invalid: want a short text, such as a UUID")
 	}
-	return k.harmless || k.declared && (key != "" || hasKey), nil
+	return id, k.harmless || k.declared && (key != "" || hasKey), nil
 }
 
 // decodeHeader stores the header's value, if there is one, in the key's field.
@@ -171,11 +178,25 @@ func (k *idempotency) decodeHeader(texts []string, variable reflect.Value) error
 	return nil
 }
 
+// withRequest returns a context with which an entity notices that the key of r was used for another
+// request. id is the result of apply, and fields is its argument.
+func (k *idempotency) withRequest(r *http.Request, id persistence.CommandID, fields reflect.Value) context.Context {
+	if !k.identified && k.header != nil { // a function may pass the key on, as the id of a command
+		if key := reflect.Indirect(fields.FieldByIndex(k.header.field.Index)); key.Kind() == reflect.String {
+			id.Key = key.String()
+		}
+	}
+	if id.Key == "" {
+		return r.Context()
+	}
+	return persistence.WithRequest(r.Context(), id, k.texts.of(r, fields))
+}
+
 // suggestIdempotent logs, once for each route, that only a missing declaration has kept a client
 // from repeating a command whose ask has failed with err.
-func (rt *route) suggestIdempotent(pointer reflect.Value, err error) {
+func (rt *route) suggestIdempotent(id persistence.CommandID, err error) {
 	k := &rt.key
-	if k.declared || !k.remembered || !k.identified || outcomeOfError(err) != OutcomeUnknown || commandID(pointer).Key == "" || k.hinted.Swap(true) {
+	if k.declared || !k.remembered || id.Key == "" || outcomeOfError(err) != OutcomeUnknown || k.hinted.Swap(true) {
 		return
 	}
 	rt.service.log().Warn("a request with an idempotency key has an unknown outcome, and isn't reported as retryable: "+
@@ -183,9 +204,10 @@ func (rt *route) suggestIdempotent(pointer reflect.Value, err error) {
 }
 
 // explainReuse returns err, the error of an ask, or a refusal if err shows that the client has
-// reused the key of another kind of command. The entity then answers with that command's reply.
-func (k *idempotency) explainReuse(pointer reflect.Value, err error) error {
-	if _, wrongReply := errors.AsType[*actor.ReplyTypeError](err); wrongReply && k.identified && commandID(pointer).Key != "" {
+// reused the key of another kind of command. An entity that has no digest of that command's request,
+// for example because it came from Go, answers with that command's reply.
+func explainReuse(id persistence.CommandID, err error) error {
+	if _, wrongReply := errors.AsType[*actor.ReplyTypeError](err); wrongReply && id.Key != "" {
 		return refuse(http.StatusConflict, "the idempotency key was already used for a different request: send a new key")
 	}
 	return err

@@ -94,7 +94,6 @@ func (b Funds) Decide(f Fund, command FundCommand) persistence.Effect[Fund, Fund
 
 // charity is the service of these tests.
 type charity struct {
-	forgetful bool // whether the funds remember no commands
 	decisions atomic.Int64
 	funds     *troupe.Entities[FundCommand]
 	reader    troupe.Reader[Fund, Fund]
@@ -103,11 +102,7 @@ type charity struct {
 func (c *charity) startFunds(n *troupe.Node) {
 	troupe.MustSucceed(n.Register(troupe.Named[Donate]("test.Donate.v1"), troupe.Named[SetPIN]("test.SetPIN.v1"),
 		troupe.Named[Dissolve]("test.Dissolve.v1"), troupe.Named[Fund]("test.Fund.v1"), troupe.NamedError("test.Unwelcome.v1", errUnwelcome)))
-	var cfg troupe.EntityConfig[Fund, FundCommand]
-	if !c.forgetful {
-		cfg.Persistence.RememberCommands = 1000
-	}
-	c.funds = troupe.Must(troupe.DurableState(n, "fund", Funds{decisions: &c.decisions}, cfg))
+	c.funds = troupe.Must(troupe.DurableState(n, "fund", Funds{decisions: &c.decisions}))
 	c.reader = troupe.Must(troupe.NewReader[Fund, Fund](n, c.funds))
 }
 

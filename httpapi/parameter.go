@@ -50,7 +50,7 @@ func newParameter(f field, place place, name string, schemas *schemas) (*paramet
 	p := &parameter{field: f, place: place, name: name, required: place == inPath || f.isRequired(), schemas: schemas}
 	p.schema = huma.SchemaFromField(schemas, f.StructField, f.Name)
 	p.schema.Nullable = false // a parameter is absent instead of null
-	p.schema.WriteOnly = p.schema.WriteOnly || f.writeOnly
+	p.schema.WriteOnly = p.schema.WriteOnly || f.needsWriteOnly()
 	if withoutPointers(f.Type) == timeType && p.schema.Format == "date-time-http" {
 		p.schema.Format = "date-time" // huma assumes another format for headers
 	}

@@ -24,7 +24,7 @@ import (
 const key = "Idempotency-Key"
 
 func TestTheIdempotencyKeyIsTheCommandsID(t *testing.T) {
-	node, _ := start(t, nil)
+	node, c := start(t, nil)
 	first := node.WithHeader(key, "k1")
 	require.Equal(t, "200 5", first.Request("POST", "/funds/a", `{"cents":5}`).String())
 	node.Restart()
@@ -35,7 +35,10 @@ func TestTheIdempotencyKeyIsTheCommandsID(t *testing.T) {
 	require.Equal(t, "200 15", node.Request("POST", "/funds/a", `{"cents":5}`).String())
 
 	requireProblem(t, first.Request("POST", "/funds/a", `{"cents":5,"token":"k3"}`), 409, "differs from the field token")
-	requireProblem(t, first.Request("PUT", "/funds/a/pin", `{}`), 409, "already used for a different request")
+	requireProblem(t, first.Request("PUT", "/funds/a/pin", `{}`), 409, "a different request")
+	_, err := actor.Call[FundCommand, int](t.Context(), c.funds.Ref("a"), Donate{Cents: 1, Token: "k4"})
+	require.NoError(t, err) // the fund has no digest of this command
+	requireProblem(t, node.WithHeader(key, "k4").Request("PUT", "/funds/a/pin", `{}`), 409, "already used for a different request")
 	requireProblem(t, first.Request("DELETE", "/funds/a", ""), 400, "doesn't support the header")
 	require.Equal(t, 200, first.Request("GET", "/funds/a", "").Status)
 }
@@ -84,21 +87,26 @@ func TestAKeyThatIsOnlyPartOfTheIDIsRequired(t *testing.T) {
 	require.Equal(t, 200, node.Request("POST", "/shipments?depot=a", `{"order":"7","parcel":1}`).Status)
 }
 
+// logbook is an event-sourced behaviour that handles no command.
+type logbook struct {
+	persistence.Effects[Fund, Fund]
+}
+
+func (b logbook) Decide(Fund, FundCommand) persistence.Effect[Fund, Fund] { return b.Unhandled() }
+func (logbook) Evolve(_, event Fund) Fund                                 { return event }
+
 func TestAKeyIsRefusedForEntitiesThatWouldIgnoreIt(t *testing.T) {
 	troupetest.Start(t, func(n *troupe.Node) error {
-		c := &charity{forgetful: true}
-		c.startFunds(n)
-		require.ErrorContains(t, httpapi.Serve(n, config, c.routes), "set Persistence.RememberCommands")
-		var elsewhere troupe.SingletonConfig[Fund, FundCommand]
-		elsewhere.Singleton.Role = "host"
-		one := troupe.Must(troupe.DurableStateSingleton(n, "one", Funds{}, elsewhere))
-		cfg := troupe.SingletonConfig[Fund, FundCommand]{Persistence: persistence.Config[Fund]{RememberCommands: 1}}
-		two := troupe.Must(troupe.DurableStateSingleton(n, "two", Funds{}, cfg))
+		new(charity).startFunds(n)
+		var forgetful troupe.SingletonConfig[Fund, FundCommand]
+		forgetful.Singleton.Role, forgetful.Persistence.SkipRecovery = "host", true
+		one := troupe.Must(troupe.EventSourcedSingleton(n, "one", logbook{}, forgetful))
+		two := troupe.Must(troupe.EventSourcedSingleton(n, "two", logbook{}))
 		err := httpapi.Serve(n, config, func(api *httpapi.API) {
 			httpapi.Call[Donate](api, "POST /one", one, httpapi.Idempotent())
 			httpapi.Call[Donate](api, "POST /two", two)
 		})
-		require.Regexp(t, `^route "POST /one": .*RememberCommands .*$`, fmt.Sprint(err))
+		require.Regexp(t, `^route "POST /one": .*SkipRecovery .*$`, fmt.Sprint(err))
 		return nil
 	})
 }

@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"runtime/debug"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
 )
 
 // route is the handler for one declaration.
@@ -69,18 +71,23 @@ func (rt *route) serve(w http.ResponseWriter, r *http.Request, p *progress) (err
 	if rt.target.readsStates() {
 		return rt.serveStates(w, r, id)
 	}
+	if err := rt.checkIfMatch(r); err != nil {
+		return err
+	}
 	if err := rt.input.fillFromClient(fields, w, r, rt.service.cfg.BodyMax); err != nil {
 		return err
 	}
-	if p.repeatable, err = rt.key.apply(pointer, fields, r); err != nil {
+	key, repeatable, err := rt.key.apply(pointer, fields, r)
+	if err != nil {
 		return err
 	}
+	p.repeatable = repeatable
 	for _, check := range rt.checks {
 		if err := check.call(r, pointer.Elem().Interface()); err != nil {
 			return err
 		}
 	}
-	ctx := r.Context()
+	ctx := rt.key.withRequest(r, key, fields)
 	if rt.askTimeout > 0 {
 		ctx = actor.WithAskTimeout(ctx, rt.askTimeout)
 	}
@@ -95,8 +102,11 @@ func (rt *route) serve(w http.ResponseWriter, r *http.Request, p *progress) (err
 			again, _ := rt.id(r)
 			p.repeatable = again == id
 		}
-		rt.suggestIdempotent(pointer, err)
-		return rt.key.explainReuse(pointer, err)
+		if p.outcome == "" && errors.Is(err, persistence.ErrKeyReused) {
+			p.outcome = OutcomeNotDone
+		}
+		rt.suggestIdempotent(key, err)
+		return explainReuse(key, err)
 	}
 	p.outcome = OutcomeDone
 	return rt.respond(w, r, result)

@@ -185,7 +185,7 @@ func (s *schemas) object(fields []field, owner string) *huma.Schema {
 			f.Tag = responseTag(f)
 		}
 		property := s.ofField(f, owner)
-		property.WriteOnly = property.WriteOnly || s.forRequests && f.writeOnly
+		property.WriteOnly = property.WriteOnly || s.forRequests && f.needsWriteOnly()
 		object.Properties[f.jsonName] = property
 		s.hasDefaults = s.hasDefaults || property.Default != nil
 		if required {

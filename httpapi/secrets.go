@@ -19,7 +19,7 @@ import (
 // secrets are headers, which carry credentials, and the values that the program has marked. A value
 // also counts as a secret if it is part of one, or contains one.
 func (c *checker) explainTypesError(err error, schema *huma.Schema, t reflect.Type, value []byte) string {
-	secret := c.inSecret || strings.HasPrefix(c.location, string(inHeader)) || hasSecretField(t, map[reflect.Type]bool{})
+	secret := c.inSecret || strings.HasPrefix(c.location, string(inHeader)) || hasTag(t, marksSecret, map[reflect.Type]bool{})
 	c.schemas.walk(c.location, schema, func(_ string, part *huma.Schema) { secret = secret || isSecret(part) })
 	message := fmt.Sprintf("%.300s", err)
 	if secret && reveals(message, value) {
@@ -33,19 +33,24 @@ func isSecret(schema *huma.Schema) bool {
 	return schema != nil && (schema.WriteOnly || schema.Format == "password")
 }
 
-// hasSecretField reports whether t contains a field whose tags mark it as a secret. The schema of a
-// type that decodes or describes itself doesn't show the tags within that type.
-func hasSecretField(t reflect.Type, seen map[reflect.Type]bool) bool {
+// marksSecret reports whether the tags of a field mark it as a secret.
+func marksSecret(tag reflect.StructTag) bool {
+	return tag.Get("writeOnly") == "true" || tag.Get("format") == "password"
+}
+
+// hasTag reports whether t contains a field whose tags match. The schema of a type that decodes or
+// describes itself doesn't show the tags within that type.
+func hasTag(t reflect.Type, matches func(reflect.StructTag) bool, seen map[reflect.Type]bool) bool {
 	if seen[t] {
 		return false
 	}
 	seen[t] = true
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		return hasSecretField(t.Elem(), seen)
+		return hasTag(t.Elem(), matches, seen)
 	case reflect.Struct:
 		for f := range t.Fields() {
-			if f.Tag.Get("writeOnly") == "true" || f.Tag.Get("format") == "password" || hasSecretField(f.Type, seen) {
+			if matches(f.Tag) || hasTag(f.Type, matches, seen) {
 				return true
 			}
 		}

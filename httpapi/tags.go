@@ -91,7 +91,7 @@ func hasConstraint(f field) bool {
 // responseTag returns the tags of f that hold for a response. Responses aren't validated, so a zero
 // value would contradict a constraint such as minLength.
 func responseTag(f field) (tag reflect.StructTag) {
-	if f.Tag.Get("writeOnly") == "true" {
+	if f.writeOnly {
 		panic(fmt.Errorf("the response would reveal the writeOnly field %s: use a View that omits it", f.Name))
 	}
 	keys := []string{"json", "doc", "example", "deprecated"}
