@@ -25,12 +25,29 @@ func (rt *route) responseType() reflect.Type {
 	return rt.target.output
 }
 
-// checkView returns an error if the route's view doesn't accept the values that it would receive.
+// checkView returns an error if the route's view doesn't accept the values that it would receive, or
+// if the route needs a view and has none.
 func (rt *route) checkView() error {
-	if rt.view == nil {
+	if rt.view != nil {
+		return rt.checkReceiver("the "+rt.view.name(), rt.view.from)
+	}
+	// The Inspect method of a whole state is the program's decision on what clients may see.
+	if rt.status == http.StatusNoContent || rt.hidesState() {
 		return nil
 	}
-	return rt.checkReceiver("the "+rt.view.name(), rt.view.from)
+	var found reflect.Type
+	found, rt.checksValues = routebridge.InspectedType(rt.target.output)
+	return errIgnoresInspect(found)
+}
+
+// errIgnoresInspect returns the error for a response that contains the type t, or nil if t is nil.
+// Calling the method instead could silently withhold what a reply is meant to show, such as a new token.
+func errIgnoresInspect(t reflect.Type) error {
+	if t == nil {
+		return nil
+	}
+	return fmt.Errorf("the response would show all of a %v, although that type has an Inspect method, which a route applies only to a whole state: "+
+		"add a SharedView that returns what clients may see", t)
 }
 
 // checkReceiver returns an error if a function whose parameter has the type wanted can't receive
@@ -65,9 +82,16 @@ func accepts(wanted, given reflect.Type) bool {
 	return given == wanted || wanted.Kind() == reflect.Interface && given.Implements(wanted)
 }
 
-// redact returns what the options may see of a state, a reply or a function's result.
+// redact returns what the options may see of a state, a reply or a function's result. It
+// fails if an interface in the response holds a value whose Inspect method the route would ignore.
 func (rt *route) redact(value any) (any, error) {
-	if !rt.target.readsStates() {
+	isState := rt.target.readsStates()
+	if rt.checksValues && !(isState && routebridge.HasInspect(reflect.TypeOf(value))) {
+		if err := errIgnoresInspect(routebridge.InspectedValue(value)); err != nil {
+			return nil, err
+		}
+	}
+	if !isState {
 		return value, nil
 	}
 	if v := reflect.ValueOf(value); v.Kind() == reflect.Pointer && v.IsNil() {

@@ -21,6 +21,8 @@ type route struct {
 	idWildcard string // name of the wildcard with the entity's id; empty if there is none
 	// sharedSpellings apply to an id that fills no field. They come from the entity type's other routes.
 	sharedSpellings []*spelling
+	// checksValues is set if the response has interfaces, whose values may have an Inspect method.
+	checksValues bool
 }
 
 // progress records how far a request has got, which determines what an error response may claim.

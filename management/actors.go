@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/inspection"
 	"github.com/troupe-go/troupe/management/internal/sched"
 )
 
@@ -172,6 +173,10 @@ func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
 	body := adminapi.Inspection{
 		Actor: actorOf(i.ActorInfo), Type: i.Type, Stashed: i.Stashed, Timers: i.Timers,
 		Watching: i.Watching, Watchers: i.Watchers, Behaviours: i.Behaviours,
+	}
+	// The actor may have returned a part of itself that has an Inspect method too.
+	if err == nil && strings.TrimPrefix(fmt.Sprintf("%T", i.State), "*") != strings.TrimPrefix(i.Type, "*") {
+		i.State, err = inspection.ApplyAll(i.State)
 	}
 	switch {
 	case err != nil || i.State == nil:

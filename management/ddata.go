@@ -82,7 +82,7 @@ func (h dataHandler) value(w http.ResponseWriter, r *http.Request, d *ddata.Data
 	} else if value, unknown := d.Value(key); unknown != nil {
 		err = unknown
 	} else {
-		body.Value, err = encodeState(value)
+		body.Value, err = encodeValue(value)
 	}
 	if err != nil {
 		body.ValueError = err.Error()

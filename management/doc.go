@@ -40,7 +40,8 @@
 //     events and the states of entities and sagas are shown only if [Config.Journal] is set, and
 //     the values of distributed data only if [Config.Values] is set. Log lines are shown without
 //     redaction.
-//   - If a state has an Inspect method, the method also filters the stored versions of that state.
+//   - A value with an Inspect method is replaced by the method's result, also if it is a part of a
+//     state, an event or a message. The method also filters the stored versions of a state.
 //     Events that an entity has deleted aren't shown, even if the journal hasn't erased them yet.
 //   - Reading an entity sends it no message. It therefore doesn't start the entity, fence its
 //     current owner or change any data.

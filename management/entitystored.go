@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/inspection"
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/internal/sagas/permit"
@@ -76,7 +77,7 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 	}
 	body.Seq, body.Deleted = s.Seq, s.Deleted
 	if s.Seq > 0 && !s.Deleted {
-		shown, err := reading.Redact(s.Value)
+		shown, err := inspection.ApplyAll(s.Value)
 		if err != nil {
 			return body, err
 		}

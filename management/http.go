@@ -6,12 +6,14 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strconv"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/contain"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/inspection"
 )
 
 // Default and maximum number of items in a paginated response.
@@ -86,10 +88,27 @@ func writeJSONAs(w http.ResponseWriter, kind string, status int, body any) {
 // in bytes.
 const maxState = 1 << 20
 
+// encodeValue is like [encodeState], but first applies the Inspect method of v itself.
+func encodeValue(v any) (json.RawMessage, error) {
+	shown, err := inspection.ApplyAll(v)
+	if err != nil {
+		return nil, err
+	}
+	return encodeState(shown)
+}
+
 // encodeState encodes the application value v as JSON. It returns an error if a marshaler fails or
-// panics, or if the result exceeds maxState bytes.
+// panics, or if the result exceeds maxState bytes. If a part of v has an Inspect method, it returns
+// the result of [render] instead.
 func encodeState(v any) (text json.RawMessage, err error) {
 	defer contain.Panic(func(p *actor.PanicError) { text, err = nil, fmt.Errorf("as JSON: panic: %v", p.Value) })
+	if inspection.InParts(v) != nil {
+		text, _ = render(v, maxState)
+		return text, nil
+	}
+	if v != nil { // without a pointer, encoding/json would skip a MarshalJSON that has a pointer receiver
+		v = inspection.Addressable(reflect.ValueOf(v)).Addr().Interface()
+	}
 	text, err = json.Marshal(v)
 	switch {
 	case err != nil:

@@ -3,7 +3,6 @@ package management
 import (
 	"errors"
 	"net/http"
-	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
@@ -186,9 +185,6 @@ func (h journalHandler) storedEventOf(id string, e persistence.Event) adminapi.S
 	content, hasContent, err := contentOf(sys, id, e)
 	if message, ok := outbox.Describe(sys.Scope(), e.Tags, e.Payload); ok && e.Name == persistence.HandledName {
 		content, hasContent = message, true
-	}
-	if content != nil { // without a pointer, encoding/json would skip a MarshalJSON that has a pointer receiver
-		content = addressable(reflect.ValueOf(content)).Addr().Interface()
 	}
 	if hasContent { // false for bookkeeping records, such as the id of a handled command
 		b.Event, err = encodeState(content)

@@ -120,7 +120,7 @@ func (h messagesHandler) replyOf(got any) adminapi.Reply {
 		body.Type = typ.Name()
 	}
 	var err error
-	if body.Answer, err = encodeState(got); err != nil {
+	if body.Answer, err = encodeValue(got); err != nil {
 		body.AnswerError = err.Error()
 	}
 	return body

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/ops/inspection"
 )
 
 const (
@@ -23,9 +24,12 @@ const (
 // string in parentheses, and notes explains the omissions. It never reveals a field that
 // encoding/json would hide. It calls marshalers with pointer receivers even for unaddressable
 // values, where encoding/json would skip them.
+//
+// Each part of v that has an Inspect method is replaced by that method's result. Applying the method
+// of v itself is left to the caller; see [inspection.ApplyAll].
 func render(v any, limit int) (text json.RawMessage, notes []string) {
-	r := renderer{limit: limit, open: map[reference]bool{}, layouts: map[reflect.Type]layout{}}
-	r.value(reflect.ValueOf(v), 0)
+	r := renderer{limit: limit, open: map[reference]bool{}, layouts: map[reflect.Type]inspection.Layout{}}
+	r.result(v, 0)
 	return r.out, r.notes
 }
 
@@ -35,7 +39,8 @@ type renderer struct {
 	notes []string
 	// Pointers, maps and slices that enclose the value being rendered, for detecting cycles.
 	open    map[reference]bool
-	layouts map[reflect.Type]layout
+	layouts map[reflect.Type]inspection.Layout
+	results []any // results of Inspect methods that enclose the value being rendered
 }
 
 // reference identifies a pointer, a map or a slice, so that the renderer can detect cycles.
@@ -75,44 +80,66 @@ func (r *renderer) substitute(format string, args ...any) {
 
 func (r *renderer) spareCapacity() int { return r.limit - len(r.out) }
 
-func (r *renderer) value(v reflect.Value, depth int) {
+func (r *renderer) value(v reflect.Value, depth int) { r.contents(v, depth, false) }
+
+// contents writes v. If inspected is set, the Inspect method of v itself is skipped, but not those of
+// its parts.
+func (r *renderer) contents(v reflect.Value, depth int, inspected bool) {
 	switch {
-	case !v.IsValid() || isNil(v) && (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface):
+	case !v.IsValid() || inspection.IsNil(v) && (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface):
 		r.out = append(r.out, "null"...)
 	case depth > maxRenderDepth:
 		r.substitute("more than %d levels", maxRenderDepth)
 	case v.Kind() == reflect.Interface:
-		r.value(v.Elem(), depth)
-	case encodesItself(v.Type()):
-		r.leaf(addressable(v))
-	case isNil(v):
+		r.contents(v.Elem(), depth, inspected)
+	case !inspected && inspection.HasMethod(v.Type()):
+		r.inspect(v, depth)
+	case inspection.EncodesItself(v.Type()):
+		r.leaf(inspection.Addressable(v))
+	case inspection.IsNil(v):
 		r.out = append(r.out, "null"...)
 	case v.Kind() == reflect.Struct:
-		r.object(addressable(v), depth)
+		r.object(inspection.Addressable(v), depth)
 	case v.Kind() == reflect.Array:
 		r.list(v, depth)
-	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && !encodesItself(v.Type().Elem()):
+	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && isPlain(v.Type().Elem()):
 		r.leaf(v)
 	case v.Kind() == reflect.Pointer || v.Kind() == reflect.Map || v.Kind() == reflect.Slice:
-		r.referenced(v, depth)
+		r.referenced(v, depth, inspected)
 	default:
 		r.leaf(v)
 	}
 }
 
-func addressable(v reflect.Value) reflect.Value {
-	if v.CanAddr() || !v.CanInterface() {
-		return v
+// inspect writes the result of the Inspect method of v in place of v.
+func (r *renderer) inspect(v reflect.Value, depth int) {
+	if !v.CanInterface() { // an embedded struct whose type isn't exported
+		r.substitute("%v", v.Type())
+		return
 	}
-	copied := reflect.New(v.Type()).Elem()
-	copied.Set(v)
-	return copied
+	result, err := inspection.ApplyAll(v.Interface())
+	switch {
+	case err != nil:
+		r.substitute("%v", err)
+	// A method may wrap a cleaned copy of its receiver, and would wrap that copy again and again.
+	case slices.ContainsFunc(r.results, func(outer any) bool { return reflect.DeepEqual(outer, result) }):
+		r.contents(v, depth, true)
+	default:
+		r.result(result, depth)
+	}
+}
+
+// result writes a value to which its own Inspect method has already been applied, if it has one.
+func (r *renderer) result(v any, depth int) {
+	r.results = append(r.results, v)
+	r.contents(reflect.ValueOf(v), depth, true)
+	r.results = r.results[:len(r.results)-1]
 }
 
 // leaf writes a value that the renderer doesn't descend into, such as a scalar, a byte slice or a
 // value with its own marshaler.
 func (r *renderer) leaf(v reflect.Value) {
-	plain := !encodesItself(v.Type())
+	plain := !inspection.EncodesItself(v.Type())
 	if plain && v.Kind() == reflect.String && v.Len() > r.spareCapacity() {
 		r.text(clip(v.String(), max(0, r.spareCapacity())/6)) // an escape takes up to six bytes
 		r.noteCut()
@@ -149,7 +176,7 @@ func (r *renderer) noteCut() { r.note("the value is cut off after about %d bytes
 
 // referenced writes the contents of the pointer, map or slice v. If v is already being written, it
 // writes "(cycle)" instead.
-func (r *renderer) referenced(v reflect.Value, depth int) {
+func (r *renderer) referenced(v reflect.Value, depth int, inspected bool) {
 	ref := reference{typ: v.Type(), at: v.Pointer()}
 	if v.Kind() == reflect.Slice {
 		ref.length = v.Len()
@@ -169,7 +196,7 @@ func (r *renderer) referenced(v reflect.Value, depth int) {
 		if k := v.Elem().Kind(); k == reflect.Pointer || k == reflect.Interface {
 			depth++ // otherwise a long chain of pointers would escape the depth limit
 		}
-		r.value(v.Elem(), depth)
+		r.contents(v.Elem(), depth, inspected && v.Elem().Kind() != reflect.Interface)
 	}
 }
 
@@ -216,7 +243,7 @@ func (r *renderer) members(all []member, unlisted, depth int) {
 		r.out = append(r.out, ':')
 		start := len(r.out)
 		r.value(m.value, depth+1)
-		if m.quoted && !isNil(m.value) {
+		if m.quoted && !inspection.IsNil(m.value) {
 			inner := string(r.out[start:])
 			r.out = r.out[:start]
 			r.text(inner)
@@ -244,10 +271,10 @@ func (r *renderer) entries(v reflect.Value, depth int) {
 // key converts the map key k to a JSON member name. For a key type that encoding/json doesn't
 // support, such as a struct, the name is the key's own JSON encoding.
 func (r *renderer) key(k reflect.Value, depth int) string {
-	if k.Kind() == reflect.String && !encodesItself(k.Type()) {
+	if k.Kind() == reflect.String && isPlain(k.Type()) {
 		return clip(k.String(), maxNote)
 	}
-	inner := renderer{limit: maxNote, open: r.open, layouts: r.layouts, notes: r.notes}
+	inner := renderer{limit: maxNote, open: r.open, layouts: r.layouts, notes: r.notes, results: r.results}
 	inner.value(k, depth+1)
 	r.notes = inner.notes
 	name := string(inner.out)
@@ -257,19 +284,22 @@ func (r *renderer) key(k reflect.Value, depth int) string {
 	return name
 }
 
+// isPlain reports whether values of t are shown as they are, without a method of their own.
+func isPlain(t reflect.Type) bool { return !inspection.EncodesItself(t) && !inspection.HasMethod(t) }
+
 func (r *renderer) object(v reflect.Value, depth int) {
 	l, ok := r.layouts[v.Type()]
 	if !ok {
-		l = layoutOf(v.Type())
+		l = inspection.LayoutOf(v.Type())
 		r.layouts[v.Type()] = l
 	}
-	if len(l.unexported) > 0 {
-		r.note("the unexported fields of %v aren't shown (%s): export them, or give the type MarshalJSON", v.Type(), strings.Join(l.unexported, ", "))
+	if len(l.Unexported) > 0 {
+		r.note("the unexported fields of %v aren't shown (%s): export them, or give the type MarshalJSON", v.Type(), strings.Join(l.Unexported, ", "))
 	}
 	var all []member
-	for _, f := range l.fields {
-		if value, err := v.FieldByIndexErr(f.index); err == nil && !f.omits(value) { // an embedded pointer may be nil
-			all = append(all, member{f.name, value, f.quoted})
+	for _, f := range l.Fields {
+		if value, err := v.FieldByIndexErr(f.Index); err == nil && !f.Omits(value) { // an embedded pointer may be nil
+			all = append(all, member{f.Name, value, f.Quoted})
 		}
 	}
 	r.members(all, 0, depth)

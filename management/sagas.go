@@ -257,8 +257,8 @@ func (h sagasHandler) inspect(ctx context.Context, t *saga.Type, id string) (adm
 	return body, err
 }
 
-// shownState returns a saga's stored state as clients may see it: filtered by the state's Inspect
-// method, if it has one. If Inspect fails, the error text is returned in place of the state, so
+// shownState returns a saga's stored state as clients may see it: filtered by the Inspect
+// methods of the state and its parts. If Inspect fails, the error text is returned in place of the state, so
 // that the operator still sees the saga's other details.
 func (h sagasHandler) shownState(ctx context.Context, t *saga.Type, stored json.RawMessage) (json.RawMessage, error) {
 	kind, err := reading.RedactorOf(h.cl.System(), "saga-"+t.Name()+"/")

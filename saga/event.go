@@ -104,6 +104,16 @@ func (e event) Inspect() any {
 	return e
 }
 
+// InspectWithState is like Inspect, but keeps the state, for a saga whose state hides nothing. The
+// event doesn't record the type of a signal or a result, which may have an Inspect method too.
+func (e event) InspectWithState() any {
+	shown := e.Inspect().(event)
+	if e.shownKind() != string(eventSignalled) {
+		shown.JSON = e.JSON
+	}
+	return shown
+}
+
 type eventKind string
 
 const (

@@ -8,15 +8,25 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
+	"github.com/troupe-go/troupe/internal/ops/inspection"
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/readers/states"
 )
 
 // HasInspect reports whether states of the given type have an Inspect method.
-func HasInspect(state reflect.Type) bool { return reading.Redactor{State: state}.Hides() }
+func HasInspect(state reflect.Type) bool { return inspection.HasMethod(state) }
 
 // Redact returns the result of the state's Inspect method, or the state if it has no such method.
-func Redact(state any) (any, error) { return reading.Redact(state) }
+func Redact(state any) (any, error) { return inspection.Apply(state) }
+
+// InspectedType returns a type with an Inspect method that appears in the JSON of t, or nil. open
+// reports whether that JSON also has the values of interfaces, which only [InspectedValue] can check.
+func InspectedType(t reflect.Type) (found reflect.Type, open bool) {
+	return inspection.InType(t), inspection.HasInterface(t)
+}
+
+// InspectedValue returns the type of a value with an Inspect method that appears in the JSON of v, or nil.
+func InspectedValue(v any) reflect.Type { return inspection.InValue(v) }
 
 // Reader is a troupe.Reader with any type arguments.
 type Reader = reading.Reader

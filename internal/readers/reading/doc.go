@@ -33,7 +33,7 @@
 // The journal doesn't hold a state only as a value of its own type. A durable state may be stored
 // as an older type that an adapter converts, and a saga stores its state as JSON. Components
 // therefore describe their stored forms with [DeclareRedactor], and the management API passes each
-// value through [Redact], or through a method of [Redactor]. If Inspect exists but can't be
+// value through package inspection, or a method of [Redactor]. If Inspect exists but can't be
 // applied, these functions return an error instead of the value. Errors don't quote the program's
 // own errors or panic values, which may contain the hidden data.
 package reading

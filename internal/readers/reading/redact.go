@@ -3,15 +3,14 @@ package reading
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"reflect"
-	"runtime"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/ops/inspection"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -55,47 +54,23 @@ func RedactorOf(sys *actor.System, persistenceID string) (Redactor, error) {
 	return k, nil
 }
 
-// hasInspect reports whether typ or a pointer to typ implements actor.Inspector. typ may be nil.
-func hasInspect(typ reflect.Type) bool {
-	inspector := reflect.TypeFor[actor.Inspector]()
-	return typ != nil && (typ.Implements(inspector) || reflect.PointerTo(typ).Implements(inspector))
-}
-
-// Redact returns the result of the Inspect method of v, or v if it has no such method.
-func Redact(v any) (shown any, err error) {
-	if !hasInspect(reflect.TypeOf(v)) {
-		return v, nil
-	}
-	defer contain.Panic(func(p *actor.PanicError) {
-		err = fmt.Errorf("the Inspect method of %T has panicked", v)
-		if cause, ok := p.Value.(runtime.Error); ok {
-			err = fmt.Errorf("%w: %w", err, cause)
-		}
-	})
-	if i, ok := v.(actor.Inspector); ok {
-		return i.Inspect(), nil
-	}
-	pointer := reflect.New(reflect.TypeOf(v))
-	pointer.Elem().Set(reflect.ValueOf(v))
-	return pointer.Interface().(actor.Inspector).Inspect(), nil
-}
-
 var errUnconvertible = errors.New("this release can't convert the stored value to the type of the state, " +
 	"so it can't tell what Inspect would hide; use a release that can read this state")
 
-// Event decodes a stored event, and returns it in redacted form. ok is false after an error, and
+// Event decodes a stored event, and returns the result of its Inspect method, if it has one.
+// The caller must still apply the methods of its parts. ok is false after an error, and
 // for Troupe's internal records that have no Go type.
 func (k Redactor) Event(scope codec.Scope, e persistence.Event) (shown any, ok bool, err error) {
 	isState := k.State != nil && e.Name != persistence.DeletedName && e.Name != persistence.HandledName && !journals.IsSystemEvent(e.Name, nil)
-	// If the state is an interface, only the converted value tells whether there is an Inspect method.
-	if isState && (k.Hides() || k.State.Kind() == reflect.Interface) {
+	// If the state has interfaces, only the converted value tells whether there is an Inspect method.
+	if isState && (k.Hides() || inspection.HasInterface(k.State)) {
 		states, err := k.Adapters.Decode(scope, e)
-		converted := err == nil && len(states) == 1
-		if converted && hasInspect(reflect.TypeOf(states[0])) {
-			shown, err = Redact(states[0])
+		converted := err == nil && len(states) == 1 && k.isState(states[0])
+		if converted && (k.Hides() || inspection.InParts(states[0]) != nil || inspection.HasMethod(reflect.TypeOf(states[0]))) {
+			shown, err = inspection.ApplyAll(states[0])
 			return shown, err == nil, err
 		}
-		if !converted || k.Hides() {
+		if !converted {
 			return nil, false, errUnconvertible
 		}
 	}
@@ -103,17 +78,23 @@ func (k Redactor) Event(scope codec.Scope, e persistence.Event) (shown any, ok b
 	if err != nil || len(stored) == 0 {
 		return nil, false, err
 	}
-	// A saga's event has an Inspect method that omits the program's data. That method is skipped
-	// only if this node knows that the saga's state hides nothing.
-	if e.Name == journals.SagaProgress && k.State != nil && !k.Hides() {
-		return stored[0], true, nil
+	// A saga's event has an Inspect method that omits the program's data. The saga's state is shown
+	// only if this node knows that it hides nothing.
+	if event, ok := stored[0].(interface{ InspectWithState() any }); ok && e.Name == journals.SagaProgress && k.State != nil && !k.Hides() {
+		return event.InspectWithState(), true, nil
 	}
-	shown, err = Redact(stored[0])
+	shown, err = inspection.ApplyAll(stored[0])
 	return shown, err == nil, err
 }
 
-// Hides reports whether the type of the state has an Inspect method.
-func (k Redactor) Hides() bool { return hasInspect(k.State) }
+// isState reports whether v is a state, or a pointer to one.
+func (k Redactor) isState(v any) bool {
+	t := reflect.TypeOf(v)
+	return t != nil && (t.AssignableTo(k.State) || t == reflect.PointerTo(k.State) || reflect.PointerTo(t) == k.State)
+}
+
+// Hides reports whether the type of the state, or of one of its parts, has an Inspect method.
+func (k Redactor) Hides() bool { return inspection.Hides(k.State) }
 
 // JSON decodes a state that is stored as JSON, and returns it as redacted by its Inspect method, if
 // it has one.
@@ -123,5 +104,5 @@ func (k Redactor) JSON(stored []byte) (shown any, err error) {
 	if json.Unmarshal(stored, state.Interface()) != nil {
 		return nil, errUnconvertible
 	}
-	return Redact(state.Elem().Interface())
+	return inspection.ApplyAll(state.Elem().Interface())
 }

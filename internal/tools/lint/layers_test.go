@@ -102,13 +102,13 @@ var mechanisms = map[string][]string{
 	},
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
-		"failure/errclass", "local/errclass", "ops/connserver", "readers/states", "stopping/transit",
+		"failure/errclass", "local/errclass", "ops/connserver", "ops/inspection", "readers/states", "stopping/transit",
 		"storage/retention", "streams", "workers",
 	},
 	clusterMechanisms: {
 		"clustered/certificate", "clustered/courier", "clustered/failover", "clustered/owner",
 		"clustered/suspicion", "messaging/courier", "readers/reading", "sagas", "storage/erasures",
-		"storage/storehealth", "zones",
+		"storage/holds", "storage/storehealth", "zones",
 	},
 }
 
