@@ -125,22 +125,21 @@ func (n *Node) reportMainJournal() {
 	}
 }
 
-// journalToProject returns the journal that the named projection should read. own is the journal in
-// its entities' config, if any. A nil result means that the projection reads the node's store.
-func (n *Node) journalToProject(name string, own persistence.Journal) persistence.ReadJournal {
+// journalToProject returns the journal that a projection should read. own is the journal in its
+// entities' config, if any. A nil result means that the projection reads the node's store.
+func (n *Node) journalToProject(own persistence.Journal) (persistence.ReadJournal, error) {
 	own = journals.UnwrapBreakers(own)
 	readable, ok := own.(persistence.ReadJournal)
 	switch {
 	case isNil(own): // may be a nil pointer on a node that isn't a host
-		return nil
-	case !ok: // not an error: own may be a wrapper of the node's store
-		n.Log().Warn("the projection reads the node's store, because the journal of its entities isn't a persistence.ReadJournal; "+
-			"if their events are elsewhere, set Journal in the projection's config, which is ProjectionConfig.Projection", "projection", name, "journal", fmt.Sprintf("%T", own))
-		return nil
+		return nil, nil
+	case !ok: // if own isn't a wrapper of the node's store, reading that store would miss every event
+		return nil, fmt.Errorf("the journal of its entities, a %T, isn't a persistence.ReadJournal: set ProjectionConfig.Projection.Journal "+
+			"to the store that has their events, which is Node.Backend().Store if their journal wraps the node's store", own)
 	case n.backend.Store == nil:
-		return readable
+		return readable, nil
 	}
-	return entityJournal{readable, n.backend.Store}
+	return entityJournal{readable, n.backend.Store}, nil
 }
 
 // entityJournal pairs an entity type's own journal with the node's main store. A projection needs

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/storage/holds"
 	"github.com/troupe-go/troupe/internal/storage/storehealth"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -37,6 +38,7 @@ type Node struct {
 	types     map[string]*entityType
 	hosted    []hostedType
 	outboxes  []declaredOutbox
+	holds     *holds.Directory
 	tasks     []func(context.Context) error
 	web       web
 	setupDone bool // set once the setup function has returned
@@ -91,6 +93,10 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	if err := receptionist.Start(cl); err != nil {
 		return nil, err
 	}
+	var err error
+	if n.holds, err = holds.Open(cl, cl.Config().Roles, b.Store); err != nil {
+		return nil, err
+	}
 	if err := callTask(n.life, func(context.Context) error { return setup(n) }); err != nil {
 		if p, ok := errors.AsType[*actor.PanicError](err); ok {
 			return nil, fmt.Errorf("setup: %w\n%s", err, p.Stack)
@@ -111,6 +117,9 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 		return nil, err
 	}
 	if err := n.watchStores(); err != nil {
+		return nil, err
+	}
+	if err := n.holds.Start(); err != nil {
 		return nil, err
 	}
 	for _, task := range n.tasks {

@@ -21,12 +21,12 @@ type ProjectionConfig struct {
 	Role string
 	// Projection configures how events are read and retried. Leave its Name, Target and Epoch
 	// empty. Journal, Filter.Kind and Adapters default to the settings of the projected entity
-	// type. Journal defaults to the node's store if no entity type is given, or if the type's
-	// journal isn't a persistence.ReadJournal.
+	// type. Journal defaults to the node's store if no entity type is given, and must be set if the
+	// type's journal isn't a persistence.ReadJournal.
 	Projection projection.Config
 	// MayMissDeleted lets entities delete events that the projection hasn't handled yet, so that it
-	// never delays an erasure. Default false: deletions wait for the projection; see
-	// [projection.HoldDeletions].
+	// never delays an erasure. Default false: deletions on all nodes wait for the projection, even
+	// while it isn't running; see [projection.HoldDeletions].
 	MayMissDeleted bool
 	// StateBytes is the size of the in-memory cache of entity states in a [StateProjection] or a
 	// [SQLStateProjection]. Default 64 MiB, which holds about 30,000 small states. With a lower
@@ -103,10 +103,26 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 			return projection.New(c)
 		},
 	})
-	if err == nil && !cfg.MayMissDeleted {
-		err = projection.HoldDeletions(n.System(), name, cfg.Projection.Filter, ref)
+	if err != nil {
+		return ref, err
 	}
-	return ref, err
+	return ref, n.holdDeletions(cfg, ref)
+}
+
+// holdDeletions makes the deletions of all nodes wait for the projection behind ref, unless it may
+// miss deleted events.
+func (n *Node) holdDeletions(cfg ProjectionConfig, ref actor.Ref[projection.Command]) error {
+	c := cfg.Projection
+	if c.MayMissDeleted {
+		n.holds.Waive(c.Name)
+		return nil
+	}
+	journal := c.Journal
+	if two, ok := journal.(entityJournal); ok {
+		journal = two.ReadJournal
+	}
+	n.holds.Describe(c.Name, cfg.Role, journal)
+	return projection.HoldDeletions(n.System(), c.Name, c.Filter, ref)
 }
 
 func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, target func() (projection.Target, error)) (err error) {
@@ -117,7 +133,7 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 	if err := checkName(name, c.Name); err != nil {
 		return err
 	}
-	c.Name = name
+	c.Name, c.MayMissDeleted = name, c.MayMissDeleted || cfg.MayMissDeleted
 	if of != nil {
 		if err := cfg.fillFromEntities(n, of); err != nil {
 			return err
@@ -139,7 +155,7 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 
 // fillFromEntities fills in the projection's filter, adapters, role and journal from the entity
 // type that it projects.
-func (cfg *ProjectionConfig) fillFromEntities(n *Node, of sharding.Region) error {
+func (cfg *ProjectionConfig) fillFromEntities(n *Node, of sharding.Region) (err error) {
 	c, t := &cfg.Projection, n.types[of.Name()]
 	switch {
 	case t == nil || !t.persistent:
@@ -149,7 +165,7 @@ func (cfg *ProjectionConfig) fillFromEntities(n *Node, of sharding.Region) error
 	}
 	c.Filter.Kind, c.Adapters, cfg.Role = of.Name(), cmp.Or(c.Adapters, t.adapters), cmp.Or(cfg.Role, of.Config().Role)
 	if c.Journal == nil && n.HasRole(cfg.Role) {
-		c.Journal = n.journalToProject(c.Name, t.journal)
+		c.Journal, err = n.journalToProject(t.journal)
 	}
-	return nil
+	return err
 }

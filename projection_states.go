@@ -17,9 +17,8 @@ import (
 
 // StateProjection starts a [Projection] whose handler receives each event together with the
 // entity's state after that event, so the handler doesn't have to duplicate Evolve. After a
-// [persistence.Effects.Delete], State.Deleted is set, and the entity's events that the projection
-// hadn't handled yet may be skipped. If an adapter splits one stored event into several, each of
-// them is passed with the state after the last one.
+// [persistence.Effects.Delete], State.Deleted is set. If an adapter splits one stored event into
+// several, each of them is passed with the state after the last one.
 //
 // The states after a damaged event can't be computed. If the entity has a later snapshot, the
 // projection skips the events in between, logs a warning, and continues from that snapshot.

@@ -38,8 +38,8 @@ type PublisherConfig struct {
 	// projection reports an outage and publishes the batch again. Default 10 s. A higher value
 	// reports outages later; a lower value causes more duplicates.
 	AckTimeout time.Duration
-	// MayMissDeleted lets entities delete events that [Publish] hasn't published yet. Default
-	// false: deletions wait for the publisher; see projection.HoldDeletions.
+	// MayMissDeleted lets entities delete events that [Publish] hasn't published yet, like the field
+	// of troupe.ProjectionConfig. Default false: deletions wait for the publisher.
 	MayMissDeleted bool
 }
 

@@ -13,12 +13,12 @@ import (
 // true for [Effects.Delete], and false for routine clean-up. An entity with SkipRecovery can't know
 // whether it has sent durable messages, so it assumes that it has.
 func (s *storage) deletion(to uint64, erases bool) retention.Deletion {
-	return retention.Deletion{ID: s.cfg.ID, To: to, Erases: erases, HasSent: s.hasSent.Load() || s.cfg.SkipRecovery}
+	return retention.Deletion{ID: s.cfg.ID, To: to, Journal: s.cfg.Journal, Erases: erases, HasSent: s.hasSent.Load() || s.cfg.SkipRecovery}
 }
 
-// deleteWhenRead calls remove, which carries out the deletion d, once all readers that hold back
-// deletions have read the events; see projection.HoldDeletions. If a reader is behind,
-// deleteWhenRead returns nil, and remove runs later in the background.
+// deleteWhenRead calls remove, which carries out the deletion d, once all projections and couriers
+// have handled the events; see package retention. If one of them is behind, deleteWhenRead returns
+// nil, and remove runs later in the background.
 //
 // c must be a copy of the settings, and remove must not refer to the actor. Otherwise a postponed
 // deletion would keep the actor's state in memory.

@@ -124,11 +124,11 @@ var workRules = []rule{
 	{"long-history", false, "register the type of their state, and set SnapshotEvery in their persistence config", func(f *facts) string {
 		return listed("entities will be unavailable for seconds when they move or restart, because they replay a long history", f.work.longHistories)
 	}},
-	{"deletions-waiting", false, "repair or resume the projection; troupe projection list shows its state", func(f *facts) string {
+	{"deletions-waiting", false, "repair or resume the projection, whose state troupe projection list shows; if it may lose the events, deploy it with MayMissDeleted", func(f *facts) string {
 		if f.work.deletions == nil {
 			return ""
 		}
-		return f.work.deletions.Error()
+		return strings.ReplaceAll(f.work.deletions.Error(), "\n", "; ")
 	}},
 	{"work-refused", false, "make the handler or its store faster, spread the work over more entities or nodes, or slow the senders down",
 		func(f *facts) string {

@@ -80,6 +80,10 @@ type Config struct {
 	// first read. [CatchUp] is answered only after that read. StartAtEnd has no effect once
 	// progress is stored.
 	StartAtEnd bool
+	// MayMissDeleted lets entities delete events that the projection hasn't handled yet, so that it
+	// never delays an erasure. Default false: deletions wait for the projection; see
+	// [HoldDeletions].
+	MayMissDeleted bool
 }
 
 func (c Config) batchMax(atMostOnce bool) int {

@@ -17,8 +17,9 @@
 //   - If the journal never issued a projection's offset, as after a restore, the projection stops
 //     until an operator intervenes. With [SQLOffsets] and [Memory], a projection also stops if its
 //     progress belongs to another journal, filter or number of parts.
-//   - Events that were deleted before the projection read them are logged and counted in
-//     [Status.Missed]. With [HoldDeletions], deletions wait for the projection.
+//   - Deletions of events wait for the projection, unless [Config.MayMissDeleted] is set; see
+//     [HoldDeletions]. Events that it has missed all the same, for example because they were deleted
+//     before its first start, are logged and counted in [Status.Missed].
 //   - Calls of the handler never overlap. A graceful stop waits for the current call, for up to
 //     [Config.StopTimeout]. A handler's error is never mistaken for an error of the projection
 //     itself.
@@ -37,6 +38,8 @@
 //   - Give each projection a name that never changes, and run it only once: as a singleton, a
 //     sharded daemon, or an actor of a program's only process. Pass the epoch of the singleton or
 //     daemon to the projection.
+//   - If you start a projection with [New] or [NewShare], call [HoldDeletions] on the nodes that may
+//     run it, and on the hosts of its entities that don't use package troupe.
 //   - Handlers must return when their context is cancelled. A handler that never returns blocks its
 //     projection, and the status reports the blockage.
 //

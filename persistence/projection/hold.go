@@ -10,8 +10,13 @@ import (
 )
 
 // HoldDeletions delays the deletion of events that filter may select until the projection behind
-// ref has handled them. It affects the persistent actors of sys, so call it on every node that runs
-// such actors, before they start.
+// ref has handled them, for as long as sys runs. The projections of package troupe call it
+// themselves. A projection that the program starts with [New] or [NewShare] holds deletions only
+// while it runs, and for 30 s afterwards. Call HoldDeletions for it before the entities start, so that
+// deletions also wait before its start and during a longer outage.
+//
+// The hold affects the persistent actors of sys. If sys is a node of package troupe, it also affects
+// the other such nodes, until the nodes with the roles of this one no longer declare the projection.
 //
 // It applies to persistence.Config.DeleteEvents, to earlier versions of durable states and to the
 // Delete effect. While the projection is behind, these operations succeed as usual, and the node
@@ -23,9 +28,30 @@ func HoldDeletions(sys *actor.System, name string, filter persistence.Filter, re
 	if err != nil {
 		return err
 	}
+	gate.Declare(holdOf(name, filter, ref))
+	return nil
+}
+
+// holdDeletions makes deletions wait for this instance of the projection, which reads journal.
+func (p *projection) holdDeletions(ctx *actor.Context, journal persistence.ReadJournal) error {
+	gate, err := retention.Of(ctx.System())
+	switch {
+	case err != nil:
+		return err
+	case p.cfg.MayMissDeleted:
+		gate.Waive(p.cfg.Name)
+		return nil
+	}
+	hold := holdOf(p.cfg.Name, p.cfg.Filter, actor.Narrow[Command](p.self))
+	hold.Journal = journal
+	p.endHold = gate.DeclareInstance(hold)
+	return nil
+}
+
+func holdOf(name string, filter persistence.Filter, ref actor.Ref[Command]) retention.Hold {
 	filter.Tag = "" // a deletion doesn't know the tags of its events
-	gate.Add(retention.Reader{
-		Name:  "projection " + name,
+	return retention.Hold{
+		Key:   retention.HoldKey{Name: name, ID: filter.ID, Kind: filter.Kind, FromSlice: filter.FromSlice, EndSlice: filter.EndSlice},
 		Reads: func(id string) bool { return filter.Matches(persistence.Event{PersistenceID: id}) },
 		Await: func(ctx context.Context, id string, seq uint64) error {
 			_, err := actor.Ask(ctx, ref, WaitFor{At: persistence.Position{ID: id, Seq: seq}})
@@ -34,6 +60,5 @@ func HoldDeletions(sys *actor.System, name string, filter persistence.Filter, re
 			}
 			return err
 		},
-	})
-	return nil
+	}
 }

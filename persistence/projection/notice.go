@@ -3,6 +3,7 @@ package projection
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -91,14 +92,13 @@ func (p *projection) noteConflict(ctx *actor.Context) {
 // missed adds the events in deleted, which were deleted before the projection had read them, to
 // Status.Missed. It also logs a rate-limited warning.
 func (p *projection) missed(ctx *actor.Context, deleted []scan.Event) {
-	// Ignore a courier's bookkeeping records, which aren't application events. A courier's own
-	// projection misses nothing, because deletions wait until the durable messages are delivered.
-	deleted = slices.DeleteFunc(slices.Clone(deleted), func(e scan.Event) bool { return p.cfg.Filter.Tag == outbox.Tag || outbox.IsOwnID(e.ID) })
+	// Ignore Troupe's own records, which aren't application events. A courier's own projection
+	// misses nothing, because deletions wait until the durable messages are delivered.
+	deleted = slices.DeleteFunc(slices.Clone(deleted), func(e scan.Event) bool { return p.cfg.Filter.Tag == outbox.Tag || strings.HasPrefix(e.ID, "troupe.") })
 	p.status.Missed += uint64(len(deleted))
 	if len(deleted) > 0 && due(&p.notices.missedLogged, ctx.Now()) {
 		e := deleted[0]
 		ctx.Log().Warn().Str("projection", p.cfg.Name).Str("id", e.ID).Uint64("event", e.Seq).Uint64("missed", p.status.Missed).
-			Msg(fmt.Sprintf("events of %q up to %d were deleted before the projection had read them; if its target needs them, use HoldDeletions "+
-				"of troupe.ProjectionConfig, or of package projection", e.ID, e.Seq))
+			Msg(fmt.Sprintf("events of %q up to %d were deleted before the projection had read them", e.ID, e.Seq))
 	}
 }

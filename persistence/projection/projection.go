@@ -38,6 +38,7 @@ type projection struct {
 	// then use the projection's name.
 	ended      actor.Latch
 	subscriber *subscriber // subscription to the shared cache of recent events
+	endHold    func()      // lets the hold on deletions expire; nil if the instance has none
 	// node is the node's default store if the entities have a separate journal, and otherwise nil;
 	// see [twoJournals].
 	node persistence.ReadJournal
@@ -85,6 +86,9 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 	if two, ok := journal.(twoJournals); ok {
 		journal, p.node = two.EntityAndNodeJournal()
 	}
+	if err := p.holdDeletions(ctx, journal); err != nil {
+		return err
+	}
 	p.subscribe(ctx, journal)
 	p.poll(ctx, persistence.PollEvery)
 	p.next(ctx)
@@ -112,6 +116,9 @@ func (p *projection) PostStop(ctx *actor.Context) {
 	p.unsubscribe()
 	p.drain(ctx)
 	p.dismiss(ctx)
+	if p.endHold != nil {
+		p.endHold()
+	}
 	if p.running != nil {
 		component.Remove[entry](ctx.System(), registryKey(p.cfg.Name, ctx.Self()))
 	}

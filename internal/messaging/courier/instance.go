@@ -32,6 +32,7 @@ func (i *instance) PreStart(ctx *actor.Context) (err error) {
 	i.reader = actor.Typed(projection.New(projection.Config{
 		Name: Name(cfg.Senders), Journal: cfg.Reader, Filter: persistence.Filter{Kind: cfg.Senders, Tag: outbox.Tag}, Epoch: i.store.epoch,
 		Target: &target{i.store, actor.Narrow[any](i.dispatcher)}, BatchMax: 2000, Retry: actor.Backoff{Max: 2 * time.Second},
+		MayMissDeleted: true, // the outbox has its own hold, which lasts until a message is delivered
 	}))
 	return i.reader.(actor.PreStarter).PreStart(ctx)
 }

@@ -251,7 +251,10 @@ func TestAProjectionLeavesOutTheEventsThatAreErasedDuringItsBatch(t *testing.T) 
 				_, err = actor.Call(ctx, s.entities.Ref("b"), count{Delete: true})
 			}
 			return err
-		}, troupe.ProjectionConfig{StateBytes: 1, Projection: projection.Config{StartAt: time.Now().Add(time.Minute)}}) // only "a" is read in advance
+		}, troupe.ProjectionConfig{
+			MayMissDeleted: true, StateBytes: 1, // only "a" is read in advance
+			Projection: projection.Config{StartAt: time.Now().Add(time.Minute)},
+		})
 		return err
 	}
 	s.run(t, func(t *testing.T) {

@@ -2,10 +2,12 @@ package retention
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -19,8 +21,11 @@ const (
 	catchUpWait = time.Second
 	// reportAfter is how long deletions must have been blocked before [Gate.Err] reports them.
 	reportAfter = 10 * time.Second
-	// maxPostponed limits the deletions that wait for one reader.
+	// maxPostponed limits the deletions that wait for one reader. Routine deletions may fill only
+	// half of that, so that they can't make an erasure fail.
 	maxPostponed = 100_000
+	// maxDetached limits the routine deletions that wait for their readers on goroutines of their own.
+	maxDetached = 1024
 )
 
 // Reader describes a consumer that must handle the events of certain persistence ids before those
@@ -39,6 +44,9 @@ type Reader struct {
 type Deletion struct {
 	ID string
 	To uint64
+	// Journal is the persistence.Journal that has the events. Package persistence imports this
+	// package, so the type can't be named here.
+	Journal any
 	// Erases is true for the erasure of an entity, and false for the routine deletion of its old
 	// events.
 	Erases bool
@@ -63,6 +71,11 @@ type key struct {
 	erases bool
 }
 
+// pending holds the postponed deletions of one [key]: the one that is tried, and the latest one
+// that was requested since. If the latest replaced the first, a busy entity would never delete
+// anything while a reader is constantly a few seconds behind.
+type pending struct{ first, latest *Deletion }
+
 // queue holds the postponed deletions that wait for one reader. Gate.mu guards all fields except
 // Reader.
 type queue struct {
@@ -79,13 +92,17 @@ type queue struct {
 // Gate holds back a system's deletions of events until the registered readers have handled those
 // events. It is safe for concurrent use.
 type Gate struct {
-	sys  *actor.System
-	life *ending.Context // context that is cancelled when the system stops
+	sys      *actor.System
+	life     *ending.Context // context that is cancelled when the system stops
+	detached atomic.Int32    // number of goroutines that [Gate.detach] is running
 
 	mu        sync.Mutex
 	queues    []*queue
 	ledgers   map[string]Ledger // store of postponed erasures for each entity type
-	postponed map[key]*Deletion // all postponed deletions; each is in exactly one reader's queue
+	postponed map[key]pending   // all postponed deletions; each is in exactly one reader's queue
+	holds     []*declaredHold   // holds of the projections that this node declares
+	waived    []string          // names of this node's projections that may miss deleted events
+	directory Directory         // nil if the holds of other nodes are unknown
 }
 
 // Of returns the gate of a system.
@@ -97,11 +114,29 @@ func Of(sys *actor.System) (*Gate, error) {
 	})
 }
 
-// Add registers r, so that later deletions wait until r has handled their events.
-func (g *Gate) Add(r Reader) {
+// Add registers r, so that later deletions wait until r has handled their events. After a call of
+// remove, r.Await must return nil, so that the deletions that still wait for r can run.
+func (g *Gate) Add(r Reader) (remove func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.queues = append(slices.Clip(g.queues), &queue{Reader: r})
+	q := g.add(r)
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.remove(q)
+	}
+}
+
+// add and remove copy g.queues, because [Gate.queuesOf] reads it without the lock. The caller must
+// hold g.mu.
+func (g *Gate) add(r Reader) *queue {
+	q := &queue{Reader: r}
+	g.queues = append(slices.Clip(g.queues), q)
+	return q
+}
+
+func (g *Gate) remove(q *queue) {
+	g.queues = slices.DeleteFunc(slices.Clone(g.queues), func(other *queue) bool { return other == q })
 }
 
 // HasReaders reports whether any deletion of this system may have to wait.
@@ -149,10 +184,17 @@ func (g *Gate) PendingErasure(id string) uint64 {
 }
 
 // Allow waits at most limit for the readers of d's events, and reports whether the caller may
-// perform the deletion now. If not, the gate calls d.Run later. Allow returns an error for an
-// erasure that can neither run now nor be postponed.
+// perform the deletion now. If not, the gate calls d.Run later. Allow returns an error if the
+// readers can't be determined, and for an erasure that can neither run now nor be postponed.
 func (g *Gate) Allow(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
-	behind, cause := g.awaitUnlessStuck(g.queuesOf(&d), d, min(limit, catchUpWait))
+	if err := g.findHolds(ctx, d); err != nil {
+		return false, err
+	}
+	queues := g.queuesOf(&d)
+	if len(queues) > 0 && !d.Erases && g.detach(queues, d) {
+		return false, nil
+	}
+	behind, cause := g.awaitUnlessStuck(queues, d, min(limit, catchUpWait))
 	if behind == nil {
 		return true, nil
 	}
@@ -166,6 +208,27 @@ func (g *Gate) Allow(ctx context.Context, d Deletion, limit time.Duration) (bool
 		return false, fmt.Errorf("%d deletions already wait, because %w", maxPostponed, cause)
 	}
 	return false, nil
+}
+
+// detach lets the routine deletion d wait for its readers in the background, and reports whether there
+// is capacity for that. The stop of an actor waits for the caller of [Gate.Allow], so a slow reader would
+// otherwise delay the next command of an entity that is passivated or moved.
+func (g *Gate) detach(queues []*queue, d Deletion) bool {
+	if g.detached.Add(1) > maxDetached {
+		g.detached.Add(-1)
+		return false
+	}
+	g.sys.Executor().Go(func() {
+		defer g.detached.Add(-1)
+		behind, err := g.awaitUnlessStuck(queues, d, catchUpWait)
+		if err == nil {
+			behind, err = queues[0], d.Run()
+		}
+		if err != nil {
+			g.postpone(behind, d, err) // if the queue is full, a later deletion covers these events
+		}
+	})
+	return true
 }
 
 // awaitUnlessStuck is like [Gate.await], but fails at once if one of the readers is already known
@@ -200,29 +263,32 @@ func (g *Gate) await(queues []*queue, d Deletion, limit time.Duration) (*queue, 
 }
 
 // postpone queues the deletion d until the reader of q has handled its events. If a deletion of the
-// same persistence id and with the same value of Erases is already waiting, postpone updates that
-// one instead. It returns false if q is full.
+// same persistence id and with the same value of Erases is already waiting, d runs after that
+// one. postpone returns false if q is full.
 func (g *Gate) postpone(q *queue, d Deletion, cause error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	k := key{d.ID, d.Erases}
-	switch waiting := g.postponed[k]; {
-	case waiting == nil && !g.enqueue(q, k, cause):
+	waiting, exists := g.postponed[k]
+	switch {
+	case !exists && !g.enqueue(q, k, cause):
 		return false
-	case waiting != nil && d.Erases && waiting.To > d.To:
+	case !exists:
+		waiting.first = &d
+	case d.Erases && waiting.latest.To > d.To:
 		return true
 	}
 	if g.postponed == nil {
-		g.postponed = map[key]*Deletion{}
+		g.postponed = map[key]pending{}
 	}
-	g.postponed[k] = &d
+	g.postponed[k] = pending{waiting.first, &d}
 	return true
 }
 
 // enqueue appends the deletion k to q, and starts q's worker goroutine if necessary. It returns
 // false if q is full. The caller must hold g.mu.
 func (g *Gate) enqueue(q *queue, k key, cause error) bool {
-	if len(q.order) == maxPostponed {
+	if len(q.order) >= maxPostponed || !k.erases && len(q.order) >= maxPostponed/2 {
 		return false
 	}
 	q.order = append(q.order, k)
@@ -247,9 +313,12 @@ func (g *Gate) setCause(q *queue, cause error) {
 func (g *Gate) work(q *queue) {
 	for g.life.Err() == nil {
 		g.mu.Lock()
-		d := g.postponed[q.order[0]]
+		d := g.postponed[q.order[0]].first
 		g.mu.Unlock()
 		behind, err := g.await([]*queue{q}, *d, catchUpWait)
+		if err == nil { // another node may have declared a projection during the wait
+			behind, err = q, g.findHolds(g.life, *d)
+		}
 		if err == nil {
 			others := slices.DeleteFunc(g.queuesOf(d), func(other *queue) bool { return other == q })
 			behind, err = g.awaitUnlessStuck(others, *d, catchUpWait)
@@ -275,10 +344,11 @@ func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, st
 	defer g.mu.Unlock()
 	k := q.order[0]
 	q.order = q.order[1:]
-	switch {
-	// If a newer deletion has replaced d while d was running, the key has to stay queued.
-	case err == nil && g.postponed[k] == d:
+	switch latest := g.postponed[k].latest; {
+	case err == nil && latest == d:
 		delete(g.postponed, k)
+	case err == nil:
+		g.postponed[k], q.order = pending{latest, latest}, append(q.order, k)
 	case behind != q && g.enqueue(behind, k, err):
 		err = nil
 	default:
@@ -299,21 +369,27 @@ func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, st
 func (g *Gate) ErasingTo(id string) uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if d := g.postponed[key{id, true}]; d != nil {
+	if d := g.postponed[key{id, true}].latest; d != nil {
 		return d.To
 	}
 	return 0
 }
 
-// Err returns an error with the cause if deletions have been blocked for reportAfter or longer, and
-// otherwise nil.
+// Err returns an error that names each reader that has blocked deletions for reportAfter or longer,
+// or nil if there is none.
 func (g *Gate) Err() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	var errs []error
 	for _, q := range g.queues {
-		if q.cause != nil && g.sys.Clock().Now().Sub(q.since) >= reportAfter {
-			return fmt.Errorf("%d deletions of events wait, because %w", len(g.postponed), q.cause)
+		if q.cause == nil || g.sys.Clock().Now().Sub(q.since) < reportAfter {
+			continue
 		}
+		err := fmt.Errorf("%d deletions of events wait, because %w", len(q.order), q.cause)
+		if i := slices.IndexFunc(q.order, func(k key) bool { return k.erases }); i >= 0 {
+			err = fmt.Errorf("%w; this delays the erasure of %q", err, q.order[i].id)
+		}
+		errs = append(errs, err)
 	}
-	return nil
+	return errors.Join(errs...)
 }

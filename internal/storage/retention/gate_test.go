@@ -70,7 +70,8 @@ func TestAStuckReaderDelaysOnlyTheDeletionsOfItsEvents(t *testing.T) {
 		require.False(t, admit("b"))
 		require.False(t, admit("a"))
 		time.Sleep(time.Minute)
-		require.ErrorContains(t, gate.Err(), "102 deletions of events wait, because a hasn't handled")
+		require.ErrorContains(t, gate.Err(), "101 deletions of events wait, because a hasn't handled")
+		require.ErrorContains(t, gate.Err(), "1 deletions of events wait, because b hasn't handled")
 
 		aDown.Store(false)
 		time.Sleep(5 * time.Second)
@@ -81,5 +82,69 @@ func TestAStuckReaderDelaysOnlyTheDeletionsOfItsEvents(t *testing.T) {
 		require.EqualValues(t, 102, ran.Load())
 		require.NoError(t, gate.Err())
 		require.Zero(t, gate.ErasingTo("b"))
+	})
+}
+
+func TestABusyEntityDeletesEventsWhileItsReaderLagsConstantly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := actortest.NewSystem(t)
+		gate, err := Of(sys)
+		require.NoError(t, err)
+		const lag = 10 // in events, of which one is stored each second
+		var stored, deleted atomic.Uint64
+		gate.Add(Reader{Reads: func(string) bool { return true }, Await: func(_ context.Context, _ string, seq uint64) error {
+			if seq+lag > stored.Load() {
+				return errors.New("the reader is behind")
+			}
+			return nil
+		}})
+		for range 100 {
+			to := stored.Add(1)
+			_, err := gate.Allow(t.Context(), Deletion{ID: "busy", To: to, Run: func() error { deleted.Store(to); return nil }}, time.Second)
+			require.NoError(t, err)
+			time.Sleep(time.Second)
+		}
+		require.GreaterOrEqual(t, deleted.Load(), stored.Load()-3*lag)
+	})
+}
+
+func TestRoutineDeletionsLeaveCapacityForErasures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate, err := Of(actortest.NewSystem(t))
+		require.NoError(t, err)
+		down := errors.New("the reader is down")
+		gate.Add(Reader{Reads: func(string) bool { return true }, Await: func(context.Context, string, uint64) error { return down }})
+		for n := range maxPostponed {
+			if _, err := gate.Allow(t.Context(), Deletion{ID: strconv.Itoa(n)}, time.Second); err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Wait()
+		_, err = gate.Allow(t.Context(), Deletion{ID: "ada", Erases: true}, time.Second)
+		require.NoError(t, err)
+	})
+}
+
+func TestTheHoldOfAnInstanceOutlastsItsRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate, err := Of(actortest.NewSystem(t))
+		require.NoError(t, err)
+		var down atomic.Bool
+		down.Store(true)
+		r := reader("a", &down)
+		stopped := gate.DeclareInstance(Hold{Key: HoldKey{Name: "a"}, Reads: r.Reads, Await: r.Await})
+		var ran atomic.Bool
+		now, err := gate.Allow(t.Context(), Deletion{ID: "a", Run: func() error { ran.Store(true); return nil }}, time.Second)
+		require.NoError(t, err)
+		require.False(t, now)
+
+		stopped()
+		time.Sleep(Grace / 2)
+		stopped = gate.DeclareInstance(Hold{Key: HoldKey{Name: "a"}, Reads: r.Reads, Await: r.Await})
+		time.Sleep(2 * Grace)
+		require.False(t, ran.Load(), "the next instance has taken over")
+		stopped()
+		time.Sleep(2 * Grace)
+		require.True(t, ran.Load())
 	})
 }

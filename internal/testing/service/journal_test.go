@@ -100,7 +100,7 @@ func TestAProjectionThatHasMissedTheJournalOfItsEntitiesStartsOver(t *testing.T)
 		l := &ledger{own: second, readsNode: true}
 		n := troupetest.Start(t, l.setup)
 		l.deposit(t, l.accounts, 3)
-		require.EqualValues(t, 2, l.deposit(t, l.others, 2).Offset.Commit)
+		require.EqualValues(t, 3, l.deposit(t, l.others, 2).Offset.Commit, "the first event records the projection's hold")
 		require.Zero(t, l.handled.Load())
 
 		l.readsNode = false
@@ -139,7 +139,6 @@ func TestAProjectionContinuesIfTheJournalOfItsEntitiesWrapsTheNodesStore(t *test
 		"itself":     func(s persistence.Store) persistence.Journal { return s },
 		"identified": func(s persistence.Store) persistence.Journal { return struct{ persistence.Store }{s} },
 		"anonymous":  func(s persistence.Store) persistence.Journal { return anonymous{s} },
-		"unreadable": func(s persistence.Store) persistence.Journal { return struct{ persistence.Journal }{s} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -153,6 +152,20 @@ func TestAProjectionContinuesIfTheJournalOfItsEntitiesWrapsTheNodesStore(t *test
 			})
 		})
 	}
+}
+
+func TestAProjectionMustNameItsJournalIfThatOfItsEntitiesCannotBeRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unreadable := func(s persistence.Store) persistence.Journal { return struct{ persistence.Journal }{s} }
+		troupetest.Start(t, func(n *troupe.Node) error {
+			require.ErrorContains(t, (&ledger{own: unreadable}).setup(n), "set ProjectionConfig.Projection.Journal")
+			return nil
+		})
+		l := &ledger{own: unreadable, readsNode: true}
+		troupetest.Start(t, l.setup)
+		l.deposit(t, l.accounts, 2)
+		require.EqualValues(t, 2, l.handled.Load())
+	})
 }
 
 func TestAProjectionReadsTheJournalBehindABreaker(t *testing.T) {

@@ -1,0 +1,271 @@
+package holds
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/storage/retention"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+const (
+	// readEvery is how long a read of the records is valid for the routine deletions of an entity type.
+	readEvery = time.Second
+	// maxRetryPause is the longest pause between two attempts to record this node's holds.
+	maxRetryPause = 30 * time.Second
+)
+
+// Cluster is the part of cluster.Cluster that this package uses.
+type Cluster interface {
+	System() *actor.System
+	State() membership.View
+	Up() *actor.Latch
+}
+
+// Directory records the holds of a node's projections, and finds those of other nodes. It implements
+// retention.Directory, and is safe for concurrent use.
+type Directory struct {
+	cluster Cluster
+	roles   []string // roles of this node, sorted
+	sys     *actor.System
+	gate    *retention.Gate
+	store   persistence.Store // the node's main store; may be nil
+	life    *ending.Context   // context that is cancelled when the system has stopped
+	started actor.Latch       // opens when the node has declared its projections
+
+	mu         sync.Mutex
+	placements map[string]placement // where each projection runs, by name
+	published  []ownHold
+	// unrecorded is set while published may have a hold that the journal lacks, and recording while
+	// a goroutine stores them.
+	unrecorded, recording bool
+	remote                map[retention.HoldKey]*remoteHold
+	// readKinds has the entity types for which the records were read since readAt.
+	readKinds map[string]bool
+	readAt    time.Time
+}
+
+// placement is the role that runs a projection, and the journal that it reads. Either may be unknown.
+type placement struct {
+	role    string
+	journal any
+}
+
+// ownHold is a hold of this node, with the journal in which it is recorded.
+type ownHold struct {
+	record
+	journal persistence.Journal
+}
+
+var errStarting = errors.New("it may still declare a projection")
+
+// Open returns the directory of a node with the given roles and main store, which may be nil. All
+// deletions on the node wait until [Directory.Start] is called.
+func Open(cl Cluster, roles []string, store persistence.Store) (*Directory, error) {
+	sys := cl.System()
+	gate, err := retention.Of(sys)
+	if err != nil {
+		return nil, err
+	}
+	d := &Directory{
+		cluster: cl, roles: slices.Sorted(slices.Values(roles)), sys: sys, gate: gate, store: store, life: ending.New(),
+		placements: map[string]placement{}, remote: map[retention.HoldKey]*remoteHold{}, readKinds: map[string]bool{},
+	}
+	sys.Stopped().Notify(func() { d.life.End(actor.ErrStopped) })
+	// On a node that has already joined, entities run before the setup function has returned.
+	remove := gate.Add(retention.Reader{
+		Name: "the node's setup", Reads: func(string) bool { return true },
+		Await: func(ctx context.Context, _ string, _ uint64) error {
+			if sys.Wait(ctx, &d.started) != nil {
+				return errStarting
+			}
+			return nil
+		},
+	})
+	d.started.Notify(remove)
+	gate.SetDirectory(d)
+	return d, nil
+}
+
+// Start records the node's holds, and begins to answer other nodes. Call it when the node has
+// declared its projections. It doesn't block.
+func (d *Directory) Start() error {
+	if err := serve(d.sys); err != nil {
+		return err
+	}
+	d.started.Open()
+	d.recordSoon()
+	// Until this node is a member, the others may take its holds for those of removed projections.
+	d.cluster.Up().Notify(func() {
+		d.sys.Executor().Go(func() {
+			if len(d.members()) > 1 {
+				d.recordSoon()
+			}
+		})
+	})
+	return nil
+}
+
+// Describe notes the role that runs the named projection, and the journal that it reads, which may
+// be nil. Call it before the projection's hold is declared.
+func (d *Directory) Describe(name, role string, journal persistence.ReadJournal) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.placements[name] = placement{role, journal}
+}
+
+// Waive declares that the named projection may miss deleted events.
+func (d *Directory) Waive(name string) { d.gate.Waive(name) }
+
+// Publish implements retention.Directory.
+func (d *Directory) Publish(h retention.Hold) {
+	own := ownHold{record: record{h.Key, d.roles}}
+	d.mu.Lock()
+	place := d.placements[h.Key.Name]
+	if place.role != "" {
+		own.roles = []string{place.role}
+	}
+	for _, candidate := range []any{h.Journal, place.journal, d.store} {
+		if journal, ok := candidate.(persistence.Journal); ok {
+			own.journal = journal
+			d.published = append(slices.DeleteFunc(d.published, func(o ownHold) bool { return o.HoldKey == h.Key }), own)
+			break
+		}
+	}
+	d.mu.Unlock()
+	if d.started.IsOpen() {
+		d.recordSoon()
+	}
+}
+
+// recordSoon starts a goroutine that stores the published holds, unless one is running.
+func (d *Directory) recordSoon() {
+	d.mu.Lock()
+	d.unrecorded = len(d.published) > 0
+	start := d.unrecorded && !d.recording
+	d.recording = d.recording || start
+	d.mu.Unlock()
+	if start {
+		d.sys.Executor().Go(d.record)
+	}
+}
+
+// record stores the published holds, and retries until that has succeeded or the system stops.
+func (d *Directory) record() {
+	pause := 100 * time.Millisecond
+	for own := d.takeUnrecorded(); len(own) > 0 && !d.sys.Stopping(); own = d.takeUnrecorded() {
+		err := d.recordAll(own)
+		if err == nil {
+			continue
+		}
+		// The store's health reports an outage.
+		d.sys.Log().Debug().Err(err).Msg("the holds of this node's projections aren't recorded yet")
+		_ = await.Sleep(d.life, d.sys, pause) // the loop's condition checks for the stop
+		pause = min(2*pause, maxRetryPause)
+		d.recordSoon()
+	}
+}
+
+// takeUnrecorded returns the holds to store. If there are none, the caller must stop recording.
+func (d *Directory) takeUnrecorded() []ownHold {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.published = slices.DeleteFunc(d.published, func(h ownHold) bool {
+		running, _ := d.gate.Declared(h.HoldKey)
+		return len(running) == 0
+	})
+	d.recording, d.unrecorded = d.unrecorded && len(d.published) > 0, false
+	if !d.recording {
+		return nil
+	}
+	return slices.Clone(d.published)
+}
+
+// recordAll stores the holds in own, with one write for each journal.
+func (d *Directory) recordAll(own []ownHold) (err error) {
+	for len(own) > 0 {
+		journal, together := own[0].journal, []record{own[0].record}
+		own = slices.DeleteFunc(own[1:], func(h ownHold) bool {
+			same := reflect.ValueOf(journal).Comparable() && h.journal == journal
+			if same {
+				together = append(together, h.record)
+			}
+			return same
+		})
+		err = errors.Join(err, recordStore{d.sys, journal}.change(d.life, func(all []record) []record {
+			for _, r := range together {
+				if i := indexOf(all, r.HoldKey); i >= 0 {
+					all[i] = r
+				} else {
+					all = append(all, r)
+				}
+			}
+			return all
+		}))
+	}
+	return err
+}
+
+// Find implements retention.Directory.
+func (d *Directory) Find(ctx context.Context, deletion retention.Deletion) error {
+	journal, ok := deletion.Journal.(persistence.Journal)
+	kind := persistence.KindOf(deletion.ID)
+	if !ok || !deletion.Erases && d.wasRead(kind) {
+		return nil
+	}
+	store := recordStore{d.sys, journal}
+	all, err := store.read(ctx)
+	if err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.readKinds[kind] = true
+	for _, r := range all {
+		if d.remote[r.HoldKey] == nil && (r.Kind == "" || r.Kind == kind) && !d.gate.IsLasting(r.HoldKey) {
+			h := &remoteHold{directory: d, store: store, key: r.HoldKey}
+			h.remove = d.gate.Add(retention.Reader{Name: "projection " + r.Name, Reads: r.reads, Await: h.await})
+			d.remote[r.HoldKey] = h
+		}
+	}
+	return nil
+}
+
+// wasRead reports whether the records were read for an entity type within the last readEvery.
+func (d *Directory) wasRead(kind string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if now := d.sys.Clock().Now(); now.Sub(d.readAt) >= readEvery {
+		clear(d.readKinds)
+		d.readAt = now
+	}
+	return d.readKinds[kind]
+}
+
+// forget removes the reader of a hold that has ended.
+func (d *Directory) forget(h *remoteHold) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.remote[h.key] == h {
+		delete(d.remote, h.key)
+		h.remove()
+	}
+}
+
+// members returns the members of all zones that may still run a projection.
+func (d *Directory) members() []membership.Member {
+	view := d.cluster.State()
+	all := slices.Clone(view.Members())
+	for _, zone := range view.Zones() {
+		all = append(all, zone.State.Members()...)
+	}
+	return slices.DeleteFunc(all, func(m membership.Member) bool { return m.Status == membership.Down })
+}

@@ -1,0 +1,32 @@
+// Package holds makes an entity's host wait for the projections that only other nodes declare,
+// before it deletes events. That is the case if nodes with different roles run different setup
+// functions, and during the rolling update that adds a projection. Package retention does the
+// waiting.
+//
+// # Guarantees
+//
+//   - A node records the holds of its projections in the journal that they read, so a hold also
+//     applies while all nodes of the projection are down.
+//   - A node reads the records before it deletes events. For a routine deletion, the read may be up
+//     to a second old. A node that declares no projection and deletes nothing never reads them.
+//   - The deleting node asks a member that declares the projection whether it has handled the events.
+//   - A record never expires while a member declares its projection.
+//
+// # The end of a hold
+//
+// The absence of a projection doesn't prove that it was removed, because its nodes may be down. So
+// a record has the roles of those nodes. A node whose deletion waits removes the record if no member
+// declares the hold, and one of the following is true:
+//
+//   - A member declares that the projection may miss deleted events.
+//   - For retention.Grace, there have been members with the recorded roles, and all of them have
+//     answered that they don't know the hold.
+//
+// Otherwise the deletion keeps waiting, and its cause names the remedy. A member that runs Troupe 0.10
+// doesn't answer, and ignores the records.
+//
+// # Format
+//
+// The records of a journal are the newest event of the persistence id "troupe.holds". Its event name
+// is persistence.HandledName, which the projections of every release skip.
+package holds

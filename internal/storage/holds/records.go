@@ -1,0 +1,140 @@
+package holds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/storage/retention"
+	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// recordsID is the persistence id under which a journal stores its holds.
+const recordsID = "troupe.holds"
+
+// storeTimeout limits a read or a change of the records, including the retries after conflicts.
+const storeTimeout = 10 * time.Second
+
+// record is the stored form of one projection's hold.
+type record struct {
+	retention.HoldKey
+	roles []string // roles of the nodes that are expected to declare the projection
+}
+
+func (r record) reads(id string) bool {
+	filter := persistence.Filter{ID: r.ID, Kind: r.Kind, FromSlice: r.FromSlice, EndSlice: r.EndSlice}
+	return filter.Matches(persistence.Event{PersistenceID: id})
+}
+
+func indexOf(all []record, k retention.HoldKey) int {
+	return slices.IndexFunc(all, func(r record) bool { return r.HoldKey == k })
+}
+
+func encodeRecords(all []record) []byte {
+	b := wire.AppendUvarint(nil, uint64(len(all)))
+	for _, r := range all {
+		b = wire.AppendString(wire.AppendString(wire.AppendString(b, r.Name), r.ID), r.Kind)
+		b = wire.AppendVarint(wire.AppendVarint(b, int64(r.FromSlice)), int64(r.EndSlice))
+		b = wire.AppendUvarint(b, uint64(len(r.roles)))
+		for _, role := range r.roles {
+			b = wire.AppendString(b, role)
+		}
+	}
+	return b
+}
+
+func decodeRecords(payload []byte) (all []record, err error) {
+	in := wire.NewReader(payload)
+	for range in.Count(6) {
+		r := record{HoldKey: retention.HoldKey{
+			Name: in.String(), ID: in.String(), Kind: in.String(), FromSlice: int(in.Varint()), EndSlice: int(in.Varint()),
+		}}
+		for range in.Count(1) {
+			r.roles = append(r.roles, in.String())
+		}
+		all = append(all, r)
+	}
+	return all, in.Err()
+}
+
+// recordStore reads and changes the records of one journal.
+type recordStore struct {
+	sys     *actor.System
+	journal persistence.Journal
+}
+
+// call runs f with the timeout storeTimeout. It converts a panic into an error, because the journal
+// may be user code.
+func (s recordStore) call(ctx context.Context, f func(context.Context) error) (err error) {
+	ctx, cancel := await.Limit(ctx, s.sys, storeTimeout)
+	defer cancel()
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("the projections that hold deletions are recorded in %q: %w", recordsID, err)
+		}
+	}()
+	defer contain.PanicAs(&err)
+	return f(ctx)
+}
+
+func (s recordStore) read(ctx context.Context) (all []record, err error) {
+	err = s.call(ctx, func(ctx context.Context) (err error) {
+		all, err = s.newest(ctx)
+		return err
+	})
+	return all, err
+}
+
+// newest decodes the last event. There are earlier ones only until their writer has deleted them.
+func (s recordStore) newest(ctx context.Context) ([]record, error) {
+	var payload []byte
+	for e, err := range s.journal.Replay(ctx, recordsID, 1, persistence.SeqMax) {
+		if err != nil {
+			return nil, err
+		}
+		payload = e.Payload
+	}
+	if payload == nil {
+		return nil, nil
+	}
+	return decodeRecords(payload)
+}
+
+// change stores the result of edit, unless that equals the stored records. All nodes write to the same
+// persistence id, so it starts again after a conflict.
+func (s recordStore) change(ctx context.Context, edit func([]record) []record) error {
+	return s.call(ctx, func(ctx context.Context) error {
+		for {
+			if err := s.tryChange(ctx, edit); !errors.Is(err, persistence.ErrConflict) || ctx.Err() != nil {
+				return err
+			}
+		}
+	})
+}
+
+func (s recordStore) tryChange(ctx context.Context, edit func([]record) []record) error {
+	// Read the sequence number first, so that the append fails if the records change after their read.
+	highest, err := s.journal.HighestSeq(ctx, recordsID)
+	if err != nil {
+		return err
+	}
+	all, err := s.newest(ctx)
+	if err != nil {
+		return err
+	}
+	before, after := encodeRecords(all), encodeRecords(edit(all))
+	if slices.Equal(before, after) {
+		return nil
+	}
+	event := persistence.Event{Seq: highest + 1, Name: persistence.HandledName, Time: s.sys.Clock().Now(), Payload: after}
+	if err := s.journal.Append(ctx, recordsID, actor.Epoch{}, []persistence.Event{event}); err != nil || highest == 0 {
+		return err
+	}
+	return s.journal.DeleteTo(ctx, recordsID, actor.Epoch{}, highest)
+}
