@@ -204,7 +204,7 @@ func (j *spy) HighestSeq(ctx context.Context, id string) (uint64, error) {
 var errDown = errors.New("the database is down")
 
 func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
-	if id == "troupe.holds" { // not a read of an entity
+	if strings.HasPrefix(id, "troupe.holds/") { // not a read of an entity
 		return j.Memory.Replay(ctx, id, from, to)
 	}
 	count := j.replays.Add(1)

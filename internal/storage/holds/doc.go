@@ -27,6 +27,6 @@
 //
 // # Format
 //
-// The records of a journal are the newest event of the persistence id "troupe.holds". Its event name
-// is persistence.HandledName, which the projections of every release skip.
+// The records of a journal are the newest event of the persistence id "troupe.holds/" + the system's
+// name. Its event name is persistence.HandledName, which the projections of every release skip.
 package holds

@@ -15,9 +15,6 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// recordsID is the persistence id under which a journal stores its holds.
-const recordsID = "troupe.holds"
-
 // storeTimeout limits a read or a change of the records, including the retries after conflicts.
 const storeTimeout = 10 * time.Second
 
@@ -69,6 +66,10 @@ type recordStore struct {
 	journal persistence.Journal
 }
 
+// id returns the persistence id of the records. It contains the system's name, because a projection may
+// read the journal of another service, whose nodes can't ask it and so must not wait for it.
+func (s recordStore) id() string { return "troupe.holds/" + s.sys.Name() }
+
 // call runs f with the timeout storeTimeout. It converts a panic into an error, because the journal
 // may be user code.
 func (s recordStore) call(ctx context.Context, f func(context.Context) error) (err error) {
@@ -76,7 +77,7 @@ func (s recordStore) call(ctx context.Context, f func(context.Context) error) (e
 	defer cancel()
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("the projections that hold deletions are recorded in %q: %w", recordsID, err)
+			err = fmt.Errorf("the projections that hold deletions are recorded in %q: %w", s.id(), err)
 		}
 	}()
 	defer contain.PanicAs(&err)
@@ -94,7 +95,7 @@ func (s recordStore) read(ctx context.Context) (all []record, err error) {
 // newest decodes the last event. There are earlier ones only until their writer has deleted them.
 func (s recordStore) newest(ctx context.Context) ([]record, error) {
 	var payload []byte
-	for e, err := range s.journal.Replay(ctx, recordsID, 1, persistence.SeqMax) {
+	for e, err := range s.journal.Replay(ctx, s.id(), 1, persistence.SeqMax) {
 		if err != nil {
 			return nil, err
 		}
@@ -120,7 +121,7 @@ func (s recordStore) change(ctx context.Context, edit func([]record) []record) e
 
 func (s recordStore) tryChange(ctx context.Context, edit func([]record) []record) error {
 	// Read the sequence number first, so that the append fails if the records change after their read.
-	highest, err := s.journal.HighestSeq(ctx, recordsID)
+	highest, err := s.journal.HighestSeq(ctx, s.id())
 	if err != nil {
 		return err
 	}
@@ -133,8 +134,8 @@ func (s recordStore) tryChange(ctx context.Context, edit func([]record) []record
 		return nil
 	}
 	event := persistence.Event{Seq: highest + 1, Name: persistence.HandledName, Time: s.sys.Clock().Now(), Payload: after}
-	if err := s.journal.Append(ctx, recordsID, actor.Epoch{}, []persistence.Event{event}); err != nil || highest == 0 {
+	if err := s.journal.Append(ctx, s.id(), actor.Epoch{}, []persistence.Event{event}); err != nil || highest == 0 {
 		return err
 	}
-	return s.journal.DeleteTo(ctx, recordsID, actor.Epoch{}, highest)
+	return s.journal.DeleteTo(ctx, s.id(), actor.Epoch{}, highest)
 }
