@@ -40,15 +40,18 @@ type CommandID struct {
 	Key string
 	// Number is for senders that number their commands from 1, and send the next one when the
 	// last one is done. An actor remembers only the last number of such a sender, so the sender
-	// takes a single place among the remembered commands.
+	// takes a single place among the remembered commands. A Number needs a Key.
 	Number uint64
 }
 
-// check returns an error if the key is too long or reserved, or if storing the id takes the append
+// check returns an error if the key is missing, too long or reserved, or if storing the id takes the append
 // over [AppendMax]. events is the number of events in the append, including the one that stores the
 // id.
 func (id CommandID) check(events int) error {
 	switch {
+	case id.Key == "" && id.Number != 0: // ignoring the id would apply a retry twice
+		return fmt.Errorf("%w: the CommandID of the command has a Number but no Key: put the name of the sender into Key, "+
+			"or return the zero CommandID for a command that needs no id", ErrInvalid)
 	case len(id.Key) > IDMax:
 		err := fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), IDMax)
 		return errclass.Mark(err, errclass.ErrCommandKey)
@@ -166,12 +169,9 @@ func (e *entity) identify(ctx *actor.Context, command any) CommandID {
 		identified = pointer.Interface().(Identified)
 	}
 	id := identified.CommandID()
-	switch {
-	case id.Key == "" && id.Number != 0:
-		e.store.reportKeyless(reflect.TypeOf(e.currentCommand().Interface()))
 	// A reminder arrives as an ask. Any other command that carries the occurrence is a later step of
 	// the program, such as the result of a call, and must not be taken for a duplicate.
-	case id.isOccurrence() && !ref.IsAsker(ref.PeekSender(ctx)):
+	if id.isOccurrence() && !ref.IsAsker(ref.PeekSender(ctx)) {
 		return CommandID{}
 	}
 	return id

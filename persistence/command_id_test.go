@@ -198,6 +198,13 @@ func TestAnEntityRemembersAThousandIDsOfOneDay(t *testing.T) {
 	require.Equal(t, 1002, ask(t, ref, payBy("0", 0, 1)))
 }
 
+func TestANumberWithoutAKeyIsRefused(t *testing.T) {
+	ref, _ := open(t, system(t), persistence.Config[purse]{Journal: persistence.NewMemory()})
+	_, err := actor.Ask(t.Context(), ref, payBy("", 1, 10))
+	require.ErrorContains(t, err, "put the name of the sender into Key")
+	require.Zero(t, ask(t, ref, balance{}))
+}
+
 func TestADeletionKeepsNeitherItsKeyNorTheDataInItsReply(t *testing.T) {
 	withCounters(t, func(t *testing.T, c *runningCounter[any]) {
 		c.ask(byValue{Key: "ada@example.com/1"})

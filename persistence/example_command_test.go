@@ -47,9 +47,7 @@ func ExampleIdentified() {
 	defer func() { _ = sys.Stop(ctx) }()
 	_ = codec.Register[Sold](sys.Registry(), "tickets.Sold.v1") // the name is valid, so no error
 	tickets, err := actor.SpawnTyped(sys, "tickets", func() actor.Receiver[Buy] {
-		return persistence.New(Tickets{}, persistence.Config[int]{
-			ID: "tickets/1", Journal: persistence.NewMemory(), RememberCommands: 1000,
-		})
+		return persistence.New(Tickets{}, persistence.Config[int]{ID: "tickets/1", Journal: persistence.NewMemory()})
 	})
 	if err != nil {
 		fmt.Println(err)

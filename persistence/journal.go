@@ -97,7 +97,7 @@ type Submitter interface {
 // AppendChecker is an optional interface of a [Journal] whose limits are tighter than those of
 // [CheckAppend]. An actor refuses a command whose events fail the check, and keeps running without
 // a recovery. The check assumes about 13 KiB for the stored replies of a deduplicated command (see
-// [Config].RememberCommands).
+// [Identified]).
 //
 // A type that wraps such a journal must forward the method. Journals wrapped by [WithBreaker] are
 // checked automatically.

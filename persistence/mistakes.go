@@ -133,13 +133,6 @@ func (s *storage) logUnstoredReply(ctx *actor.Context, err error) {
 	}
 }
 
-// reportKeyless warns that a command of the type typ isn't deduplicated, because its CommandID has a
-// Number but no Key.
-func (s *storage) reportKeyless(typ reflect.Type) {
-	s.counts.mistakes.Report(mistake.CommandID, typ, "CommandID of %v has no effect, so a repeated command is applied again: "+
-		"the id has a Number but no Key; put the name of the sender into Key", typ)
-}
-
 // logFault logs, with rate limiting, that a command was refused because of a bug in the program.
 // Replying with the error isn't enough, because a saga or another actor may mistake it for an
 // ordinary refusal. Temporary errors and overlong command keys aren't logged.

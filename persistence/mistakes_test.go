@@ -85,11 +85,10 @@ func TestACommandIDWithoutEffectIsNamedOnce(t *testing.T) {
 		cfg     persistence.Config[int]
 		want    string
 	}{
-		"SkipRecovery":           {keyed, skips, "has SkipRecovery"},
-		"another signature":      {idAsText{}, declared, "doesn't implement persistence.Identified"},
-		"another spelling":       {idMisspelt{}, declared, "doesn't implement persistence.Identified"},
-		"a field":                {idEmbedded{}, declared, "doesn't implement persistence.Identified"},
-		"a number without a key": {withID{id: persistence.CommandID{Number: 1}}, declared, "a Number but no Key"},
+		"SkipRecovery":      {keyed, skips, "has SkipRecovery"},
+		"another signature": {idAsText{}, declared, "doesn't implement persistence.Identified"},
+		"another spelling":  {idMisspelt{}, declared, "doesn't implement persistence.Identified"},
+		"a field":           {idEmbedded{}, declared, "doesn't implement persistence.Identified"},
 
 		"right: a key":                          {keyed, declared, ""},
 		"right: the zero id":                    {withID{}, declared, ""},

@@ -342,9 +342,10 @@ func TestAFieldOfUnmarkedEventsReturnsAsFarAsTheEventsRemain(t *testing.T) {
 }
 
 func TestTheListOfObsoleteFieldsKeepsItsStoredForm(t *testing.T) {
-	// Commit a0c136a5 first wrote this form.
+	// Commit a0c136a5 first wrote the list, which is the first record. The snapshot's notes follow it.
 	const name = "troupe.persistence.Remembering.v1"
-	const payload = "\x01\x00\x02\x01\x12bill.Billed.v1\x00Tip\x00\x0bbill.Sum.v1\xdf\x00\x00\x00\x01\xa5Cents\x02"
+	const notes = "\x00\x03\x01\x0c\x00fields b\x7f\xfeU\x00" + "\x16\x00troupe.feed.positions\x00\x00"
+	const payload = "\x03\x00\x02\x01\x12bill.Billed.v1\x00Tip\x00" + notes + "\x0bbill.Sum.v1\xdf\x00\x00\x00\x01\xa5Cents\x02"
 	synctest.Test(t, func(t *testing.T) {
 		store := persistence.NewMemory()
 		ignoreTip(t, store, 100)

@@ -26,20 +26,14 @@ func setup(n *troupe.Node) error {
 	toSales := troupe.Must(troupe.SagaOutbox[Sale](n, "auction", "sale"))
 
 	troupe.Must(troupe.Reminders(n, "auction", func(d reminder.Delivery) AuctionCommand { return Due{Delivery: d} }))
-	var auctionConfig troupe.EntityConfig[Auction, AuctionCommand]
-	auctionConfig.Persistence.RememberCommands = 1000
 	h.auctions = troupe.Must(troupe.EventSourcedFunc(n, "auction", func(e *troupe.Entity) Auctions {
 		return Auctions{id: e.ID(), wallets: toWallets, sales: toSales}
-	}, auctionConfig))
+	}))
 	h.reader = troupe.Must(troupe.NewReader[Auction, AuctionEvent](n, h.auctions))
 
-	var walletConfig troupe.EntityConfig[Wallet, WalletCommand]
-	walletConfig.Persistence.RememberCommands = 1000
-	h.wallets = troupe.Must(troupe.EventSourced(n, "wallet", Wallets{auctions: toAuctions}, walletConfig))
+	h.wallets = troupe.Must(troupe.EventSourced(n, "wallet", Wallets{auctions: toAuctions}))
 
-	var boardConfig troupe.SingletonConfig[Board, BoardCommand]
-	boardConfig.Persistence.RememberCommands = 1000
-	h.board = troupe.Must(troupe.DurableStateSingleton(n, "leaderboard", Leaderboard{}, boardConfig))
+	h.board = troupe.Must(troupe.DurableStateSingleton(n, "leaderboard", Leaderboard{}))
 
 	h.painters = troupe.Must(troupe.Workers(n, "painter", "images", func() actor.Receiver[Paint] { return Painter{} }))
 	troupe.Must(troupe.Saga(n, "sale", h.settlement(), saga.Config[Sale]{Finally: saga.Step[Sale]{Name: "conclude", Do: h.conclude}}))

@@ -22,7 +22,16 @@ var flaws = map[string]func(*shop){
 	"no-refund":        func(s *shop) { s.steps = changeCharge(func(step *saga.Step[Order]) { step.Compensate = nil }) },
 	"at-least-once":    func(s *shop) { s.project = projectAtLeastOnce },
 	"early-reply":      func(s *shop) { s.wrapStock = func(b Stocks) stockBehaviour { return earlyReply{b} } },
-	"no-deduplication": func(s *shop) { s.stockConfig.Persistence.RememberCommands = 0 },
+	"no-deduplication": func(s *shop) { s.stockConfig.Sharding.Options = []actor.SpawnOption{actor.Intercept(removeKey)} },
+}
+
+// removeKey takes the key from each delivery of goods, so that the stock can't recognise a retry.
+func removeKey(_ *actor.Context, msg any, next func(any)) {
+	if d, ok := msg.(Deliver); ok {
+		d.Key = ""
+		msg = d
+	}
+	next(msg)
 }
 
 func flawNames() string { return strings.Join(slices.Sorted(maps.Keys(flaws)), ", ") }

@@ -90,8 +90,7 @@ var (
 )
 
 func stockConfig() (c troupe.EntityConfig[Stock, StockCommand]) {
-	c.Persistence.RememberCommands = 1000 // a repeated delivery receives the original reply
-	c.Persistence.VerifyOwner = true      // prevents stale replies from a frozen or partitioned node
+	c.Persistence.VerifyOwner = true // prevents stale replies from a frozen or partitioned node
 	return c
 }
 

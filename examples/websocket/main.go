@@ -45,7 +45,7 @@ func setup(n *troupe.Node) error {
 		troupe.Named[Say]("rooms.Say.v1"), troupe.Named[Said]("rooms.Said.v1"), troupe.Named[Typing]("rooms.Typing.v1"),
 	))
 	var cfg troupe.EntityConfig[int, Say]
-	cfg.Persistence.RememberCommands, cfg.Persistence.SnapshotEvery = 1000, 1000
+	cfg.Persistence.SnapshotEvery = 1000
 	rooms := troupe.Must(troupe.EventSourced(n, "room", Rooms{}, cfg))
 	reader := troupe.Must(troupe.NewReader[int, Said](n, rooms))
 
