@@ -158,12 +158,13 @@ func (anonymous) Evolve(count int, _ stored) int                       { return 
 func TestResendCommandsNeedsDeduplication(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		_, err := troupe.Attach(w.Open("a:1"), troupe.Backend{Store: w.store}, troupe.Settings{}, func(n *troupe.Node) error {
-			_, forgetful := troupe.EventSourced[int, request, stored](n, "account", account{}, troupe.EntityConfig[int, request]{ResendCommands: true})
-			cfg := troupe.EntityConfig[int, stored]{ResendCommands: true, Persistence: persistence.Config[int]{RememberCommands: 10}}
+			skips := troupe.EntityConfig[int, request]{ResendCommands: true, Persistence: persistence.Config[int]{SkipRecovery: true}}
+			_, forgetful := troupe.EventSourced[int, request, stored](n, "account", account{}, skips)
+			cfg := troupe.EntityConfig[int, stored]{ResendCommands: true}
 			_, withoutID := troupe.EventSourced[int, stored, stored](n, "anonymous", anonymous{}, cfg)
 			return errors.Join(forgetful, withoutID)
 		})
-		require.ErrorContains(t, err, "set Persistence.RememberCommands")
+		require.ErrorContains(t, err, "Persistence.SkipRecovery is set")
 		require.ErrorContains(t, err, "give it the method CommandID")
 	})
 }
