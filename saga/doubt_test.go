@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 )
@@ -87,7 +88,7 @@ func TestASagaIsParkedIfItsLastStepMayHaveTakenEffect(t *testing.T) {
 		"a cancellation during an attempt": {charge: hangs, cancels: true, cause: saga.ErrCancelled},
 		"a cancellation during a backoff":  {charge: fails(errFull), cancels: true, cause: saga.ErrCancelled},
 	} {
-		for _, ending := range endingNames {
+		for _, ending := range endingNames[:short.Count(len(endingNames))] {
 			t.Run(name+"/"+ending, func(t *testing.T) {
 				run(t, func(t *testing.T, w *world) {
 					cfg := w.endings(func(charge *step) { charge.Retry.Backoff.Min = 20 * time.Second })[ending]
