@@ -155,7 +155,8 @@ func (x *Index) Lacking(s codec.Scope, name string, payload []byte, value any, k
 // unlisted returns the path of a field of l that checksums has under none of its names, or "". path is
 // the location of l, as the writer of checksums has spelt it.
 func unlisted(l *layout, path string, around []*layout, checksums map[string]bool) string {
-	if l, _ = structIn(l, around); l == nil {
+	l, _ = structIn(l, around)
+	if l == nil {
 		return ""
 	}
 	storedAs := map[*field]string{}
