@@ -43,8 +43,8 @@ const DeletedName = "troupe.persistence.Deleted.v1"
 
 // NewState returns a durable-state actor, which stores its whole state at each change, for
 // actor.SpawnTyped, a shard or a singleton. The documentation of [New] applies, with states in
-// place of events. The [Journal] keeps only the last few states, so readers of a [ReadJournal] may
-// miss intermediate ones. The actor saves no snapshots.
+// place of events. The [Journal] keeps only the last few states, and those that a projection hasn't
+// handled yet. Other readers of a [ReadJournal] may miss intermediate ones. The actor saves no snapshots.
 //
 // # Keys
 //
