@@ -73,11 +73,12 @@ var layers = map[string]int{
 
 	"internal/ops/routebridge": 10, // for module httpapi
 
-	"httpapi":                     11,
-	"kafka":                       11,
-	"testkit/troupetest":          11,
-	"internal/testing/drivertest": 11,
-	"internal/testing/outboxtest": 11,
+	"httpapi":                      11,
+	"kafka":                        11,
+	"testkit/troupetest":           11,
+	"internal/testing/bookkeeping": 11,
+	"internal/testing/drivertest":  11,
+	"internal/testing/outboxtest":  11,
 
 	"cmd":        12,
 	"benchmarks": 12, // they also measure in the simulator
@@ -226,7 +227,7 @@ var foreign = map[string][]string{
 	"github.com/rs/zerolog":                       {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/ops/logging", "internal/stopping/shutdown", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
 	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/load/loadshed", "internal/ops/logging", "internal/readers/reading"},
 	"github.com/cespare/xxhash/v2":                {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
-	"github.com/stretchr/testify":                 {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
+	"github.com/stretchr/testify":                 {"testkit", "internal/testing/bookkeeping", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
 	"github.com/anishathalye/porcupine":           {"testkit/simtest"}, // only tests import the simulator
 	"go.uber.org/goleak":                          {"testkit"},
 	"github.com/twmb/franz-go":                    {"kafka", "examples", "e2e"},              // a module of its own
