@@ -87,12 +87,17 @@ func TestWriteFixture(t *testing.T) {
 
 	// The last process has crashed: its log is open, and a reader must seal the log.
 	require.NoError(t, s.Append(ctx, "order/1", fixtureEpoch, []persistence.Event{fixtureEvent("order/1", 4)}))
+	j.saveDump("testdata")
+}
+
+// saveDump writes a new fixture into the folder dir.
+func (j journal) saveDump(dir string) {
 	script := j.dump()
-	file, err := os.OpenFile(filepath.Join("testdata", *fixtureCommit+".cql.gz"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	require.NoError(t, err)
+	file, err := os.OpenFile(filepath.Join(dir, *fixtureCommit+".cql.gz"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	require.NoError(j.t, err)
 	compressed := gzip.NewWriter(file)
 	_, err = io.WriteString(compressed, script)
-	require.NoError(t, errors.Join(err, compressed.Close(), file.Close()))
+	require.NoError(j.t, errors.Join(err, compressed.Close(), file.Close()))
 }
 
 // dump returns a script that creates and fills the tables, with @ in place of the keyspace and the tables' prefix.
