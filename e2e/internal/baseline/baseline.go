@@ -80,12 +80,18 @@ func (tree Tree) Build(t *testing.T, folder, version string) string {
 }
 
 // BuildCopy copies the program in the current folder into the tree of a release, and builds it there
-// like [Tree.Build]. So the program may use only the API that both versions have.
-func (tree Tree) BuildCopy(t *testing.T, version string) string {
+// like [Tree.Build]. So the program may use only the API that both versions have, except in
+// files that the copy replaces: each path in replacements overwrites the file with the same base name.
+func (tree Tree) BuildCopy(t *testing.T, version string, replacements ...string) string {
 	t.Helper()
 	const folder = "e2e/copied" // in a module of the release
 	if err := os.CopyFS(tree.Folder(folder), os.DirFS(".")); err != nil {
 		t.Fatal(err)
+	}
+	for _, file := range replacements {
+		if err := os.Rename(tree.Folder(folder+"/"+file), tree.Folder(folder+"/"+filepath.Base(file))); err != nil {
+			t.Fatal(err)
+		}
 	}
 	return tree.Build(t, folder, version)
 }
