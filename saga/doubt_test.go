@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/url"
 	"testing"
 	"time"
 
@@ -83,6 +85,7 @@ func TestASagaIsParkedIfItsLastStepMayHaveTakenEffect(t *testing.T) {
 		"timeouts":                         {charge: hangs, cause: saga.ErrTimeout},
 		"panics":                           {charge: func(context.Context, saga.Call) error { panic("no card reader") }, cause: saga.ErrParked},
 		"a permanent timeout":              {charge: fails(saga.Permanent(actor.ErrTimeout)), cause: saga.ErrParked},
+		"a permanent lost connection":      {charge: fails(saga.Permanent(&url.Error{Op: "Post", URL: "/charges", Err: io.EOF})), cause: saga.ErrParked},
 		"the deadline during an attempt":   {charge: hangs, deadline: 5 * time.Second, cause: saga.ErrDeadline},
 		"the deadline during a backoff":    {charge: fails(errFull), deadline: 5 * time.Second, cause: saga.ErrDeadline},
 		"a cancellation during an attempt": {charge: hangs, cancels: true, cause: saga.ErrCancelled},

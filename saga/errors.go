@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/outage"
 	"github.com/troupe-go/troupe/internal/failure/clusterclass"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/persistence"
@@ -86,7 +87,7 @@ func isPermanent(err error) bool {
 // mayHaveTakenEffect reports whether err shows that a call may have had an effect, even if a step has
 // marked it as [Permanent]. The call may have run another saga.
 func mayHaveTakenEffect(err error) bool {
-	return clusterclass.Of(err) == errclass.InDoubt ||
+	return clusterclass.Of(err) == errclass.InDoubt || outage.NoResponse(err) ||
 		errors.Is(err, ErrParked) || errors.Is(err, ErrResultLost) || errors.Is(err, persistence.ErrRepeated)
 }
 
