@@ -44,7 +44,6 @@ func (b stepping[S]) Evolve(s S, _ storable) S { return b.step(s) }
 type deployment struct {
 	store        *persistence.Memory
 	deleteEvents bool
-	adapters     *persistence.Adapters
 	register     func(*codec.Registry) error // registers further types; may be nil
 
 	replayed uint64
@@ -62,7 +61,7 @@ func deploy[S any](t *testing.T, d *deployment, events int, step func(S) S) S {
 	}
 	d.warnings = nil
 	defer sys.FollowLog(zerolog.WarnLevel, func(l actor.LogLine) { d.warnings = append(d.warnings, fmt.Sprintf("%s", l)) })()
-	cfg := persistence.Config[S]{ID: id, Journal: d.store, Snapshots: d.store, SnapshotEvery: 10, DeleteEvents: d.deleteEvents, Adapters: d.adapters}
+	cfg := persistence.Config[S]{ID: id, Journal: d.store, Snapshots: d.store, SnapshotEvery: 10, DeleteEvents: d.deleteEvents}
 	ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[bool] { return persistence.New(stepping[S]{step: step}, cfg) })
 	require.NoError(t, err)
 	for range events {
@@ -140,6 +139,19 @@ func TestANewFieldInAnInterfaceReflectsAllEvents(t *testing.T) {
 			return holder{map[string]any{"a": addToBoth(part)}}
 		})
 		require.Equal(t, sumAndCount{23, 23}, state.Parts["a"])
+	})
+}
+
+func TestANewFieldOfAMapKeyReflectsAllEvents(t *testing.T) {
+	withSnapshotFormats(t, func(t *testing.T, d *deployment, convert func()) {
+		old := func(m map[sumOnly]int) map[sumOnly]int { return map[sumOnly]int{{1}: m[sumOnly{1}] + 1} }
+		deploy(t, d, 23, old)
+		convert()
+		deploy(t, d, 0, old)
+		require.EqualValues(t, 3, d.replayed, "the same release uses its snapshot")
+		key := sumAndCount{1, 2}
+		state := deploy(t, d, 0, func(m map[sumAndCount]int) map[sumAndCount]int { return map[sumAndCount]int{key: m[key] + 1} })
+		require.Equal(t, 23, state[key])
 	})
 }
 

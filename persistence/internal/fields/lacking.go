@@ -29,17 +29,23 @@ func checksumOf(path string) string {
 	return string([]byte{byte(sum >> 24), byte(sum >> 16), byte(sum >> 8), byte(sum)})
 }
 
-// structIn returns the layout of the structs that l is or holds through lists and maps, or nil if there
-// are none, or if they are among those in around. isDynamic reports that it holds interfaces instead.
-func structIn(l *layout, around []*layout) (found *layout, isDynamic bool) {
-	for depth := 0; (l.kind == list || l.kind == mapping) && depth < codec.MaxDepth; depth++ {
-		l = l.elem
+// structsIn calls visit for the layout of each struct that l is, or holds as the elements, values or keys
+// of lists and maps, with the struct's path. It skips the layouts in around, which enclose l, and reports
+// whether l holds interfaces.
+func structsIn(l *layout, path string, around []*layout, visit func(l *layout, path string)) (hasInterfaces bool) {
+	switch {
+	case l == nil || slices.Contains(around, l):
+	case l.kind == structure:
+		visit(l, path)
+	case l.kind == list || l.kind == mapping:
+		inKeys := structsIn(l.mapKey, path+inMapKey, append(around, l), visit)
+		return structsIn(l.elem, path, append(around, l), visit) || inKeys
 	}
-	if l.kind != structure || slices.Contains(around, l) {
-		return nil, l.kind == dynamic
-	}
-	return l, false
+	return l != nil && l.kind == dynamic
 }
+
+// inMapKey extends the path of a map to that of its keys. The values have the path of the map itself.
+const inMapKey = separator + "(key)"
 
 // listable reports whether f has a path of its own. The fields of an embedded struct are members of the
 // enclosing struct too, so moving a field into such a struct doesn't make it new.
@@ -57,18 +63,19 @@ func listType(l *layout, prefix string) (result typeListing) {
 	var checksums strings.Builder
 	var visit func(l *layout, path string, around []*layout)
 	visit = func(l *layout, path string, around []*layout) {
-		l, isDynamic := structIn(l, around)
-		result.hasInterfaces = result.hasInterfaces || isDynamic
 		result.tooLarge = checksums.Len() > maxListed*checksumSize
-		if l == nil || result.tooLarge {
+		if result.tooLarge {
 			return
 		}
-		for _, f := range l.members {
-			if f.listable() {
-				checksums.WriteString(checksumOf(path + separator + f.name))
-				visit(f.layout, path+separator+f.name, append(around, l))
+		hasInterfaces := structsIn(l, path, around, func(l *layout, path string) {
+			for _, f := range l.members {
+				if f.listable() {
+					checksums.WriteString(checksumOf(path + separator + f.name))
+					visit(f.layout, path+separator+f.name, append(around, l))
+				}
 			}
-		}
+		})
+		result.hasInterfaces = result.hasInterfaces || hasInterfaces
 	}
 	visit(l, prefix, nil)
 	result.checksums = Listing(checksums.String())
@@ -154,11 +161,17 @@ func (x *Index) Lacking(s codec.Scope, name string, payload []byte, value any, k
 
 // unlisted returns the path of a field of l that checksums has under none of its names, or "". path is
 // the location of l, as the writer of checksums has spelt it.
-func unlisted(l *layout, path string, around []*layout, checksums map[string]bool) string {
-	l, _ = structIn(l, around)
-	if l == nil {
-		return ""
-	}
+func unlisted(l *layout, path string, around []*layout, checksums map[string]bool) (found string) {
+	structsIn(l, path, around, func(l *layout, path string) {
+		if found == "" {
+			found = unlistedField(l, path, around, checksums)
+		}
+	})
+	return found
+}
+
+// unlistedField is [unlisted] for a struct.
+func unlistedField(l *layout, path string, around []*layout, checksums map[string]bool) string {
 	storedAs := map[*field]string{}
 	for _, name := range slices.Sorted(maps.Keys(l.fields)) { // includes the aliases of renamed fields
 		if checksums[checksumOf(path+separator+name)] {
@@ -210,6 +223,12 @@ func (c comparison) absent(l *layout, stored, again []byte, path string) Path {
 	case l.kind == structure: // stored as an array, which doesn't name its fields
 		return ""
 	case form == mapping:
+		// A key that has gained a field no longer equals its stored form, so any two keys are compared.
+		if l.mapKey != nil && len(olds) > 0 && len(news) > 0 {
+			if found := c.absent(l.mapKey, olds[0], news[0], path+inMapKey); found != "" {
+				return found
+			}
+		}
 		olds, news = c.pairValues(olds, news)
 	}
 	for i := range min(len(olds), len(news)) {
