@@ -317,6 +317,11 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	if err != nil {
 		return err
 	}
+	if w.id.isOccurrence() && slices.ContainsFunc(replies, isFailure) {
+		// The program wants the reminder to be retried. A recovery ignores an empty record.
+		w.batch.events[w.outcomeAt].Payload = outcome{}.Append(nil)
+		return nil
+	}
 	w.outcome = outcome{Key: w.id.Key, Number: w.id.Number, Request: w.request, At: journals.MinuteOf(w.batch.time)}
 	// This record outlasts a deletion, and its key and replies may contain the data that is to be erased.
 	// With Config.RememberCommands, the program has asked for them to be stored.
@@ -332,6 +337,11 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	}
 	w.batch.events[w.outcomeAt].Payload = w.outcome.Append(nil)
 	return nil
+}
+
+func isFailure(reply any) bool {
+	_, fails := reply.(actor.Failure)
+	return fails
 }
 
 // mayHoldData reports whether reply may identify somebody: whether it is anything but a number, a boolean

@@ -45,10 +45,11 @@
 //     one of the writers is refused. A new owner claims the id under a newer epoch before it reads;
 //     from then on the former owner can't write, even if it doesn't know yet that it was replaced.
 //     The former owner stops when it learns of the replacement.
-//   - Commands that are [Identified], and the occurrences of reminders, are deduplicated: a duplicate
-//     of a recent command has no second effect, even after a crash or on another node. The duplicate's
-//     sender receives the stored reply, or else [ErrRepeated]; a durable state stores only the replies
-//     of its last append. With [WithRequest], an id that is reused for another request is refused.
+//   - Commands that are [Identified] are deduplicated, as are the occurrences of reminders that an
+//     effect's own reply confirms. A duplicate of a recent command has no second effect, even after a
+//     crash or on another node. The duplicate's sender receives the stored reply, or else [ErrRepeated];
+//     a durable state stores only the replies of its last append. With [WithRequest], an id that is
+//     reused for another request is refused.
 //   - A record from a feed (package feed) takes effect once, however often it is delivered, because
 //     its position in the feed is stored with its events.
 //   - A reminder that an effect sets or cancels ([Effect.Remind]) changes if and only if the

@@ -160,7 +160,8 @@ func (e *entity) decide(ctx *actor.Context, c *command) {
 	if c.once {
 		c.plan.endReminder(c.reminder)
 	}
-	if c.id.isOccurrence() && c.plan.repliesWithFailure() { // the program wants the reminder to be retried
+	// A program that confirms a reminder later than it stores it needs the redelivery if that work fails.
+	if c.id.isOccurrence() && !c.plan.hasReply() {
 		c.id = CommandID{}
 	}
 	checkReplies(ctx, e.store.counts.mistakes, &c.plan)

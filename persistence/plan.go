@@ -117,12 +117,10 @@ func (p *plan) refusal() error {
 	return failure.Err
 }
 
-// repliesWithFailure reports whether the plan answers its command with an error, even if it stores events.
-func (p *plan) repliesWithFailure() bool {
-	return slices.ContainsFunc(p.then, func(s sideEffect) bool {
-		_, fails := s.value.(actor.Failure)
-		return fails
-	})
+// hasReply reports whether the plan itself contains a reply. A function that was passed to Then may send
+// one too, but that isn't known in advance.
+func (p *plan) hasReply() bool {
+	return slices.ContainsFunc(p.then, func(s sideEffect) bool { return s.kind == fixedReply || s.kind == computedReply })
 }
 
 var errNoCause = errors.New("the entity has refused the command without an error")

@@ -10,8 +10,8 @@
 //   - Delivery is at least once: a duplicate arrives if the confirmation was lost, or the work has
 //     moved to another node in the meantime. Both deliveries have the same [Delivery].ID, Due and
 //     Missed.
-//   - A persistent entity applies each occurrence once. If it has stored events for an occurrence, it
-//     confirms duplicates without calling Decide, unless its effect replied with an actor.Failure.
+//   - If a persistent entity stores events with an effect that also replies [Done], it remembers the
+//     occurrence like any command with an id, and confirms a duplicate without calling Decide.
 //   - Once the delivery of an occurrence has begun, setting the reminder again doesn't end that
 //     delivery. The occurrence is retried until it is confirmed or cancelled, and the new reminder
 //     follows.
@@ -31,8 +31,8 @@
 //
 //   - Answer each [Delivery] with [Done], after its effects are stored. Also answer deliveries that
 //     you no longer need.
-//   - Make the handling idempotent, unless the entity is event-sourced or has a durable state: store the
-//     ID of each reminder's last delivery together with the effects, and only confirm a duplicate.
+//   - Make any other handling idempotent, such as one that answers from a Then function: store the ID of
+//     each reminder's last delivery together with the effects, and only confirm a duplicate.
 //   - Set a reminder before you store the change that needs it, because a superfluous reminder is
 //     harmless and a missing reminder is not. An event-sourced entity can do both atomically; see
 //     [Service.Of].

@@ -26,17 +26,19 @@ type planner struct {
 	persistence.Effects[string, string]
 }
 
-func (p planner) Decide(_ string, command any) effect {
+func (p planner) Decide(state string, command any) effect {
 	d, ok := command.(reminder.Delivery)
 	switch {
 	case !ok:
 		return persistence.ReplyWith(command.(effect), actor.Returns[string]{}, func(state string) string { return state })
 	case d.Value == "no event":
 		return persistence.Reply(p.None(), d, reminder.Done{})
-	case d.Value == "answers in Then":
-		return p.Persist("[" + d.Name + "]").Then(func(ctx *actor.Context, _ string) { actor.Reply(ctx, d, reminder.Done{}) })
 	case d.Value == "fails at first" && d.Tries == 0:
-		return persistence.Reply(p.Persist("[failed]"), actor.Returns[actor.Failure]{}, actor.Failure{Err: errors.New("busy")})
+		return persistence.ReplyWith(p.Persist("[failed]"), actor.Returns[any]{}, func(string) any { return actor.Failure{Err: errors.New("busy")} })
+	case d.Value == "Then fails at first" && d.Tries == 0:
+		return p.Persist("[failed]").Then(func(ctx *actor.Context, _ string) { ctx.Fail(errors.New("busy")) })
+	case d.Value == "two pages" && state == "":
+		return p.Persist("[page]").Then(func(ctx *actor.Context, _ string) { ctx.Forward(ctx.Self()) })
 	case d.Value == "two steps":
 		d.Value = nil
 		return persistence.Reply(p.Persist("[begun]"), d, reminder.Done{}).Then(func(ctx *actor.Context, _ string) { ctx.Self().Tell(d) })
@@ -329,28 +331,31 @@ func TestShardedEntityGetsTheReminderOfItsEffect(t *testing.T) {
 }
 
 func TestAnOccurrenceIsAppliedOnceAlthoughItsAppendWasInDoubt(t *testing.T) {
-	for _, value := range []string{"", "answers in Then"} {
-		withDiary(t, func(t *testing.T, d *diary, p planner) {
-			d.do(p.Persist("").Remind(persistence.Reminder{Name: "rent", After: time.Minute, Every: time.Hour, Value: value}))
-			require.NoError(t, d.reminders.Set(t.Context(), reminder.Reminder{Entity: "1", Name: "call", At: time.Now().Add(30 * time.Minute), Value: value}))
-			for _, want := range []string{"[rent]", "[rent][call]", "[rent][call][rent]"} {
-				_, err := d.try("in doubt", effect{}) // stores nothing, so the fault awaits the reminder
-				require.NoError(t, err)
-				time.Sleep(29 * time.Minute)
-				require.Equal(t, want, d.do(effect{}))
-			}
-			left, err := d.reminders.List(t.Context(), "1")
+	withDiary(t, func(t *testing.T, d *diary, p planner) {
+		d.do(p.Persist("").Remind(persistence.Reminder{Name: "rent", After: time.Minute, Every: time.Hour}))
+		require.NoError(t, d.reminders.Set(t.Context(), reminder.Reminder{Entity: "1", Name: "call", At: time.Now().Add(30 * time.Minute)}))
+		for _, want := range []string{"[rent]", "[rent][call]", "[rent][call][rent]"} {
+			_, err := d.try("in doubt", effect{}) // stores nothing, so the fault awaits the reminder
 			require.NoError(t, err)
-			require.Len(t, left, 1, "the call was confirmed")
-		})
-	}
+			time.Sleep(29 * time.Minute)
+			require.Equal(t, want, d.do(effect{}))
+		}
+		left, err := d.reminders.List(t.Context(), "1")
+		require.NoError(t, err)
+		require.Len(t, left, 1, "the call was confirmed")
+	})
 }
 
-func TestAnOccurrenceReachesDecideAgainIfTheProgramWantsThat(t *testing.T) {
-	for value, want := range map[string]string{"fails at first": "[failed][call]", "two steps": "[begun][call]"} {
-		withDiary(t, func(t *testing.T, d *diary, _ planner) {
-			require.NoError(t, d.reminders.Set(t.Context(), reminder.Reminder{Entity: "1", Name: "call", At: time.Now(), Value: value}))
-			d.expect(want)
+// These handlers store events without completing the occurrence, so it must reach Decide again.
+func TestAnOccurrenceIsRememberedOnlyIfItsEffectConfirmsIt(t *testing.T) {
+	for value, want := range map[string]string{
+		"fails at first": "[failed][call]", "Then fails at first": "[failed][call]", "two pages": "[page][call]", "two steps": "[begun][call]",
+	} {
+		t.Run(value, func(t *testing.T) {
+			withDiary(t, func(t *testing.T, d *diary, _ planner) {
+				require.NoError(t, d.reminders.Set(t.Context(), reminder.Reminder{Entity: "1", Name: "call", At: time.Now(), Value: value}))
+				d.expect(want)
+			})
 		})
 	}
 }
