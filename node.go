@@ -38,7 +38,7 @@ type Node struct {
 	types     map[string]*entityType
 	hosted    []hostedType
 	outboxes  []declaredOutbox
-	holds     *holds.Directory
+	holds     holdDirectory
 	tasks     []func(context.Context) error
 	web       web
 	setupDone bool // set once the setup function has returned

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -106,12 +107,20 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 	if err != nil {
 		return ref, err
 	}
-	return ref, n.holdDeletions(cfg, ref)
+	return ref, holdDeletions(n, cfg, ref)
+}
+
+// holdDirectory is a *holds.Directory. With the concrete type in [Node], each package that mentions a
+// Node would also compile the generic types in the directory's fields.
+type holdDirectory interface {
+	Start() error
+	Describe(name, role string, journal persistence.ReadJournal)
+	Waive(name string)
 }
 
 // holdDeletions makes the deletions of all nodes wait for the projection behind ref, unless it may
 // miss deleted events.
-func (n *Node) holdDeletions(cfg ProjectionConfig, ref actor.Ref[projection.Command]) error {
+func holdDeletions(n *Node, cfg ProjectionConfig, ref actor.Ref[projection.Command]) error {
 	c := cfg.Projection
 	if c.MayMissDeleted {
 		n.holds.Waive(c.Name)
