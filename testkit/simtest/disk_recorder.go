@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -56,10 +57,11 @@ func (s *diskRecorder) writing(p *process, id string, text func() string) *entry
 }
 
 // appending adds an append by p to the failure report's timeline, with the events in readable form,
-// and returns the new entry. It returns nil for an empty append, for the internal ids of sharding
-// and of the outbox, and if the run doesn't record details.
+// and returns the new entry. It returns nil for an empty append, for the internal ids of sharding,
+// of the outbox and of the projections' holds, and if the run doesn't record details.
 func (s *diskRecorder) appending(p *process, id string, events []persistence.Event) *entry {
-	if strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) || len(events) == 0 { // an empty append verifies the owner
+	isInternal := strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) || strings.HasPrefix(id, journals.HoldsPrefix)
+	if isInternal || len(events) == 0 { // an empty append verifies the owner
 		return nil
 	}
 	write := s.writing(p, id, func() string {

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
@@ -68,7 +69,7 @@ type recordStore struct {
 
 // id returns the persistence id of the records. It contains the system's name, because a projection may
 // read the journal of another service, whose nodes can't ask it and so must not wait for it.
-func (s recordStore) id() string { return "troupe.holds/" + s.sys.Name() }
+func (s recordStore) id() string { return journals.HoldsPrefix + s.sys.Name() }
 
 // call runs f with the timeout storeTimeout. It converts a panic into an error, because the journal
 // may be user code.

@@ -34,6 +34,10 @@ const (
 // application entities store events with the same name, such as deletions.
 const SystemTag = "troupe.system"
 
+// HoldsPrefix begins the persistence id under which all nodes of a service record the projections that
+// hold deletions. The service's name follows.
+const HoldsPrefix = "troupe.holds/"
+
 // IsSystemEvent reports whether the event with the given wire name and tags was stored by one of
 // Troupe's own components.
 func IsSystemEvent(name string, tags []string) bool {
