@@ -105,7 +105,7 @@ actor.ErrNoRecipient actor.ErrNoRemoting actor.ErrNoSystem actor.ErrNobody actor
 actor.ReplyTypeError actor.WatchConflictError cluster.ErrIncompatible cluster.ErrNoMember codec.ErrClash codec.ErrDenied
 codec.ErrMalformed codec.ErrTooDeep codec.ErrTooLarge codec.ErrUnregistered codec.DeniedError codec.UnregisteredError
 ddata.ErrDeleted delivery.ErrRefused feed.ErrPermanent feed.ErrSkip fencing.ErrFull persistence.ErrEventsDeleted
-persistence.ErrInvalid persistence.ErrOffsetAhead
+persistence.ErrInvalid persistence.ErrKeyReused persistence.ErrNoSchema persistence.ErrOffsetAhead
 httpapi.ErrForbidden httpapi.ErrNotFound httpapi.ErrUnauthenticated
 persistence.ErrRejected persistence.ErrRepeated postgres.SchemaError pubsub.ErrClosed repair.ErrProblems router.ErrNoKey saga.ErrCancelled
 sqlite.IncompleteBackupError saga.ErrInvalidValue saga.ErrResultLost

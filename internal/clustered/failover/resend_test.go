@@ -107,7 +107,7 @@ func TestAStoredButUnansweredCommandIsResentOnlyWithDeduplication(t *testing.T) 
 	for _, tc := range []struct {
 		title     string
 		resend    bool
-		forgetful []string // the hosts without RememberCommands
+		forgetful []string // the hosts with SkipRecovery, which remember no commands
 		key       string
 		timeout   time.Duration
 		succeeds  bool
@@ -125,9 +125,7 @@ func TestAStoredButUnansweredCommandIsResentOnlyWithDeduplication(t *testing.T) 
 				w.store = store
 				w.account = func(addr string, c *troupe.EntityConfig[int, request]) {
 					c.ResendCommands = tc.resend && addr == "a:1"
-					if !slices.Contains(tc.forgetful, addr) {
-						c.Persistence.RememberCommands = 100
-					}
+					c.Persistence.SkipRecovery = slices.Contains(tc.forgetful, addr)
 				}
 				w.start()
 				host := w.hosts[0]

@@ -16,7 +16,7 @@ import (
 // receivers lists the library's virtual refs that forward no user messages, and so need no row in refKinds.
 var receivers = []string{
 	"actor.Selection", "ref.handler", // the exported forms of refs that have a row
-	"relay.Step", "pubsub.streamInput", "crossing.departures", "crossing.drainResponder", "reading.server", "reading.Skips",
+	"relay.Step", "pubsub.streamInput", "crossing.departures", "crossing.drainResponder", "reading.server", "reading.Skips", "holds.server",
 	"management.askCycleLog", "management.deadLetterLog", "management.eventHistory", "management.slowTurnLog",
 	"doctor.blocked", "doctor.journalFailures", "doctor.stuckShards", "simtest.decisions", "simtest.proofs",
 }
