@@ -3,6 +3,7 @@ package saga
 import (
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
@@ -87,7 +88,7 @@ func isPermanent(err error) bool {
 // mayHaveTakenEffect reports whether err shows that a call may have had an effect, even if a step has
 // marked it as [Permanent]. The call may have run another saga.
 func mayHaveTakenEffect(err error) bool {
-	return clusterclass.Of(err) == errclass.InDoubt || outage.NoResponse(err) ||
+	return clusterclass.Of(err) == errclass.InDoubt || outage.NoResponse(err) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, ErrParked) || errors.Is(err, ErrResultLost) || errors.Is(err, persistence.ErrRepeated)
 }
 
