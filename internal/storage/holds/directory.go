@@ -133,7 +133,7 @@ func (d *Directory) Publish(h retention.Hold) {
 	if place.role != "" {
 		own.roles = []string{place.role}
 	}
-	for _, candidate := range []any{h.Journal, place.journal, d.store} {
+	for _, candidate := range []any{d.store, h.Journal, place.journal} {
 		if journal, ok := candidate.(persistence.Journal); ok {
 			own.journal = journal
 			d.published = append(slices.DeleteFunc(d.published, func(o ownHold) bool { return o.HoldKey == h.Key }), own)
@@ -217,6 +217,9 @@ func (d *Directory) recordAll(own []ownHold) (err error) {
 // Find implements retention.Directory.
 func (d *Directory) Find(ctx context.Context, deletion retention.Deletion) error {
 	journal, ok := deletion.Journal.(persistence.Journal)
+	if d.store != nil { // an entity's own journal may be a wrapper that serves only that entity's ids or payloads
+		journal, ok = d.store, true
+	}
 	kind := persistence.KindOf(deletion.ID)
 	if !ok || !deletion.Erases && d.wasRead(kind) {
 		return nil

@@ -5,8 +5,8 @@
 //
 // # Guarantees
 //
-//   - A node records the holds of its projections in the journal that they read, so a hold also
-//     applies while all nodes of the projection are down.
+//   - A node records the holds of its projections in its main store, so a hold also applies while
+//     all nodes of the projection are down. Nodes without a main store use the projected journal.
 //   - A node reads the records before it deletes events. For a routine deletion, the read may be up
 //     to a second old. A node that declares no projection and deletes nothing never reads them.
 //   - The deleting node asks a member that declares the projection whether it has handled the events.

@@ -19,6 +19,8 @@ const (
 	// catchUpWait is how long a deletion waits for a reader to catch up, and also the pause before
 	// the next try.
 	catchUpWait = time.Second
+	// findWait limits the search for the holds of other nodes before a postponed deletion.
+	findWait = 10 * time.Second
 	// reportAfter is how long deletions must have been blocked before [Gate.Err] reports them.
 	reportAfter = 10 * time.Second
 	// maxPostponed limits the deletions that wait for one reader. Routine deletions may fill only
@@ -102,7 +104,9 @@ type Gate struct {
 	postponed map[key]pending   // all postponed deletions; each is in exactly one reader's queue
 	holds     []*declaredHold   // holds of the projections that this node declares
 	waived    []string          // names of this node's projections that may miss deleted events
-	directory Directory         // nil if the holds of other nodes are unknown
+	// unknownHolds has the deletions that wait because the directory has failed. It has no reader.
+	unknownHolds queue
+	directory    Directory // nil if the holds of other nodes are unknown
 }
 
 // Of returns the gate of a system.
@@ -184,17 +188,18 @@ func (g *Gate) PendingErasure(id string) uint64 {
 }
 
 // Allow waits at most limit for the readers of d's events, and reports whether the caller may
-// perform the deletion now. If not, the gate calls d.Run later. Allow returns an error if the
-// readers can't be determined, and for an erasure that can neither run now nor be postponed.
+// perform the deletion now. If not, the gate calls d.Run later. Allow returns an error for an
+// erasure that can neither run now nor be postponed.
 func (g *Gate) Allow(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
-	if err := g.findHolds(ctx, d); err != nil {
-		return false, err
+	// The holds may be recorded in another store than the events. Its outage must not fail the entity.
+	behind, cause := &g.unknownHolds, g.findHolds(ctx, d, limit)
+	if cause == nil {
+		queues := g.queuesOf(&d)
+		if len(queues) > 0 && !d.Erases && g.detach(queues, d) {
+			return false, nil
+		}
+		behind, cause = g.awaitUnlessStuck(queues, d, min(limit, catchUpWait))
 	}
-	queues := g.queuesOf(&d)
-	if len(queues) > 0 && !d.Erases && g.detach(queues, d) {
-		return false, nil
-	}
-	behind, cause := g.awaitUnlessStuck(queues, d, min(limit, catchUpWait))
 	if behind == nil {
 		return true, nil
 	}
@@ -315,9 +320,13 @@ func (g *Gate) work(q *queue) {
 		g.mu.Lock()
 		d := g.postponed[q.order[0]].first
 		g.mu.Unlock()
-		behind, err := g.await([]*queue{q}, *d, catchUpWait)
+		var behind *queue
+		var err error
+		if q != &g.unknownHolds {
+			behind, err = g.await([]*queue{q}, *d, catchUpWait)
+		}
 		if err == nil { // another node may have declared a projection during the wait
-			behind, err = q, g.findHolds(g.life, *d)
+			behind, err = q, g.findHolds(g.life, *d, findWait)
 		}
 		if err == nil {
 			others := slices.DeleteFunc(g.queuesOf(d), func(other *queue) bool { return other == q })
@@ -381,7 +390,7 @@ func (g *Gate) Err() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var errs []error
-	for _, q := range g.queues {
+	for _, q := range append(slices.Clip(g.queues), &g.unknownHolds) {
 		if q.cause == nil || g.sys.Clock().Now().Sub(q.since) < reportAfter {
 			continue
 		}

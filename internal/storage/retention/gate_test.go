@@ -148,3 +148,37 @@ func TestTheHoldOfAnInstanceOutlastsItsRestart(t *testing.T) {
 		require.True(t, ran.Load())
 	})
 }
+
+// unreadable is a directory whose store can be down.
+type unreadable struct{ down atomic.Bool }
+
+func (*unreadable) Publish(Hold) {}
+
+func (u *unreadable) Find(context.Context, Deletion) error {
+	if u.down.Load() {
+		return errors.New("the main store is down")
+	}
+	return nil
+}
+
+func TestAnErasureIsPostponedWhileTheHoldsAreUnknown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate, err := Of(actortest.NewSystem(t))
+		require.NoError(t, err)
+		var directory unreadable
+		directory.down.Store(true)
+		gate.SetDirectory(&directory)
+		var erased atomic.Bool
+		now, err := gate.Allow(t.Context(), Deletion{ID: "a", To: 1, Erases: true, Run: func() error { erased.Store(true); return nil }}, time.Second)
+		require.NoError(t, err)
+		require.False(t, now)
+		time.Sleep(time.Minute)
+		require.False(t, erased.Load())
+		require.ErrorContains(t, gate.Err(), "the main store is down")
+
+		directory.down.Store(false)
+		time.Sleep(time.Minute)
+		require.True(t, erased.Load())
+		require.NoError(t, gate.Err())
+	})
+}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/actors/await"
 )
 
 // Grace is how long a hold outlasts the last sign that its projection exists. It covers a restart
@@ -61,13 +63,16 @@ func (g *Gate) SetDirectory(d Directory) {
 	}
 }
 
-func (g *Gate) findHolds(ctx context.Context, d Deletion) error {
+// findHolds adds the readers for the holds of other nodes, and gives up after limit.
+func (g *Gate) findHolds(ctx context.Context, d Deletion, limit time.Duration) error {
 	g.mu.Lock()
 	directory := g.directory
 	g.mu.Unlock()
 	if directory == nil {
 		return nil
 	}
+	ctx, cancel := await.Limit(ctx, g.sys, limit)
+	defer cancel()
 	return directory.Find(ctx, d)
 }
 

@@ -3,6 +3,8 @@ package service_test
 import (
 	"context"
 	"errors"
+	"iter"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -321,5 +324,33 @@ func TestAStateProjectionReceivesTheStatesOfAnEntityThatIsBeingErased(t *testing
 		time.Sleep(2 * time.Minute)
 		require.NoError(t, n.Stop(context.Background()))
 		require.Equal(t, []int{1, 3, 6, 0}, balances)
+	})
+}
+
+// onlyAccounts is a journal that can't read the records of holds, as a wrapper that decrypts payloads can't.
+type onlyAccounts struct{ persistence.Journal }
+
+func (j onlyAccounts) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
+	if strings.HasPrefix(id, journals.HoldsPrefix) {
+		return func(yield func(persistence.Event, error) bool) {
+			yield(persistence.Event{}, errors.New("not an account"))
+		}
+	}
+	return j.Journal.Replay(ctx, id, from, to)
+}
+
+func TestAnEntityWhoseJournalIsAWrapperNeedsNoHoldsFromIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		journal := persistence.NewMemory()
+		var accounts *troupe.Entities[Command]
+		troupetest.Start(t, func(n *troupe.Node) (err error) {
+			require.NoError(t, register(n))
+			cfg := troupe.EntityConfig[Account, Command]{Persistence: persistence.Config[Account]{Journal: onlyAccounts{journal}}}
+			accounts, err = troupe.EventSourced(n, "account", Closing{}, cfg)
+			return err
+		})
+		d := &divided{t: t, journal: journal, accounts: accounts}
+		d.change("ada", 5, 0)
+		require.False(t, d.hasFirstEvent("ada"))
 	})
 }
