@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
+	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
 // write is a command that stores something, together with the batch of events and the next state
@@ -317,8 +318,8 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	if err != nil {
 		return err
 	}
-	if w.id.isOccurrence() && slices.ContainsFunc(replies, isFailure) {
-		// The program wants the reminder to be retried. A recovery ignores an empty record.
+	if reply, _ := w.plan.firstReply(); w.id.isOccurrence() && !remind.IsDone(reply) {
+		// The reminder isn't confirmed, so its retry must reach Decide. A recovery ignores an empty record.
 		w.batch.events[w.outcomeAt].Payload = outcome{}.Append(nil)
 		return nil
 	}
@@ -337,11 +338,6 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	}
 	w.batch.events[w.outcomeAt].Payload = w.outcome.Append(nil)
 	return nil
-}
-
-func isFailure(reply any) bool {
-	_, fails := reply.(actor.Failure)
-	return fails
 }
 
 // mayHoldData reports whether reply may identify somebody: whether it is anything but a number, a boolean

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/storage/journals"
@@ -169,10 +170,16 @@ func (e *entity) identify(ctx *actor.Context, command any) CommandID {
 		identified = pointer.Interface().(Identified)
 	}
 	id := identified.CommandID()
-	// A reminder arrives as an ask. Any other command that carries the occurrence is a later step of
-	// the program, such as the result of a call, and must not be taken for a duplicate.
-	if id.isOccurrence() && !ref.IsAsker(ref.PeekSender(ctx)) {
+	if id.isOccurrence() && !mayBeReminder(ctx, command) {
 		return CommandID{}
 	}
 	return id
+}
+
+// mayBeReminder reports whether command, which carries an occurrence, has arrived as reminders do: in an
+// ask that awaits reminder.Done. Any other such command is the program's own, such as the result of a call
+// or a message to another entity, and must not be taken for a duplicate.
+func mayBeReminder(ctx *actor.Context, command any) bool {
+	sender := ref.PeekSender(ctx)
+	return ref.IsAsker(sender) && relay.StepOf(sender) == nil && remind.AwaitsDone(reflect.TypeOf(command))
 }

@@ -160,9 +160,11 @@ func (e *entity) decide(ctx *actor.Context, c *command) {
 	if c.once {
 		c.plan.endReminder(c.reminder)
 	}
-	// A program that confirms a reminder later than it stores it needs the redelivery if that work fails.
-	if c.id.isOccurrence() && !c.plan.hasReply() {
-		c.id = CommandID{}
+	if c.id.isOccurrence() {
+		// A program that does more work before it confirms a reminder needs the redelivery if that fails.
+		if _, repliesAtOnce := c.plan.firstReply(); !repliesAtOnce {
+			c.id = CommandID{}
+		}
 	}
 	checkReplies(ctx, e.store.counts.mistakes, &c.plan)
 	if e.gathering != nil && !e.gathering.mayCarryOut(c) {

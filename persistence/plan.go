@@ -117,10 +117,15 @@ func (p *plan) refusal() error {
 	return failure.Err
 }
 
-// hasReply reports whether the plan itself contains a reply. A function that was passed to Then may send
-// one too, but that isn't known in advance.
-func (p *plan) hasReply() bool {
-	return slices.ContainsFunc(p.then, func(s sideEffect) bool { return s.kind == fixedReply || s.kind == computedReply })
+// firstReply returns the plan's first side effect, apart from durable messages, if that is a reply. A
+// function that was passed to Then may send one too, but that isn't known in advance.
+func (p *plan) firstReply() (reply any, ok bool) {
+	for _, s := range p.then {
+		if s.kind != durableMessage {
+			return s.value, s.kind == fixedReply || s.kind == computedReply
+		}
+	}
+	return nil, false
 }
 
 var errNoCause = errors.New("the entity has refused the command without an error")

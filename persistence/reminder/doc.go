@@ -10,7 +10,7 @@
 //   - Delivery is at least once: a duplicate arrives if the confirmation was lost, or the work has
 //     moved to another node in the meantime. Both deliveries have the same [Delivery].ID, Due and
 //     Missed.
-//   - If a persistent entity stores events with an effect that also replies [Done], it remembers the
+//   - If a persistent entity stores events with an effect that replies [Done] at once, it remembers the
 //     occurrence like any command with an id, and confirms a duplicate without calling Decide.
 //   - Once the delivery of an occurrence has begun, setting the reminder again doesn't end that
 //     delivery. The occurrence is retried until it is confirmed or cancelled, and the new reminder

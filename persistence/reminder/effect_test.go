@@ -26,7 +26,16 @@ type planner struct {
 	persistence.Effects[string, string]
 }
 
+// result is a command of the program that carries an occurrence, and has a reply of its own.
+type result struct {
+	actor.Returns[string]
+	reminder.Delivery
+}
+
 func (p planner) Decide(state string, command any) effect {
+	if r, ok := command.(result); ok {
+		return persistence.Reply(p.Persist("[result]"), r, "stored")
+	}
 	d, ok := command.(reminder.Delivery)
 	switch {
 	case !ok:
@@ -37,6 +46,14 @@ func (p planner) Decide(state string, command any) effect {
 		return persistence.ReplyWith(p.Persist("[failed]"), actor.Returns[any]{}, func(string) any { return actor.Failure{Err: errors.New("busy")} })
 	case d.Value == "Then fails at first" && d.Tries == 0:
 		return p.Persist("[failed]").Then(func(ctx *actor.Context, _ string) { ctx.Fail(errors.New("busy")) })
+	case d.Value == "Then fails before the reply" && d.Tries == 0:
+		return persistence.Reply(p.Persist("[failed]").Then(func(*actor.Context, string) { panic("busy") }), d, reminder.Done{})
+	case d.Value == "another reply" && d.Tries == 0:
+		return persistence.Reply(p.Persist("[failed]"), actor.Returns[string]{}, "not yet")
+	case d.Value == "asks itself":
+		return persistence.Reply(p.Persist("[begun]"), d, reminder.Done{}).Then(func(ctx *actor.Context, _ string) {
+			actor.AskAsThen(ctx, ctx.Self(), result{Delivery: d}, func(string, error) {})
+		})
 	case d.Value == "two pages" && state == "":
 		return p.Persist("[page]").Then(func(ctx *actor.Context, _ string) { ctx.Forward(ctx.Self()) })
 	case d.Value == "two steps":
@@ -350,6 +367,7 @@ func TestAnOccurrenceIsAppliedOnceAlthoughItsAppendWasInDoubt(t *testing.T) {
 func TestAnOccurrenceIsRememberedOnlyIfItsEffectConfirmsIt(t *testing.T) {
 	for value, want := range map[string]string{
 		"fails at first": "[failed][call]", "Then fails at first": "[failed][call]", "two pages": "[page][call]", "two steps": "[begun][call]",
+		"Then fails before the reply": "[failed][call]", "another reply": "[failed][call]", "asks itself": "[begun][result]",
 	} {
 		t.Run(value, func(t *testing.T) {
 			withDiary(t, func(t *testing.T, d *diary, _ planner) {

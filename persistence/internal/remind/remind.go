@@ -30,10 +30,29 @@ func IsCarriedBy(t reflect.Type) bool {
 	}))
 }
 
-// isDelivery reports whether t is reminder.Delivery, which this package can't import.
-func isDelivery(t reflect.Type) bool {
-	return t.Name() == "Delivery" && t.PkgPath() == "github.com/troupe-go/troupe/persistence/reminder"
+// AwaitsDone reports whether commands of the type t are answered with reminder.Done. A command that
+// embeds a reminder.Delivery may declare another reply.
+func AwaitsDone(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	returns, ok := t.FieldByName("Returns") // the outermost actor.Returns, which is the one that counts
+	return ok && returns.Type.Name() == "Returns["+reminderPackage+".Done]"
 }
+
+// IsDone reports whether reply is reminder.Done.
+func IsDone(reply any) bool {
+	t := reflect.TypeOf(reply)
+	return t != nil && t.Name() == "Done" && t.PkgPath() == reminderPackage
+}
+
+// reminderPackage is the path of package reminder, which this package can't import.
+const reminderPackage = "github.com/troupe-go/troupe/persistence/reminder"
+
+func isDelivery(t reflect.Type) bool { return t.Name() == "Delivery" && t.PkgPath() == reminderPackage }
 
 // Row identifies a stored reminder that an effect has set.
 type Row struct {
