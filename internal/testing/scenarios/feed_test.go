@@ -130,6 +130,7 @@ func TestEachRecordOfAFeedHasOneEffectOrIsADeadLetter(t *testing.T) {
 		})
 		w.SetSwarm(drawn(w))
 		w.Chaos(50 * time.Second)
+		w.Run(10 * time.Second) // a node that was asked to leave at the last moment still counts as up
 		w.Until("all are up again", 5*time.Minute, w.AllUp(nodes...))
 		w.Until("the producers have ended", 10*time.Minute, done)
 		w.Until("all records are committed", 10*time.Minute, simtest.That(func() bool { return m.topic.Lag("g") == 0 }))
