@@ -3,7 +3,6 @@ package holds
 import (
 	"context"
 	"errors"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -59,10 +58,10 @@ type placement struct {
 	journal any
 }
 
-// ownHold is a hold of this node, with the journal in which it is recorded.
+// ownHold is a hold of this node, with one of the places in which it is recorded.
 type ownHold struct {
 	record
-	journal persistence.Journal
+	store recordStore
 }
 
 var errStarting = errors.New("it may still declare a projection")
@@ -127,18 +126,22 @@ func (d *Directory) Waive(name string) { d.gate.Waive(name) }
 
 // Publish implements retention.Directory.
 func (d *Directory) Publish(h retention.Hold) {
-	own := ownHold{record: record{h.Key, d.roles}}
+	own := record{h.Key, d.roles}
 	d.mu.Lock()
 	place := d.placements[h.Key.Name]
 	if place.role != "" {
 		own.roles = []string{place.role}
 	}
-	for _, candidate := range []any{d.store, h.Journal, place.journal} {
-		if journal, ok := candidate.(persistence.Journal); ok {
-			own.journal = journal
-			d.published = append(slices.DeleteFunc(d.published, func(o ownHold) bool { return o.HoldKey == h.Key }), own)
-			break
-		}
+	d.published = slices.DeleteFunc(d.published, func(o ownHold) bool { return o.HoldKey == h.Key })
+	if d.store != nil {
+		d.published = append(d.published, ownHold{own, recordStore{sys: d.sys, journal: d.store}})
+	}
+	projected, ok := h.Journal.(persistence.Journal)
+	if !ok {
+		projected, ok = place.journal.(persistence.Journal)
+	}
+	if ok && !isSame(projected, d.store) { // for the hosts that have no main store
+		d.published = append(d.published, ownHold{own, recordStore{sys: d.sys, journal: projected, isSecond: true}})
 	}
 	d.mu.Unlock()
 	if d.started.IsOpen() {
@@ -192,15 +195,15 @@ func (d *Directory) takeUnrecorded() []ownHold {
 // recordAll stores the holds in own, with one write for each journal.
 func (d *Directory) recordAll(own []ownHold) (err error) {
 	for len(own) > 0 {
-		journal, together := own[0].journal, []record{own[0].record}
+		store, together := own[0].store, []record{own[0].record}
 		own = slices.DeleteFunc(own[1:], func(h ownHold) bool {
-			same := reflect.ValueOf(journal).Comparable() && h.journal == journal
+			same := store.equals(h.store)
 			if same {
 				together = append(together, h.record)
 			}
 			return same
 		})
-		err = errors.Join(err, recordStore{d.sys, journal}.change(d.life, func(all []record) []record {
+		err = errors.Join(err, store.change(d.life, func(all []record) []record {
 			for _, r := range together {
 				if i := indexOf(all, r.HoldKey); i >= 0 {
 					all[i] = r
@@ -216,22 +219,41 @@ func (d *Directory) recordAll(own []ownHold) (err error) {
 
 // Find implements retention.Directory.
 func (d *Directory) Find(ctx context.Context, deletion retention.Deletion) error {
-	journal, ok := deletion.Journal.(persistence.Journal)
-	if d.store != nil { // an entity's own journal may be a wrapper that serves only that entity's ids or payloads
-		journal, ok = d.store, true
-	}
 	kind := persistence.KindOf(deletion.ID)
-	if !ok || !deletion.Erases && d.wasRead(kind) {
+	if !deletion.Erases && d.wasRead(kind) {
 		return nil
 	}
-	store := recordStore{d.sys, journal}
-	all, err := store.read(ctx)
-	if err != nil {
-		return err
+	for _, store := range d.storesFor(deletion) {
+		all, err := store.read(ctx)
+		if err != nil {
+			return err
+		}
+		d.addReaders(store, all, kind)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.readKinds[kind] = true
+	return nil
+}
+
+// storesFor returns the places in which to look for the holds on a deletion. It prefers the main store,
+// because an entity's own journal may be a wrapper that serves only that entity's ids or payloads.
+func (d *Directory) storesFor(deletion retention.Deletion) []recordStore {
+	if d.store != nil {
+		return []recordStore{{sys: d.sys, journal: d.store}}
+	}
+	journal, ok := deletion.Journal.(persistence.Journal)
+	if !ok {
+		return nil
+	}
+	// The journal may be the main store of the projection's nodes.
+	return []recordStore{{sys: d.sys, journal: journal}, {sys: d.sys, journal: journal, isSecond: true}}
+}
+
+// addReaders makes the deletions of an entity type wait for the holds in all, which were read from store.
+func (d *Directory) addReaders(store recordStore, all []record, kind string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for _, r := range all {
 		if d.remote[r.HoldKey] == nil && (r.Kind == "" || r.Kind == kind) && !d.gate.IsLasting(r.HoldKey) {
 			h := &remoteHold{directory: d, store: store, key: r.HoldKey}
@@ -239,7 +261,6 @@ func (d *Directory) Find(ctx context.Context, deletion retention.Deletion) error
 			d.remote[r.HoldKey] = h
 		}
 	}
-	return nil
 }
 
 // wasRead reports whether the records were read for an entity type within the last readEvery.

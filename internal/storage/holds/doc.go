@@ -6,7 +6,8 @@
 // # Guarantees
 //
 //   - A node records the holds of its projections in its main store, so a hold also applies while
-//     all nodes of the projection are down. Nodes without a main store use the projected journal.
+//     all nodes of the projection are down. If they read another journal, it records them there too, for
+//     the hosts without a main store. A host that has one looks only there.
 //   - A node reads the records before it deletes events. For a routine deletion, the read may be up
 //     to a second old. A node that declares no projection and deletes nothing never reads them.
 //   - The deleting node asks a member that declares the projection whether it has handled the events.
@@ -28,5 +29,6 @@
 // # Format
 //
 // The records of a journal are the newest event of the persistence id "troupe.holds/" + the system's
-// name. Its event name is persistence.HandledName, which the projections of every release skip.
+// name, followed by "/second" in a journal that isn't the writer's main store. The event's name is
+// persistence.HandledName, which the projections of every release skip.
 package holds

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -65,11 +66,26 @@ func decodeRecords(payload []byte) (all []record, err error) {
 type recordStore struct {
 	sys     *actor.System
 	journal persistence.Journal
+	// isSecond is set if the writer's main store isn't journal. Such records have an id of their own,
+	// because journal may be a wrapper of that store, whose payloads the store's other readers can't decode.
+	isSecond bool
 }
 
 // id returns the persistence id of the records. It contains the system's name, because a projection may
 // read the journal of another service, whose nodes can't ask it and so must not wait for it.
-func (s recordStore) id() string { return journals.HoldsPrefix + s.sys.Name() }
+func (s recordStore) id() string {
+	if s.isSecond {
+		return journals.HoldsPrefix + s.sys.Name() + "/second"
+	}
+	return journals.HoldsPrefix + s.sys.Name()
+}
+
+// equals reports whether s and other are known to hold the same records.
+func (s recordStore) equals(other recordStore) bool {
+	return s.isSecond == other.isSecond && isSame(s.journal, other.journal)
+}
+
+func isSame(a, b any) bool { return reflect.ValueOf(a).Comparable() && a == b }
 
 // call runs f with the timeout storeTimeout. It converts a panic into an error, because the journal
 // may be user code.

@@ -40,7 +40,7 @@ func FuzzDecodeRecords(f *testing.F) {
 }
 
 func TestConcurrentChangesLoseNoRecord(t *testing.T) {
-	store := recordStore{actortest.NewSystem(t), persistence.NewMemory()}
+	store := recordStore{sys: actortest.NewSystem(t), journal: persistence.NewMemory()}
 	errs := make([]error, 16)
 	var writers sync.WaitGroup
 	for i := range errs {

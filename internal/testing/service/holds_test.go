@@ -51,15 +51,23 @@ func withProjection(cfg troupe.ProjectionConfig) declaration {
 
 func withoutProjection(*divided, *troupe.Node, *troupe.Entities[Command]) error { return nil }
 
-func runDivided(t *testing.T, ownJournal bool, test func(d *divided)) {
+// layout specifies whether the accounts have a second journal, and whether their host has only that.
+type layout struct{ ownJournal, hostLacksStore bool }
+
+func runDivided(t *testing.T, stores layout, test func(d *divided)) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &divided{t: t, network: memnet.New(), journal: persistence.NewMemory()}
 		d.backend = troupe.Backend{Store: d.journal, Offsets: &projection.Memory{}}
-		if ownJournal {
+		if stores.ownJournal {
 			d.backend.Store = persistence.NewMemory()
 		}
 		t.Cleanup(func() { time.Sleep(2 * time.Minute) })
+		complete := d.backend
+		if stores.hostLacksStore {
+			d.backend = troupe.Backend{}
+		}
 		d.host = d.start("host", "accounts", withoutProjection)
+		d.backend = complete
 		test(d)
 	})
 }
@@ -142,15 +150,17 @@ func TestAHostWaitsForAProjectionThatOnlyOtherNodesDeclare(t *testing.T) {
 	for title, c := range map[string]struct {
 		declare           declaration
 		ownJournal, stops bool
+		hostLacksStore    bool
 	}{
 		"its target is down":                 {declare: withProjection(troupe.ProjectionConfig{})},
 		"its node is down":                   {declare: withProjection(troupe.ProjectionConfig{}), stops: true},
 		"it reads a second journal":          {declare: withProjection(troupe.ProjectionConfig{}), ownJournal: true, stops: true},
+		"the host has no main store":         {declare: withProjection(troupe.ProjectionConfig{}), ownJournal: true, hostLacksStore: true},
 		"it has parts, and no entity type":   {declare: inTwoParts, stops: true},
 		"the program has spawned its actors": {declare: asAShare, stops: true},
 	} {
 		t.Run(title, func(t *testing.T) {
-			runDivided(t, c.ownJournal, func(d *divided) {
+			runDivided(t, layout{c.ownJournal, c.hostLacksStore}, func(d *divided) {
 				reports := d.start("reports", "reports", c.declare)
 				time.Sleep(time.Minute)
 				d.change("prompt", 1, 0)
@@ -193,7 +203,7 @@ func TestTheHoldOfARemovedProjectionEnds(t *testing.T) {
 		"its role is gone, and another node waives it": {"other", withProjection(troupe.ProjectionConfig{MayMissDeleted: true})},
 	} {
 		t.Run(title, func(t *testing.T) {
-			runDivided(t, false, func(d *divided) {
+			runDivided(t, layout{}, func(d *divided) {
 				d.stop(d.start("reports", "reports", withProjection(troupe.ProjectionConfig{})))
 				d.change("ada", 1, 0)
 				time.Sleep(5 * time.Minute)
@@ -214,7 +224,7 @@ func TestTheHoldOfARemovedProjectionEnds(t *testing.T) {
 }
 
 func TestAHoldOutlastsTheRestartOfTheOnlyUpdatedNode(t *testing.T) {
-	runDivided(t, false, func(d *divided) {
+	runDivided(t, layout{}, func(d *divided) {
 		d.start("outdated", "reports", withoutProjection)
 		d.down.Store(true)
 		updated := d.start("updated", "reports", withProjection(troupe.ProjectionConfig{}))
