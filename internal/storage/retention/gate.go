@@ -192,7 +192,13 @@ func (g *Gate) PendingErasure(id string) uint64 {
 // erasure that can neither run now nor be postponed.
 func (g *Gate) Allow(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
 	// The holds may be recorded in another store than the events. Its outage must not fail the entity.
-	behind, cause := &g.unknownHolds, g.findHolds(ctx, d, limit)
+	behind := &g.unknownHolds
+	g.mu.Lock()
+	cause := behind.cause // during a known outage, waiting would only delay the entity
+	g.mu.Unlock()
+	if cause == nil {
+		cause = g.findHolds(ctx, d, limit/2)
+	}
 	if cause == nil {
 		queues := g.queuesOf(&d)
 		if len(queues) > 0 && !d.Erases && g.detach(queues, d) {
