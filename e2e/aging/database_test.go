@@ -79,6 +79,17 @@ func (d *database) awaitDeleted(tickets int) {
 	})
 }
 
+// awaitSweep waits until the records of postponed erasures are gone. An erasure is postponed whenever the
+// projection is behind, and its record stays until the node's next sweep.
+func (d *database) awaitSweep() {
+	await(d.t, func() error {
+		if records := d.number("SELECT count(*) FROM troupe.event WHERE kind = 'troupe.erasures'"); records > 0 {
+			return fmt.Errorf("%d records of postponed erasures are left", records)
+		}
+		return nil
+	})
+}
+
 // usage is the work that the server has done for one statement.
 type usage struct{ calls, pages int }
 

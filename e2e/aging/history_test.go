@@ -44,6 +44,7 @@ func TestDeletedEntitiesCostNoWork(t *testing.T) {
 		ids := listed.take("ORDER BY id LIMIT")
 		require.Equal(t, 1, ids.calls)
 		listPages = ids.pages + listed.take("SELECT h.highest").pages // the second statement replays a saga
+		d.awaitSweep()
 		rows = map[string]int{}
 		for table := range rowsLeft {
 			rows[table] = d.number("SELECT count(*) FROM troupe." + table)
