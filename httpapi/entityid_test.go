@@ -57,7 +57,7 @@ type (
 
 // These types of ids decode themselves.
 type (
-	plate    string              // is converted to capitals
+	plate    string              // decodes its text in capital letters
 	prefixed string              // loses its prefix, so it can't decode what it prints
 	shade    int                 // has no method that prints it
 	instant  struct{ time.Time } // has the methods of time.Time

@@ -139,7 +139,7 @@ var (
 
 // newInterfaceMethods returns the lines of added that declare a new method on a released interface that
 // users can implement. Such a method would break the users' implementations. A method with a changed
-// signature isn't new: the removal of its former line is what must be accepted.
+// signature doesn't count as new, because the check of removals already reports its old signature.
 func newInterfaceMethods(released, added []string) (methods []string) {
 	open, known := map[string]bool{}, map[string]bool{}
 	for _, line := range released {
