@@ -6,7 +6,7 @@ require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270105204914-a9b224eaf519
+	github.com/troupe-go/troupe v0.0.0-20270105215154-537ff0600017
 	go.uber.org/goleak v1.3.0
 )
 

@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270105204914-a9b224eaf519
+	github.com/troupe-go/troupe v0.0.0-20270105215154-537ff0600017
 	go.uber.org/goleak v1.3.0
 	modernc.org/sqlite v1.60.1
 )

@@ -7,7 +7,7 @@ replace github.com/troupe-go/troupe => ../..
 require (
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270105122839-ecf0c14f7f0f
+	github.com/troupe-go/troupe v0.0.0-20270105215154-537ff0600017
 	go.opentelemetry.io/contrib/exporters/autoexport v0.72.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.72.0
 	go.opentelemetry.io/otel v1.48.0
