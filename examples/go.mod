@@ -13,12 +13,12 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270105204914-a9b224eaf519
-	github.com/troupe-go/troupe/httpapi v0.0.0-20270105204919-2137572adedd
-	github.com/troupe-go/troupe/kafka v0.0.0-20270105204919-2137572adedd
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270105204919-2137572adedd
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270105204919-2137572adedd
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20270105122840-10dada809a51
+	github.com/troupe-go/troupe v0.0.0-20270105215154-537ff0600017
+	github.com/troupe-go/troupe/httpapi v0.0.0-20270105215155-f80a6846c1cd
+	github.com/troupe-go/troupe/kafka v0.0.0-20270105215155-f80a6846c1cd
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20270105215155-f80a6846c1cd
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20270105215155-f80a6846c1cd
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20270105215155-f80a6846c1cd
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
@@ -71,7 +71,7 @@ require (
 	github.com/prometheus/otlptranslator v1.0.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
-	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20270105204919-2137572adedd
+	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20270105215155-f80a6846c1cd
 	github.com/twmb/franz-go/pkg/kmsg v1.15.2 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.3.6 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
