@@ -1,6 +1,8 @@
 package actor
 
 import (
+	"reflect"
+
 	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/load/loadshed"
@@ -20,6 +22,9 @@ func (t turnHandle) Caller() uint64 { return callerOf(t.ctx.asker()) }
 func (t turnHandle) PeekSender() PID          { return t.ctx.peekSender() }
 func (t turnHandle) Release()                 { t.ctx.cell.releaseRequest() }
 func (t turnHandle) WaitsIn(p loadshed.Place) { t.ctx.cell.noteWait(p) }
+
+func (t turnHandle) LeaveOpen()                            { t.ctx.cell.leaveOpen() }
+func (t turnHandle) HasLeftOpen(request reflect.Type) bool { return t.ctx.cell.hasLeftOpen(request) }
 
 func (t turnHandle) Carried() wire.Carried { return t.ctx.cell.currentCarried() }
 func (t turnHandle) Carry(msg any) any     { return t.Carried().On(msg) }

@@ -3,16 +3,19 @@ package actor
 import (
 	"reflect"
 	"runtime"
+	"slices"
 
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Reply sends r as the answer to the request that is being handled. The parameter request lets the
-// compiler check the type of r. If request isn't the current message or a copy of it, a warning is
-// logged. To answer on a later turn, use [ReplyLater].
+// compiler check the type of r. To answer on a later turn, use [ReplyLater].
+//
+// If request isn't the current message or a copy of it, a warning is logged. If the actor has also
+// left an earlier ask of that type unanswered, r may be meant for that asker, so it becomes a dead
+// letter instead of reaching the current one.
 func Reply[R any](ctx *Context, request Request[R], r R) {
-	if to, onTurn := ctx.sender(); onTurn {
-		ctx.cell.checkRequest("actor.Reply", request)
+	if to, onTurn := ctx.askerOf("actor.Reply", request); onTurn {
 		ctx.answer(to, r)
 	} else {
 		ctx.answerAfterTurn(to, r)
@@ -54,12 +57,11 @@ type Responder[R any] struct {
 
 // ReplyLater returns a [Responder] with which the current request can be answered later. Call it
 // while handling the request. A Responder that is kept only in the actor's state is lost when the
-// actor restarts or moves, and the ask then times out.
+// actor restarts or moves, and the ask then times out. request is checked as by [Reply].
 func ReplyLater[R any](ctx *Context, request Request[R]) Responder[R] {
-	to, onTurn := ctx.sender()
+	to, onTurn := ctx.askerOf("actor.ReplyLater", request)
 	r := Responder[R]{to: to, from: &ctx.cell.process}
 	if onTurn {
-		ctx.cell.checkRequest("actor.ReplyLater", request)
 		r.carried = ctx.cell.lend()
 	}
 	return r
@@ -105,30 +107,57 @@ func (r Responder[R]) send(msg any) {
 	}
 }
 
-// checkRequest warns if request isn't the message being handled.
-func (c *cell) checkRequest(function string, request any) {
-	if !c.sys.mistakes.IsCurrent(c.msg, request) {
-		c.sys.mistakes.ReportKeptRequest(function, reflect.TypeOf(c.msg), reflect.TypeOf(request))
+// askerOf is like [Context.sender] for a reply to request, which the program has passed to the
+// named function. It returns no recipient if request may belong to another asker.
+func (c *Context) askerOf(function string, request any) (to *process, onTurn bool) {
+	to, onTurn = c.sender()
+	if !onTurn || c.cell.sys.mistakes.IsCurrent(c.cell.msg, request) {
+		return to, onTurn
+	}
+	// The request may be a copy that the handler has changed, which must still be answered. So the
+	// answer is withheld only if there is a second sign that the request is an earlier one.
+	typ := reflect.TypeOf(request)
+	c.cell.sys.mistakes.ReportKeptRequest(function, reflect.TypeOf(c.cell.msg), typ)
+	contextIsEarlier := c.asker() == nil && askScopeOf(to) != nil
+	if contextIsEarlier || c.cell.hasLeftOpen(typ) {
+		return nil, false
+	}
+	return to, true
+}
+
+// leaveOpen records that the actor hasn't answered the current message, and so may have kept it. The
+// record is never removed, because the actor may also keep a request after its asker has given up.
+// The program's types bound its size.
+func (c *cell) leaveOpen() {
+	if request := reflect.TypeOf(c.msg); !c.hasLeftOpen(request) {
+		rare := c.rareExtras()
+		rare.leftOpen = append(rare.leftOpen, pointedTo(request))
 	}
 }
 
+// hasLeftOpen reports whether [cell.leaveOpen] was called for the type, or for a pointer to it.
+func (c *cell) hasLeftOpen(request reflect.Type) bool {
+	return c.x != nil && c.x.rare != nil && slices.Contains(c.x.rare.leftOpen, pointedTo(request))
+}
+
+func pointedTo(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
+}
+
 // sender returns the recipient of a reply that is sent through c. Normally that is the sender of
-// the current message, and onTurn is true. If c is used on another goroutine after the actor has
-// moved on from c's message, onTurn is false and to is c's original asker or nil, so that the reply
-// never reaches a different asker.
+// the current message, and onTurn is true. If c belongs to an earlier ask, to is that ask and onTurn
+// is false, so that the reply never reaches a different asker. The actor's default Context belongs
+// to no ask: it answers the current sender during a turn, and nobody on another goroutine.
 func (c *Context) sender() (to *process, onTurn bool) {
 	c.onTurn()
 	current, own := c.cell.from, c.asker()
-	if own == current || own == nil && askScopeOf(current) == nil {
+	if own == current || own == nil && (askScopeOf(current) == nil || insideTurn()) {
 		return current, true
 	}
-	onTurn = insideTurn()
-	if own != nil || !onTurn {
-		c.cell.reportKeptContext()
-	}
-	if onTurn {
-		return current, true
-	}
+	c.cell.reportKeptContext()
 	return own, false
 }
 

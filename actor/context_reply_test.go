@@ -212,3 +212,97 @@ func TestAnActorsMistakeIsReportedOncePerType(t *testing.T) {
 		})
 	}
 }
+
+// In each program, ada's request waits, and bert's turn tries to answer it before it answers bert.
+func TestAReplyToAnEarlierRequestNeverReachesTheCurrentAsker(t *testing.T) {
+	type later = func(now *actor.Context)
+	withRequest := func(_ *actor.Context, m seat) later {
+		return func(now *actor.Context) { actor.Reply(now, m, m.Player) }
+	}
+	for name, c := range map[string]struct {
+		keep       func(*actor.Context, seat) later
+		adaIsATell bool
+		reachesAda bool
+	}{
+		"a kept request": {keep: withRequest},
+		"a pointer to a kept request": {keep: func(_ *actor.Context, m seat) later {
+			return func(now *actor.Context) { actor.Reply(now, &m, m.Player) }
+		}},
+		"a Responder for a kept request": {keep: func(_ *actor.Context, m seat) later {
+			return func(now *actor.Context) { actor.ReplyLater(now, m).Reply(m.Player) }
+		}},
+		"a kept request whose sender was read": {keep: func(ctx *actor.Context, m seat) later {
+			_ = ctx.Sender()
+			return withRequest(ctx, m)
+		}},
+		"a request that a callback has left open": {keep: func(ctx *actor.Context, m seat) later {
+			actor.Go(ctx, func(context.Context) (int, error) { return 0, nil }, func(int, error) {})
+			return withRequest(ctx, m)
+		}},
+		"a kept context": {reachesAda: true, keep: func(ctx *actor.Context, m seat) later {
+			return func(*actor.Context) { actor.Reply(ctx, m, m.Player) }
+		}},
+		"a kept context without a request": {reachesAda: true, keep: func(ctx *actor.Context, m seat) later {
+			return func(*actor.Context) { ctx.Reply(m.Player) }
+		}},
+		"the kept context of a tell": {adaIsATell: true, keep: func(ctx *actor.Context, m seat) later {
+			return func(*actor.Context) { actor.Reply(ctx, m, m.Player) }
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys, _ := loggedSystem(t)
+				var answerAda later
+				lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) {
+					m := ctx.Message().(seat)
+					if m.Player == "ada" {
+						answerAda = c.keep(ctx, m)
+						return
+					}
+					answerAda(ctx)
+					actor.Reply(ctx, m, m.Player)
+				})
+				var ada <-chan string
+				if c.adaIsATell {
+					lobby.Tell(seat{Player: "ada"})
+				} else {
+					ada = askSeat(lobby, "ada")
+				}
+				require.Equal(t, "bert", <-askSeat(lobby, "bert"))
+				if c.reachesAda {
+					require.Equal(t, "ada", <-ada)
+					return
+				}
+				require.EqualValues(t, 1, sys.Dropped(actor.DropNoRecipient))
+				if !c.adaIsATell {
+					require.Contains(t, <-ada, actor.ErrTimeout.Error())
+				}
+			})
+		})
+	}
+}
+
+// Answers that are merely arranged for later, and skipped answers of another type, are no sign that
+// the actor keeps requests.
+func TestAChangedRequestIsAnsweredUnlessItsTypeWasLeftOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, _ := loggedSystem(t)
+		lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) {
+			switch m, _ := ctx.Message().(seat); m.Player {
+			case "": // another type
+			case "responder":
+				actor.ReplyLater(ctx, m)
+			case "sender":
+				ctx.Sender().Tell("seated")
+			default:
+				m.Player += "!"
+				actor.Reply(ctx, m, m.Player)
+			}
+		})
+		_, err := actor.AskAs[string](t.Context(), lobby, "ignored")
+		require.ErrorIs(t, err, actor.ErrTimeout)
+		<-askSeat(lobby, "responder")
+		require.Equal(t, "seated", <-askSeat(lobby, "sender"))
+		require.Equal(t, "ada!", <-askSeat(lobby, "ada"))
+	})
+}

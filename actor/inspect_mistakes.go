@@ -77,15 +77,36 @@ func (c *cell) checkTimer(protocol reflect.Type) {
 	}
 }
 
-// noteUnanswered records that the handler of an ask has returned without answering or passing on
-// the request. Troupe's own components are left out, because they keep senders in their buffers.
-func (c *cell) noteUnanswered(a *askScope, env envelope) {
-	request := reflect.TypeOf(env.msg)
-	if request == nil || mistake.IsOwnType(request) || c.sys.mistakes.Seen(mistake.NoAnswer, request) {
-		return
+// programsRequest returns the type of the current message if both that type and the actor belong to
+// the program, and otherwise nil. Troupe's own components keep senders in their buffers, so it is no
+// mistake if they return without an answer.
+func (c *cell) programsRequest() reflect.Type {
+	request := reflect.TypeOf(c.msg)
+	if request == nil || mistake.IsOwnType(request) {
+		return nil
 	}
 	handler := innermost(c.actor)
 	if _, isFunc := handler.(Func); handler == nil || !isFunc && mistake.IsOwnType(reflect.TypeOf(handler)) {
+		return nil
+	}
+	return request
+}
+
+// noteLeftOpen is called when the program's code has returned without a call that answers the
+// current ask. It returns the result of [cell.programsRequest].
+func (c *cell) noteLeftOpen() reflect.Type {
+	request := c.programsRequest()
+	if request != nil && !isAnswered(c.from) { // the code may have answered through Context.Sender
+		c.leaveOpen()
+	}
+	return request
+}
+
+// noteUnanswered records that the handler of an ask has returned without answering or passing on
+// the request.
+func (c *cell) noteUnanswered(a *askScope, env envelope) {
+	request := c.noteLeftOpen()
+	if request == nil || c.sys.mistakes.Seen(mistake.NoAnswer, request) {
 		return
 	}
 	a.update(func(s *scopeState) { s.unanswered = request })

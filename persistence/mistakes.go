@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
@@ -151,19 +152,47 @@ func (s *storage) logFault(ctx *actor.Context, err *Error) {
 	line.Msg("command refused, because its effect can't be stored")
 }
 
-// checkReplies warns if the effect of the current command answers another request, or leaves an ask
-// without an answer.
+// checkReplies removes the replies to earlier requests from the effect of the current command. It
+// also warns if the effect leaves an ask without an answer.
 func checkReplies(ctx *actor.Context, mistakes *mistake.Reporter, p *plan) {
 	command := ctx.Message()
 	for _, s := range p.then {
 		if !mistakes.IsCurrent(command, s.request) {
 			mistakes.ReportKeptRequest("persistence.Reply", reflect.TypeOf(command), reflect.TypeOf(s.request))
+			dropEarlierReplies(ctx, mistakes, p)
+			break
 		}
 	}
-	if p.answers() || p.verdict != handled || command == nil {
+	if p.verdict != handled || command == nil || slices.ContainsFunc(p.then, sideEffect.isReply) {
 		return
 	}
-	if _, asked := actor.AskDeadline(ref.PeekSender(ctx)); asked && !mistake.IsOwnType(reflect.TypeOf(command)) {
+	sender := ref.PeekSender(ctx)
+	if sender.IsZero() || mistake.IsOwnType(reflect.TypeOf(command)) {
+		return
+	}
+	access.Turn(ctx).LeaveOpen()
+	if _, asked := actor.AskDeadline(sender); asked && !p.answers() {
 		mistakes.ReportNoAnswer(reflect.TypeOf(command), "return the effect through persistence.Reply on every path of Decide")
 	}
+}
+
+// dropEarlierReplies turns the replies in p that may be meant for an earlier asker into dead
+// letters. A reply whose request differs from the command is kept if nothing else suggests that,
+// because Decide may have changed its copy of the command.
+func dropEarlierReplies(ctx *actor.Context, mistakes *mistake.Reporter, p *plan) {
+	command := ctx.Message()
+	// A request that was kept in the state outlives the actor that has left it open, so a separate
+	// answer to the command counts as evidence too.
+	commandIsAnswered := slices.ContainsFunc(p.then, func(s sideEffect) bool { return s.request != nil && mistakes.IsCurrent(command, s.request) })
+	p.then, p.thenUsed = slices.DeleteFunc(slices.Clone(p.then), func(s sideEffect) bool {
+		if mistakes.IsCurrent(command, s.request) || !commandIsAnswered && !access.Turn(ctx).HasLeftOpen(reflect.TypeOf(s.request)) {
+			return false
+		}
+		lost := s.value
+		if s.kind == computedReply { // it has no value yet, so the dead letter shows what it would answer
+			lost = s.request
+		}
+		ctx.System().Drop(actor.PID{}, lost, ctx.Self(), actor.DropNoRecipient)
+		return true
+	}), nil
 }

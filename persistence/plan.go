@@ -46,6 +46,8 @@ type sideEffect struct {
 	request any // request that a reply answers; nil if the program didn't specify it
 }
 
+func (s sideEffect) isReply() bool { return s.kind == fixedReply || s.kind == computedReply }
+
 // sideEffectKind identifies the type of a [sideEffect]'s value. A type switch can't do so, because
 // non-generic code can't name a function type that involves the state type S.
 type sideEffectKind uint8
@@ -122,7 +124,7 @@ func (p *plan) refusal() error {
 func (p *plan) firstReply() (reply any, ok bool) {
 	for _, s := range p.then {
 		if s.kind != durableMessage {
-			return s.value, s.kind == fixedReply || s.kind == computedReply
+			return s.value, s.isReply()
 		}
 	}
 	return nil, false

@@ -1,6 +1,8 @@
 package handle
 
 import (
+	"reflect"
+
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/load/loadshed"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -37,6 +39,11 @@ type Request[PID any] interface {
 	// WaitsIn informs load shedding that the current ask is about to wait in place p, such as the
 	// journal. It does nothing unless a [loadshed.Gate] is observing the ask.
 	WaitsIn(p loadshed.Place)
+	// LeaveOpen records that the actor won't answer the current message, which must not be nil.
+	// A later turn's reply to that request must then reach nobody; see actor.Reply.
+	LeaveOpen()
+	// HasLeftOpen reports whether the actor has left a request of the given type unanswered.
+	HasLeftOpen(request reflect.Type) bool
 
 	// Carried returns the trace and the metadata that are attached to the messages that the actor
 	// sends.

@@ -131,8 +131,9 @@ func (r *Reporter) equalElements(a, b reflect.Value, depth int) bool {
 // message being handled (see [Reporter.IsCurrent]). current and request are the types of the two
 // messages.
 func (r *Reporter) ReportKeptRequest(function string, current, request reflect.Type) {
-	r.Report(KeptRequest, request, "%s was given a %v that isn't the message being handled, a %v; the answer goes to the sender of the "+
-		"message being handled: to answer an earlier request, keep the result of actor.ReplyLater", function, request, current)
+	r.Report(KeptRequest, request, "%s was given a %v that isn't the message being handled, a %v; the answer becomes a dead letter "+
+		"if it may be meant for an earlier asker: to answer an earlier request, keep the result of actor.ReplyLater; "+
+		"to answer the current one, pass it unchanged", function, request, current)
 }
 
 // ReportNoAnswer reports that a handler has left an ask without an answer.
