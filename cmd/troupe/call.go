@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
@@ -28,6 +29,9 @@ type call struct {
 	client http.Client
 	// tokenSource is the flag or environment variable that has supplied the token, for errors.
 	tokenSource string
+	// withholdsToken is set if the token would cross a network unencrypted, and the user hasn't
+	// accepted that by writing http://.
+	withholdsToken bool
 }
 
 func newCall(sh shell, o options) (*call, error) {
@@ -37,14 +41,20 @@ func newCall(sh shell, o options) (*call, error) {
 	if path, ok := strings.CutPrefix(o.node, "unix:"); ok {
 		c.base, c.http = "http://localhost", throughSocket(path)
 	}
-	if !strings.Contains(c.base, "://") {
+	isBare := !strings.Contains(c.base, "://")
+	if isBare {
 		if strings.HasPrefix(c.base, ":") {
 			c.base = "localhost" + c.base
 		}
 		c.base = "http://" + c.base
 	}
-	if u, err := url.Parse(c.base); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || redact.Ambiguous(c.base) {
+	u, err := url.Parse(c.base)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || redact.Ambiguous(c.base) {
 		return nil, usage("-node is %q: want host:port, a URL with http or https, or unix:/path", redact.Address(o.node))
+	}
+	c.withholdsToken = isBare && !staysOnThisMachine(u)
+	if c.withholdsToken && u.User != nil {
+		return nil, usage("-node contains a password, which would cross the network unencrypted: begin it with https://, or with http:// if you trust the network")
 	}
 	c.url, c.base = c.base, redact.Address(c.base)
 	if o.certificate != "" {
@@ -60,6 +70,23 @@ func newCall(sh shell, o options) (*call, error) {
 	// Don't follow redirects, which could send the token to another server.
 	c.client = http.Client{Transport: c.http, Timeout: o.timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return c, c.findToken()
+}
+
+// staysOnThisMachine reports whether a request for u reaches its server without crossing a network. Names other than
+// localhost don't count, because a later lookup might give another address.
+func staysOnThisMachine(u *url.URL) bool {
+	ip := net.ParseIP(u.Hostname())
+	if strings.EqualFold(u.Hostname(), "localhost") || ip.IsLoopback() {
+		return true
+	}
+	if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}); proxy != nil {
+		return false
+	}
+	own, _ := net.InterfaceAddrs() // after an error, every address counts as another machine's
+	return ip.IsUnspecified() || slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(ip)
+	})
 }
 
 func throughSocket(path string) http.RoundTripper {
@@ -121,7 +148,7 @@ func (c *call) request(method, path string, form url.Values) (*http.Request, err
 	if form != nil {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
-	if c.token != "" {
+	if c.token != "" && !c.withholdsToken {
 		r.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	return r, nil
@@ -168,7 +195,10 @@ func isNotFound(err error) bool {
 	return ok
 }
 
-var errOtherToken = errors.New("has another token")
+var (
+	errOtherToken    = errors.New("has another token")
+	errTokenWithheld = errors.New("wants the token, which would cross the network unencrypted")
+)
 
 // refusal converts a response with an unexpected status into an error for the user.
 func (c *call) refusal(path string, status int, body []byte) error {
@@ -180,6 +210,9 @@ func (c *call) refusal(path string, status int, body []byte) error {
 	switch text := why.Message.Message + why.Detail; {
 	case status == http.StatusUnauthorized && c.token == "":
 		return fmt.Errorf("%s wants a token: set TROUPE_TOKEN_FILE, TROUPE_TOKEN or -token-file", c.base)
+	case status == http.StatusUnauthorized && c.withholdsToken:
+		return fmt.Errorf("%s %w: use https:// or a tunnel, or write the address with http:// if you trust the network",
+			strings.TrimPrefix(c.base, "http://"), errTokenWithheld)
 	case status == http.StatusUnauthorized:
 		return fmt.Errorf("%s %w than the one from %s", c.base, errOtherToken, c.tokenSource)
 	case text != "":

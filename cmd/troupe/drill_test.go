@@ -116,7 +116,7 @@ func (d *drill) open(host string, changes ...func(*clustertest.Config)) *cluster
 }
 
 func (d *drill) enter(host, line string) string {
-	return enter(d.servers, "troupe -node "+host+":8558 "+line)
+	return enter(d.servers, "troupe -node http://"+host+":8558 "+line)
 }
 
 func (d *drill) get(host, path string) *httptest.ResponseRecorder {

@@ -24,7 +24,7 @@ func (s *shop) openDispatch() *outboxtest.Dispatch {
 // enterWords is like enter, for arguments with spaces and quotes.
 func (s *shop) enterWords(args ...string) string {
 	var out bytes.Buffer
-	env := map[string]string{"TROUPE_NODE": "10.0.0.1:8558", "TROUPE_TOKEN": token}
+	env := map[string]string{"TROUPE_NODE": "http://10.0.0.1:8558", "TROUPE_TOKEN": token}
 	run(shell{out: &out, err: &out, getenv: func(name string) string { return env[name] }, http: s.managements}, args)
 	return out.String()
 }
@@ -56,7 +56,7 @@ func TestCommandsTakeTheNamesThatErrorsPrint(t *testing.T) {
 				"troupe://shop@10.0.0.4:2551" + path + "#17", strconv.Quote(ref.String()),
 			} {
 				require.Contains(t, s.enterWords("entity", "show", name), `"Fare":13`, name)
-				require.Contains(t, s.enterWords("actor", "show", "-node", "10.0.0.4:8558", name), path, name)
+				require.Contains(t, s.enterWords("actor", "show", "-node", "http://10.0.0.4:8558", name), path, name)
 				require.Contains(t, s.enterWords("persistence", "events", name), "trip.Charged.v1", name)
 			}
 		}

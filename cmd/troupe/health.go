@@ -66,6 +66,9 @@ func (c *call) health() (adminapi.Health, error) {
 	if err == nil && errors.Is(refusal, errOtherToken) {
 		c.warn(refusal.Error() + ": the token was refused, so findings are missing")
 	}
+	if err == nil && errors.Is(refusal, errTokenWithheld) {
+		c.warn("findings are missing, because " + refusal.Error())
+	}
 	return h, err
 }
 

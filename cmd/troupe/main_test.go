@@ -50,7 +50,7 @@ func (h handlers) RoundTrip(r *http.Request) (*http.Response, error) {
 // enter runs a command line as a shell would, and returns its output. Arguments must not contain spaces.
 func enter(h http.RoundTripper, line string) string {
 	var out bytes.Buffer
-	env := map[string]string{"TROUPE_NODE": "10.0.0.1:8558", "TROUPE_TOKEN": token}
+	env := map[string]string{"TROUPE_NODE": "http://10.0.0.1:8558", "TROUPE_TOKEN": token}
 	sh := shell{out: &out, err: &out, getenv: func(name string) string { return env[name] }, http: h}
 	args := strings.Fields(line)[1:]
 	for i := range args {
@@ -94,7 +94,7 @@ func TestThePageShowsWhatIsPrinted(t *testing.T) {
 		s.subscribe()
 		<-retried
 		play(t, "../../docs/operate/cli.md", s.managements, func(line string) {
-			if line == "$ troupe cluster status -node 10.0.0.2:8558" {
+			if line == "$ troupe cluster status -node https://10.0.0.2:8558" {
 				s.cutOff("10.0.0.3:2551")
 			}
 			synctest.Wait()
@@ -147,14 +147,14 @@ func TestAnswersOfOtherServersAreExplained(t *testing.T) {
 		"rude:80": text(409, `{"message":"\u001b[31mno\n"}`),
 	}
 	for line, want := range map[string]string{
-		"troupe cluster members":               "an answer that this version doesn't understand",
-		"troupe cluster join a:1":              "an answer that this version doesn't understand",
-		"troupe -node web:80 cluster members":  "http://web:80/cluster/members answers 404 Not Found: is this the management of a node?",
-		"troupe -node tls:80 cluster members":  "answers 400 Bad Request: Client sent an HTTP request to an HTTPS server.\n",
-		"troupe -node a:hunter2@web:80 health": "http://***@web:80/",
-		"troupe -node web:80 health":           "answers 404 Not Found",
-		"troupe -node moved:80 cluster status": "answers 302 Found",
-		"troupe -node rude:80 cluster members": "refuses: \ufffd[31mno\ufffd\nexit status 1\n",
+		"troupe cluster members":                      "an answer that this version doesn't understand",
+		"troupe cluster join a:1":                     "an answer that this version doesn't understand",
+		"troupe -node web:80 cluster members":         "http://web:80/cluster/members answers 404 Not Found: is this the management of a node?",
+		"troupe -node tls:80 cluster members":         "answers 400 Bad Request: Client sent an HTTP request to an HTTPS server.\n",
+		"troupe -node http://a:hunter2@web:80 health": "http://***@web:80/",
+		"troupe -node web:80 health":                  "answers 404 Not Found",
+		"troupe -node moved:80 cluster status":        "answers 302 Found",
+		"troupe -node rude:80 cluster members":        "refuses: \ufffd[31mno\ufffd\nexit status 1\n",
 	} {
 		got := enter(h, line)
 		require.Contains(t, got, want, line)

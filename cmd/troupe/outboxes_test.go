@@ -33,7 +33,7 @@ func TestAnOperatorRejectsDurableMessagesThroughANodeWithoutOutboxes(t *testing.
 	inShop(t, func(t *testing.T, s *shop) {
 		troupe := func(line string) string {
 			time.Sleep(2 * time.Second) // in virtual time, let the couriers deliver
-			return enter(s.managements, "troupe -node 10.0.0.3:8558 outbox "+line)
+			return enter(s.managements, "troupe -node http://10.0.0.3:8558 outbox "+line)
 		}
 		for _, line := range []string{"list", "refused", "show account/1", "retry account/1", "reject account/1 -yes"} {
 			require.Contains(t, troupe(line), "there is no outbox: the program doesn't call troupe.Outbox", line)

@@ -10,6 +10,8 @@ export const every = 5;
 // The server replaces this name if a variable or a flag supplies the token.
 const tokenSource = "management.token";
 
+const unencrypted = "The token would cross the network unencrypted, and it gives access to all stored data. Use HTTPS or a tunnel, or continue if you trust the network.";
+
 // shown maps the metrics that this page displays to their labels and formatters.
 const shown = {
 	troupe_cluster_members: ["Members", count],
@@ -35,6 +37,8 @@ const health = (name, { ok, text }) => h("p", { class: "state" }, mark(ok ? "goo
 export function view({ alive, ready, sums }, { signIn, reason }) {
 	const submit = (event) => {
 		event.preventDefault();
+		// Browsers count HTTPS and the loopback addresses, where tunnels end, as secure.
+		if (!isSecureContext && !confirm(unencrypted)) return;
 		signIn(new FormData(event.target).get("token").trim());
 	};
 	return h("div", { class: "signin" },
