@@ -71,6 +71,9 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	if _, ok := errors.AsType[*PanicError](f.Err); ok {
 		b = wire.AppendFact(b, wire.FactPanic, nil)
 	}
+	if reworded, ok := f.Err.(asks.Reworded); ok {
+		f.Err = reworded.Err
+	}
 	if _, ok := f.Err.(*abandonedError); ok {
 		b = wire.AppendFact(b, wire.FactAbandoned, nil)
 	}

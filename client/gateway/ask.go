@@ -89,7 +89,7 @@ func (s *session) dropsStaleAsk(f *core.Frame, arrived time.Time) bool {
 // leave the capacity for replies.
 func (s *session) reportFailure(client uint64, cause string) {
 	if s.capacityLatch() == nil {
-		s.conn.Send(core.Frame{Kind: core.Failed, Number: client, Text: wire.BoundedErrorText(cause)}.Append(nil))
+		s.conn.Send(core.Frame{Kind: core.Failed, Number: client, Text: wire.BoundedErrorText(withoutCause(cause))}.Append(nil))
 	}
 }
 

@@ -362,7 +362,7 @@ func (s *session) refuseTell(f core.Frame, to actor.PID, msg any, err error) {
 	}
 	if !s.asked(f.Target.Name) { // a late reply to an ask doesn't count as a lost message
 		s.refusedTells++
-		s.lastRefusal = fmt.Sprintf("%v: %.1000v", f.Target, err)
+		s.lastRefusal = fmt.Sprintf("%v: %.1000v", f.Target, hideCause(err))
 	}
 	s.refuse(f.Target, err)
 }
@@ -396,7 +396,7 @@ func (s *session) refuse(t core.Target, err error) {
 		return
 	}
 	s.gateway.sys.Log().Warn().Str("client", s.addr).Stringer("target", t).Err(err).Msg("refused a message of a client")
-	s.send(core.Frame{Kind: core.Refused, Target: t, Text: err.Error()})
+	s.send(core.Frame{Kind: core.Refused, Target: t, Text: withoutCause(err.Error())})
 }
 
 func (s *session) subscribe(f core.Frame) error {
@@ -528,7 +528,7 @@ func (s *session) deliver(topic core.Target, to []byte, msg any, from actor.PID)
 }
 
 func (s *session) encode(msg any) ([]byte, error) {
-	b, err := s.scope.Registry.Append(s.scope, nil, msg)
+	b, err := s.scope.Registry.Append(s.scope, nil, forClient(msg))
 	if err == nil && len(b) > core.MessageMax {
 		err = fmt.Errorf("%w: %d bytes; %d may travel between a client and a cluster", codec.ErrTooLarge, len(b), core.MessageMax)
 	}

@@ -38,3 +38,16 @@ var Refusals = []error{
 var LeaseRefusals = []error{named("lease.Held"), named("lease.Changed")}
 
 func named(name string) error { return codec.NewError("troupe."+name, name) }
+
+// Reworded is an error that has another text than Err, but otherwise the same meaning, also after it
+// has been sent to another node.
+type Reworded struct {
+	Err  error
+	Text string
+}
+
+// Error returns e.Text.
+func (e Reworded) Error() string { return e.Text }
+
+// Unwrap returns e.Err.
+func (e Reworded) Unwrap() error { return e.Err }
