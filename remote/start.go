@@ -2,6 +2,7 @@ package remote
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -51,6 +52,9 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	if err == nil && cfg.Keys != nil {
 		releaseKeys, err = cfg.Keys.RequireAddr(addr)
 	}
+	if trust, admits := cfg.memberCertificates(); err == nil && admits {
+		err = component.AddMemberPort(sys, trust)
+	}
 	if err == nil {
 		r.self = proto.Identity{System: sys.Name(), Addr: addr, UID: sys.UID(), Cluster: cfg.Cluster, Fingerprint: sys.Registry().Fingerprint(), FrameMax: cfg.FrameMax, Capabilities: cfg.capabilities(), Release: release.Current()}
 		r.port, err = sys.Attach(addr, r.linkTo)
@@ -85,6 +89,18 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 		sys.Executor().Go(r.Close) // keeps the executor running until the peers are notified
 	})
 	return r, nil
+}
+
+// memberCertificates returns the certificates that the node accepts. admits is true if any of them
+// makes its holder a member, because the node neither demands a secret nor gives some names a lower
+// class.
+func (c Config) memberCertificates() (trust component.Trust, admits bool) {
+	tcp, ok := c.Transport.(*transport.TCP)
+	demotes := slices.ContainsFunc(c.Access.Certificates, func(named CertificateClass) bool { return named.Class != Member })
+	if !ok || tcp == nil || tcp.TLS == nil || len(c.Secrets) > 0 || c.Access.Default != Member || demotes {
+		return trust, false
+	}
+	return component.Trust{Authorities: tcp.TLS.Authorities, Allow: tcp.TLS.Allow}, true
 }
 
 // protection returns the end of the startup log message, which describes the authentication and

@@ -19,6 +19,8 @@
 //     permission.
 //   - Other machines can only connect with TLS, with a certificate from one of the gateway's
 //     certificate authorities.
+//   - A client learns that an actor has panicked or failed, but not the text of that failure. An
+//     error with which a handler answers reaches the client unchanged.
 //   - No input on the port makes the process panic. Each client has its own limits for requests,
 //     senders and bytes, so a client that exceeds them affects no other client.
 //   - A slow client stays connected as long as it keeps reading. On the gateway's node, a Tell to
@@ -51,8 +53,10 @@
 //   - If clients receive refs to actors on other nodes, start a gateway and the cluster's
 //     receptionist on all nodes. A gateway forwards a client's messages only to the nodes that it
 //     has discovered this way, which takes a few seconds after a node joins.
-//   - Issue certificates for clients from a separate certificate authority, or set TLS.Allow at the
-//     cluster's own port: otherwise a client could join the cluster as a node.
+//   - Issue certificates for clients from a separate certificate authority, or list the nodes' names
+//     in TLS.Allow of the cluster's own port. [Start] fails if every client's certificate would also
+//     admit a member, but it can't see who holds the certificates of an authority that both trust
+//     beside others.
 package gateway
 
 // Design

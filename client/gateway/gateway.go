@@ -86,6 +86,7 @@ func start(sys *actor.System, cfg Config) (*Gateway, error) {
 	if err := g.start(); err != nil {
 		g.stopHelpers()
 		if g.listener != nil {
+			component.RemoveClientPort(sys, g.Addr())
 			g.listener.Close()
 		}
 		return nil, err
@@ -113,6 +114,11 @@ func (g *Gateway) start() (err error) {
 	}
 	if err := checkExposed(g.cfg.Transport, g.listener.Addr()); err != nil {
 		return err
+	}
+	if tcp, ok := g.cfg.Transport.(*transport.TCP); ok && tcp != nil && tcp.TLS != nil {
+		if err := component.AddClientPort(g.sys, g.Addr(), component.Trust{Authorities: tcp.TLS.Authorities, Allow: tcp.TLS.Allow}); err != nil {
+			return err
+		}
 	}
 	a, err := g.sys.Internal().Spawn(announcerName(g.cfg.Advertise), func() actor.Actor { return &announcer{g} })
 	if err != nil {
@@ -181,6 +187,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 
 	g.cancelStopTask()
 	certificate.Forget(g.sys, g.component())
+	component.RemoveClientPort(g.sys, g.Addr())
 	g.listener.Close()
 	g.stopHelpers()
 	for _, s := range sessions {

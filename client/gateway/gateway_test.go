@@ -225,7 +225,7 @@ func TestAPanicOnTheWayFailsOnlyItsMessage(t *testing.T) {
 		require.NoError(t, err)
 		for range 2 {
 			_, err = actor.AskAs[string](context.Background(), client.Singleton[string](c, "bad"), "hello")
-			require.ErrorContains(t, err, "no such shard")
+			require.ErrorContains(t, err, "panic: see the log of the cluster")
 		}
 	})
 }
