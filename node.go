@@ -266,6 +266,9 @@ func callTask(ctx context.Context, task func(context.Context) error) (err error)
 func (n *Node) Err() error {
 	n.failureMu.Lock()
 	defer n.failureMu.Unlock()
+	if n.failure == nil {
+		return component.NodeFailure(n.System())
+	}
 	return n.failure
 }
 

@@ -181,6 +181,9 @@ func (p *process) run(ctx context.Context, name string, o Options, signals bool)
 	if errors.Is(err, cluster.ErrSuperseded) && errors.Is(p.node.Err(), persistence.ErrFenced) {
 		return p.node.Err() // the underlying cause of ErrSuperseded
 	}
+	if errors.Is(err, p.node.Err()) {
+		return err
+	}
 	return errors.Join(err, p.node.Err())
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
 
@@ -51,8 +52,8 @@ const restartMax = time.Minute
 
 // Run starts the node and blocks until it has stopped completely. It returns nil if the node left
 // the cluster because ctx was done, a signal arrived, or another node asked it to leave. Otherwise
-// it returns a configuration error, an error from Prepare, Open or Up, or one of the errors that
-// [Cluster.Err] lists.
+// it returns a configuration error, an error from Prepare, Open or Up, the failure of a component
+// that has stopped the node, or one of the errors that [Cluster.Err] lists.
 func (r Runner) Run(ctx context.Context) error {
 	if r.RestartAfter < 0 {
 		return fmt.Errorf("run node: RestartAfter %v: want a positive time, or 0 for no restart", r.RestartAfter)
@@ -64,7 +65,9 @@ func (r Runner) Run(ctx context.Context) error {
 			return fmt.Errorf("run node: %w", err)
 		}
 		wasUp, asked, err := r.live(ctx, sys)
-		switch {
+		switch failure := component.NodeFailure(sys); {
+		case failure != nil:
+			return fmt.Errorf("run node: %w", failure)
 		case err == nil || errors.Is(err, ErrLeft):
 			return nil
 		case r.RestartAfter == 0 || !isRestartable(err) || asked || ctx.Err() != nil:
