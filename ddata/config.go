@@ -50,6 +50,10 @@ type Config struct {
 	// Store is the storage for the durable keys. It must be set if Durable isn't empty. Nodes may
 	// share a store, such as a database, or each node may have its own, such as a file.
 	//
+	// The store records which cluster owns the keys of each Name, and with OwnZone also which zone.
+	// Start fails for any other. If the record can't be written at once, the node starts, but stores
+	// nothing until it has been written, and stops if another cluster has written it first.
+	//
 	// Stored keys that no longer match Durable stay in the store until a node has run for
 	// PruneAfter. A node deletes nothing from the store while another node has different values of
 	// Durable, Expire or DeletedFor, nor for PruneAfter afterwards.
@@ -104,6 +108,8 @@ func (c Config) Validate() error {
 	switch {
 	case c.GossipEvery < 0 || c.GossipEvery > 0 && c.GossipEvery < 10*time.Millisecond:
 		return fmt.Errorf("GossipEvery is %v; choose at least 10ms, or 0 for the default", c.GossipEvery)
+	case c.Name == ownersData:
+		return fmt.Errorf("Name is %q, which is reserved for Troupe's own records; choose another", c.Name)
 	case c.Timeout < 0:
 		return fmt.Errorf("Timeout is %v; it can't be negative", c.Timeout)
 	case c.DeletedFor < 0 || c.DeletedFor > 0 && c.DeletedFor < 10*c.gossipEvery():

@@ -23,7 +23,10 @@ func (c PNCounter) Add(n int64) PNCounter {
 }
 
 // Value returns the current count.
-func (c PNCounter) Value() int64 { return as[crdt.Counter](c.v).Count() }
+func (c PNCounter) Value() int64 {
+	c.v.observe()
+	return as[crdt.Counter](c.v).Count()
+}
 
 // GCounter is a replicated counter that can only be increased. The zero GCounter is 0.
 type GCounter struct{ v untyped }

@@ -43,6 +43,7 @@ func (c Custom[V]) render() any                           { return c.Value() }
 
 // Value decodes and returns the current value, with the concurrent changes merged.
 func (c Custom[V]) Value() (value V) {
+	c.v.observe()
 	first := true
 	for part := range elements[V](c.v, as[crdt.Keyed](c.v).All()) {
 		if first {
@@ -58,6 +59,8 @@ func (c Custom[V]) Value() (value V) {
 // lacks. Merging them into earlier.Value() produces c.Value(). They may repeat changes that earlier
 // already contains, but on average their size depends on the amount of change, not on the size of
 // the value. Use Since to keep a large decoded value up to date. earlier may be the zero Custom.
+//
+// Unlike Value, Since doesn't make a running [Key.Update] read the key from other nodes first.
 func (c Custom[V]) Since(earlier Custom[V]) iter.Seq[V] {
 	return elements[V](c.v, func(yield func(string) bool) {
 		known := as[crdt.Keyed](earlier.v)

@@ -29,7 +29,7 @@ type Data struct {
 	nameSum uint64    // hash of Config.Name, from which Key.origin is derived
 	pid     actor.PID // the replicator on this node
 
-	mu      sync.Mutex // guards the fields below, except sender and counts
+	mu      sync.Mutex // guards the fields below, up to sender
 	core    *core.Core
 	waiting map[uint64]*waiter // blocked callers, by operation number
 	// watching holds, for each key, the latches to open at the key's next change.
@@ -54,6 +54,8 @@ type Data struct {
 
 	sender sender
 	counts counts
+	copied actor.Latch // opens when this node is [Data.Ready], has left the cluster or has stopped
+	owned  atomic.Bool // set once the store is known to name this cluster as the owner of the keys
 }
 
 // waiter passes the result of a pending read or write to the blocked caller. The result is valid
@@ -68,12 +70,20 @@ type waiter struct {
 }
 
 // Ready reports whether this node has received all data that existed when it joined. Until
-// then a local read may find nothing. The first node of a zone copies the data from another zone,
-// and gives up if none answers for a few seconds.
+// then [Key.Peek] and [Data.Keys] may find nothing, and [Key.Get] asks other nodes.
+//
+// The nodes of a new zone copy the data from another zone. They continue without it if they find no
+// reachable zone with distributed data within a few seconds, or if such a zone is silent for 15 s.
 func (d *Data) Ready() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core.Ready()
+}
+
+// awaitCopy waits until this node is ready. It returns false if ctx or the node's membership ends
+// first.
+func (d *Data) awaitCopy(ctx context.Context) bool {
+	return d.Ready() || d.sys.Wait(ctx, &d.copied) == nil && d.Ready()
 }
 
 // Keys returns the names of all keys that begin with a prefix, sorted.
@@ -136,6 +146,9 @@ func (d *Data) isIdle() bool { return d.core.Idle() && d.replicas.Settled() }
 // finish wakes the goroutines that are waiting for the completed operations or the changed keys
 // listed in out. The caller must hold mu.
 func (d *Data) finish(out *core.Output) {
+	if !d.copied.IsOpen() && (d.ended || d.core.Ready()) {
+		d.copied.Open()
+	}
 	for _, r := range out.Done {
 		if w := d.waiting[r.Op]; w != nil {
 			delete(d.waiting, r.Op)
@@ -188,6 +201,33 @@ func (d *Data) read(key string) (core.Item, error) {
 	return item, d.core.Incomplete(key)
 }
 
+// readLocal performs a read at the level [Local]. A node that hasn't copied the data yet asks the
+// others, because it would otherwise report existing keys as empty.
+func (d *Data) readLocal(ctx context.Context, key string) (core.Item, error) {
+	d.mu.Lock()
+	if d.core.Ready() {
+		defer d.mu.Unlock()
+		item, _, _ := d.core.Get(key)
+		return item, d.core.Incomplete(key)
+	}
+	loaded := d.core.WasLoaded(key)
+	d.mu.Unlock()
+	switch {
+	case d.cluster.Up().IsOpen():
+		return d.ask(ctx, key, byQuorumCaller, func(c *core.Core, now time.Time) (uint64, core.Output) {
+			return c.QueryUntilCopied(now, d.deadline(ctx, now), key)
+		})
+	case loaded:
+		return d.read(key)
+	}
+	// Waiting would be useless in a setup function, which must return before the node joins.
+	item, _, _ := d.lookup(key)
+	if d.hasEnded() {
+		return item, fmt.Errorf("%w: %w", ErrNotEnough, endError(d.cluster))
+	}
+	return item, fmt.Errorf("%w: %w; read the key once the node is Up, or call Peek", ErrNotEnough, core.ErrNotJoined)
+}
+
 // index returns the cached [crdt.Index] of key, which maps the key's elements to this release's
 // encoding. It returns nil if there is none.
 func (d *Data) index(key string) *crdt.Index {
@@ -207,12 +247,21 @@ func (d *Data) keepIndex(key string, index *crdt.Index) {
 }
 
 // deadline returns the deadline for a read or write: the deadline of ctx if it has one, otherwise
-// now plus Config.Timeout.
+// Config.Timeout after now, or after the first step of an update.
 func (d *Data) deadline(ctx context.Context, now time.Time) time.Time {
 	if at, ok := ctx.Deadline(); ok {
 		return at
 	}
+	if c, ok := ctx.(begunContext); ok {
+		now = c.began
+	}
 	return now.Add(d.cfg.timeout())
+}
+
+// begunContext makes the steps of one update share a single Config.Timeout; see [Data.deadline].
+type begunContext struct {
+	context.Context
+	began time.Time
 }
 
 // change merges delta into its key, waits until the consistency level is reached, and returns the
@@ -244,7 +293,7 @@ func (d *Data) change(ctx context.Context, delta core.Item, own uint64, level Le
 		err = d.await(ctx, op, w)
 	}
 	if ok && err == nil && !core.Level(level).Local() && (partial || w.survivors) {
-		_, err = d.query(ctx, delta.Key, level)
+		err = d.repair(ctx, delta.Key, level)
 	}
 	return item, ok, err
 }
@@ -263,15 +312,34 @@ func (d *Data) wait(op uint64) *waiter {
 // query reads key from as many nodes as level requires, merges their values into this node's value,
 // and returns the result. The item is zero if the key doesn't exist.
 func (d *Data) query(ctx context.Context, key string, level Level) (core.Item, error) {
+	return d.ask(ctx, key, level.driver(), func(c *core.Core, now time.Time) (uint64, core.Output) {
+		return c.Query(now, d.deadline(ctx, now), key, core.Level(level))
+	})
+}
+
+// repair waits until as many nodes as level requires have, and have stored, this node's value of key.
+func (d *Data) repair(ctx context.Context, key string, level Level) error {
+	_, err := d.ask(ctx, key, level.driver(), func(c *core.Core, now time.Time) (uint64, core.Output) {
+		return c.Repair(now, d.deadline(ctx, now), key, core.Level(level))
+	})
+	return err
+}
+
+// ask waits for the read of key that begin starts. If the read fails, ask returns this node's item
+// with the error.
+func (d *Data) ask(ctx context.Context, key string, by driver, begin func(*core.Core, time.Time) (uint64, core.Output)) (core.Item, error) {
 	var op uint64
 	var w *waiter
-	d.run(level.driver(), func(c *core.Core, now time.Time) (out core.Output) {
-		op, out = c.Query(now, d.deadline(ctx, now), key, core.Level(level))
+	d.run(by, func(c *core.Core, now time.Time) (out core.Output) {
+		op, out = begin(c, now)
 		w = d.wait(op)
 		return out
 	})
-	err := d.await(ctx, op, w)
-	return w.item, err
+	if err := d.await(ctx, op, w); err != nil {
+		item, _, _ := d.lookup(key)
+		return item, err
+	}
+	return w.item, nil
 }
 
 // await blocks until operation op, whose waiter is w, has completed, and returns its error. If ctx
@@ -298,11 +366,11 @@ func (d *Data) await(ctx context.Context, op uint64, w *waiter) error {
 	return w.err
 }
 
-func (d *Data) endError() error {
-	if why := d.cluster.Err(); why != nil {
+func endError(cl *cluster.Cluster) error {
+	if why := cl.Err(); why != nil {
 		return fmt.Errorf("%w: %w", actor.ErrStopped, why)
 	}
-	return fmt.Errorf("%w: the system has stopped: %s", actor.ErrStopped, d.sys.StopReason())
+	return fmt.Errorf("%w: the system has stopped: %s", actor.ErrStopped, cl.System().StopReason())
 }
 
 // end is called when the node is no longer a cluster member. It wakes all callers that are waiting
@@ -314,7 +382,7 @@ func (d *Data) end() { d.endWith((*core.Core).End) }
 func (d *Data) stop() { d.endWith((*core.Core).Stop) }
 
 func (d *Data) endWith(end func(c *core.Core, now time.Time, why error) core.Output) {
-	now, why := d.sys.Clock().Now(), d.endError()
+	now, why := d.sys.Clock().Now(), endError(d.cluster)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	out := end(d.core, now, why)

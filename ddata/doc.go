@@ -38,7 +38,11 @@
 //   - Once an Update with [Majority] is acknowledged, every later Get with Majority sees the
 //     update, and never returns an older value than an earlier Get with Majority. While nodes join
 //     or leave, this guarantee may lag by a few seconds. After all nodes have stopped, it holds
-//     again once they are back.
+//     for durable keys if the nodes share a store, or return with their stores within a minute.
+//   - A removal with Majority cancels every addition that a majority had acknowledged before.
+//   - Get and Changes don't report an existing key as empty because their node is new; see
+//     [Data.Ready].
+//   - The durable keys in a store belong to one cluster, and Start refuses any other.
 //   - A change of a durable key is stored before Update returns, on as many nodes as the [Level]
 //     requires.
 //   - A member that hasn't called Start stops counting towards a [Level] about two seconds after it
@@ -87,5 +91,8 @@ package ddata
 // call the core through Data.run, which sends the resulting messages after it has released the
 // lock. The replicator receives the messages of other nodes, supplies the ticks and the membership,
 // writes to the store, and notifies subscribers. Its own state needs no lock.
+//
+// Besides the keys, a store holds their owner (owner.go) and a record of the nodes that use it
+// (bookkeeper.go).
 //
 // Start reading with key.go, then data.go and replicator.go.

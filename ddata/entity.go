@@ -16,6 +16,9 @@ import (
 // CRDT of type T, such as an ORSet. Create it with [NewEntity] and embed it in your behaviour,
 // which then only has to implement Decide. It doesn't need a cluster.
 //
+// A replica never waits for the others, so a removal cancels only the additions that it has
+// received, like an update at the level [Local].
+//
 // An [LWWRegister] in the state uses a logical clock instead of the wall clock: of two concurrent
 // writes, the one that was preceded by more writes wins.
 type Entity[T Type[T]] struct {

@@ -5,8 +5,8 @@ import "github.com/troupe-go/troupe/ddata/internal/core"
 // Errors of reads and writes. Test for them with errors.Is.
 var (
 	// ErrNotEnough means that too few nodes had answered when the deadline passed, or when this
-	// node left the cluster or stopped. A write has nevertheless changed this node's data, and will
-	// be replicated.
+	// node left the cluster or stopped, or that it hasn't joined yet. A write has nevertheless
+	// changed this node's data, and will be replicated.
 	ErrNotEnough = core.ErrNotEnough
 	// ErrTooFewNodes means that the cluster has fewer nodes than the [Level] requires. A write has
 	// nevertheless changed this node's data, and will be replicated.

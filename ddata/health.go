@@ -21,7 +21,7 @@ type copyWatch struct {
 	stuck atomic.Bool
 }
 
-var errNoCopy = fmt.Errorf("this node has been up for more than %v and hasn't copied the data from another node yet, so local reads may miss keys; "+
+var errNoCopy = fmt.Errorf("this node has been up for more than %v and hasn't copied the data from another node yet, so its reads depend on other nodes; "+
 	"check that the nodes which have the data are reachable", copyTimeout)
 
 // check is a readiness check that fails while the initial copy of the data is overdue. It is safe

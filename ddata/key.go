@@ -89,18 +89,25 @@ func (k Key[T]) value(i core.Item, ok bool) (value T, err error) {
 }
 
 // Get reads the key from as many nodes as level requires and returns its value, or the empty value
-// if it was never set. With [Local], Get doesn't block.
+// if it was never set.
+//
+// With [Local], Get doesn't block once the node has copied the data; see [Data.Ready]. Until then
+// it reads from a majority. Before the node is Up, it fails with [ErrNotEnough], unless the key was
+// loaded from the node's store.
 func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
-	var item core.Item
-	var err error
-	if !core.Level(level).Local() {
-		item, err = k.data.query(ctx, k.name, level)
-	}
 	if core.Level(level).Local() {
-		item, err = k.data.read(k.name)
-	} else if err != nil {
-		item, _, _ = k.data.lookup(k.name)
+		return k.result(k.data.readLocal(ctx, k.name))
 	}
+	return k.result(k.data.query(ctx, k.name, level))
+}
+
+// Peek returns this node's value of the key, and never blocks. Until the node has copied the data,
+// the value may be empty although the key was set long ago, so use Peek only where that is
+// harmless, as for a cache or a hint.
+func (k Key[T]) Peek() (T, error) { return k.result(k.data.read(k.name)) }
+
+// result converts the outcome of a read to the results of [Key.Get], and counts the read.
+func (k Key[T]) result(item core.Item, err error) (T, error) {
 	value, wrong := k.value(item, item.Key != "")
 	k.data.counts.countGet(item.Value != nil, cmp.Or(err, wrong))
 	if err == nil {
@@ -133,33 +140,52 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 // the content of a register, its elements are added to a [GSet], or it becomes the value of an
 // empty key. Otherwise Update fails.
 //
-// Update also performs a read at level, which repairs the other nodes, in two cases: if part of the
-// update has no effect on this node, as in a retry, or if another node still has an entry that the
-// update removes.
+// If modify removes or clears something, or reads its argument in order to decide, Update first
+// reads the key at level and calls modify again. A removal at [Majority] thus cancels every addition
+// that a majority had acknowledged before. If that read fails, modify is applied to what this node
+// has, and Update returns the read's error; repeat the update to complete the removal. With [Local],
+// modify receives only what this node has, which on a new node may be nothing. The same holds at
+// every level for the types that only grow: [GSet], [GCounter] and [Flag].
+//
+// A read at level also follows the change, in order to repair other nodes, if part of the update had
+// no effect on this node, as in a retry, or if another node still has an entry that it removes.
 func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (value T, err error) {
 	fail := func(err error) (T, error) { return value, fmt.Errorf("update %q: %w", k.name, err) }
+	prior := newPriorRead(level)
 	for {
 		item, own, ok := k.data.lookup(k.name)
 		if value, err = k.value(item, ok); err != nil {
 			return fail(err)
 		}
-		arg, v := value.unwrap(), modify(value).unwrap()
-		omitted := v.omitted
+		arg := value.unwrap()
+		arg.prior = prior
+		v := modify(value.wrap(arg)).unwrap()
+		omitted := v.omitted && !prior.hasSpread(item.Value)
 		v.rebase(&arg, value.kind())
 		switch {
+		case prior.isDue():
+			ctx, level = prior.perform(ctx, k.data, k.name, level)
+			continue
 		case v.err != nil:
 			return fail(v.err)
+		case v.delta == nil && prior.failure() != nil:
+			return fail(prior.failure())
+		case v.delta == nil && prior.hasSpread(item.Value):
+			return value, nil
 		case v.delta == nil:
 			// There is nothing to write, but the current value may not have reached the store or
 			// enough other nodes yet. A read at the same level ensures both.
-			if _, err := k.data.query(ctx, k.name, level); err != nil {
+			if err := k.data.repair(ctx, k.name, level); err != nil {
 				return fail(err)
 			}
-			return k.Get(ctx, Local)
+			return k.Peek()
 		}
 		// modify ran without the lock. If another local update came first, done is false and the
 		// loop starts again, because both deltas may use the same sequence numbers.
 		item, done, err := k.data.change(ctx, core.Item{Key: k.name, Type: cmp.Or(item.Type, k.typ), Value: v.storedChange()}, own, level, omitted)
+		if done && (err == nil || errors.Is(err, ErrNotStored)) {
+			err = cmp.Or(prior.failure(), err)
+		}
 		if err != nil {
 			value, _ = k.value(item, item.Key != "")
 			return fail(err)
@@ -168,6 +194,20 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 			return k.value(item, item.Key != "")
 		}
 	}
+}
+
+// perform reads key at level. It returns the context and the level for the rest of the update. If
+// the read fails, the change is still made on this node, as it is for any update that finds too few
+// nodes, but it doesn't wait for them a second time.
+func (p *priorRead) perform(ctx context.Context, d *Data, key string, level Level) (context.Context, Level) {
+	ctx = begunContext{ctx, d.sys.Clock().Now()}
+	item, err := d.query(ctx, key, level)
+	p.done, p.err = true, err
+	if err != nil {
+		return ctx, Local
+	}
+	p.found = item.Value
+	return ctx, level
 }
 
 // Delete removes the key, on all nodes. It can't be used again for [Config.DeletedFor].
@@ -182,11 +222,16 @@ func (k Key[T]) Delete(ctx context.Context, level Level) error {
 	}
 }
 
-// Changes yields the current value of the key and then each new value, blocking in between. The
-// iteration stops when ctx is done, the key is deleted, or the node leaves the cluster or stops. If
-// the value changes faster than the caller consumes it, only the latest value is yielded.
+// Changes waits until the node has copied the data; see [Data.Ready]. It then yields the current
+// value of the key and each new value, blocking in between.
+//
+// The iteration stops when ctx is done, the key is deleted, or the node leaves the cluster or stops.
+// If the value changes faster than the caller consumes it, only the latest value is yielded.
 func (k Key[T]) Changes(ctx context.Context) iter.Seq[T] {
 	return func(yield func(T) bool) {
+		if !k.data.awaitCopy(ctx) {
+			return
+		}
 		var last core.Item
 		for first := true; k.yieldNext(ctx, yield, &last, first); first = false {
 		}

@@ -87,16 +87,19 @@ func (d *Data) finishStoring(ctx context.Context, last bool) error {
 		records, unverified = d.readStore(ctx)
 	}
 	for verify := last && unverified == nil; ; verify = false {
-		var unsaved error
+		var unsaved, lost error
 		d.run(byLocalCaller, func(c *core.Core, _ time.Time) (nothing core.Output) {
 			if verify {
 				c.Verify(records)
 			}
-			unsaved = c.Unsaved()
+			unsaved, lost = c.Unsaved(), c.StoreLost()
 			return nothing
 		})
 		if unsaved == nil {
 			return unverified
+		}
+		if lost != nil {
+			return errors.Join(unsaved, lost)
 		}
 		if await.Sleep(ctx, d.sys, storePollEvery) != nil || ctx.Err() != nil {
 			return errors.Join(unsaved, unverified)

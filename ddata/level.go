@@ -19,8 +19,8 @@ type Level struct {
 
 // The usual levels.
 var (
-	// Local requires only this node, and never waits for other nodes. They receive a change
-	// asynchronously, within milliseconds.
+	// Local requires only this node, so other nodes receive a change asynchronously, within
+	// milliseconds. A read waits for other nodes only while this node is new; see [Key.Get].
 	Local = Level{}
 	// Majority requires more than half of the nodes.
 	Majority = Level{Majority: true}

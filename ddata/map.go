@@ -128,6 +128,7 @@ func (m ORMap[K, V]) Update(key K, modify func(V) V) ORMap[K, V] {
 
 // Remove returns the map without a key.
 func (m ORMap[K, V]) Remove(key K) ORMap[K, V] {
+	m.v.observe()
 	if k, ok := identify(&m.v, key, m.has); ok {
 		path := pathOf(k)
 		m.v.omitted = m.v.omitted || !m.has(k)
@@ -141,6 +142,7 @@ func (m ORMap[K, V]) Remove(key K) ORMap[K, V] {
 
 // Get returns the value of key, or an empty value if the key is missing.
 func (m ORMap[K, V]) Get(key K) V {
+	m.v.observe()
 	k, ok := identify(&m.v, key, m.has)
 	if !ok {
 		var zero V
@@ -151,6 +153,7 @@ func (m ORMap[K, V]) Get(key K) V {
 
 // Has reports whether a key is in the map.
 func (m ORMap[K, V]) Has(key K) bool {
+	m.v.observe()
 	k, ok := identify(&m.v, key, m.has)
 	return ok && m.has(k)
 }
@@ -180,6 +183,7 @@ func (m ORMap[K, V]) keys() iter.Seq[string] {
 
 // Len returns the number of keys.
 func (m ORMap[K, V]) Len() int {
+	m.v.observe()
 	n := 0
 	for range m.keys() {
 		n++
@@ -189,6 +193,7 @@ func (m ORMap[K, V]) Len() int {
 
 // All yields the keys with their values, in an order that is the same on all nodes.
 func (m ORMap[K, V]) All() iter.Seq2[K, V] {
+	m.v.observe()
 	return func(yield func(K, V) bool) {
 		for k := range m.keys() {
 			if key, ok := decode[K](m.v, k); ok && !yield(key, m.at(pathOf(k))) {

@@ -30,7 +30,10 @@ func (m LWWMap[K, V]) Remove(key K) LWWMap[K, V] { return LWWMap[K, V]{m.m.Remov
 func (m LWWMap[K, V]) Get(key K) (value V, ok bool) { return m.m.Get(key).Get() }
 
 // Len returns the number of keys.
-func (m LWWMap[K, V]) Len() int { return as[crdt.Keyed](m.m.v).Len() }
+func (m LWWMap[K, V]) Len() int {
+	m.m.v.observe()
+	return as[crdt.Keyed](m.m.v).Len()
+}
 
 // All yields the keys with their values, in an order that is the same on all nodes.
 func (m LWWMap[K, V]) All() iter.Seq2[K, V] {
@@ -69,7 +72,10 @@ func (m PNCounterMap[K]) Remove(key K) PNCounterMap[K] { return PNCounterMap[K]{
 func (m PNCounterMap[K]) Get(key K) int64 { return m.m.Get(key).Value() }
 
 // Len returns the number of keys.
-func (m PNCounterMap[K]) Len() int { return as[crdt.Keyed](m.m.v).Len() }
+func (m PNCounterMap[K]) Len() int {
+	m.m.v.observe()
+	return as[crdt.Keyed](m.m.v).Len()
+}
 
 // All yields the keys with their counts, in an order that is the same on all nodes.
 func (m PNCounterMap[K]) All() iter.Seq2[K, int64] {
@@ -118,7 +124,10 @@ func (m ORMultiMap[K, E]) Get(key K) iter.Seq[E] { return m.m.Get(key).All() }
 func (m ORMultiMap[K, E]) Has(key K, e E) bool { return m.m.Get(key).Has(e) }
 
 // Len returns the total number of elements of all keys.
-func (m ORMultiMap[K, E]) Len() int { return as[crdt.Keyed](m.m.v).Len() }
+func (m ORMultiMap[K, E]) Len() int {
+	m.m.v.observe()
+	return as[crdt.Keyed](m.m.v).Len()
+}
 
 // All yields the keys with their elements, in an order that is the same on all nodes.
 func (m ORMultiMap[K, E]) All() iter.Seq2[K, E] {

@@ -17,6 +17,9 @@ var errUnrelated = errors.New("the function returned a value that wasn't made fr
 // change to arg; otherwise it sets v.err.
 func (v *untyped) rebase(arg *untyped, kind crdt.Kind) {
 	sameKey := v.origin == arg.origin && v.me() == arg.me()
+	if v.prior != arg.prior && kind != crdt.KindGrow && !as[crdt.Register](*v).IsSet() {
+		arg.observe() // v may be meant to replace or clear a content that this node lacks
+	}
 	switch {
 	case v.err != nil || sameKey && crdt.Same(v.base, arg.value):
 	case kind == crdt.KindRegister:

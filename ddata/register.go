@@ -37,6 +37,7 @@ func (r LWWRegister[V]) Set(value V) LWWRegister[V] {
 
 // Clear returns the register without a value.
 func (r LWWRegister[V]) Clear() LWWRegister[V] {
+	r.v.observe()
 	next := as[crdt.Register](r.v).Clear(r.v.after(as[crdt.Register](r.v)))
 	r.v = r.v.changed(next, next)
 	return r
@@ -44,6 +45,7 @@ func (r LWWRegister[V]) Clear() LWWRegister[V] {
 
 // Get returns the value; ok is false if there is none.
 func (r LWWRegister[V]) Get() (value V, ok bool) {
+	r.v.observe()
 	content := as[crdt.Register](r.v)
 	if !content.IsSet() {
 		return value, false

@@ -22,11 +22,12 @@ type replicator struct {
 	subscriptions
 	saver
 	copyWatch
+	bookkeeper bookkeeper
 }
 
-func newReplicator(d *Data) *replicator {
+func newReplicator(d *Data, users storeUsers) *replicator {
 	return &replicator{
-		d: d, subscriptions: newSubscriptions(d), saver: saver{d: d}, copyWatch: copyWatch{d: d},
+		d: d, subscriptions: newSubscriptions(d), saver: saver{d: d}, copyWatch: copyWatch{d: d}, bookkeeper: bookkeeper{d: d, stored: users},
 		topology: topology{cfg: d.cfg, self: d.self, expectsZones: len(d.cluster.Config().OtherZones) > 0, isAbsent: d.replicas.IsAbsent},
 	}
 }
@@ -34,7 +35,7 @@ func newReplicator(d *Data) *replicator {
 var errInterrupted = errors.New("the replicator has restarted")
 
 func (r *replicator) PreStart(ctx *actor.Context) error {
-	r.saving, r.surveying = time.Time{}, false
+	r.saving, r.surveying, r.bookkeeper.writing = time.Time{}, false, false
 	r.saved(ctx, nil, errInterrupted) // fail any store write that a restart interrupted
 	r.d.run(byReplicator, func(*core.Core, time.Time) (nothing core.Output) {
 		r.d.replicas.ForgetProbes()
@@ -60,6 +61,7 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		r.survey(ctx)
 		r.checkCopy(ctx)
 		r.probe(ctx, func(c *core.Core, now time.Time) core.Output { return c.Tick(now) })
+		r.bookkeeper.update(ctx)
 		r.scheduleTick(ctx)
 	case resumeTicks:
 		ctx.AfterKey(tick{}, tickEvery, tick{})
@@ -68,6 +70,7 @@ func (r *replicator) Receive(ctx *actor.Context) {
 	case cluster.Change:
 		r.topology.view = m.View
 		r.probe(ctx, r.setMembers)
+		r.bookkeeper.update(ctx)
 	case save:
 		r.save(ctx, m.batch)
 	case changed:
@@ -130,11 +133,11 @@ func (r *replicator) setMembers(c *core.Core, now time.Time) core.Output {
 // setReplicas updates the protocol core when this node has learnt whether a member runs a
 // replicator, or which features and settings that replicator has. It is for use while the
 // membership view is unchanged. The caller must hold Data.mu.
-func (r *replicator) setReplicas(c *core.Core, now time.Time) (nothing core.Output) {
+func (r *replicator) setReplicas(c *core.Core, now time.Time) (out core.Output) {
 	var known core.Members
 	r.d.replicas.Describe(&known)
-	if c.SetGreetings(now, known) {
-		return nothing
+	if c.SetGreetings(now, known, &out) {
+		return out
 	}
 	return r.setMembers(c, now)
 }

@@ -3,13 +3,11 @@ package ddata
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/internal/actors/component"
-	"github.com/troupe-go/troupe/internal/failure/contain"
 )
 
 // Timeouts for Store.Load and Store.Save.
@@ -18,48 +16,11 @@ const (
 	saveTimeout = 10 * time.Second
 )
 
-// withTimeout returns a child of ctx that is cancelled when d has passed on clock. Call end to
-// release it.
-func withTimeout(ctx context.Context, clock actor.Clock, d time.Duration) (_ context.Context, end func()) {
-	limited, cancel := context.WithCancelCause(ctx)
-	timer := clock.AfterFunc(d, func() { cancel(fmt.Errorf("the store hasn't answered within %v", d)) })
-	return limited, func() { timer.Stop(); cancel(nil) }
-}
-
-// readStore loads all records from the store. If the store panics, readStore returns an error.
-func (d *Data) readStore(ctx context.Context) (records []Record, err error) {
+// readStore loads all records of the data.
+func (d *Data) readStore(ctx context.Context) ([]Record, error) {
 	ctx, end := withTimeout(ctx, d.sys.Clock(), loadTimeout)
 	defer end()
-	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("the store has panicked in Load: %v", p.Value) })
-	records, err = d.cfg.Store.Load(ctx, d.cfg.name())
-	return records, withCause(ctx, err)
-}
-
-// withCause wraps the store's error err with the cause of ctx's cancellation, if ctx is done.
-func withCause(ctx context.Context, err error) error {
-	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
-		return fmt.Errorf("%w: %w", cause, err)
-	}
-	return err
-}
-
-// load reads the durable keys from the store into the protocol core. It gives up if the node's
-// cluster membership ends.
-func (d *Data) load() error {
-	if d.cfg.Store == nil {
-		return nil
-	}
-	ctx, cancel := context.WithCancelCause(context.Background())
-	defer cancel(nil)
-	d.cluster.Ended().Notify(func() { cancel(d.endError()) })
-	records, err := d.readStore(ctx)
-	if err == nil {
-		err = d.core.Load(d.sys.Clock().Now(), records)
-	}
-	if err != nil {
-		return fmt.Errorf("load the durable keys: %w", err)
-	}
-	return nil
+	return readRecords(ctx, d.cfg.Store, d.cfg.name())
 }
 
 // saver writes batches of changed durable keys to the store. It is part of the replicator actor's
@@ -78,11 +39,15 @@ func (s *saver) save(ctx *actor.Context, batch []Replacement) {
 	actor.Go(ctx, func(c context.Context) ([]Record, error) {
 		c, end := withTimeout(c, clock, saveTimeout)
 		defer end()
+		if err := s.d.claim(c); err != nil {
+			return nil, err
+		}
 		others, err := store.Save(c, data, batch)
 		return others, withCause(c, err)
 	}, func(others []Record, err error) {
 		failure := s.saved(ctx, others, err)
 		switch {
+		case s.d.stopIfForeign(err):
 		case err != nil && !s.storeDown:
 			ctx.Log().Error().Err(err).Str("data", data).Msg("durable keys can't be stored; trying again until it works")
 		case failure == nil && s.storeDown:

@@ -35,6 +35,7 @@ func (s ORSet[E]) Add(elements ...E) ORSet[E] {
 
 // Remove returns the set with elements removed.
 func (s ORSet[E]) Remove(elements ...E) ORSet[E] {
+	s.v.observe()
 	for _, e := range elements {
 		if text, ok := identify(&s.v, e, s.has); ok && s.has(text) {
 			next, delta := as[crdt.Keyed](s.v).Remove(text)
@@ -48,6 +49,7 @@ func (s ORSet[E]) Remove(elements ...E) ORSet[E] {
 
 // Has reports whether an element is in the set.
 func (s ORSet[E]) Has(e E) bool {
+	s.v.observe()
 	text, ok := identify(&s.v, e, s.has)
 	return ok && s.has(text)
 }
@@ -55,16 +57,23 @@ func (s ORSet[E]) Has(e E) bool {
 func (s ORSet[E]) has(text string) bool { return as[crdt.Keyed](s.v).Has(text) }
 
 // Len returns the number of elements.
-func (s ORSet[E]) Len() int { return as[crdt.Keyed](s.v).Len() }
+func (s ORSet[E]) Len() int {
+	s.v.observe()
+	return as[crdt.Keyed](s.v).Len()
+}
 
 // All yields the elements, in an order that is the same on all nodes.
-func (s ORSet[E]) All() iter.Seq[E] { return elements[E](s.v, as[crdt.Keyed](s.v).All()) }
+func (s ORSet[E]) All() iter.Seq[E] {
+	s.v.observe()
+	return elements[E](s.v, as[crdt.Keyed](s.v).All())
+}
 
 // Since yields the differences between s and earlier, a previous value of the same key: each added
 // element with true, and each removed element with false. Its running time depends on the number of
 // changes, not on the size of the sets, so a subscriber can track a large set cheaply. If earlier
 // is the zero ORSet, all elements are yielded as added.
 func (s ORSet[E]) Since(earlier ORSet[E]) iter.Seq2[E, bool] {
+	s.v.observe()
 	return func(yield func(E, bool) bool) {
 		for text, added := range as[crdt.Keyed](s.v).KeysSince(as[crdt.Keyed](earlier.v)) {
 			if e, ok := decode[E](untyped{env: cmp.Or(s.v.env, earlier.v.env)}, text); ok && !yield(e, added) {

@@ -1,6 +1,7 @@
 package ddata
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,9 +17,11 @@ import (
 )
 
 // Start starts distributed data on this node. It blocks until the durable keys are read from the
-// store, for up to two minutes. The node then copies the existing data from another node in the
-// background; see [Data.Ready]. If that takes more than 15 s, [cluster.Cluster.Ready] fails until
-// the copy is complete. Replication stops when the actor system stops.
+// store, for up to two minutes, and fails if they belong to another cluster; see [Config.Store].
+//
+// The node then copies the existing data from another node in the background; see [Data.Ready]. If
+// that takes more than 15 s, [cluster.Cluster.Ready] fails until the copy is complete. Replication
+// stops when the actor system stops.
 func Start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	d, err := start(cl, cfg)
 	if err != nil {
@@ -34,11 +37,11 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	if cfg.Role != "" && !slices.Contains(cl.Config().Roles, cfg.Role) {
 		return nil, fmt.Errorf("the data is for nodes with the role %q, and this node has the roles %q; start it only on those nodes", cfg.Role, cl.Config().Roles)
 	}
-	d := newData(cl, cfg)
-	if err := d.load(); err != nil {
+	d, users, err := load(cl, cfg)
+	if err != nil {
 		return nil, err
 	}
-	r := newReplicator(d)
+	r := newReplicator(d, users)
 	if _, err := d.sys.Internal().Spawn("ddata-"+cfg.name(), func() actor.Actor { return r }); err != nil {
 		return nil, err
 	}
@@ -53,7 +56,43 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	})
 }
 
-func newData(cl *cluster.Cluster, cfg Config) *Data {
+// load returns a Data with the durable keys from the store, and the store's record of its users. It
+// gives up if the node's cluster membership ends.
+func load(cl *cluster.Cluster, cfg Config) (*Data, storeUsers, error) {
+	if cfg.Store == nil {
+		return newData(cl, cfg, 0), storeUsers{}, nil
+	}
+	fail := func(err error) (*Data, storeUsers, error) {
+		return nil, storeUsers{}, fmt.Errorf("load the durable keys: %w", err)
+	}
+	member, cancel := context.WithCancelCause(context.Background())
+	defer cancel(nil)
+	cl.Ended().Notify(func() { cancel(endError(cl)) })
+	ctx, end := withTimeout(member, cl.System().Clock(), loadTimeout)
+	defer end()
+	records, err := readRecords(ctx, cfg.Store, cfg.name())
+	if err != nil {
+		return fail(err)
+	}
+	// The owner is read last. A cluster claims the keys before it writes one, so if records holds a
+	// key of another cluster, this read finds the claim.
+	books, err := readRecords(ctx, cfg.Store, ownersData)
+	if err != nil {
+		return fail(err)
+	}
+	users := decodeUsers(findRecord(books, usersKey(cl, cfg)))
+	d := newData(cl, cfg, users.formerNodes())
+	if err := d.claimAtStart(ctx, findRecord(books, cfg.name())); err != nil {
+		return fail(err)
+	}
+	if err := d.core.Load(d.sys.Clock().Now(), records); err != nil {
+		return fail(err)
+	}
+	return d, users, nil
+}
+
+// newData returns a Data without keys. formerNodes is the result of [storeUsers.formerNodes].
+func newData(cl *cluster.Cluster, cfg Config, formerNodes int) *Data {
 	sys, path := cl.System(), "/system/ddata-"+cfg.name()
 	coreConfig := core.Config{
 		Self: cl.Self(), GossipEvery: cfg.gossipEvery(), ResendEvery: resendEvery,
@@ -62,12 +101,16 @@ func newData(cl *cluster.Cluster, cfg Config) *Data {
 		SameType: func(a, b string) bool { return sameType(sys.Registry(), a, b) },
 	}
 	if cfg.Store != nil {
-		coreConfig.Durable = cfg.durable
+		coreConfig.Durable, coreConfig.FormerNodes = cfg.durable, formerNodes
+	}
+	replicas := core.NewReplicas(cfg.retentionDigest())
+	if len(cfg.Durable) > 0 {
+		replicas.AnnounceStore(formerNodes)
 	}
 	return &Data{
 		sys: sys, cluster: cl, cfg: cfg, self: cl.Self(), nameSum: xxhash.Sum64String("data " + cfg.name()), pid: sys.RefAt("", path),
 		env:  env{me: crdt.Replica(cl.Self().UID), clock: sys.Clock(), scope: sys.Scope()},
-		core: core.New(coreConfig), replicas: core.NewReplicas(cfg.retentionDigest()), sender: sender{sys: sys, self: cl.Self(), path: path},
+		core: core.New(coreConfig), replicas: replicas, sender: sender{sys: sys, self: cl.Self(), path: path},
 		waiting: map[uint64]*waiter{}, watching: map[string][]*actor.Latch{}, indexes: map[string]*crdt.Index{},
 	}
 }

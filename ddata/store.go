@@ -22,6 +22,7 @@ type (
 //
 // Besides the durable keys, a store holds lists of former nodes, whose keys begin with a zero byte.
 // A node calls Load when it starts, and again before it deletes lists that are no longer used.
+// The namespace "troupe.owners" records which cluster and which nodes use the keys of each name.
 //
 // The methods block until they have finished or ctx is done, and must be safe for concurrent use.
 // Every implementation must pass the conformance tests of package ddatatest.
@@ -37,3 +38,8 @@ type Store interface {
 	// others contains the key's current record, with Revision 0 if there is none.
 	Save(ctx context.Context, data string, changes []Replacement) (others []Record, err error)
 }
+
+// ownersData is the namespace in a [Store] that holds an [owner] under each Config.Name, and the
+// records of type [storeUsers]. Releases up to 0.10 neither read nor delete it, whereas they would
+// fail at an unknown record among the keys.
+const ownersData = "troupe.owners"

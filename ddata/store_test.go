@@ -62,7 +62,9 @@ func TestDurableKeysAreThereAfterARestart(t *testing.T) {
 				require.NoError(t, err)
 				nodes = append(nodes, &node{n, data})
 				count, err := use[ddata.GCounter](t, nodes[i], "count").Get(context.Background(), ddata.Local)
-				require.NoError(t, err)
+				if round > 0 { // in the first round, the store doesn't have the key
+					require.NoError(t, err)
+				}
 				require.EqualValues(t, 3*round, count.Value())
 			}
 			w.AwaitUp(time.Minute)

@@ -50,6 +50,8 @@ type untyped struct {
 	// index maps the alternative encodings of the value's elements to this release's encoding. It
 	// is nil if each element has only one encoding.
 	index *crdt.Index
+	// prior is set in the argument of an update that involves other nodes; see [priorRead].
+	prior *priorRead
 }
 
 // env holds the replica id, clock and codecs that all CRDT values of a node share. The values are
@@ -58,6 +60,13 @@ type env struct {
 	me    crdt.Replica
 	clock actor.Clock // timestamps register writes; nil selects a logical clock
 	scope codec.Scope
+}
+
+// observe records that the outcome of the running update, if any, depends on v's content.
+func (v *untyped) observe() {
+	if v.prior != nil {
+		v.prior.needed.Store(true)
+	}
 }
 
 // me returns the replica id to which changes of v are attributed, or 0 if v is the zero value.

@@ -27,6 +27,9 @@ func (d *Data) addRenderer(typ string, show func(crdt.Value) any) {
 // exist, or if this program hasn't called [Use] with the key's type.
 func (d *Data) Value(key string) (any, error) {
 	item, _, ok := d.lookup(key)
+	if !ok && !d.Ready() {
+		return nil, fmt.Errorf("key %q is unknown, but this node hasn't copied the data yet", key)
+	}
 	if !ok {
 		return nil, fmt.Errorf("there is no key %q", key)
 	}

@@ -258,7 +258,7 @@ func read[T ddata.Type[T]](data *ddata.Data, name string) (value T, err error) {
 	if err != nil {
 		return value, err
 	}
-	return key.Get(context.Background(), ddata.Local)
+	return key.Peek()
 }
 
 // update applies change to the distributed data's key with the given name. It doesn't wait until

@@ -117,7 +117,7 @@ func (c *Cache[V]) Get(key string) (value V, ok bool) {
 	if err != nil {
 		return value, false // the key is invalid, so Set can't have stored it
 	}
-	r, err := k.Get(context.Background(), ddata.Local)
+	r, err := k.Peek()
 	if err != nil {
 		return value, false // other nodes have values of another type, which is logged
 	}

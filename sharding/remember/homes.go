@@ -54,7 +54,7 @@ func KeepHomes(cl *cluster.Cluster, data *ddata.Data, entities string, next shar
 // known returns this node's local copy of the recorded homes. It doesn't block.
 func (h *Homes) known() homes {
 	// homes are only hints, so an error can be ignored.
-	all, _ := h.key.Get(context.Background(), ddata.Local)
+	all, _ := h.key.Peek()
 	return all
 }
 

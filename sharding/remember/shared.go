@@ -116,7 +116,7 @@ func (s *Shared) update(ctx context.Context, id sharding.ShardID, epoch actor.Ep
 	if err != nil {
 		return err
 	}
-	c, err := k.Get(ctx, ddata.Local)
+	c, err := k.Peek()
 	if err != nil {
 		return err
 	}

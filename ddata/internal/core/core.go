@@ -28,6 +28,8 @@ type Config struct {
 	PruneAfter time.Duration
 	// Durable reports whether a key is saved in the store. If it is nil, no key is saved.
 	Durable func(key string) bool
+	// FormerNodes is the value of [Hello.FormerNodes] for this node's store.
+	FormerNodes int
 	// Expire lists the rules that limit the age or number of keys that hold registers. The first
 	// rule that matches a key applies.
 	Expire []Expiry
@@ -81,6 +83,7 @@ type Core struct {
 	// proves that the peer counts this node as a replica.
 	knownToPeer bool
 	zoneCopy    zoneCopy
+	restart     restart
 	// newPeers lists the peers from which this new node couldn't copy the existing data, because
 	// they hadn't finished copying it themselves.
 	newPeers []membership.Node
@@ -128,6 +131,7 @@ type Core struct {
 func New(cfg Config) *Core {
 	c := &Core{cfg: cfg, store: storeState{records: map[string]stored{}, sets: map[uint64]storedSet{}, failed: map[string]bool{}}}
 	c.store.removals = removals{orphans: map[string]bool{}, pause: cfg.PruneAfter}
+	c.restart.expected = cfg.FormerNodes
 	c.sizes.large, c.partSums.large = map[string]int{}, map[string]*entry{}
 	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, maxItem)
 	for _, e := range cfg.Expire {
@@ -206,6 +210,12 @@ func (c *Core) Get(key string) (item Item, own uint64, ok bool) {
 	return e.Item, e.own, true
 }
 
+// WasLoaded reports whether [Core.Load] has found key in the store.
+func (c *Core) WasLoaded(key string) bool {
+	e, ok := c.entries.Get(key)
+	return ok && e.loaded
+}
+
 // Has reports whether a key has a value.
 func (c *Core) Has(key string) bool {
 	e, ok := c.entries.Get(key)
@@ -260,6 +270,7 @@ func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Lev
 // requests, sends changes to other zones and drops old tombstones. Every Config.GossipEvery, it
 // also expires keys, checks for metadata to prune, and starts a round of gossip.
 func (c *Core) Tick(now time.Time) (out Output) {
+	c.endRestart(now, &out)
 	for _, o := range slices.Clone(c.ops) {
 		if !now.Before(o.deadline) {
 			c.end(o, c.explain(o), &out)
@@ -343,7 +354,7 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Reconcile:
 		c.reconcile(now, from, m, out)
 	case Pull:
-		c.answerPull(from, m, out)
+		c.answerPull(now, from, m, out)
 	case Page:
 		if c.crossZone.has(from) {
 			c.mergeZonePage(now, from, m, out)

@@ -36,7 +36,8 @@
 // bridges, exchange data with other zones. The
 // oldest bridge collects its zone's changes for a tenth of a second, and sends them to the oldest
 // bridge of every other zone, which distributes them there. To repair lost changes, all bridges
-// compare checksums with other zones.
+// compare checksums with other zones. Reads in a new zone wait until it has copied the data of
+// another; see zone_copy.go.
 //
 // A node is removed by its own zone, but a pruning round includes the members of all zones. Pruning
 // replaces the contributions of removed nodes to a counter with their total. If each zone pruned
@@ -50,6 +51,8 @@
 // Durable keys are written to a store. A message which confirms that this node has a value, such as
 // the reply to a write or a read, is delayed until that value is stored. Other messages aren't
 // delayed. Changes that arrive during a write to the store are batched into the next write.
+//
+// After a full stop, reads of durable keys wait for the stores of the other nodes; see restart.go.
 //
 // # Members without a replicator
 //

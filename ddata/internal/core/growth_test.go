@@ -75,8 +75,8 @@ func TestGreetingsAloneDontChangeWhoCounts(t *testing.T) {
 	p.add(0, "k", core.Level{}, "x")
 	c, other := p.cores[0], []membership.Node{node(1)}
 	c.SetMembers(p.now, core.Members{Up: true, Peers: other})
-	require.False(t, c.SetGreetings(p.now, core.Members{Absent: other}), "that takes SetMembers")
-	require.True(t, c.SetGreetings(p.now, core.Members{Greeted: other}))
+	require.False(t, c.SetGreetings(p.now, core.Members{Absent: other}, &core.Output{}), "that takes SetMembers")
+	require.True(t, c.SetGreetings(p.now, core.Members{Greeted: other}, &core.Output{}))
 	c.Query(p.now, p.now.Add(time.Second), "k", core.Level{All: true})
 	sends := c.Flush(p.now).Sends
 	require.Len(t, sends, 1)

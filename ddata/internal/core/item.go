@@ -86,8 +86,9 @@ type entry struct {
 	large   *largeValue // comparison state of a large value; nil for other values
 	// small is set if the value, when last hashed, didn't qualify for incremental hashing, which is
 	// only used for large sets and maps.
-	small bool
-	stale bool // whether the entry is queued to have its hash recomputed
+	small  bool
+	loaded bool // whether the key was in the store when this node started
+	stale  bool // whether the entry is queued to have its hash recomputed
 }
 
 // dropped is the value of entry.slot after the entry has been removed from the core.

@@ -43,6 +43,10 @@ type Members struct {
 	// SetsNeeded is true if some replica runs release 0.6, which expects stored sets of retired
 	// replicas never to be deleted; see [Hello.RenewsSets].
 	SetsNeeded bool
+	// Storing are the replicas that have announced [Hello.Stores]. FormerNodes is the largest of
+	// their [Hello.FormerNodes].
+	Storing     []membership.Node
+	FormerNodes int
 }
 
 // SetMembers replaces the core's membership information. It then re-evaluates the pending
@@ -77,17 +81,21 @@ func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 // written to m. It is much cheaper than SetMembers, which matters because a starting node receives
 // a Hello from every member. If m.Absent has changed, SetGreetings does nothing and returns false,
 // and the caller must use SetMembers.
-func (c *Core) SetGreetings(now time.Time, m Members) bool {
+func (c *Core) SetGreetings(now time.Time, m Members, out *Output) bool {
 	if !slices.Equal(c.absent, m.Absent) {
 		return false
 	}
 	c.setGreeted(now, m)
+	if !c.restart.until.IsZero() {
+		c.checkAll(now, out) // a read may have waited for the sender's store
+	}
 	return true
 }
 
 func (c *Core) setGreeted(now time.Time, m Members) {
 	c.greeted = sorted(m.Greeted)
 	c.store.setAgreement(now, m)
+	c.setStores(m)
 }
 
 func (c *Core) isPeer(n membership.Node) bool { return contains(c.peers, n) }

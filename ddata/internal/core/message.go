@@ -2,6 +2,8 @@ package core
 
 import (
 	"fmt"
+	"math"
+	"time"
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
@@ -45,6 +47,12 @@ type (
 		// RenewsSets is true if the sender renews a stored set of retired replicas before it refers
 		// to it, so that unused sets may be deleted. Release 0.6 doesn't send it.
 		RenewsSets bool
+		// Stores is true if the sender has durable keys, and records in its store that it uses the
+		// store. Release 0.10 doesn't send it. It is sent only together with RenewsSets.
+		Stores bool
+		// FormerNodes is the number of nodes that the sender's store had recorded when the sender
+		// started, or 0 if all of them had shared that store. It is sent only together with Stores.
+		FormerNodes int
 	}
 	// Imports carries changes that the sender has received from another zone and forwards to the
 	// nodes of its own zone. It isn't acknowledged.
@@ -127,6 +135,10 @@ type (
 		// Omitted lists the keys that were skipped because their values are too large for a
 		// message. Optional.
 		Omitted []string
+		// ZoneWait is how much longer the sender waits for the data of other zones, and StoreWait
+		// how much longer for the stores of former nodes; 0 if it doesn't. They are sent in
+		// milliseconds. Optional.
+		ZoneWait, StoreWait time.Duration
 	}
 	// Count starts a pruning round. It requests a digest of the receiver's metadata about Replicas,
 	// which are removed nodes. Members is a hash of the sender's member list. The receiver replies
@@ -254,6 +266,9 @@ func (m Changes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 		b = append(b, optional) // releases 0.6 and 0.7 send no Reconcile to a node that omits this byte
 		if m.Hello.RenewsSets {
 			b = append(b, optional)
+			if m.Hello.Stores {
+				b = wire.AppendUvarint(append(b, optional), uint64(m.Hello.FormerNodes))
+			}
 		}
 	}
 	return b, nil
@@ -267,6 +282,9 @@ func (m *Changes) DecodeWire(_ codec.Scope, b []byte) error {
 		m.Hello = &Hello{Settings: r.Uint64(), Ask: r.Bool(), Replicas: readReplicas(r)}
 		r.Byte() // announces support for Reconcile, which every member has
 		m.Hello.RenewsSets = hasOptional(r)
+		if m.Hello.RenewsSets && hasOptional(r) {
+			m.Hello.Stores, m.Hello.FormerNodes = true, int(min(r.Uvarint(), math.MaxInt32))
+		}
 	}
 	return r.Err()
 }
@@ -481,8 +499,12 @@ func (m *Pull) DecodeWire(_ codec.Scope, b []byte) error {
 // AppendWire implements codec's encoding.
 func (m Page) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = appendItems(wire.AppendBool(wire.AppendBool(b, m.More), m.New), m.Items)
-	if len(m.Omitted) > 0 {
+	waits := m.ZoneWait > 0 || m.StoreWait > 0
+	if len(m.Omitted) > 0 || waits {
 		b = appendKeys(append(b, optional), m.Omitted)
+	}
+	if waits {
+		b = appendWait(appendWait(append(b, optional), m.ZoneWait), m.StoreWait)
 	}
 	return b, nil
 }
@@ -493,82 +515,17 @@ func (m *Page) DecodeWire(_ codec.Scope, b []byte) error {
 	m.More, m.New, m.Items = r.Bool(), r.Bool(), readItems(r)
 	if hasOptional(r) {
 		m.Omitted = readKeys(r)
+		if hasOptional(r) {
+			m.ZoneWait, m.StoreWait = readWait(r), readWait(r)
+		}
 	}
 	return r.Err()
 }
 
-func appendReplicas(b []byte, replicas []crdt.Replica) []byte {
-	b = wire.AppendUvarint(b, uint64(len(replicas)))
-	for _, r := range replicas {
-		b = wire.AppendUint64(b, uint64(r))
-	}
-	return b
+func appendWait(b []byte, d time.Duration) []byte {
+	return wire.AppendUvarint(b, uint64(d.Milliseconds()))
 }
 
-func readReplicas(r *wire.Reader) []crdt.Replica {
-	var replicas []crdt.Replica
-	for range r.Count(8) {
-		replicas = append(replicas, crdt.Replica(r.Uint64()))
-	}
-	return replicas
-}
-
-// AppendWire implements codec's encoding.
-func (m Count) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUint64(appendReplicas(b, m.Replicas), m.Members), nil
-}
-
-// DecodeWire implements codec's decoding.
-func (m *Count) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	m.Replicas, m.Members = readReplicas(r), r.Uint64()
-	return r.Err()
-}
-
-// AppendWire implements codec's encoding.
-func (m Counted) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUint64(wire.AppendUint64(b, m.Set), m.Trace), nil
-}
-
-// DecodeWire implements codec's decoding.
-func (m *Counted) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	m.Set, m.Trace = r.Uint64(), r.Uint64()
-	return r.Err()
-}
-
-// AppendWire implements codec's encoding.
-func (m Prune) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUint64(b, m.Set), nil
-}
-
-// DecodeWire implements codec's decoding.
-func (m *Prune) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	m.Set = r.Uint64()
-	return r.Err()
-}
-
-// AppendWire implements codec's encoding.
-func (m WantRetired) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUint64(b, m.Set), nil
-}
-
-// DecodeWire implements codec's decoding.
-func (m *WantRetired) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	m.Set = r.Uint64()
-	return r.Err()
-}
-
-// AppendWire implements codec's encoding.
-func (m Retired) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendReplicas(b, m.Replicas), nil
-}
-
-// DecodeWire implements codec's decoding.
-func (m *Retired) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	m.Replicas = readReplicas(r)
-	return r.Err()
+func readWait(r *wire.Reader) time.Duration {
+	return time.Duration(min(r.Uvarint(), math.MaxInt32)) * time.Millisecond
 }

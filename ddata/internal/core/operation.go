@@ -20,6 +20,7 @@ type operation struct {
 	level    Level
 	key      string
 	writing  bool
+	purpose  purpose // why a read is made
 	// version is the version of the key that must be stored before the operation completes, if the
 	// key is durable.
 	version uint64
@@ -34,6 +35,15 @@ type operation struct {
 	confirming bool
 	survivors  bool // survivors is set if a peer still has an element that the write removed; see [Result].
 }
+
+// purpose determines what a read waits for, apart from its level.
+type purpose uint8
+
+const (
+	toAnswer    purpose = iota // see [Core.Query]
+	toRepair                   // see [Core.Repair]
+	untilCopied                // see [Core.QueryUntilCopied]
+)
 
 // request is a message to all other nodes. It is repeated to those that don't answer, as long
 // as operations wait for it.
@@ -66,6 +76,20 @@ type request struct {
 // value.
 func (c *Core) Query(now, deadline time.Time, key string, level Level) (op uint64, out Output) {
 	op = c.begin(now, &operation{deadline: deadline, level: level, key: key}, &out)
+	return op, out
+}
+
+// Repair is like [Core.Query], but only serves to spread this node's value. It doesn't wait for the
+// stores of former nodes, so its result may lack their writes.
+func (c *Core) Repair(now, deadline time.Time, key string, level Level) (op uint64, out Output) {
+	op = c.begin(now, &operation{deadline: deadline, level: level, key: key, purpose: toRepair}, &out)
+	return op, out
+}
+
+// QueryUntilCopied starts the read that replaces a local read while this node isn't [Core.Ready].
+// It completes when a majority has answered or this node is ready, whichever happens first.
+func (c *Core) QueryUntilCopied(now, deadline time.Time, key string) (op uint64, out Output) {
+	op = c.begin(now, &operation{deadline: deadline, level: Level{Majority: true}, key: key, purpose: untilCopied}, &out)
 	return op, out
 }
 
@@ -144,7 +168,7 @@ func (c *Core) count(o *operation) (have, need, all int) {
 	if c.up {
 		all++
 	}
-	if o.level.Local() || c.up && (o.writing || c.pulled) {
+	if o.level.Local() || c.up && (o.writing || c.Ready()) {
 		have = 1
 	}
 	for _, peer := range o.answered() {
@@ -152,7 +176,11 @@ func (c *Core) count(o *operation) (have, need, all int) {
 			have++
 		}
 	}
-	return have, o.level.Of(all), all
+	need = o.level.Of(all)
+	if c.needsAllStores(o) {
+		need = max(need, all)
+	}
+	return have, need, all
 }
 
 // hasStayingMajority reports whether a majority of the nodes that aren't leaving has answered o. It
@@ -174,7 +202,7 @@ func (c *Core) hasStayingMajority(o *operation) bool {
 		}
 	}
 	if c.up {
-		vote(c.cfg.Self, o.writing || c.pulled)
+		vote(c.cfg.Self, o.writing || c.Ready())
 	}
 	for _, peer := range c.peers {
 		vote(peer, slices.Contains(o.answered(), peer))
@@ -188,10 +216,13 @@ func (c *Core) hasStayingMajority(o *operation) bool {
 func (c *Core) check(now time.Time, o *operation, out *Output) {
 	have, need, all := c.count(o)
 	switch {
+	case o.purpose == untilCopied && c.Ready():
+		o.found, _, _ = c.Get(o.key)
+		c.end(o, c.Incomplete(o.key), out)
 	case !o.level.Local() && (c.ended != nil || !o.writing && c.Incomplete(o.key) != nil):
 		c.end(o, c.explain(o), out)
 	case all == 0 && !o.level.Local(): // this node doesn't know the others yet
-	case c.awaitsAcknowledgement(o):
+	case c.awaitsAcknowledgement(o), c.awaitsStores(o):
 	case have >= need && c.hasStayingMajority(o):
 		if o.needsConfirmation() {
 			o.confirming = true
@@ -251,6 +282,9 @@ func (c *Core) explain(o *operation) error {
 		why = c.Incomplete(o.key)
 	case all == 0:
 		why = ErrNotJoined
+	case c.awaitsStores(o):
+		why = fmt.Errorf("all nodes had stopped, and only %d of %d are back with their stores; reads of durable keys wait for the others during the first %v",
+			c.restart.returned, c.restart.expected, ReturnWithin)
 	case have < need:
 		why = fmt.Errorf("%d of %d%s", have, need, c.missing(o))
 	case !c.hasStayingMajority(o):
@@ -281,6 +315,8 @@ func (c *Core) missing(o *operation) (text string) {
 		text += "; this node isn't up yet"
 	case !c.pulled:
 		text += "; this node hasn't copied the data yet"
+	case !c.Ready():
+		text += "; this zone is new, and hasn't copied the data of the other zones yet"
 	case ok && c.checkFits(e) != nil:
 		text += "; " + c.checkFits(e).Error()
 	case c.durable(o.key) && c.store.failure != nil:

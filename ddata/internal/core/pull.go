@@ -42,8 +42,9 @@ func (c *Core) pullTimeout() time.Duration {
 
 // answerPull sends a page, preceded by the sets of retired replicas that its values refer to. A new
 // node of release 0.6 would request only one set each time that it receives the page.
-func (c *Core) answerPull(from membership.Node, m Pull, out *Output) {
+func (c *Core) answerPull(now time.Time, from membership.Node, m Pull, out *Output) {
 	p := c.page(m.After)
+	p.ZoneWait, p.StoreWait = remaining(now, c.zoneCopy.until), remaining(now, c.restart.until)
 	var sets []uint64
 	for _, i := range p.Items {
 		sets = append(sets, setsOf(i.Value)...)
@@ -96,6 +97,13 @@ func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Outpu
 	for _, key := range m.Omitted {
 		c.omit(key, from, out)
 	}
+	// The page lacks whatever its sender still waits for, so this node must wait for that too.
+	if m.ZoneWait > 0 {
+		c.zoneCopy = zoneCopy{began: now, until: now.Add(min(max(m.ZoneWait, zoneDiscovery), zoneAcceptance))}
+	}
+	if m.StoreWait > 0 {
+		c.restart.until = now.Add(min(m.StoreWait, ReturnWithin))
+	}
 	if !c.knownToPeer {
 		c.knownToPeer = true
 		defer c.checkAll(now, out)
@@ -129,65 +137,23 @@ func (c *Core) omit(key string, from membership.Node, out *Output) {
 	out.Problems = append(out.Problems, c.Incomplete(key))
 }
 
-// zoneWait is how long the first node of a zone waits for the next page of keys while it copies the
-// existing data from another zone. After that, it abandons the copy.
-const zoneWait = 2 * time.Second
-
-// zoneCopy tracks the initial copy that the first node of a zone makes from another zone. Only
-// [Core.Ready] depends on this copy. Reads and writes never wait for other zones, and gossip
-// delivers whatever the copy misses.
-type zoneCopy struct {
-	// until is the deadline for the initial copy of the data from another zone. It is zero if no
-	// copy is in progress.
-	until time.Time
-	asked time.Time
-	after string // last key received from the other zone so far
-}
-
 // startEmptyZone marks the initial copy as complete, because no node of this zone has existing
-// data. If there are other zones, it starts a copy from them.
+// data. The data may still be in other zones, or in the stores of nodes that haven't started yet.
 func (c *Core) startEmptyZone(now time.Time) {
 	c.pulled = true
+	if c.cfg.Durable != nil {
+		c.restart.until = now.Add(ReturnWithin)
+	}
 	if c.crossZone.unknown || len(c.crossZone.zones) > 0 {
-		c.zoneCopy.until = now.Add(zoneWait)
+		c.zoneCopy = zoneCopy{began: now, until: now.Add(zoneDiscovery)}
 	}
 }
 
-// pullFromZone requests the next page of the data from a node of another zone, if this node is
-// making its initial copy from other zones and a request is due. It abandons the copy after its
-// deadline, or if all other zones are unreachable.
-func (c *Core) pullFromZone(now time.Time, out *Output) {
-	z := &c.zoneCopy
-	if z.until.IsZero() {
-		return
+// remaining returns the time from now until a deadline that hasn't been processed yet, which is at
+// least a millisecond. It returns 0 if there is no deadline.
+func remaining(now, deadline time.Time) time.Duration {
+	if deadline.IsZero() {
+		return 0
 	}
-	switch zones := c.crossZone.reachable(); {
-	case !now.Before(z.until) || len(zones) == 0 && !c.crossZone.unknown:
-		*z = zoneCopy{}
-	case len(zones) > 0 && now.Sub(z.asked) >= c.cfg.ResendEvery:
-		if z.asked.IsZero() {
-			z.until = now.Add(zoneWait + startGrace) // the first bridges asked may run no replicator
-		}
-		bridges := zones[c.cfg.Random.IntN(len(zones))].Bridges
-		z.asked = now
-		out.send(bridges[c.cfg.Random.IntN(len(bridges))], Pull{z.after})
-	}
-}
-
-// mergeZonePage merges a page from another zone and asks for the next one.
-func (c *Core) mergeZonePage(now time.Time, from membership.Node, m Page, out *Output) {
-	z := &c.zoneCopy
-	if z.until.IsZero() || m.New || !c.mergeAll(now, from, m.Items, out) {
-		return
-	}
-	for _, key := range m.Omitted {
-		c.omit(key, from, out)
-	}
-	if !m.More {
-		*z = zoneCopy{}
-	} else if len(m.Items) > 0 && m.Items[len(m.Items)-1].Key > z.after {
-		// otherwise the page is a duplicate
-		*z = zoneCopy{until: now.Add(zoneWait), asked: now, after: m.Items[len(m.Items)-1].Key}
-		out.send(from, Pull{z.after})
-	}
+	return max(deadline.Sub(now), time.Millisecond)
 }

@@ -79,7 +79,7 @@ func (c *Core) readAgain(now time.Time, from membership.Node, o *operation, out 
 
 func (c *Core) answerRead(from membership.Node, m Read, out *Output) {
 	// An incomplete copy may lack acknowledged writes, so it must not count towards a quorum.
-	if _, incomplete := c.omitted[m.Key]; !c.pulled || incomplete {
+	if _, incomplete := c.omitted[m.Key]; !c.Ready() || incomplete {
 		return // the other node will ask again
 	}
 	answer := Found{Request: m.Request}

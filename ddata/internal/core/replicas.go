@@ -34,7 +34,7 @@ const (
 // that it can't reach learns of it through the other members. Like [Core], Replicas is a state
 // machine without a clock or a network.
 type Replicas struct {
-	settings    uint64
+	own         Hello        // what this node announces about itself
 	members     []*candidate // other members that have the data's role, sorted by node
 	unconfirmed int          // number of members not known to run a replicator
 	// changed is set if this node has learnt something new about the members' replicators since the
@@ -77,17 +77,27 @@ type candidate struct {
 	presence presence
 	upSince  time.Time
 	// probing is set while this node awaits the member's answer as to whether it runs a replicator.
-	probing    bool
-	probed     time.Time // when the member was last asked if it runs a replicator
-	held       []Message // messages buffered until the member's replicator is found
-	greeted    time.Time // when the member was last sent a Hello
-	hello      bool      // whether the member has sent a Hello
-	settings   uint64    // digest of the member's retention settings, from its Hello
-	renewsSets bool      // whether the member has announced [Hello.RenewsSets]
+	probing     bool
+	probed      time.Time // when the member was last asked if it runs a replicator
+	held        []Message // messages buffered until the member's replicator is found
+	greeted     time.Time // when the member was last sent a Hello
+	hello       bool      // whether the member has sent a Hello
+	settings    uint64    // digest of the member's retention settings, from its Hello
+	renewsSets  bool      // whether the member has announced [Hello.RenewsSets]
+	stores      bool      // whether the member has announced [Hello.Stores]
+	formerNodes int       // the member's [Hello.FormerNodes]
 }
 
 // NewReplicas returns the Replicas of a node. settings is a digest of its settings, see [Hello].
-func NewReplicas(settings uint64) *Replicas { return &Replicas{settings: settings} }
+func NewReplicas(settings uint64) *Replicas {
+	return &Replicas{own: Hello{Settings: settings, RenewsSets: true}}
+}
+
+// AnnounceStore makes this node's greetings include [Hello.Stores] and [Hello.FormerNodes]. Call it
+// before any other method.
+func (r *Replicas) AnnounceStore(formerNodes int) {
+	r.own.Stores, r.own.FormerNodes = true, formerNodes
+}
 
 func (r *Replicas) find(n membership.Node) *candidate {
 	at, ok := slices.BinarySearchFunc(r.members, n, func(c *candidate, n membership.Node) int { return c.Node.Compare(n) })
@@ -132,8 +142,11 @@ func (r *Replicas) Describe(m *Members) {
 			m.Absent = append(m.Absent, c.Node)
 		case c.hello:
 			m.Greeted = append(m.Greeted, c.Node)
-			m.SettingsDiffer = m.SettingsDiffer || c.settings != r.settings
+			m.SettingsDiffer = m.SettingsDiffer || c.settings != r.own.Settings
 			m.SetsNeeded = m.SetsNeeded || !c.renewsSets
+			if c.Local && c.stores {
+				m.Storing, m.FormerNodes = append(m.Storing, c.Node), max(m.FormerNodes, c.formerNodes)
+			}
 		case c.Probe || c.presence == present:
 			m.SettingsUnknown = true
 		}
@@ -258,6 +271,7 @@ func (r *Replicas) greetedBy(now time.Time, from membership.Node, m *Hello, out 
 	}
 	r.changed = r.changed || !c.hello
 	c.hello, c.settings, c.renewsSets = true, m.Settings, m.RenewsSets
+	c.stores, c.formerNodes = m.Stores, m.FormerNodes
 	if !r.confirm(now, c, out) && m.Ask {
 		r.greet(now, c, false, out)
 	}
@@ -286,12 +300,13 @@ func (r *Replicas) confirm(now time.Time, c *candidate, out *Output) bool {
 }
 
 func (r *Replicas) greet(now time.Time, to *candidate, ask bool, out *Output) {
-	hello := &Hello{Settings: r.settings, Ask: ask, RenewsSets: true}
+	hello := r.own
+	hello.Ask = ask
 	for _, c := range r.members {
 		if to.Local && c.Local && c.presence == present {
 			hello.Replicas = append(hello.Replicas, crdt.Replica(c.Node.UID))
 		}
 	}
 	to.greeted = now
-	out.send(to.Node, Changes{Hello: hello})
+	out.send(to.Node, Changes{Hello: &hello})
 }

@@ -56,7 +56,7 @@ type storeState struct {
 	failure  error               // last error of the store, until the affected keys are stored
 	failed   map[string]bool     // keys whose write failed and hasn't succeeded since
 	deferred []deferredReply
-	stopped  error // error passed to Core.Stop; nil while the core runs
+	stopped  error // error passed to Core.Stop or Core.LoseStore; nil until then
 
 	// A single bad key may make the store refuse a whole batch. To let the other keys through, the
 	// batch size is halved after a failure, and each batch starts after the last key of the
@@ -119,6 +119,9 @@ func (c *Core) Load(now time.Time, records []Record) error {
 			was := c.store.records[r.Key]
 			was.inherited = true
 			c.store.records[r.Key] = was
+			if e, ok := c.entries.Get(r.Key); ok {
+				e.loaded = true
+			}
 		}
 	}
 	return nil
@@ -220,7 +223,7 @@ func (c *Core) reply(to membership.Node, about []Item, msg Message, out *Output)
 // report the result of the write to [Core.Saved]; until then, Save returns nil.
 func (c *Core) Save(now time.Time) (batch []Replacement) {
 	d := &c.store
-	if c.cfg.Durable == nil || len(d.writing) > 0 || now.Before(d.retry) || now.Before(d.resume) || d.unsaved.Len() == 0 {
+	if c.cfg.Durable == nil || len(d.writing) > 0 || now.Before(d.retry) || now.Before(d.resume) || d.unsaved.Len() == 0 || d.stopped != nil {
 		return nil
 	}
 	size, limit := 0, cmp.Or(d.limit, saveKeys)
@@ -396,6 +399,17 @@ func (c *Core) release(now time.Time, out *Output) {
 	c.store.deferred = left
 	c.checkAll(now, out)
 }
+
+// LoseStore tells the core that it may never write to the store. Operations that wait for the
+// store fail with the error why, now and in future.
+func (c *Core) LoseStore(now time.Time, why error) (out Output) {
+	c.store.stopped = why
+	c.checkAll(now, &out)
+	return out
+}
+
+// StoreLost returns why nothing can be stored any more, or nil.
+func (c *Core) StoreLost() error { return c.store.stopped }
 
 // StoreFailure returns the store's last error, or nil once all keys that it affected have been
 // stored.

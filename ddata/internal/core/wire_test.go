@@ -3,6 +3,7 @@ package core_test
 import (
 	"encoding/hex"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -89,6 +90,8 @@ func TestOptionalFieldsArePinned(t *testing.T) {
 		{"troupe.ddata.Found.v1", core.Found{Request: 300, Comparison: core.Different}, "ac0200" + "01" + "02"},
 		{"troupe.ddata.Digests.v1", core.Digests{Part: 1, Parts: 2, Sum: 3}, "010200" + "01" + "0000000000000003"},
 		{"troupe.ddata.Page.v1", core.Page{Omitted: []string{"k"}}, "000000" + "01" + "01016b"},
+		{"troupe.ddata.Page.v1", core.Page{ZoneWait: 300 * time.Millisecond, StoreWait: 2 * time.Millisecond}, "000000" + "01" + "00" + "01" + "ac02" + "02"},
+		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2, RenewsSets: true, Stores: true, FormerNodes: 3}}, "00" + "01" + "0000000000000002" + "0000" + "01" + "01" + "01" + "03"},
 	})
 }
 

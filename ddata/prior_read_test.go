@@ -1,0 +1,122 @@
+package ddata_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
+)
+
+// onAnOutdatedNode applies first on all nodes, and missed on a majority. The remaining node, which
+// lacks that change, then applies last at the level Majority. The result is the value of all nodes.
+func onAnOutdatedNode[T ddata.Type[T]](t *testing.T, first, missed, last func(T) T) (read T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		nodes := startWith(t, w, ddata.Config{GossipEvery: time.Hour}, "a:1", "b:1", "c:1")
+		_, err := use[T](t, nodes[0], "k").Update(t.Context(), ddata.All, first)
+		require.NoError(t, err)
+		w.Stall(nodes[2].Cluster)
+		_, err = use[T](t, nodes[0], "k").Update(t.Context(), ddata.Majority, missed)
+		require.NoError(t, err)
+		time.AfterFunc(time.Second, func() { w.Heal(nodes[2].Cluster) })
+		_, err = use[T](t, nodes[2], "k").Update(t.Context(), ddata.Majority, last)
+		require.NoError(t, err)
+		read, err = use[T](t, nodes[0], "k").Get(t.Context(), ddata.All)
+		require.NoError(t, err)
+	})
+	return read
+}
+
+func unchanged[T any](value T) T { return value }
+
+func TestARemovalCancelsWhatAMajorityHasAcknowledged(t *testing.T) {
+	type (
+		texts  = ddata.LWWMap[string, string]
+		sets   = ddata.ORMultiMap[string, string]
+		counts = ddata.PNCounterMap[string]
+		text   = ddata.LWWRegister[string]
+	)
+	for name, c := range map[string]struct{ first, last func(words) words }{
+		"an unknown element":    {unchanged[words], func(s words) words { return s.Remove("bob").Add("ada") }},
+		"an element added anew": {adding("bob"), func(s words) words { return s.Remove("bob").Add("ada") }},
+		"an element if it is there": {unchanged[words], func(s words) words {
+			if s.Has("bob") {
+				s = s.Remove("bob")
+			}
+			return s.Add("ada")
+		}},
+		"all elements": {unchanged[words], func(s words) words {
+			for e := range s.All() {
+				s = s.Remove(e)
+			}
+			return s.Add("ada")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, []string{"ada"}, slices.Collect(onAnOutdatedNode(t, c.first, adding("bob"), c.last).All()))
+		})
+	}
+	t.Run("a key that was set anew", func(t *testing.T) {
+		put := func(m texts) texts { return m.Put("k", "v") }
+		require.Zero(t, onAnOutdatedNode(t, put, put, func(m texts) texts { return m.Remove("k") }).Len())
+	})
+	t.Run("an element in a map", func(t *testing.T) {
+		add := func(m sets) sets { return m.Add("k", "bob") }
+		require.Zero(t, onAnOutdatedNode(t, add, add, func(m sets) sets { return m.Remove("k", "bob") }).Len())
+	})
+	t.Run("a set in a map", func(t *testing.T) {
+		require.Zero(t, onAnOutdatedNode(t, func(m sets) sets { return m.Add("k", "ada") }, func(m sets) sets { return m.Add("k", "bob") },
+			func(m sets) sets { return m.RemoveKey("k") }).Len())
+	})
+	t.Run("a counter in a map", func(t *testing.T) {
+		add := func(m counts) counts { return m.Add("k", 1) }
+		require.Zero(t, onAnOutdatedNode(t, add, add, func(m counts) counts { return m.Remove("k") }).Get("k"))
+	})
+	t.Run("a count", func(t *testing.T) {
+		add := func(c ddata.PNCounter) ddata.PNCounter { return c.Add(1) }
+		require.Zero(t, onAnOutdatedNode(t, add, add, func(c ddata.PNCounter) ddata.PNCounter { return c.Add(-c.Value()) }).Value())
+	})
+	for name, clear := range map[string]func(text) text{"Clear": text.Clear, "the zero value": func(text) text { return text{} }} {
+		t.Run("a register, with "+name, func(t *testing.T) {
+			// Each Set advances the timestamp, so the register is ahead of the clock.
+			_, isSet := onAnOutdatedNode(t, unchanged[text], func(r text) text { return r.Set("a").Set("b").Set("c") }, clear).Get()
+			require.False(t, isSet)
+		})
+	}
+}
+
+func TestOnlyAnUpdateThatDependsOnTheValueReadsFirst(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		key := use[words](t, start(t, w, "a:1", "b:1")[0], "k")
+		calls := func(level ddata.Level, modify func(words) words) (n int) {
+			_, err := key.Update(t.Context(), level, func(s words) words { n++; return modify(s) })
+			require.NoError(t, err)
+			return n
+		}
+		remove := func(s words) words { return s.Remove("pen") }
+		require.Equal(t, 1, calls(ddata.Majority, adding("pen")))
+		require.Equal(t, 2, calls(ddata.Majority, remove))
+		require.Equal(t, 1, calls(ddata.Local, remove))
+	})
+}
+
+func TestARemovalWhoseReadFailsIsMadeLocallyAndFailsInTime(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		nodes := startWith(t, w, ddata.Config{Timeout: time.Second}, "a:1", "b:1", "c:1")
+		key := use[words](t, nodes[0], "k")
+		update(t, nodes[0], "k", adding("pen"))
+		w.Cut(nodes[0].Cluster)
+		defer w.Heal(nodes[0].Cluster)
+		for range 2 { // the second time, this node has nothing to remove
+			began := time.Now()
+			left, err := key.Update(context.Background(), ddata.Majority, func(s words) words { return s.Remove("pen") })
+			require.ErrorIs(t, err, ddata.ErrNotEnough)
+			require.Zero(t, left.Len())
+			require.Less(t, time.Since(began), 1500*time.Millisecond)
+		}
+	})
+}
