@@ -154,7 +154,7 @@ func TestANodeThatJoinsAnOldClusterWaitsForNoStore(t *testing.T) {
 	})
 }
 
-// The records are those that commit FIXTURE has written for the first of three nodes with a store each.
+// The records are those that commit b176ad44f has written for the first of three nodes with a store each.
 func TestTheStoredFormatOfTheOwnerAndTheUsers(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		store := &ddata.Memory{}
