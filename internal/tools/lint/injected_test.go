@@ -81,6 +81,8 @@ var injected = []implementation{
 	{"persistence/persistencetest/wait.go", choice, "the conformance kit waits for a store or for its timeout"},
 	{"persistence/repair/copy_workers.go", goroutine, "a copy to a database overlaps its round trips; no simulated store uses it"},
 	{"remote/internal/fanout/scheduler.go", goroutine, "decoders help the goroutine that reads a socket; the simulator has its own fanout.Runner"},
+	{"remote/internal/tlslayer/config.go", chance, "keys must be unpredictable, so they can't come from a seed"},
+	{"remote/internal/tlslayer/handshake.go", goroutine, "package tls blocks during a handshake; the goroutine runs only while its caller waits"},
 	{"remote/nonce.go", chance, "nonces must be unpredictable, so they can't come from a seed"},
 	{"internal/base/secret/secret.go", chance, "some names are permissions; with Config.Seed they come from the seed"},
 	{"remote/transport/conn.go", goroutine, "reading and writing a socket block"},
