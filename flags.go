@@ -105,13 +105,13 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 	})
 	flags.Func("log", "lowest `level` that is logged: debug, info, warn or error (default info)", s.setLogLevel)
 	flags.Func("stop-budget", "`time` that a graceful shutdown may take, such as 55s (default: only each shutdown phase's timeout applies)", s.setStopBudget)
-	flags.Func("secret", "`file` with a secret that all nodes share; a node that other machines can reach also needs -tls or -plaintext", func(path string) error {
+	flags.Func("secret", "`file` with a secret that all nodes share, to authenticate each other and encrypt their traffic", func(path string) error {
 		secret, err := remote.ReadSecret(path)
 		c.Remote.Secrets = []remote.Secret{secret}
 		return err
 	})
 	flags.Func("tls", "PEM `files` with the node's certificate, its key and the trusted authorities, comma-separated", s.setTLS)
-	flags.BoolFunc("plaintext", "allow unencrypted traffic with other machines; needs a secret, and is only for private networks", func(v string) (err error) {
+	flags.BoolFunc("plaintext", "don't encrypt with the secret between nodes that both have this flag, for example inside a service mesh", func(v string) (err error) {
 		c.Remote.Plaintext, err = setting.ParseBool(v)
 		return err
 	})

@@ -109,7 +109,7 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 		Empty: func(key, place string) { empty[key] = place },
 		Complete: func(isSet func(key string) bool) error {
 			sources := storeSources{initial: s.Store, flags: given, empty: empty, isSet: isSet}
-			if err := s.readFlags(flags.FlagSet, o.Args, isSet("cluster.remote.plaintext")); err != nil {
+			if err := s.readFlags(flags.FlagSet, o.Args); err != nil {
 				return err
 			}
 			if err := s.complete(o); err != nil {
@@ -141,19 +141,17 @@ func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
 
 // readFlags applies the flags in args to s. It also reads the management token and the cluster
 // secret from the environment, unless they are already set.
-func (s *Settings) readFlags(flags *flag.FlagSet, args []string, plaintextIsSet bool) error {
+func (s *Settings) readFlags(flags *flag.FlagSet, args []string) error {
 	s.Management.Token = cmp.Or(s.Management.Token, setting.Trim(os.Getenv(setting.TokenVariable)))
 	if err := flags.Parse(args); err != nil {
 		return fmt.Errorf("%w; %w", err, errUsage)
 	}
-	flags.Visit(func(f *flag.Flag) { plaintextIsSet = plaintextIsSet || f.Name == "plaintext" })
-	return s.readSecretVariable(plaintextIsSet)
+	return s.readSecretVariable()
 }
 
 // readSecretVariable reads the cluster's shared secret from CLUSTER_SECRET, and a second one from
-// CLUSTER_SECRET_ALSO, unless a secret is already configured. Using the variables also allows
-// unencrypted connections, unless plaintextIsSet reports that the user has set Plaintext explicitly.
-func (s *Settings) readSecretVariable(plaintextIsSet bool) error {
+// CLUSTER_SECRET_ALSO, unless a secret is already configured.
+func (s *Settings) readSecretVariable() error {
 	wire := &s.Cluster.Remote
 	first, second := os.Getenv(secretVariable), os.Getenv(alsoVariable)
 	hasSecond := strings.TrimSpace(second) != ""
@@ -174,11 +172,6 @@ func (s *Settings) readSecretVariable(plaintextIsSet bool) error {
 			return fmt.Errorf("%s: %w", alsoVariable, err)
 		}
 		wire.Secrets = append(wire.Secrets, also)
-	}
-	// The variable is a shortcut for private networks, so it implies Plaintext. TLS still applies
-	// if it is configured, and package remote and the doctor report unencrypted traffic.
-	if !plaintextIsSet {
-		wire.Plaintext = true
 	}
 	return nil
 }

@@ -202,7 +202,6 @@ func TestCheckFindsWhatStartWouldRefuse(t *testing.T) {
 		{"cluster: {listen: '10.0.0.300:2551'}", "no valid IP address"},
 		{"cluster: {name: my shop}", "visible ASCII"},
 		{"cluster: {listen: '10.0.0.1:2551'}", "1: cluster.listen: 10.0.0.1:2551 can be reached from other machines, and neither TLS nor a secret"},
-		{"cluster: {listen: '10.0.0.1:2551', remote: {secrets: {variable: SHOP_SECRET}}}", "Plaintext"},
 		{"cluster: {listen: '0.0.0.0:2551'}", "set Advertise"},
 		{"cluster: {downing: leaseMajority}", "Lease.Store is nil"},
 		{"cluster: {bootstrap: {required: 2}}", "Discovery is missing"},
@@ -225,7 +224,7 @@ func TestCheckFindsWhatStartWouldRefuse(t *testing.T) {
 	}
 	for _, good := range []string{
 		"", Reference(), "cluster: {listen: ':2551'}", "sharding: {handOffTimeout: 2s}",
-		"cluster: {listen: '0.0.0.0:2551', advertise: 'a:2551', remote: {secrets: {variable: SHOP_SECRET}, plaintext: true}}",
+		"cluster: {listen: '0.0.0.0:2551', advertise: 'a:2551', remote: {secrets: {variable: SHOP_SECRET}}}",
 	} {
 		require.NoError(t, Check(write(t, "shop.yaml", good), new(Config)))
 	}

@@ -46,7 +46,7 @@ type Loader struct {
 	Empty func(key, place string)
 	// Complete applies the program's further sources of settings, after the file and the
 	// environment. isSet reports whether the file or a variable has set a key such as
-	// "cluster.remote.plaintext", even to its zero value. Load calls Complete only if it has found
+	// "store.url", even to its zero value. Load calls Complete only if it has found
 	// no error. Default: nothing is applied.
 	Complete func(isSet func(key string) bool) error
 }

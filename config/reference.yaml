@@ -540,17 +540,17 @@ cluster:
   # IgnoreFailures are overwritten by this package.
   remote:
     # listen is the "host:port" at which this node accepts connections. An empty host means the
-    # loopback interface; any other interface requires TLS, or secrets with plaintext. Port 0
-    # selects a free port. Default "127.0.0.1:0".
+    # loopback interface; any other interface requires secrets or TLS. Port 0 selects a free port.
+    # Default "127.0.0.1:0".
     listen:
     # advertise is the "host:port" by which other nodes know and reach this one. It is required if
     # listen names all interfaces. Default: the address bound, with the host name if listen has one.
     advertise:
-    # secrets are the shared secrets with which nodes authenticate each other. Both ends of a
-    # connection must prove that they know a secret before any message is read. There are at most
-    # two: a node authenticates itself with the first, and accepts either from its peers; see
-    # Remote.SetSecrets. Secrets don't encrypt the traffic. Default none: every node that reaches
-    # the port is accepted.
+    # secrets are the shared secrets with which nodes authenticate each other and encrypt their
+    # traffic. Both ends of a connection must prove that they know a secret before any message is
+    # read. There are at most two: a node authenticates itself with the first, and accepts either
+    # from its peers; see Remote.SetSecrets. Default none: without TLS, a node accepts the processes
+    # of its own user on Linux, and those of all users on other systems.
     secrets:
     #  -
     #    # file is the path of a file that contains the secret. Leading and trailing white space is
@@ -558,9 +558,9 @@ cluster:
     #    file:
     #    # variable is the name of an environment variable with the secret, instead of file.
     #    variable:
-    # plaintext permits listening beyond the loopback interface with a secret but without TLS.
-    # Anyone on the network path can then read all traffic, and change it after the handshake.
-    # Default false: Start refuses. It has no effect without a secret.
+    # plaintext turns off the encryption by secrets between nodes that both set it, for example
+    # inside a service mesh. Anyone on the network path can then read their traffic, and change it
+    # after the handshake. It has no effect with TLS, or without a secret. Default false.
     plaintext: false
     # keysEvery is how often the files of keys are checked. Default 10 s. With a shorter time, a
     # revocation takes effect sooner.
@@ -612,8 +612,7 @@ cluster:
       select:
       # spawn lists the classes that may start the actors offered by Remote.Offer. Default none.
       spawn:
-    # transport is the network transport between nodes. Default transport.TCP, which encrypts if its
-    # TLS is set.
+    # transport is the network transport between nodes. Default transport.TCP without TLS.
     #transport:
     #  # dialTimeout bounds one attempt to connect. Default 5 s.
     #  dialTimeout: 5s
@@ -627,8 +626,8 @@ cluster:
     #  # traffic keeps a processor busy for that long, which slows down machines with few processors.
     #  # A negative value disables polling. Poll only has an effect on Linux, and without TLS.
     #  poll:
-    #  # tls encrypts all connections, and authenticates both ends. Default nil: the transport
-    #  # neither encrypts nor authenticates.
+    #  # tls encrypts all connections, and authenticates both ends. Default nil: the transport does
+    #  # neither, but nodes with a shared secret do both themselves.
     #  tls:
     #    # certificate and key name the files with this node's certificate and private key.
     #    certificate:

@@ -69,7 +69,6 @@ job "artifactstate" {
           "-discover=dns:artifactstate-nodes.service.consul",
           "-required=2", # more than half of count
           "-secret=${NOMAD_SECRETS_DIR}/cluster-secret",
-          "-plaintext",
           "-data=postgres://",
           "-drain=5s",
           "-stop-budget=55s", # kill_timeout, less a margin of 5 s

@@ -14,8 +14,6 @@ cluster:
   proofOfDeath: true
   remote:
     secrets: [{file: /etc/artifactstate/cluster-secret}]
-    plaintext: true
 management:
   listen: "[${ADDRESS}]:8558"
   token: {file: /etc/artifactstate/management-token}
-  accepted: [plaintext] # the network is private

@@ -10,7 +10,6 @@ x-node: &node
     - /artifactstate
     - -seeds=entity-1:2551,entity-2:2551,entity-3:2551
     - -secret=/run/secrets/cluster-secret
-    - -plaintext
     - -stop-budget=55s # stop_grace_period, less a margin of 5 s
     - -dashboard=:8558 # with the metrics
     # Replaces a killed node at once (docs/operate/failover.md). This assumes that no proxy

@@ -64,7 +64,7 @@ func (a *acceptor) accept(conn transport.Conn) {
 			i.kill()
 		}
 	})
-	conn.Start(i)
+	a.startConn(conn, i, &i.greeting.layer)
 	// A concurrent Close may have listed the connections before this one was registered.
 	if a.over.Load() {
 		i.kill()

@@ -2,6 +2,7 @@ package remote_test
 
 import (
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -36,8 +37,8 @@ type reflected struct {
 	S string `msgpack:"s"`
 }
 
-func benchPair(b *testing.B) (*node, *node) {
-	one, two := start(b, remote.Config{}), start(b, remote.Config{})
+func benchPair(b *testing.B, cfg remote.Config) (*node, *node) {
+	one, two := start(b, cfg), start(b, cfg)
 	for _, n := range []*node{one, two} {
 		require.NoError(b, codec.Register[small](n.sys.Registry(), "small"))
 		require.NoError(b, codec.Register[reflected](n.sys.Registry(), "reflected"))
@@ -45,44 +46,67 @@ func benchPair(b *testing.B) (*node, *node) {
 	return one, two
 }
 
-// BenchmarkOneWay measures the throughput of one sender to one receiver over loopback. The
-// receiver grants the sender windows of messages, so that they don't pile up in its mailbox.
+// BenchmarkOneWay measures the throughput of one sender to one receiver over loopback.
 func BenchmarkOneWay(b *testing.B) {
 	for title, msg := range map[string]any{"wire": small{1, "0123456789abcdef"}, "msgpack": reflected{1, "0123456789abcdef"}} {
-		b.Run(title, func(b *testing.B) {
-			one, two := benchPair(b)
-			const window = 10_000
-			var got atomic.Int64
-			credit := make(chan struct{}, 8)
-			_, err := two.sys.Spawn("sink", func() actor.Actor {
-				return actor.Func(func(*actor.Context) {
-					if got.Add(1)%window == 0 {
-						credit <- struct{}{}
-					}
-				})
-			})
-			require.NoError(b, err)
-			ref := one.sys.RefAt(two.rem.Addr(), "/user/sink")
-			credit <- struct{}{}
-			credit <- struct{}{}
-			credit <- struct{}{}
-			b.ReportAllocs()
-			sent := 0
-			for b.Loop() {
-				if sent%window == 0 {
-					<-credit
-				}
-				sent++
-				ref.Tell(msg)
-			}
-			b.ReportMetric(float64(sent)/b.Elapsed().Seconds(), "msg/s")
-		})
+		b.Run(title, func(b *testing.B) { benchTells(b, remote.Config{}, msg) })
 	}
 }
 
 // BenchmarkAsk measures asks over loopback, one after the other.
-func BenchmarkAsk(b *testing.B) {
-	one, two := benchPair(b)
+func BenchmarkAsk(b *testing.B) { benchAsks(b, remote.Config{}) }
+
+// BenchmarkEncryption compares nodes whose secret encrypts with nodes that have chosen Plaintext.
+// docs/operate/security.md has its figures.
+func BenchmarkEncryption(b *testing.B) {
+	for _, load := range []struct {
+		title string
+		run   func(*testing.B, remote.Config)
+	}{
+		{"small tells", func(b *testing.B, cfg remote.Config) { benchTells(b, cfg, small{1, "0123456789abcdef"}) }},
+		{"tells of 900 bytes", func(b *testing.B, cfg remote.Config) { benchTells(b, cfg, small{1, strings.Repeat("x", 900)}) }},
+		{"asks", benchAsks},
+	} {
+		for _, mode := range []string{"plaintext", "encrypted"} {
+			cfg := remote.Config{Secrets: []remote.Secret{sharedSecret(b, "a")}, Plaintext: mode == "plaintext"}
+			b.Run(load.title+"/"+mode, func(b *testing.B) { load.run(b, cfg) })
+		}
+	}
+}
+
+// benchTells sends msg to an actor of another node. The receiver grants the sender windows of
+// messages, so that they don't pile up in its mailbox.
+func benchTells(b *testing.B, cfg remote.Config, msg any) {
+	one, two := benchPair(b, cfg)
+	const window = 10_000
+	var got atomic.Int64
+	credit := make(chan struct{}, 8)
+	_, err := two.sys.Spawn("sink", func() actor.Actor {
+		return actor.Func(func(*actor.Context) {
+			if got.Add(1)%window == 0 {
+				credit <- struct{}{}
+			}
+		})
+	})
+	require.NoError(b, err)
+	ref := one.sys.RefAt(two.rem.Addr(), "/user/sink")
+	credit <- struct{}{}
+	credit <- struct{}{}
+	credit <- struct{}{}
+	b.ReportAllocs()
+	sent := 0
+	for b.Loop() {
+		if sent%window == 0 {
+			<-credit
+		}
+		sent++
+		ref.Tell(msg)
+	}
+	b.ReportMetric(float64(sent)/b.Elapsed().Seconds(), "msg/s")
+}
+
+func benchAsks(b *testing.B, cfg remote.Config) {
+	one, two := benchPair(b, cfg)
 	_, err := two.sys.Spawn("echo", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
 			if m, ok := ctx.Message().(askMe); ok {

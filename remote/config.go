@@ -16,7 +16,7 @@ import (
 // interface. Sizes are in bytes; the size of a message includes its envelope.
 type Config struct {
 	// Listen is the "host:port" at which this node accepts connections. An empty host means the
-	// loopback interface; any other interface requires TLS, or Secrets with Plaintext. Port 0
+	// loopback interface; any other interface requires Secrets or TLS. Port 0
 	// selects a free port. Default "127.0.0.1:0".
 	Listen string
 	// Advertise is the "host:port" by which other nodes know and reach this one. It is required if
@@ -26,15 +26,15 @@ type Config struct {
 	// connections between clusters that share a network, but doesn't stop an attacker. Default
 	// empty.
 	Cluster string
-	// Secrets are the shared secrets with which nodes authenticate each other. Both ends of a
-	// connection must prove that they know a secret before any message is read. There are at most
-	// two: a node authenticates itself with the first, and accepts either from its peers; see
-	// [Remote.SetSecrets]. Secrets don't encrypt the traffic. Default none: every node that reaches
-	// the port is accepted.
+	// Secrets are the shared secrets with which nodes authenticate each other and encrypt their
+	// traffic. Both ends of a connection must prove that they know a secret before any message is
+	// read. There are at most two: a node authenticates itself with the first, and accepts either
+	// from its peers; see [Remote.SetSecrets]. Default none: without TLS, a node accepts the
+	// processes of its own user on Linux, and those of all users on other systems.
 	Secrets []Secret
-	// Plaintext permits listening beyond the loopback interface with a secret but without
-	// TLS. Anyone on the network path can then read all traffic, and change it after the
-	// handshake. Default false: Start refuses. It has no effect without a secret.
+	// Plaintext turns off the encryption by Secrets between nodes that both set it, for example
+	// inside a service mesh. Anyone on the network path can then read their traffic, and change it
+	// after the handshake. It has no effect with TLS, or without a secret. Default false.
 	Plaintext bool
 	// Keys are the TLS certificate files to watch for changes. They must be the keys whose TLS
 	// method created TCP.TLS. When the files change, they are reloaded, connections with
@@ -53,8 +53,7 @@ type Config struct {
 	// Access specifies which peers are members, clients or observers, and what each class may do on
 	// this node. Default: every node that is accepted is a member.
 	Access Access
-	// Transport is the network transport between nodes. Default [transport.TCP], which encrypts if
-	// its TLS is set.
+	// Transport is the network transport between nodes. Default [transport.TCP] without TLS.
 	Transport transport.Transport
 
 	// FrameMax is the size of the largest message that is sent in one piece, on the ordinary

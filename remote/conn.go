@@ -3,8 +3,11 @@ package remote
 import (
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net/netip"
 
+	"github.com/troupe-go/troupe/remote/internal/proto"
+	"github.com/troupe-go/troupe/remote/internal/tlslayer"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -19,6 +22,9 @@ var (
 	// errNotDrained is the reason for closing a connection during rotation, if the peer doesn't
 	// confirm the last messages in time.
 	errNotDrained = errors.New("the connection was about to be replaced, but the peer didn't confirm in time what it had received")
+	// errBeforeTLS is the error for plain text that follows the last frame before a switch to TLS.
+	// Anybody on the way could have added it, and it would pass for the start of the encrypted bytes.
+	errBeforeTLS = fmt.Errorf("%w: more bytes before the start of TLS", proto.ErrMalformed)
 	// errClosing is the cause reported for messages that are dropped because remoting is shutting
 	// down.
 	errClosing = errors.New("remoting of this node is closed, or about to be")
@@ -33,8 +39,11 @@ func certificateOf(c transport.Conn) *x509.Certificate {
 }
 
 // channelBinding returns bytes that uniquely identify an encrypted connection, and are equal at
-// both ends. It returns nil if c isn't encrypted.
-func channelBinding(c transport.Conn) []byte {
+// both ends. It returns nil if neither layer nor c encrypts. layer may be nil.
+func channelBinding(c transport.Conn, layer *tlslayer.Layer) []byte {
+	if layer != nil && layer.Binding() != nil {
+		return layer.Binding()
+	}
 	if s, ok := asSecure(c); ok {
 		return s.ChannelBinding()
 	}

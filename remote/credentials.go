@@ -9,10 +9,7 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-const (
-	rotateOver            = time.Minute
-	plaintextWarningEvery = time.Hour
-)
+const rotateOver = time.Minute
 
 // keyReloader watches the files of Config.Keys.
 type keyReloader struct {
@@ -49,12 +46,6 @@ func (r *endpoint) checkKeys(k *keyReloader) {
 	ended := r.RevalidateCertificates()
 	r.RotateConnections(rotateOver)
 	r.sys.Publish(KeysLoaded{Expires: keys.Expires(), Ended: ended})
-}
-
-// warnPlaintext warns now, and then every hour, that traffic can be read on the network.
-func (r *endpoint) warnPlaintext() {
-	r.log().Warn().Str("addr", r.self.Addr).Msg("traffic with other machines is not encrypted: anybody on the way can read and change it; set TCP.TLS")
-	r.after(plaintextWarningEvery, r.warnPlaintext)
 }
 
 // SetSecretsOf implements [Remote.SetSecretsOf].

@@ -48,11 +48,14 @@
 //     lifeline's failures don't affect other connections, and cause no events.
 //   - No input on the port makes the process panic or stop accepting other connections. Input can
 //     make it allocate at most one frame and a read buffer of 256 KiB per connection, plus four
-//     large messages in total. For a member, [Config.Decoders] also hold up to 384 KiB of messages,
-//     and two more messages of any size.
-//   - With [Config.Secrets] or TLS, a node reads nothing from an unauthenticated peer except two
-//     handshake frames, each with a fixed layout and at most 4 KiB. Both ends authenticate on every
-//     connection.
+//     large messages in total. A connection that a secret encrypts has a second read buffer. For a
+//     member, [Config.Decoders] also hold up to 384 KiB of messages, and two more messages of any
+//     size.
+//   - With [Config.Secrets] or TLS, a node reads nothing from an unauthenticated peer except a TLS
+//     handshake and two frames, each with a fixed layout and at most 4 KiB. Both ends authenticate
+//     on every connection.
+//   - With [Config.Secrets], every transport carries messages in TLS 1.3, unless both nodes have set
+//     [Config.Plaintext], or one of them runs release 0.10. Nobody on the way can bring that about.
 //   - The memory for each peer is bounded. Ordinary and control messages use twice
 //     [Config.BufferMax] and [Config.ControlBufferMax], or up to four times while the messages of a
 //     broken connection are encoded again. Large messages use [Config.LargeBufferMax], plus
@@ -63,10 +66,10 @@
 // # Duties
 //
 //   - Register every message type with the system's registry on both nodes.
-//   - Choose how peers are authenticated. By default there is no authentication, and remoting
-//     listens on the loopback interface only. TLS (package transport) provides encryption and
-//     mutual authentication. [Config.Secrets] authenticates both ends with a shared secret, and
-//     encrypts nothing. Cluster names prevent mistakes, not attacks.
+//   - Choose how peers are authenticated. By default, remoting listens on the loopback interface
+//     only, and on Linux talks only to processes of its own user. [Config.Secrets] and TLS (package
+//     transport) each authenticate both ends, and encrypt. Cluster names prevent mistakes, not
+//     attacks.
 //   - Give the class [Member] only to nodes that you trust. Such a node may send to every actor,
 //     and may claim that a message is from any actor on a third node. Give programs that you don't
 //     control the class [Client] or [Observer]; see [Access].
@@ -89,7 +92,8 @@ package remote
 // peers restart at the same address. The decisions are separated from the I/O. internal/proto
 // encodes and decodes frames, internal/queue buffers outgoing frames, and internal/assoc is a
 // protocol core that decides when to dial, retry or give up. This package connects the three to the
-// transport and to the actor system.
+// transport and to the actor system. If a secret encrypts, internal/tlslayer sits between each
+// connection and its handler, and the handshake switches it on (greeting.go, introduction.go).
 //
 // The traffic to a peer is divided into lanes: one for control traffic, one or more for ordinary
 // messages, and one for large messages. A lane is a send queue together with its current

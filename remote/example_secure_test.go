@@ -18,14 +18,14 @@ func secured(listen, dir string) (remote.Config, *transport.Keys, error) {
 	return remote.Config{Listen: listen, Transport: &transport.TCP{TLS: keys.TLS("*.shop.internal")}}, keys, nil
 }
 
-// secretOnly returns a configuration with a shared secret but no encryption, for a network that
-// only the cluster uses.
+// secretOnly returns a configuration in which a shared secret authenticates the nodes and encrypts
+// their traffic.
 func secretOnly(listen, file string) (remote.Config, error) {
 	secret, err := remote.ReadSecret(file)
 	if err != nil {
 		return remote.Config{}, err
 	}
-	return remote.Config{Listen: listen, Secrets: []remote.Secret{secret}, Plaintext: true}, nil
+	return remote.Config{Listen: listen, Secrets: []remote.Secret{secret}}, nil
 }
 
 func ExampleReadSecret() {

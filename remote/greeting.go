@@ -3,19 +3,23 @@ package remote
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/proto"
+	"github.com/troupe-go/troupe/remote/internal/sockowner"
+	"github.com/troupe-go/troupe/remote/internal/tlslayer"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
 // greeting is the accepting node's side of a handshake. It validates the dialer's hello frame, and
 // authenticates the dialer.
 type greeting struct {
-	node *node
-	conn transport.Conn
+	node  *node
+	conn  transport.Conn
+	layer *tlslayer.Layer // nil unless the secret can encrypt the connection
 
 	// asked holds the state of the handshake while this node waits for the dialer to prove that it
 	// knows a shared secret. Otherwise it is nil.
@@ -24,11 +28,12 @@ type greeting struct {
 	class   Class                         // access class of the secret that the dialer has used
 }
 
-// unproved holds the hello frame and the handshake transcript of a dialer that has yet to prove
-// that it knows a secret.
+// unproved holds the handshake so far with a dialer that has yet to prove that it knows a secret.
 type unproved struct {
 	hello proto.Hello
-	said  proto.Transcript
+	// helloBody and challengeBody are the two frames as they were sent. The transcript can't be
+	// computed until the proof arrives, because it also covers the TLS session that begins after them.
+	helloBody, challengeBody []byte
 }
 
 // dialerRefusal is the error with which this node refuses the handshake of a dialer.
@@ -37,14 +42,17 @@ type dialerRefusal struct {
 	why proto.Refusal
 	// note, if set, is logged instead of the refusal's text, which is worded for the dialer.
 	note string
+	// routine is set if the refusal is neither logged nor counted, because it needs no operator.
+	routine bool
 }
 
 func (t *dialerRefusal) Error() string { return t.why.Text }
 
-// next handles the dialer's next handshake frame. It returns the dialer's hello once all checks
-// have passed, or a challenge frame to send if the dialer must first prove that it knows a secret.
-// If the error is a [dialerRefusal], the caller sends the refusal to the dialer.
-func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, challenge []byte, err error) {
+// next handles the dialer's next handshake frame, which frames has just split off. It returns the
+// dialer's hello once all checks have passed, or a challenge frame to send if the dialer must first
+// prove that it knows a secret. If the error is a [dialerRefusal], the caller sends the refusal to
+// the dialer.
+func (g *greeting) next(frames *proto.Splitter, kind proto.Kind, body []byte) (hello *proto.Hello, challenge []byte, err error) {
 	if g.asked != nil {
 		hello, err = g.proof(kind, body)
 		return hello, nil, err
@@ -57,6 +65,9 @@ func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, chall
 		return nil, nil, g.otherVersion(other.Addr, other.Theirs)
 	}
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := g.checkUser(h.From); err != nil {
 		return nil, nil, err
 	}
 	no, ok := proto.CheckHello(g.node.self, h)
@@ -76,9 +87,36 @@ func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, chall
 	if h.Features&proto.FeatureSecret == 0 {
 		return nil, nil, &dialerRefusal{who: h.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "this node demands a shared secret; set Config.Secrets on the connecting node"}}
 	}
-	c := proto.AppendChallenge(nil, proto.Challenge{Version: h.From.Capabilities.Version, Nonce: newNonce()})
-	g.asked = &unproved{hello: h, said: proto.NewTranscript(body, c[proto.HeaderSize+1:], channelBinding(g.conn))}
+	encrypt := g.mustEncrypt(h)
+	if encrypt {
+		if !frames.IsLast() {
+			return nil, nil, errBeforeTLS
+		}
+		g.layer.Accept()
+	}
+	c := proto.AppendChallenge(nil, proto.Challenge{Version: h.From.Capabilities.Version, Nonce: newNonce(), Encrypt: encrypt})
+	g.asked = &unproved{hello: h, helloBody: slices.Clone(body), challengeBody: c[proto.HeaderSize+1:]}
 	return nil, c, nil
+}
+
+// mustEncrypt reports whether the connection switches to TLS after the challenge. It doesn't if the
+// transport already encrypts, if the dialer runs release 0.10, or if both nodes have chosen Plaintext.
+func (g *greeting) mustEncrypt(h proto.Hello) bool {
+	declined := g.node.cfg.Plaintext && h.Features&proto.FeaturePlaintext != 0
+	return g.layer != nil && h.Features&proto.FeatureEncryption != 0 && !declined
+}
+
+// checkUser returns a [dialerRefusal] if this node talks only to its own user, and the dialer may
+// belong to another one.
+func (g *greeting) checkUser(who proto.Identity) error {
+	err := g.node.verifyUser(g.conn, false)
+	if other, ok := errors.AsType[*sockowner.OtherUserError](err); ok {
+		return &dialerRefusal{who: who, why: proto.Refusal{Code: proto.RefusedSecret, Text: "the connecting node " + other.Error() + otherUserRemedy}}
+	}
+	if err != nil { // normally the dialer has given up, for example while this node was paused
+		return &dialerRefusal{who: who, why: proto.Refusal{Code: proto.RefusedBusy, Text: "the user of the connecting node is unknown: " + err.Error() + "; if this persists, set a shared secret"}, routine: true}
+	}
+	return nil
 }
 
 // otherVersion returns the refusal for a dialer at addr whose protocol versions, theirs, don't
@@ -96,12 +134,17 @@ func (g *greeting) proof(kind proto.Kind, body []byte) (*proto.Hello, error) {
 	}
 	a := g.asked
 	g.asked = nil
-	s, class := g.node.secrets.Load().prove(a.said, body)
+	s, class := g.node.secrets.Load().prove(proto.NewTranscript(a.helloBody, a.challengeBody, channelBinding(g.conn, g.layer)), body)
 	if s == nil {
 		return nil, &dialerRefusal{who: a.hello.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "the proof of the shared secret is wrong; give both nodes the same secret"}}
 	}
 	g.session.Store(s)
 	g.class = class
+	if g.layer != nil && a.hello.Features&proto.FeatureEncryption == 0 {
+		g.node.warnOnce("unencrypted "+a.hello.From.Addr, func() {
+			g.node.log().Info().Str("peer", a.hello.From.Addr).Msg("traffic with this peer is not encrypted until it is updated from release 0.10")
+		})
+	}
 	return &a.hello, nil
 }
 

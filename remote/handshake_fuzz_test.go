@@ -106,6 +106,7 @@ func FuzzHandshake(f *testing.F) {
 	f.Add([]byte{0, 0, 5, 0, 5, 8}, uint8(7))
 	f.Add([]byte{2, 0, 8, 0, 9, 1}, uint8(200))
 	f.Add([]byte{10, 0, 10, 0, 0, 0, 6, 1, 7, 1, 11, 16}, uint8(3))
+	f.Add([]byte{2, byte(proto.FeatureSecret | proto.FeatureEncryption), 4, 0}, uint8(200))
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet, Registry: codec.NewRegistry()})
 	require.NoError(f, err)
@@ -138,14 +139,15 @@ func FuzzHandshake(f *testing.F) {
 		again := c
 		bound.Allocation(t, 4*said, func() { again = play() }) // play builds the frames, and keeps the answers
 		defer again.h.Closed(nil)
-		i := c.h.(*inbound)
-		require.False(t, i.open.Load(), "somebody was let in")
+		for _, i := range r.acceptor.conns {
+			require.False(t, i.open.Load(), "somebody was let in")
+		}
 		require.Zero(t, r.PeerUID("127.0.0.1:9"))
 		require.NotContains(t, kinds(t, c.said), proto.KindWelcome)
 	})
 }
 
-// kinds returns the kind of each frame in said.
+// kinds returns the kind of each frame in said, up to a challenge that switches to TLS.
 func kinds(t *testing.T, said []byte) (all []proto.Kind) {
 	if len(said) == 0 {
 		return nil
@@ -154,6 +156,10 @@ func kinds(t *testing.T, said []byte) (all []proto.Kind) {
 	for b := said[len(proto.Magic):]; len(b) > 0; {
 		n := binary.BigEndian.Uint32(b)
 		all = append(all, proto.Kind(b[proto.HeaderSize]))
+		c, err := proto.ReadChallenge(b[proto.HeaderSize+1:proto.HeaderSize+n], proto.Version)
+		if all[len(all)-1] == proto.KindChallenge && err == nil && c.Encrypt {
+			break
+		}
 		b = b[proto.HeaderSize+n:]
 	}
 	return all

@@ -433,6 +433,10 @@ func (n *node) otherClass() proto.Refusal {
 // refuseDialer sends the refusal t to an unauthenticated dialer, and returns errNoMore. It logs
 // each combination of dialer and reason only once.
 func (i *inbound) refuseDialer(t *dialerRefusal) error {
+	if t.routine {
+		i.refuse(t.why)
+		return errNoMore
+	}
 	i.node.stats.refused.Add(1)
 	peer, no := wire.Printable(t.who.Addr), t.why
 	i.node.warnOnce("refused "+peer+" "+wire.Printable(no.Text), func() {
@@ -452,7 +456,7 @@ func (i *inbound) greet(kind proto.Kind, body []byte) error {
 	if i.lifeline.Load() {
 		return fmt.Errorf("%w: kind %d on a lifeline", proto.ErrMalformed, kind)
 	}
-	h, challenge, err := i.greeting.next(kind, body)
+	h, challenge, err := i.greeting.next(&i.frames, kind, body)
 	if no, ok := errors.AsType[*dialerRefusal](err); ok {
 		return i.refuseDialer(no)
 	}

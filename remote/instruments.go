@@ -35,7 +35,7 @@ type Stats struct {
 	// CertificateExpires is the earliest expiry time in the chain of this node's certificate, or
 	// zero if Config.Keys isn't set. Set up an alert for it.
 	CertificateExpires time.Time
-	// Plaintext reports whether other machines can connect while traffic isn't encrypted.
+	// Plaintext reports whether other machines can connect, and Config.Plaintext is in effect.
 	Plaintext bool
 	// Overloaded reports whether this node is refusing new work from other nodes because it is low
 	// on memory. Overloads counts the periods of overload. The refused messages are counted in

@@ -3,9 +3,12 @@ package remote
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/proto"
+	"github.com/troupe-go/troupe/remote/internal/sockowner"
+	"github.com/troupe-go/troupe/remote/internal/tlslayer"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -14,10 +17,11 @@ const secretDemanded = "demands a shared secret: set Config.Secrets"
 // introduction is the dialing node's side of a handshake. It authenticates this node to the
 // acceptor, and verifies the acceptor's identity.
 type introduction struct {
-	self   *proto.Identity
+	node   *node
 	addr   string
-	secret Secret // secret that this node authenticates with; may be zero
-	hello  []byte // body of the hello frame, kept for the handshake transcript
+	secret Secret          // secret that this node authenticates with; may be zero
+	hello  []byte          // body of the hello frame, kept for the handshake transcript
+	layer  *tlslayer.Layer // nil unless the secret can encrypt the connection
 	// session holds the keys and the transcript for the proofs of the secret. It is nil until the
 	// acceptor's challenge arrives, and only Data uses it.
 	session *proto.Session
@@ -39,25 +43,37 @@ func introduce(n *node, secret Secret, h proto.Hello) (introduction, []byte) {
 		h.Features |= proto.FeatureSecret
 		h.Nonce = newNonce()
 	}
+	if n.encryption != nil {
+		h.Features |= proto.FeatureEncryption
+		if n.cfg.Plaintext {
+			h.Features |= proto.FeaturePlaintext
+		}
+	}
 	first := proto.AppendHello(nil, h)
-	return introduction{self: &n.self, addr: h.To, secret: secret, hello: first[len(proto.Magic)+proto.HeaderSize+1:]}, first
+	return introduction{node: n, addr: h.To, secret: secret, hello: first[len(proto.Magic)+proto.HeaderSize+1:]}, first
 }
 
-// next handles the acceptor's next handshake frame. For a valid welcome it returns the acceptor's
-// identity, and for a challenge it returns the proof frame to send. A refusal is returned as an
-// error.
-func (g *introduction) next(conn transport.Conn, kind proto.Kind, body []byte) (who *proto.Identity, proof []byte, err error) {
+// next handles the acceptor's next handshake frame, which frames has just split off. For a valid
+// welcome it returns the acceptor's identity. For a challenge it passes the proof frame to send,
+// either at once or when the connection is encrypted. A refusal is returned as an error.
+func (g *introduction) next(conn transport.Conn, frames *proto.Splitter, kind proto.Kind, body []byte, send func([]byte)) (*proto.Identity, error) {
+	// Refusals are checked too, because one of them declares this node dead.
+	err := g.node.verifyUser(conn, true)
+	if other, ok := errors.AsType[*sockowner.OtherUserError](err); ok {
+		return nil, otherSecret(other.Error() + otherUserRemedy)
+	}
+	if err != nil {
+		return nil, err
+	}
 	switch kind {
 	case proto.KindRefusal:
-		err = g.handshakeRefused(body)
+		return nil, g.handshakeRefused(body)
 	case proto.KindChallenge:
-		proof, err = g.challenged(conn, body)
+		return nil, g.challenged(conn, frames, body, send)
 	case proto.KindWelcome:
-		who, err = g.welcomed(body)
-	default:
-		err = fmt.Errorf("%w: kind %d instead of an answer to the handshake", proto.ErrMalformed, kind)
+		return g.welcomed(body)
 	}
-	return who, proof, err
+	return nil, fmt.Errorf("%w: kind %d instead of an answer to the handshake", proto.ErrMalformed, kind)
 }
 
 func (g *introduction) welcomed(body []byte) (*proto.Identity, error) {
@@ -67,34 +83,52 @@ func (g *introduction) welcomed(body []byte) (*proto.Identity, error) {
 			return nil, otherSecret("does not prove that it knows the shared secret: give both nodes the same secret")
 		}
 	}
-	w, err := proto.ReadWelcome(body, g.self.Capabilities.Version)
+	w, err := proto.ReadWelcome(body, g.node.self.Capabilities.Version)
 	if _, ok := errors.AsType[*proto.VersionError](err); ok {
 		return nil, preRelease()
 	}
 	if err != nil {
 		return nil, err
 	}
-	if no, ok := proto.CheckWelcome(*g.self, g.addr, w); !ok {
+	if no, ok := proto.CheckWelcome(g.node.self, g.addr, w); !ok {
 		return nil, &acceptorRefusal{no}
 	}
-	w.From.Capabilities = g.self.Capabilities.Common(w.Capabilities())
+	w.From.Capabilities = g.node.self.Capabilities.Common(w.Capabilities())
 	return &w.From, nil
 }
 
-// challenged returns the frame that answers the acceptor's challenge by proving that this node
-// knows the secret. A second challenge is an error.
-func (g *introduction) challenged(conn transport.Conn, body []byte) ([]byte, error) {
+// challenged answers the acceptor's challenge with the proof that this node knows the secret. A
+// second challenge is an error.
+//
+// The acceptor decides whether to encrypt, and only release 0.10 ignores this node's wish. Both
+// proofs cover that wish and the decision, so nobody on the way can change either of them.
+func (g *introduction) challenged(conn transport.Conn, frames *proto.Splitter, body []byte, send func([]byte)) error {
 	if g.secret.IsZero() {
-		return nil, otherSecret(secretDemanded)
+		return otherSecret(secretDemanded)
 	}
 	if g.session != nil {
-		return nil, fmt.Errorf("%w: a second challenge", proto.ErrMalformed)
+		return fmt.Errorf("%w: a second challenge", proto.ErrMalformed)
 	}
-	if _, err := proto.ReadChallenge(body, g.self.Capabilities.Version); err != nil {
-		return nil, err
+	c, err := proto.ReadChallenge(body, g.node.self.Capabilities.Version)
+	if err != nil {
+		return err
 	}
-	g.session = proto.NewSession(g.secret.material(), proto.NewTranscript(g.hello, body, channelBinding(conn)))
-	return proto.AppendProof(nil, g.session.DialerProof()), nil
+	challenge := slices.Clone(body) // the transport reuses body
+	prove := func() {
+		g.session = proto.NewSession(g.secret.material(), proto.NewTranscript(g.hello, challenge, channelBinding(conn, g.layer)))
+		send(proto.AppendProof(nil, g.session.DialerProof()))
+	}
+	switch {
+	case !c.Encrypt:
+		prove()
+	case g.layer == nil:
+		return fmt.Errorf("%w: encryption was not offered", proto.ErrMalformed)
+	case !frames.IsLast():
+		return errBeforeTLS
+	default:
+		g.layer.Connect(prove)
+	}
+	return nil
 }
 
 // verifyAnswer checks the proof of the secret at the end of the acceptor's answer. It returns the

@@ -63,7 +63,7 @@ func (c *lifelineConn) dialed(conn transport.Conn, err error) {
 	c.conn = conn
 	dropped := c.dropped
 	c.mu.Unlock()
-	conn.Start(c)
+	c.node.startConn(conn, c, &c.layer)
 	if dropped {
 		conn.Close()
 		return
@@ -134,21 +134,23 @@ func (c *lifelineConn) frame(b []byte) error {
 }
 
 func (c *lifelineConn) answer(kind proto.Kind, body []byte) error {
-	who, proof, err := c.next(c.conn, kind, body)
+	who, err := c.next(c.conn, &c.frames, kind, body, c.sendProof)
 	switch {
-	case err != nil:
-		return err
 	case who == nil:
-		c.mu.Lock()
-		c.greet = proof
-		c.mu.Unlock()
-		c.conn.Flush()
+		return err
 	case who.UID != c.to.UID:
 		return errNoMore
 	default:
 		c.welcomed = true
 	}
 	return nil
+}
+
+func (c *lifelineConn) sendProof(frame []byte) {
+	c.mu.Lock()
+	c.greet = frame
+	c.mu.Unlock()
+	c.conn.Flush()
 }
 
 func (c *lifelineConn) Closed(err error) {

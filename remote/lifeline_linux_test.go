@@ -94,7 +94,7 @@ type monitor struct {
 
 // withMonitor runs a test without and with TLS. proxied puts a proxy in front of the child.
 func withMonitor(t *testing.T, proxied bool, test func(t *testing.T, m *monitor, proxy *netfault.Proxy)) {
-	for title, secure := range map[string]bool{"plain": false, "TLS": true} {
+	for title, secure := range map[string]bool{"secret": false, "TLS": true} {
 		t.Run(title, func(t *testing.T) {
 			m, tcp, env := &monitor{ca: newAuthority(), logged: make(chan struct{}, 1)}, &transport.TCP{}, []string{monitoredEnv + "=1"}
 			if secure {

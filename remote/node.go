@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
+	"github.com/troupe-go/troupe/remote/internal/tlslayer"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -39,6 +40,10 @@ type node struct {
 	buffers   sync.Pool
 	batches   sync.Pool // unused batches for decoders
 	secrets   atomic.Pointer[secretTable]
+
+	// encryption holds the settings with which a shared secret encrypts. It is nil if there is no
+	// secret, or if the transport encrypts.
+	encryption *tlslayer.Config
 
 	// setupTypes is the fingerprint of the types that were registered when the service's setup
 	// ended. It is 0 until then, and in a program that has no setup function. See types.go.
@@ -82,6 +87,16 @@ func newNode(sys *actor.System, cfg Config) *node {
 	n.warned, _ = lru.New[string, struct{}](maxWarned) // it fails for sizes below 1 only
 	n.secrets.Store(newSecretTable(&cfg))
 	return n
+}
+
+// startConn starts conn with the handler h. If this node's secret may have to encrypt the connection,
+// it first stores the layer that can do so in *layer, because h may be called at once.
+func (n *node) startConn(conn transport.Conn, h transport.Handler, layer **tlslayer.Layer) {
+	if n.encryption != nil {
+		*layer = tlslayer.New(n.encryption, conn, h)
+		h = *layer
+	}
+	conn.Start(h)
 }
 
 // warnOnce calls warn, unless it has already done so for key. It remembers only the maxWarned most

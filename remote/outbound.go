@@ -101,7 +101,7 @@ func (o *outbound) dialed(conn transport.Conn, err error) {
 	o.stream.Use(conn)
 	o.mu.Unlock()
 	o.open.add(o)
-	conn.Start(o)
+	o.queues.node.startConn(conn, o, &o.layer)
 	if ended {
 		conn.Close()
 		return
@@ -229,20 +229,19 @@ func (o *outbound) credit(body []byte) error {
 // answer handles a handshake frame from the peer. It answers a challenge, or reports the completed
 // handshake to o.owner. A refusal is returned as an error.
 func (o *outbound) answer(kind proto.Kind, body []byte) error {
-	who, proof, err := o.next(o.conn, kind, body)
-	switch {
-	case err != nil:
-		return err
-	case who != nil:
+	who, err := o.next(o.conn, &o.frames, kind, body, o.sendProof)
+	if who != nil {
 		o.uid = who.UID
 		o.owner.laneUp(o, *who)
-	default:
-		o.mu.Lock()
-		o.greet = proof
-		o.mu.Unlock()
-		o.conn.Flush()
 	}
-	return nil
+	return err
+}
+
+func (o *outbound) sendProof(frame []byte) {
+	o.mu.Lock()
+	o.greet = frame
+	o.mu.Unlock()
+	o.conn.Flush()
 }
 
 func (o *outbound) Closed(err error) {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -294,26 +293,6 @@ func (l *locked) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.String()
-}
-
-func TestPlaintextIsSaidAtStartAndEachHour(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net, log := memnet.New(), &locked{}
-		out := zerolog.New(log)
-		sys, err := actor.NewSystem("test", actor.Config{Logger: &out})
-		require.NoError(t, err)
-		rem, err := remote.Start(sys, remote.Config{
-			Listen: "10.0.0.1:1", Transport: net.Node("10.0.0.1:1"), Secrets: []remote.Secret{sharedSecret(t, "x")}, Plaintext: true,
-		})
-		require.NoError(t, err)
-		require.True(t, rem.Stats().Plaintext)
-		time.Sleep(3*time.Hour + time.Minute)
-		synctest.Wait()
-		require.Equal(t, 4, strings.Count(log.String(), "traffic with other machines is not encrypted"))
-		require.NoError(t, sys.Stop(context.Background()))
-		time.Sleep(3 * time.Hour)
-		require.Equal(t, 4, strings.Count(log.String(), "traffic with other machines is not encrypted"))
-	})
 }
 
 // A secret from an environment variable often keeps the trailing newline that is trimmed from a secret

@@ -351,7 +351,7 @@ func (w *wireEnd) welcome(h proto.Hello, proof []byte) {
 	w.write(b)
 }
 
-func TestBindingBeyondLoopbackNeedsTLSOrASecretWithPlaintextSet(t *testing.T) {
+func TestBindingBeyondLoopbackNeedsTLSOrASecret(t *testing.T) {
 	s := []Secret{testSecret(t, canary)}
 	for title, c := range map[string]struct {
 		cfg    Config
@@ -364,7 +364,7 @@ func TestBindingBeyondLoopbackNeedsTLSOrASecretWithPlaintextSet(t *testing.T) {
 		"all interfaces":                          {Config{}, "[::]:1", false, "neither TLS nor a secret"},
 		"one interface":                           {Config{}, "10.0.0.1:1", false, "neither TLS nor a secret"},
 		"one interface, plaintext alone":          {Config{Plaintext: true}, "10.0.0.1:1", false, "neither TLS nor a secret"},
-		"one interface with a secret":             {Config{Secrets: s}, "10.0.0.1:1", false, "set TCP.TLS, or Plaintext"},
+		"one interface with a secret":             {Config{Secrets: s}, "10.0.0.1:1", false, ""},
 		"one interface, a secret, plaintext":      {Config{Secrets: s, Plaintext: true}, "10.0.0.1:1", false, ""},
 		"one interface with TLS":                  {Config{}, "10.0.0.1:1", true, ""},
 		"a name, of a network in memory":          {Config{}, "a:1", false, ""},

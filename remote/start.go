@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/remote/internal/proto"
+	"github.com/troupe-go/troupe/remote/internal/tlslayer"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -38,12 +39,19 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	}
 	cfg = cfg.withDefaults()
 	r := newEndpoint(sys, cfg)
+	st, ok := r.transport.(transport.SecureTransport)
+	secure := ok && st.Secure()
+	if !secure && len(cfg.Secrets) > 0 {
+		var err error
+		r.encryption, err = tlslayer.NewConfig()
+		if err != nil {
+			return nil, fmt.Errorf("start remoting: %w", err)
+		}
+	}
 	listener, err := r.transport.Listen(cfg.Listen, r.accept)
 	if err != nil {
 		return nil, fmt.Errorf("start remoting at %s: %w", cfg.Listen, err)
 	}
-	st, ok := r.transport.(transport.SecureTransport)
-	secure := ok && st.Secure()
 	addr, err := cfg.advertised(listener.Addr())
 	if err == nil {
 		err = cfg.checkExposed(listener.Addr(), secure)
@@ -70,8 +78,8 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	_, _ = actor.Extension(sys, func(*actor.System) (transit.ControlReceipts, error) { return r.controlReceipts, nil })
 	_, _ = actor.Extension(sys, func(*actor.System) (component.TypesAnnouncer, error) { return r.announceTypes, nil })
 	r.closed.Notify(releaseKeys)
-	r.plaintext = !secure && isExposed(listener.Addr())
-	r.log().Info().Str("addr", addr).Str("bound", listener.Addr()).Uint64("uid", r.self.UID).Msg("remoting started" + protection(secure, len(cfg.Secrets) > 0))
+	r.plaintext = cfg.Plaintext && !secure && isExposed(listener.Addr())
+	r.logStart(secure)
 	r.open()
 	if cfg.Keys != nil {
 		k := &keyReloader{watch: cfg.Keys.Watch()}
@@ -80,9 +88,6 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	r.watchMemory()
 	if every := cfg.RotateEvery; every > 0 && (secure || len(cfg.Secrets) > 0) {
 		r.rotateEvery(every, sys.Rand("remote/rotate"))
-	}
-	if r.plaintext {
-		r.warnPlaintext()
 	}
 	sys.Stopped().Notify(func() {
 		r.beginClose()
@@ -103,16 +108,27 @@ func (c Config) memberCertificates() (trust component.Trust, admits bool) {
 	return component.Trust{Authorities: tcp.TLS.Authorities, Allow: tcp.TLS.Allow}, true
 }
 
+func (r *endpoint) logStart(secure bool) {
+	r.log().Info().Str("addr", r.self.Addr).Str("bound", r.listener.Addr()).Uint64("uid", r.self.UID).
+		Msg("remoting started" + protection(secure, len(r.cfg.Secrets) > 0, r.cfg.Plaintext))
+	if r.plaintext {
+		r.log().Warn().Str("addr", r.self.Addr).Msg("traffic with nodes that have also chosen plaintext is not encrypted: " +
+			"anybody on the way can read and change it; remove the setting, unless a service mesh encrypts")
+	}
+}
+
 // protection returns the end of the startup log message, which describes the authentication and
 // encryption in use.
-func protection(secure, secret bool) string {
+func protection(secure, secret, plaintext bool) string {
 	switch {
 	case secure && secret:
 		return " with TLS and a shared secret"
 	case secure:
 		return " with TLS"
+	case secret && plaintext:
+		return " with a shared secret and the setting plaintext"
 	case secret:
-		return " with a shared secret; traffic is not encrypted, keep the port away from networks you don't trust"
+		return " with a shared secret, which also encrypts"
 	}
 	return "; connections are not authenticated and traffic is not encrypted, so don't expose this port to other machines"
 }

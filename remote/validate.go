@@ -125,21 +125,14 @@ func (c Config) checkAddresses() error {
 }
 
 // checkExposed returns an error if other machines can reach the address bound, and it is protected
-// neither by TLS (secure) nor by Secrets with Plaintext. A host that isn't an IP address belongs to
-// an in-memory network, and always passes.
+// neither by TLS (secure) nor by Secrets. A host that isn't an IP address belongs to an in-memory
+// network, and always passes.
 func (c Config) checkExposed(bound string, secure bool) error {
-	host, _, err := net.SplitHostPort(bound)
-	if err != nil {
+	if _, _, err := net.SplitHostPort(bound); err != nil {
 		return fmt.Errorf("bound to %q: %w", bound, err)
 	}
-	ip := net.ParseIP(host)
-	switch {
-	case ip == nil || ip.IsLoopback() || secure:
-		return nil
-	case len(c.Secrets) == 0:
-		return fmt.Errorf("%s can be reached from other machines, and neither TLS nor a secret keeps unauthenticated peers out: set TCP.TLS, or Secrets with Plaintext, or listen at 127.0.0.1", bound)
-	case !c.Plaintext:
-		return fmt.Errorf("%s can be reached from other machines, and all traffic could be read on the way: set TCP.TLS, or Plaintext if the network is yours alone", bound)
+	if isExposed(bound) && !secure && len(c.Secrets) == 0 {
+		return fmt.Errorf("%s can be reached from other machines, and neither TLS nor a secret keeps unauthenticated peers out: set Secrets or TCP.TLS, or listen at 127.0.0.1", bound)
 	}
 	return nil
 }

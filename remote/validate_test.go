@@ -112,11 +112,12 @@ func (l *lines) String() string {
 
 func TestTrafficThatIsNotEncryptedIsWarnedOfAtStart(t *testing.T) {
 	for title, c := range map[string]struct {
-		listen string
-		warned bool
+		listen            string
+		plaintext, warned bool
 	}{
-		"all interfaces":         {"0.0.0.0:0", true},
-		"the loopback interface": {"127.0.0.1:0", false},
+		"all interfaces":            {"0.0.0.0:0", true, true},
+		"all interfaces, encrypted": {"0.0.0.0:0", false, false},
+		"the loopback interface":    {"127.0.0.1:0", true, false},
 	} {
 		t.Run(title, func(t *testing.T) {
 			var out lines
@@ -124,7 +125,7 @@ func TestTrafficThatIsNotEncryptedIsWarnedOfAtStart(t *testing.T) {
 			sys, err := actor.NewSystem("test", actor.Config{Logger: &log})
 			require.NoError(t, err)
 			_, err = remote.Start(sys, remote.Config{
-				Listen: c.listen, Advertise: "127.0.0.1:2551", Plaintext: true, Secrets: []remote.Secret{sharedSecret(t, "a")}, FlushTimeout: time.Second,
+				Listen: c.listen, Advertise: "127.0.0.1:2551", Plaintext: c.plaintext, Secrets: []remote.Secret{sharedSecret(t, "a")}, FlushTimeout: time.Second,
 			})
 			require.NoError(t, err)
 			require.Equal(t, c.warned, strings.Contains(out.String(), "anybody on the way can read and change it"))

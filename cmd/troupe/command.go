@@ -187,7 +187,7 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 		case "after":
 			fs.StringVar(&o.after, name, o.after, "`key` where the previous page ended")
 		case "flags":
-			fs.StringVar(&o.serviceFlags, name, o.serviceFlags, "built-in `flags` that the node would start with, separated by spaces: '-secret FILE -plaintext'")
+			fs.StringVar(&o.serviceFlags, name, o.serviceFlags, "built-in `flags` that the node would start with, separated by spaces: '-secret FILE -roles web'")
 		case "from":
 			fs.IntVar(&o.from, name, o.from, "`number` of the first event")
 		case "at":

@@ -39,9 +39,9 @@ func (o *nodeOptions) define(fs *flag.FlagSet, name string) {
 	case "seeds":
 		fs.StringVar(&o.seeds, name, o.seeds, "`addresses` of the seed nodes, comma-separated and the same on all nodes; this node alone by default")
 	case "secret":
-		fs.StringVar(&o.secret, name, o.secret, "`file` with the secret that all nodes share")
+		fs.StringVar(&o.secret, name, o.secret, "`file` with the secret that all nodes share, to authenticate each other and encrypt their traffic")
 	case "plaintext":
-		fs.Var((*setting.BoolFlag)(&o.plaintext), name, "allow unencrypted traffic with other machines; needs a secret, and is only for private networks")
+		fs.Var((*setting.BoolFlag)(&o.plaintext), name, "don't encrypt with the secret between nodes that both have this flag, for example inside a service mesh")
 	case "management":
 		fs.StringVar(&o.management, name, o.management, "`address` of the management server, for operators and cluster bootstrap; 127.0.0.1:8558 by default, or none to disable it")
 	}

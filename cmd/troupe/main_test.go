@@ -286,7 +286,7 @@ func TestTheCheckReadsWhatANodeReads(t *testing.T) {
 		"the sections of a service": {file: "{store: {url: shop.db}, http: {listen: none}, management: {listen: none}}"},
 		"the token's variable":      {file: "management: {writes: true}", variable: "TROUPE_TOKEN", value: token},
 		"the secret's variable":     {file: public, variable: "CLUSTER_SECRET", value: secret},
-		"flags":                     {file: public, flags: "-secret " + secretFile + " -plaintext"},
+		"flags":                     {file: public, flags: "-secret " + secretFile},
 		"a warning":                 {variable: "troupe_store_url", value: "x", complaint: "warning: troupe_store_url: ignored"},
 		"no secret":                 {file: public, complaint: "cluster.listen", code: exitFailed},
 		"a mistake in a section":    {file: "http: {grace: -1s}", complaint: ":1: http.grace", code: exitFailed},

@@ -38,7 +38,7 @@ func runSeed(host, admin, database string) error {
 	if err != nil {
 		return err
 	}
-	s.Cluster.Remote.Secrets, s.Cluster.Remote.Plaintext = []remote.Secret{secret}, true
+	s.Cluster.Remote.Secrets = []remote.Secret{secret}
 	for _, seed := range seedHosts {
 		s.Cluster.Seeds = append(s.Cluster.Seeds, seed+":2551")
 	}

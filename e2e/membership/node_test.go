@@ -50,7 +50,7 @@ func runNode(addr string) error {
 	if err != nil {
 		return err
 	}
-	cfg.Remote.Secrets, cfg.Remote.Plaintext = []remote.Secret{secret}, true
+	cfg.Remote.Secrets = []remote.Secret{secret}
 	cfg.Advertise = os.Getenv(advertiseEnv)
 	if test == inCampaign {
 		cfg.Downing = downing.KeepMajority{StableAfter: stableAfter}

@@ -19,8 +19,8 @@ type trust struct {
 }
 
 func (t *trust) define(flags *flag.FlagSet) {
-	flags.StringVar(&t.secretFile, "secret", "", "file with a secret that all nodes share; beyond this machine it needs -tls or -plaintext")
-	flags.BoolVar(&t.plaintext, "plaintext", false, "with -secret: talk to other machines unencrypted, in a private network")
+	flags.StringVar(&t.secretFile, "secret", "", "file with a secret that all nodes share, to authenticate each other and encrypt their traffic")
+	flags.BoolVar(&t.plaintext, "plaintext", false, "with -secret: don't encrypt between nodes that both have this flag")
 	flags.StringVar(&t.tlsFiles, "tls", "", "encrypt: PEM files of the node's certificate, its key and the trusted authorities, with commas")
 }
 

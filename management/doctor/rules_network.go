@@ -8,11 +8,11 @@ import (
 
 // networkRules check the configuration of the connections between nodes.
 var networkRules = []rule{
-	{"plaintext", true, "set TLS, or listen on the loopback interface", func(f *facts) string {
+	{"plaintext", true, "remove -plaintext or cluster.remote.plaintext, unless a service mesh encrypts the traffic", func(f *facts) string {
 		if !f.remote.Plaintext {
 			return ""
 		}
-		return "other machines can connect, and nothing is encrypted"
+		return "traffic with other nodes that have chosen plaintext isn't encrypted"
 	}},
 	{"loopback", true, "set Advertise to an address that the other machines reach", func(f *facts) string {
 		if !isLoopback(f.self.Addr) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -54,6 +55,13 @@ func newTCPConn(c net.Conn, writeTimeout time.Duration, poll poller) *tcpConn {
 }
 
 func (c *tcpConn) Peer() string { return c.c.RemoteAddr().String() }
+
+// SocketAddrs implements SocketConn.
+func (c *tcpConn) SocketAddrs() (local, remote netip.AddrPort) {
+	own, _ := c.socket.LocalAddr().(*net.TCPAddr)
+	other, _ := c.socket.RemoteAddr().(*net.TCPAddr)
+	return own.AddrPort(), other.AddrPort()
+}
 
 // Start implements Conn. If the connection is already closed, as most are during a flood of
 // connections, it only reports that to h, and doesn't start reading or writing.

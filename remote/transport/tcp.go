@@ -25,8 +25,8 @@ type TCP struct {
 	// processor busy for that long, which slows down machines with few processors. A negative value
 	// disables polling. Poll only has an effect on Linux, and without TLS.
 	Poll time.Duration
-	// TLS encrypts all connections, and authenticates both ends. Default nil: the transport neither
-	// encrypts nor authenticates.
+	// TLS encrypts all connections, and authenticates both ends. Default nil: the transport does
+	// neither, but nodes with a shared secret do both themselves.
 	TLS *TLS
 
 	pollers pollGroup

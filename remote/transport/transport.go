@@ -1,6 +1,9 @@
 package transport
 
-import "crypto/x509"
+import (
+	"crypto/x509"
+	"net/netip"
+)
 
 // Transport carries streams of bytes between addresses.
 //
@@ -74,6 +77,13 @@ type LifelineConn interface {
 	//     wasn't announced, for example by TLS. That is how an operating system closes the sockets
 	//     of a process that has exited.
 	MakeLifeline() (local, remote string)
+}
+
+// SocketConn is implemented by a [Conn] that is a TCP socket of this machine. A node without a secret
+// or TLS needs it to keep other users out, so a Conn that wraps another Conn should pass it on.
+type SocketConn interface {
+	// SocketAddrs returns the addresses of both ends, as the operating system reports them.
+	SocketAddrs() (local, remote netip.AddrPort)
 }
 
 // SecureTransport is implemented by a [Transport] that can encrypt.

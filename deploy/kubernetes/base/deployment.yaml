@@ -57,7 +57,6 @@ spec:
             - -required=$(REQUIRED)
             - -pod=$(POD_NAME)
             - -secret=/etc/artifactstate/cluster-secret
-            - -plaintext
             - -data=postgres://
             - -stop-budget=50s # terminationGracePeriodSeconds, less preStop and a margin of 5 s
             # Replaces a killed node at once (docs/operate/failover.md). This assumes that no proxy

@@ -29,7 +29,7 @@ type Flags struct {
 	// Secret is the path of the file with the cluster's shared secret. TLS is a comma-separated
 	// list of three PEM files: the certificate, its key and the trusted authorities.
 	Secret, TLS string
-	// Plaintext allows unencrypted connections with other machines. It requires Secret.
+	// Plaintext turns off the encryption between nodes that both set it. It requires Secret.
 	Plaintext bool
 	// Quiet limits the log to warnings and errors.
 	Quiet bool
@@ -42,8 +42,8 @@ func (f *Flags) Define(set *flag.FlagSet) {
 	set.StringVar(&f.Advertise, "advertise", f.Advertise, "host:port by which others know this node, if it differs from -listen")
 	set.StringVar(&f.Seeds, "seeds", f.Seeds,
 		"host:port of the nodes to join through, with commas; every node lists the same, and only the first forms a cluster; default: this node")
-	set.StringVar(&f.Secret, "secret", f.Secret, "file with a secret that all nodes share; beyond this machine it needs -tls or -plaintext")
-	set.BoolVar(&f.Plaintext, "plaintext", f.Plaintext, "with -secret: talk to other machines unencrypted, in a private network")
+	set.StringVar(&f.Secret, "secret", f.Secret, "file with a secret that all nodes share, to authenticate each other and encrypt their traffic")
+	set.BoolVar(&f.Plaintext, "plaintext", f.Plaintext, "with -secret: don't encrypt between nodes that both have this flag")
 	set.StringVar(&f.TLS, "tls", f.TLS, "encrypt: PEM files of the node's certificate, its key and the trusted authorities, with commas")
 	set.BoolVar(&f.Quiet, "quiet", f.Quiet, "log warnings and errors only")
 }

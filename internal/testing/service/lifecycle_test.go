@@ -7,8 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -186,17 +184,4 @@ func TestANodeThatWasNeverUpDoesNotDrain(t *testing.T) {
 	require.Eventually(t, func() bool { return n.HTTPAddr() != "" }, patience, time.Millisecond)
 	stop()
 	require.NoError(t, <-ended)
-}
-
-func TestTheSecretVariableAllowsPlaintextOnlyIfNoFlagDecides(t *testing.T) {
-	const secret = "0123456789abcdefghijklmnopqrstuv"
-	t.Setenv("CLUSTER_SECRET", secret)
-	file := filepath.Join(t.TempDir(), "secret")
-	require.NoError(t, os.WriteFile(file, []byte(secret), 0o600))
-	for arg, want := range map[string]bool{"-log=info": true, "-plaintext=false": false, "-secret=" + file: false} {
-		var s troupe.Settings
-		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Args: []string{arg}}), errSeen)
-		require.Len(t, s.Cluster.Remote.Secrets, 1)
-		require.Equal(t, want, s.Cluster.Remote.Plaintext, arg)
-	}
 }

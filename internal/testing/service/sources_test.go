@@ -28,17 +28,17 @@ func fileWith(t *testing.T, text string) string {
 	return path
 }
 
-func TestTheSecretVariableOverridesNoExplicitPlaintext(t *testing.T) {
+func TestTheSecretVariableDoesNotTurnEncryptionOff(t *testing.T) {
 	t.Setenv("CLUSTER_SECRET", "0123456789abcdefghijklmnopqrstuv")
 	plaintext := func(args ...string) bool {
 		var s troupe.Settings
 		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Args: args}), errSeen)
+		require.Len(t, s.Cluster.Remote.Secrets, 1)
 		return s.Cluster.Remote.Plaintext
 	}
-	require.True(t, plaintext())
-	require.False(t, plaintext("-config", fileWith(t, "cluster: {remote: {plaintext: no}}")))
-	t.Setenv("TROUPE_CLUSTER_REMOTE", "{plaintext: off}")
 	require.False(t, plaintext())
+	require.True(t, plaintext("-plaintext"))
+	require.True(t, plaintext("-config", fileWith(t, "cluster: {remote: {plaintext: yes}}")))
 }
 
 func TestTheFileOfTheApplicationsConfigFlagAppliesIfItHasOnlySettings(t *testing.T) {

@@ -85,6 +85,10 @@ type Splitter struct {
 // example by runtime.Goexit in its callback.
 func (f *Splitter) Unread(b []byte) []byte { return b[len(b)-f.left:] }
 
+// IsLast reports whether the frame that Feed is passing to its callback is the end of the input so
+// far.
+func (f *Splitter) IsLast() bool { return f.left == 0 }
+
 // Incomplete returns the ordinal, counted from 1, of the frame that has partly arrived, or 0 if
 // there is none.
 func (f *Splitter) Incomplete() uint64 {

@@ -80,6 +80,8 @@ func goldenGreetings() map[string]goldenFrame {
 		"lifeline": {AppendLifeline(nil, Route{Dialer: "a:9", Acceptor: "b:1"}), "0000000918" + "03613a39" + "03623a31"},
 		"challenge": {AppendChallenge(nil, Challenge{Version: 1, Nonce: goldenNonce}),
 			"0000002204010102030000000000000000000000000000000000000000000000000000000020"},
+		"challenge before TLS": {AppendChallenge(nil, Challenge{Version: 1, Nonce: goldenNonce, Encrypt: true}),
+			"0000002404010102030000000000000000000000000000000000000000000000000000000020" + "0500"},
 		"proof": {AppendProof(nil, (&Session{goldenKeys, NewTranscript([]byte("hello"), []byte("challenge"), []byte("binding"))}).DialerProof()),
 			"00000021058a3d9a3bcb3e50c3a07e28bb75b70c6fb09748055d22f2edb39949e539957a27"},
 		"welcome with its proof": {Seal(AppendWelcome(nil, Welcome{Version: 1, From: goldenPeer}), &Session{goldenKeys, Transcript{1}}),

@@ -54,6 +54,9 @@ func (w Welcome) Capabilities() Capabilities {
 type Challenge struct {
 	Version uint64
 	Nonce   [NonceSize]byte
+	// Encrypt announces that both directions continue with TLS after this frame. It is only set if
+	// the hello has FeatureEncryption.
+	Encrypt bool
 }
 
 // RefusalCode is the reason why a connection is refused. Its values are part of the wire format.
@@ -149,13 +152,15 @@ func AppendChallenge(b []byte, c Challenge) []byte {
 	start := len(b)
 	b = BeginFrame(b, KindChallenge)
 	b = wire.AppendUvarint(b, c.Version)
-	return EndFrame(append(b, c.Nonce[:]...), start)
+	b = append(b, c.Nonce[:]...)
+	return EndFrame(extensions{encrypt: c.Encrypt}.append(b), start)
 }
 
 // ReadChallenge reads the fields of a challenge. newest is the version that the hello offered.
 func ReadChallenge(b []byte, newest uint64) (Challenge, error) {
 	r := wire.NewReader(b)
 	c := Challenge{Version: r.Uvarint(), Nonce: readNonce(r)}
+	c.Encrypt = readExtensions(r.Rest()).encrypt
 	if r.Err() == nil && (c.Version < OldestVersion || c.Version > newest) {
 		r.Fail("version %d was not offered", c.Version)
 	}

@@ -80,6 +80,11 @@ const (
 	// FeatureLifelines means that the node understands a hello that requests a lifeline. Every node
 	// since release 0.6 sets it, and package cluster refuses members that don't.
 	FeatureLifelines Features = 1 << 5
+	// FeatureEncryption means that the dialer can switch to TLS after the challenge. The proofs of the
+	// secret cover the hello, so nobody on the way can remove this bit, or add FeaturePlaintext.
+	FeatureEncryption Features = 1 << 6
+	// FeaturePlaintext means that the dialer has chosen not to encrypt, if the acceptor has too.
+	FeaturePlaintext Features = 1 << 7
 )
 
 // The maximum lengths of a node's address and system name, in bytes.

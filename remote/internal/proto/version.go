@@ -65,19 +65,21 @@ func RefuseVersion(self Identity, theirs release.Protocol) Refusal {
 		own.Remedy("the acceptor", theirs, "the dialer"), describe(theirs), own)}
 }
 
-// The tags of the optional fields that follow the fixed fields of a hello or refusal frame.
+// The tags of the optional fields that follow the fixed fields of a handshake frame.
 const (
 	tagRelease  = 1 // the sender's release of Troupe
 	tagVersions = 2 // range of protocol versions that the refusing node supports
 	tagLifeline = 3 // uid of the incarnation from which a lifeline is requested
 	tagTypes    = 4 // fingerprint of the dialer's types after its setup
+	tagEncrypt  = 5 // the connection switches to TLS after this challenge; it has no value
 )
 
-// extensions are the optional fields of a hello or a refusal.
+// extensions are the optional fields of a hello, a challenge or a refusal.
 type extensions struct {
 	release.Protocol
 	lifeline uint64
 	types    uint64
+	encrypt  bool
 }
 
 // append appends the fields that are set.
@@ -94,11 +96,14 @@ func (p extensions) append(b []byte) []byte {
 	if p.types != 0 {
 		b = wire.AppendBytes(wire.AppendUvarint(b, tagTypes), wire.AppendUint64(nil, p.types))
 	}
+	if p.encrypt {
+		b = wire.AppendBytes(wire.AppendUvarint(b, tagEncrypt), nil)
+	}
 	return b
 }
 
-// readExtensions parses the optional fields of a hello or refusal frame. It skips unknown tags, and
-// stops at the first malformed field.
+// readExtensions parses the optional fields of a handshake frame. It skips unknown tags, and stops
+// at the first malformed field.
 func readExtensions(b []byte) (p extensions) {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		tag, value := r.Uvarint(), r.Bytes()
@@ -112,6 +117,8 @@ func readExtensions(b []byte) (p extensions) {
 			p.lifeline = wire.NewReader(value).Uint64()
 		case tagTypes:
 			p.types = wire.NewReader(value).Uint64()
+		case tagEncrypt:
+			p.encrypt = true
 		case tagVersions:
 			v := wire.NewReader(value)
 			if oldest, newest := v.Uvarint(), v.Uvarint(); v.Err() == nil && newest != 0 {

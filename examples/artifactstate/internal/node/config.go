@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"log/slog"
-	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
@@ -121,9 +120,6 @@ func (c Config) management() management.Config {
 	m := config.Or(management.Config{Listen: c.Dashboard, Token: c.Token}, c.Settings.Management)
 	if m.Token == "" {
 		m = management.Config{Accepted: m.Accepted}
-	}
-	if c.Remote.Plaintext { // the operator has declared the network private
-		m.Accepted = append(slices.Clone(m.Accepted), "plaintext")
 	}
 	m.Listen = cmp.Or(m.Listen, troupe.None)
 	return m
