@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -116,6 +114,7 @@ func (e *end) Start(h transport.Handler) {
 		return
 	}
 	e.h = h
+	e.p.noteHandler(h)
 	e.scheduleData()
 	e.Flush()
 }
@@ -224,7 +223,7 @@ func (e *end) arm() {
 	e.armed = true
 	w := e.c.n.w
 	head := e.queue[0]
-	w.after(time.Duration(head.at-w.now), kindDeliver, e.name, xxhash.Sum64(head.b), e.arrive)
+	w.after(time.Duration(head.at-w.now), kindDeliver, e.name, e.digest(head.b), e.arrive)
 }
 
 // arrive delivers the first segment in e.queue to the other end. If the link is blocked, it stalls
@@ -394,6 +393,7 @@ func (e *end) tell(err error) {
 		if err != nil {
 			err = fmt.Errorf("%s: %w", e.Peer(), err)
 		}
+		e.p.forgetHandler(h)
 		h.Closed(err)
 	})
 }

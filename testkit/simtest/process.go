@@ -51,6 +51,8 @@ type process struct {
 	woke      time.Duration // virtual time at which the last pause ended; 0 if none
 	held      []*event      // events that became due during a pause
 	suspended map[uint64]*strand
+	// encrypting holds the handlers of the open connections, if the process has a shared secret.
+	encrypting []encryptingHandler
 	// thens holds the pending Effect.Then callback of each persistence id. It is filled only when a
 	// failure is rerun for its report.
 	thens map[string]*then
@@ -140,6 +142,7 @@ func (p *process) kill() {
 		p.w.unwind(p.suspended[id])
 	}
 	p.suspended = nil
+	p.abandonHandlers()
 	if p.node.proc == p {
 		p.node.proc = nil
 	}
