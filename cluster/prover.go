@@ -95,7 +95,7 @@ func (p *prover) revoke(ctx *actor.Context, r proof.Refuted) {
 		return
 	}
 	ctx.Log().Warn().Stringer("node", r.Node).
-		Msg("a member seemed to have exited, but still answers: if a transparent proxy is between the nodes, turn ProofOfDeath off")
+		Msg("a member seemed to have exited, but still answers: something between the nodes imitates an exit, so turn ProofOfDeath off (-proof-of-death=false)")
 	// A lifeline that has reported a death never dials again, so remove it and add a new one.
 	closed := lifeline.Peer{Addr: r.Node.Addr, UID: r.Node.UID}
 	p.lifelines.Keep(slices.DeleteFunc(slices.Clone(p.kept), func(peer lifeline.Peer) bool { return peer == closed }))

@@ -43,7 +43,7 @@ func newLifelineConn(n *node, to lifeline.Peer, secret Secret, report func(*life
 
 // dial starts to connect. The caller has already counted the connection in node.alive.
 func (c *lifelineConn) dial() {
-	cancel := c.node.transport.Dial(c.to.Addr, c.dialed)
+	cancel := transport.DialLifeline(c.node.transport, c.to.Addr, c.dialed)
 	c.mu.Lock()
 	c.cancel = cancel
 	dropped := c.dropped
@@ -124,9 +124,13 @@ func (c *lifelineConn) frame(b []byte) error {
 	if c.established || kind != proto.KindLifeline {
 		return errNoMore // any further frame means that the peer is closing the lifeline
 	}
-	theirs, err := proto.ReadLifeline(body)
+	theirs, checked, err := proto.ReadLifeline(body)
 	if err != nil {
 		return err
+	}
+	if !checked { // the peer would report matching addresses even through a transparent proxy
+		c.report(c, assoc.LifelineDeclined{})
+		return errNoMore
 	}
 	c.established = true
 	c.report(c, assoc.LifelineOpened{Own: c.route, Theirs: theirs})

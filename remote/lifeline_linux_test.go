@@ -232,7 +232,7 @@ func TestEndOfAProxyIsNoProof(t *testing.T) {
 		failed.next()
 		report := keeperOf(m.node).Reports()[0]
 		require.Equal(t, lifeline.Indirect, report.State)
-		require.Contains(t, report.Detail, m.peer.Addr)
+		require.Contains(t, report.Detail, "a proxy is between the nodes")
 		require.Empty(t, m.ended.ch)
 	})
 }

@@ -70,16 +70,6 @@ func TestAnObstacleToProofOfDeathIsAWarningUntilItEnds(t *testing.T) {
 	})
 }
 
-func TestASystemWithoutLifelinesIsOnlyReportedBetweenMachines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cl, lifelines := startWithLifelines(t, true)
-		for addr, findings := range map[string]int{"127.0.0.1:2552": 0, "localhost:2552": 0, "b:1": 1} {
-			lifelines.reports.Store(&[]lifeline.Report{{Peer: lifeline.Peer{Addr: addr}, State: lifeline.Indirect, Detail: lifeline.UnsupportedHere}})
-			require.Len(t, findingsOnProof(cl), findings, addr)
-		}
-	})
-}
-
 func TestLifelinesDontMatterWithoutProofOfDeath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cl, _ := startWithLifelines(t, false)

@@ -39,10 +39,10 @@ var networkRules = []rule{
 		}
 		return ""
 	}},
-	{"proof-indirect", false, "let the nodes run on Linux and reach each other directly, or accept the slower failover", func(f *facts) string {
+	{"proof-indirect", false, "let the nodes run on Linux and reach each other directly, or accept the slower failover with -proof-of-death=false", func(f *facts) string {
 		return listed("a proxy, address translation or the operating system prevents proof of death for these members", f.peersWithLifeline(lifeline.Indirect))
 	}},
-	{"proof-declined", false, "set ProofOfDeath on all nodes, and update those whose release lacks the setting", func(f *facts) string {
+	{"proof-declined", false, "turn ProofOfDeath on for all nodes or for none, and finish an update from release 0.10", func(f *facts) string {
 		return listed("these members decline lifelines, so there can be no proof of their death", f.peersWithLifeline(lifeline.Declined))
 	}},
 }
@@ -53,8 +53,6 @@ func (f *facts) peersWithLifeline(state lifeline.State) (peers []string) {
 	for _, r := range f.lifelines {
 		switch {
 		case r.State != state:
-		case r.Detail == lifeline.UnsupportedHere && isLoopback(r.Addr):
-			// This is a cluster on a developer's Mac or Windows machine, with nothing to correct.
 		case r.Detail == "":
 			peers = append(peers, r.Addr)
 		default:

@@ -144,7 +144,9 @@ func (c *tcpConn) MakeLifeline() (local, remote string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lifeline = true
-	if !closeProvesExit(runtime.GOOS) {
+	// The peer can't examine this end's socket, so this end must withhold the addresses that would
+	// make the lifeline count.
+	if !isMarked(c.socket) {
 		return "", ""
 	}
 	if s, ok := c.socket.(*net.TCPConn); ok {
@@ -153,22 +155,6 @@ func (c *tcpConn) MakeLifeline() (local, remote string) {
 		}
 	}
 	return c.socket.LocalAddr().String(), c.socket.RemoteAddr().String()
-}
-
-// closeProvesExit reports whether an orderly close (FIN) of a lifeline by the operating system goos
-// proves that the process has exited. A peer doesn't know this node's system, so the node itself
-// must withhold the addresses that would make the lifeline count.
-func closeProvesExit(goos string) bool {
-	switch goos {
-	case "darwin", "ios":
-		// The kernel also sends a FIN when it revokes a socket of a running process, for example
-		// because a content filter drops the connection. SO_LINGER doesn't prevent that.
-		return false
-	case "windows":
-		// Windows resets the connections of an exited process, so a FIN must have another cause.
-		return false
-	}
-	return true
 }
 
 var errCloseNotify = errors.New("the other end has announced the end of TLS")

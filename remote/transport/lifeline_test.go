@@ -23,7 +23,7 @@ func (idle) Outgoing() [][]byte { return nil }
 func (h idle) Closed(err error) { h <- err }
 
 func TestOnlyABareEndOfALifelineIsEOF(t *testing.T) {
-	if !closeProvesExit(runtime.GOOS) {
+	if runtime.GOOS != "linux" {
 		t.Skip("this system has no lifelines")
 	}
 	ca := testca.New("127.0.0.1")
@@ -61,16 +61,13 @@ func TestOnlyABareEndOfALifelineIsEOF(t *testing.T) {
 	}
 }
 
-func TestMacOSAndWindowsOfferNoLifelines(t *testing.T) {
-	for goos, want := range map[string]bool{"linux": true, "darwin": false, "windows": false} {
-		require.Equal(t, want, closeProvesExit(goos), goos)
-	}
+func TestOnlyLinuxOffersLifelines(t *testing.T) {
 	dialed, accepted := connectUnstarted(t, &TCP{})
 	defer dialed.Close()
 	defer accepted.Close()
 	for _, end := range []LifelineConn{dialed.(LifelineConn), accepted} {
 		local, remote := end.MakeLifeline()
-		require.Equal(t, closeProvesExit(runtime.GOOS), local+remote != "")
+		require.Equal(t, runtime.GOOS == "linux", local+remote != "")
 	}
 }
 
@@ -80,7 +77,7 @@ func connectUnstarted(t *testing.T, tcp *TCP) (dialed Conn, accepted *tcpConn) {
 	require.NoError(t, err)
 	defer func() { _ = l.Close() }()
 	done := make(chan error)
-	tcp.Dial(l.Addr().String(), func(c Conn, err error) {
+	DialLifeline(tcp, l.Addr().String(), func(c Conn, err error) {
 		dialed = c
 		done <- err
 	})

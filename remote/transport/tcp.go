@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -119,13 +120,18 @@ func (l *tcpListener) Close() {
 // Dial connects to addr in the background, performs the TLS handshake if TLS is set, and passes the
 // result to done. If done is nil, Dial does nothing.
 func (t *TCP) Dial(addr string, done func(Conn, error)) (cancel func()) {
+	return t.dial(addr, nil, done)
+}
+
+// dial implements Dial. If control isn't nil, it is applied to the socket before that connects.
+func (t *TCP) dial(addr string, control func(_, _ string, raw syscall.RawConn) error, done func(Conn, error)) (cancel func()) {
 	if done == nil {
 		return func() {}
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()
-		d := net.Dialer{Timeout: t.dialTimeout(), KeepAliveConfig: t.keepAlive()}
+		d := net.Dialer{Timeout: t.dialTimeout(), KeepAliveConfig: t.keepAlive(), Control: control}
 		c, err := d.DialContext(ctx, "tcp", addr)
 		if err != nil {
 			done(nil, err)

@@ -68,7 +68,8 @@ type YieldingConn interface {
 // LifelineConn only if it never closes the stream by other means.
 type LifelineConn interface {
 	// MakeLifeline turns the connection into a lifeline, and returns the "host:port" of both ends,
-	// as this end sees them. It returns empty strings if the connection can't be a lifeline.
+	// as this end sees them. It returns empty strings if the connection can't be a lifeline, which
+	// includes the case that it may pass through a proxy that preserves addresses and ports.
 	// Otherwise, two rules hold from then on:
 	//
 	//   - Whenever a running process closes the connection, for any reason, the other end sees a

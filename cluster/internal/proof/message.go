@@ -15,9 +15,11 @@ type Notice struct {
 	// monitors have reported Subject, and the sender is downing it.
 	Proven bool
 	// Serial counts the sender's lifelines to Subject that have closed, which distinguishes a new
-	// notice from a repeated one. It is 0 if Proven is set, and in the notices of release 0.6, which
-	// never opens a second lifeline.
+	// notice from a repeated one. It is 0 if Proven is set.
 	Serial uint64
+	// Unchecked is true for a notice of release 0.10, whose lifelines also close when a transparent
+	// proxy exits. Such a notice is ignored.
+	Unchecked bool
 }
 
 // Register registers the message with reg, under its name on the wire.
@@ -30,10 +32,8 @@ func (m Notice) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = nodewire.Append(b, m.From)
 	b = nodewire.Append(b, m.Subject)
 	b = wire.AppendBool(b, m.Proven)
-	if m.Serial > 0 {
-		b = wire.AppendUvarint(b, m.Serial)
-	}
-	return b, nil
+	b = wire.AppendUvarint(b, m.Serial)
+	return wire.AppendBool(b, !m.Unchecked), nil
 }
 
 // DecodeWire reads the wire form.
@@ -43,5 +43,6 @@ func (m *Notice) DecodeWire(_ codec.Scope, b []byte) error {
 	if r.Len() > 0 {
 		m.Serial = r.Uvarint()
 	}
+	m.Unchecked = r.Len() == 0 || !r.Bool()
 	return r.Err()
 }

@@ -171,10 +171,25 @@ func TestOnlyAnAnswerAfterTheLastNoticeRevokesAProof(t *testing.T) {
 func TestANoticeKeepsItsWireFormat(t *testing.T) {
 	numbered, err := Notice{From: node('a'), Subject: node('b'), Serial: 3}.AppendWire(codec.Scope{}, nil)
 	require.NoError(t, err)
-	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"0003", hex.EncodeToString(numbered))
+	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"000301", hex.EncodeToString(numbered))
 	encoded, err := Notice{From: node('a'), Subject: node('b'), Proven: true}.AppendWire(codec.Scope{}, nil)
 	require.NoError(t, err)
-	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"01", hex.EncodeToString(encoded))
+	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"010001", hex.EncodeToString(encoded))
+}
+
+// Release 0.10 takes the exit of a transparent proxy for the exit of a member.
+func TestTheNoticesOfRelease010AreIgnored(t *testing.T) {
+	const fromBAboutC = "0c03623a310000000000000062" + "0c03633a310000000000000063"
+	for ending, want := range map[string]string{"0001": "", "01": "", "000101": "c", "010001": "c"} {
+		encoded, err := hex.DecodeString(fromBAboutC + ending)
+		require.NoError(t, err)
+		var m Notice
+		require.NoError(t, m.DecodeWire(codec.Scope{}, encoded))
+		n := newBench(9, "a b c")
+		n.notices("ac")
+		n.step(0, m)
+		require.Equal(t, want, n.proven, ending)
+	}
 }
 
 func FuzzNotice(f *testing.F) {

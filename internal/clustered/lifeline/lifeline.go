@@ -30,8 +30,8 @@ type State uint8
 const (
 	// Connecting means that no lifeline is established.
 	Connecting State = iota
-	// Direct means that both ends of the lifeline see the same addresses and ports, so it can
-	// provide proof of death.
+	// Direct means that both ends of the lifeline see the same addresses and ports, and that the
+	// transport has found no proxy, so it can provide proof of death.
 	Direct
 	// Indirect means that there is a proxy or address translation between the nodes, or that the
 	// transport or the operating system of either node doesn't support lifelines. Such a lifeline
@@ -45,12 +45,9 @@ const (
 type Report struct {
 	Peer
 	State State
-	// Detail lists the addresses that the two ends of an [Indirect] lifeline see differently.
+	// Detail explains why a lifeline is [Indirect].
 	Detail string
 }
-
-// UnsupportedHere is the [Report.Detail] of a node that can't use any connection as a lifeline.
-const UnsupportedHere = "this node runs on macOS or Windows, or its transport doesn't report the addresses of its connections"
 
 // Ended is published on the system's event stream when a [Direct] lifeline has closed without
 // notice, which proves that the peer's process has exited.

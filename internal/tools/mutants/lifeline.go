@@ -34,6 +34,16 @@ var lifeline = area{
 		new:    `case own.Dialer != theirs.Dialer:`,
 		breaks: "a proxy that preserves the dialer's address and port goes unnoticed",
 	}, {
+		name: "ignores-the-mark", file: "remote/transport/conn.go",
+		old:    `if !isMarked(c.socket) {`,
+		new:    `if false {`,
+		breaks: "when a proxy that preserves addresses and ports exits, a running process is declared dead",
+	}, {
+		name: "trusts-an-unchecked-route", file: "remote/lifeline_conn.go",
+		old:    `if !checked {`,
+		new:    `if !checked && false {`,
+		breaks: "a node of release 0.10 is declared dead when a transparent proxy in front of it exits",
+	}, {
 		name: "dials-older-releases", file: lifelineCore,
 		old:    `case Supported:`,
 		new:    `case Supported, SupportUnknown:`,

@@ -64,7 +64,8 @@ type (
 	// LifelineOpened reports that the intended incarnation has accepted the lifeline. Own and
 	// Theirs are the connection's addresses as seen by this node and by the peer.
 	LifelineOpened struct{ Own, Theirs proto.Route }
-	// LifelineDeclined reports that the incarnation has refused the lifeline.
+	// LifelineDeclined reports that the incarnation has refused the lifeline, or runs a release
+	// that can't detect a transparent proxy.
 	LifelineDeclined struct{}
 	// LifelineVoid reports that the connection can no longer provide proof of death. The peer has
 	// announced that it will close the connection, or has sent invalid input, or the credentials
@@ -178,9 +179,9 @@ func (l *Lifeline) retry(now time.Time) LifelineEffect {
 func whyIndirect(own, theirs proto.Route) string {
 	switch {
 	case own.Dialer == "" || own.Acceptor == "":
-		return lifeline.UnsupportedHere
+		return "this node doesn't run on Linux, or its transport has no lifelines, or the network limits TCP segments to about 1,000 bytes"
 	case theirs.Dialer == "" || theirs.Acceptor == "":
-		return "that node runs on macOS or Windows, or its transport doesn't report the addresses of its connections"
+		return "a proxy is between the nodes, or that node doesn't run on Linux, or its transport has no lifelines"
 	case own != theirs:
 		return fmt.Sprintf("this node sees a connection from %s to %s, and that node from %s to %s", own.Dialer, own.Acceptor, theirs.Dialer, theirs.Acceptor)
 	}

@@ -77,7 +77,7 @@ func goldenGreetings() map[string]goldenFrame {
 			"545250310000005b010101020473686f700d31302e302e302e323a323535311112131415161718000000000000000000802003623a312001020300000000000000000000000000000000000000000000000000000000200000" + "03080102030405060708"},
 		"hello after a setup": {AppendHello(nil, Hello{Version: 1, Oldest: 1, Lane: LaneProbe, From: goldenPeer, To: "b:1", Features: FeatureLifelines, Nonce: goldenNonce, Types: 0x0102030405060708}),
 			"545250310000005b010101020473686f700d31302e302e302e323a323535311112131415161718000000000000000000802003623a312001020300000000000000000000000000000000000000000000000000000000200000" + "04080102030405060708"},
-		"lifeline": {AppendLifeline(nil, Route{Dialer: "a:9", Acceptor: "b:1"}), "0000000918" + "03613a39" + "03623a31"},
+		"lifeline": {AppendLifeline(nil, Route{Dialer: "a:9", Acceptor: "b:1"}), "0000000a18" + "03613a39" + "03623a31" + "01"},
 		"challenge": {AppendChallenge(nil, Challenge{Version: 1, Nonce: goldenNonce}),
 			"0000002204010102030000000000000000000000000000000000000000000000000000000020"},
 		"challenge before TLS": {AppendChallenge(nil, Challenge{Version: 1, Nonce: goldenNonce, Encrypt: true}),

@@ -6,21 +6,25 @@ import "github.com/troupe-go/troupe/internal/wire"
 // empty if the transport doesn't report them.
 type Route struct{ Dialer, Acceptor string }
 
-// AppendLifeline appends the frame with which an acceptor establishes a lifeline.
+// AppendLifeline appends the frame with which an acceptor establishes a lifeline. The frame's last
+// byte states that r is empty if the acceptor has found a transparent proxy.
 func AppendLifeline(b []byte, r Route) []byte {
 	start := len(b)
 	b = BeginFrame(b, KindLifeline)
 	b = wire.AppendString(b, r.Dialer)
-	return EndFrame(wire.AppendString(b, r.Acceptor), start)
+	b = wire.AppendString(b, r.Acceptor)
+	return EndFrame(wire.AppendBool(b, true), start)
 }
 
 // ReadLifeline parses the body of a frame written by [AppendLifeline]. It skips fields that a newer
-// version has added.
-func ReadLifeline(b []byte) (Route, error) {
+// version has added. checked is false for the frame of release 0.10, which doesn't look for
+// transparent proxies.
+func ReadLifeline(b []byte) (route Route, checked bool, err error) {
 	r := wire.NewReader(b)
-	route := Route{Dialer: r.String(), Acceptor: r.String()}
+	route = Route{Dialer: r.String(), Acceptor: r.String()}
+	checked = r.Len() > 0 && r.Bool()
 	if !IsPlain(route.Dialer, AddrMax) || !IsPlain(route.Acceptor, AddrMax) {
 		r.Fail("the addresses of a lifeline are too long, or not visible ASCII")
 	}
-	return route, r.Err()
+	return route, checked, r.Err()
 }
