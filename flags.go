@@ -115,7 +115,7 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 		c.Remote.Plaintext, err = setting.ParseBool(v)
 		return err
 	})
-	flags.BoolFunc("proof-of-death", "fail over at once when a node's process exits; safe only if no proxy between nodes preserves both addresses and ports", s.setProofOfDeath)
+	flags.BoolFunc("proof-of-death", "fail over at once when a node's process exits; turn it off with -proof-of-death=false (default true on Linux)", s.setProofOfDeath)
 }
 
 // mayHavePassword matches a URL with credentials or query parameters, and a key=value connection

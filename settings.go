@@ -26,6 +26,9 @@ type Settings struct {
 	// addresses behave differently from their documentation in the underlying packages:
 	// Cluster.Listen defaults to "127.0.0.1:2551", and Management.Listen may be [None].
 	//
+	// On Linux, Cluster.ProofOfDeath is turned on before the other sources are read, so false in
+	// Options.Settings has no effect. To turn it off from code, set it to false in Options.Configure.
+	//
 	// If Cluster.Discovery is the database, Cluster.Listen defaults to port 2551 of all interfaces,
 	// and Cluster.Advertise to the address from which the node reaches the database. That default of
 	// Listen is chosen before Options.Configure runs, so set Discovery in one of the other sources.

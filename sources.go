@@ -8,6 +8,7 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 
@@ -83,6 +84,11 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 		into = new(Settings)
 	}
 	s := into.nodeSettings()
+	// This default comes before the other sources, unlike those of complete, because they turn the
+	// setting off by writing its zero value.
+	if runtime.GOOS == "linux" && config.AllowsProofOfDeath(s.Config) {
+		s.Cluster.ProofOfDeath = true
+	}
 	if o.Loaded {
 		err = s.complete(o)
 		return invocation{settings: s.clone()}, err

@@ -29,7 +29,14 @@ type Config struct {
 	// zeroed lists, for each entity type, the fields that its section explicitly sets to zero.
 	// These fields don't inherit from Sharding.
 	zeroed map[string][]string
+	// proofOfDeathOff is set if the file or a variable has set Cluster.ProofOfDeath to false, which
+	// the field alone can't distinguish from its zero value.
+	proofOfDeathOff bool
 }
+
+// AllowsProofOfDeath reports whether a program may turn c.Cluster.ProofOfDeath on by default. It
+// returns false if [Load] has read the value false for that field from the file or a variable.
+func AllowsProofOfDeath(c Config) bool { return !c.proofOfDeathOff }
 
 //go:embed reference.yaml
 var allKeys string

@@ -52,6 +52,9 @@ type leaf struct {
 	name  string // Go name of the field, such as "Seeds"
 }
 
+// isSet reports whether the source gives the field a value, as opposed to leaving its key empty.
+func (l leaf) isSet() bool { return l.from.sets(l.field.Type()) }
+
 func (d *decoder) fail(v *value, format string, args ...any) {
 	d.errs = append(d.errs, problem{v, fmt.Sprintf(format, args...)})
 }

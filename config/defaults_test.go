@@ -47,6 +47,7 @@ var derived = []string{
 var conditional = map[string]string{
 	"actor.Backoff.Max":                   "a chosen backoff also applies after a panic in an ask",
 	"actor.Backoff.Min":                   "a chosen backoff also applies after a panic in an ask",
+	"cluster.Config.ProofOfDeath":         "package troupe turns it on unless it is set",
 	"cluster.Lease.TTL":                   "the store may have a TTL of its own",
 	"cluster/membership.Config.ListenFor": "a node on a free port doesn't listen",
 	"remote.Config.BackpressureTimeout":   "it overrides Patience",

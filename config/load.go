@@ -84,8 +84,18 @@ func (l Loader) complete(d *decoder) error {
 		return nil
 	}
 	return l.Complete(func(key string) bool {
-		return slices.ContainsFunc(d.leaves, func(l leaf) bool { return l.path == key && l.from.sets(l.field.Type()) })
+		return slices.ContainsFunc(d.leaves, func(l leaf) bool { return l.path == key && l.isSet() })
 	})
+}
+
+// noteProofOfDeath records for [AllowsProofOfDeath] whether the sources have turned the setting off.
+func (d *decoder) noteProofOfDeath() {
+	c := d.config()
+	for _, l := range d.leaves {
+		if l.field.Addr().Interface() == &c.Cluster.ProofOfDeath && l.isSet() {
+			c.proofOfDeathOff = !c.Cluster.ProofOfDeath
+		}
+	}
 }
 
 // reportEmpty calls report as [Loader].Empty describes. Variables come last, as they do in the order
@@ -129,6 +139,7 @@ func (l Loader) decode(file string, into any) (*decoder, error) {
 		d.override(all)
 	}
 	d.decode(d.into, d.root, all, "")
+	d.noteProofOfDeath()
 	for _, warning := range d.warnings {
 		if l.Warn != nil {
 			l.Warn(warning)

@@ -83,6 +83,9 @@ func (r *reference) rows(out *strings.Builder, t reflect.Type, section, path str
 		if value != "" {
 			value = "`" + value + "`"
 		}
+		if b.field.name == "cluster.Config.ProofOfDeath" { // its default comes from package troupe
+			value = "`true` for a service on Linux"
+		}
 		if conditional[b.field.name] != "" {
 			value = "unset: " + value
 		}

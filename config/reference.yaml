@@ -411,12 +411,11 @@ cluster:
     ttl:
   # proofOfDeath lets the cluster replace a member as soon as its process has exited, without
   # waiting for the failure detector, StableAfter and the removal margin. The proof is that the
-  # operating system has closed an idle connection whose two ends see the same addresses and ports.
-  # Don't set proofOfDeath if a proxy between the nodes preserves both addresses and ports, because
-  # the proxy's exit would be mistaken for the node's. The setting takes effect among the nodes that
-  # have it, so it can be changed node by node. Nodes on macOS and Windows neither give nor witness
-  # a proof, so their failover takes the normal time. Default false.
-  proofOfDeath: false
+  # operating system has closed an idle connection, on which the nodes have found neither a proxy
+  # nor address translation. Only nodes on Linux give or witness a proof. The setting takes effect
+  # among the nodes that have it, so it can be changed node by node. Default: true on Linux for a
+  # service of package troupe and for a lighthouse, and false otherwise.
+  proofOfDeath:
   # crashLoopDelay keeps one item of work, such as a durable message or a saga's step, from crashing
   # one host after another. If a host crashes while it retries an item after an earlier crash, the
   # next attempt is delayed by 1 to 1.5 times this value. The delay doubles with each further crash,

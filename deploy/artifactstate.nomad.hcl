@@ -72,10 +72,6 @@ job "artifactstate" {
           "-data=postgres://",
           "-drain=5s",
           "-stop-budget=55s", # kill_timeout, less a margin of 5 s
-          # Replaces a killed node at once (docs/operate/failover.md). This assumes that no proxy
-          # between the nodes preserves both addresses and ports, because its exit would look like
-          # a node's exit. Remove the setting if you have such a proxy.
-          "-proof-of-death",
         ]
       }
 

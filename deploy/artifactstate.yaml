@@ -8,10 +8,6 @@ cluster:
   # Endpoints come and go, so only nodes with entities decide who survives a partition.
   downing:
     keepMajority: {role: entity}
-  # Replaces a killed node at once (docs/operate/failover.md). This assumes that no proxy
-  # between the nodes preserves both addresses and ports, because its exit would look like
-  # a node's exit. Remove the setting if you have such a proxy.
-  proofOfDeath: true
   remote:
     secrets: [{file: /etc/artifactstate/cluster-secret}]
 management:

@@ -12,10 +12,6 @@ x-node: &node
     - -secret=/run/secrets/cluster-secret
     - -stop-budget=55s # stop_grace_period, less a margin of 5 s
     - -dashboard=:8558 # with the metrics
-    # Replaces a killed node at once (docs/operate/failover.md). This assumes that no proxy
-    # between the nodes preserves both addresses and ports, because its exit would look like
-    # a node's exit. Remove the setting if you have such a proxy.
-    - -proof-of-death
   secrets: [cluster-secret]
   environment:
     GOMEMLIMIT: 576MiB

@@ -43,7 +43,7 @@ func (o *options) gapCases() []gapCase {
 	return []gapCase{
 		{"GP", "Pekko, split-brain resolver with its defaults", func(dir string) (program, error) { return buildPekko(o.java, dir, "256m") }},
 		{"GT", "Troupe, defaults", troupeWith()},
-		{"GD", "Troupe, ProofOfDeath", troupeWith("TROUPE_CLUSTER_PROOF_OF_DEATH=true")},
+		{"GS", "Troupe, without proof of death", troupeWith("TROUPE_CLUSTER_PROOF_OF_DEATH=false")},
 	}
 }
 

@@ -79,7 +79,7 @@ func main() {
 	flag.BoolVar(&o.savina, "savina", false, "run only the workloads of the Savina suite")
 	flag.DurationVar(&o.warm, "warm", 10*time.Second, "how long Pekko runs a Savina workload before its first sample; three times as long for fibonacci and cobweb")
 	flag.IntVar(&o.samples, "samples", 3, "samples of every workload and contender in each run")
-	flag.IntVar(&o.kills, "kills", 0, "measure the gap after this many kills of a host, instead of the workloads; -only takes GP, GT and GD")
+	flag.IntVar(&o.kills, "kills", 0, "measure the gap after this many kills of a host, instead of the workloads; -only takes GP, GT and GS")
 	flag.Float64Var(&o.compilers, "compilers", 5, "repeat a sample in which Java's compilers took more than this percentage of the processor time")
 	os.Exit(o.Main("peers", o.do))
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"runtime"
 	"time"
 
 	"github.com/troupe-go/troupe/cluster"
@@ -64,6 +65,8 @@ func lighthouse(c *call, _ []string) error {
 func (c *call) lighthouse() (cluster.Runner, error) {
 	var s config.Config
 	s.Cluster.Listen, s.Cluster.Roles = "127.0.0.1:2551", []string{"lighthouse"}
+	// A lighthouse monitors other members, so without the setting it would prevent their proof.
+	s.Cluster.ProofOfDeath = runtime.GOOS == "linux"
 	if err := (config.Loader{Warn: c.warn}).Load(c.nodeOptions.config, &s); err != nil {
 		return cluster.Runner{}, problems{err}
 	}

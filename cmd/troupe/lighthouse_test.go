@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	goruntime "runtime"
 	"testing"
 	"time"
 
@@ -97,5 +98,15 @@ func TestALighthouseThatCantStartExplainsWhy(t *testing.T) {
 		got := enter(handlers{}, line)
 		require.Contains(t, got, want)
 		require.Contains(t, got, "exit status 1\n")
+	}
+}
+
+// All monitors of a member must report its death, and a lighthouse is one of them.
+func TestALighthouseHasProofOfDeathLikeAService(t *testing.T) {
+	for variable, want := range map[string]bool{"": goruntime.GOOS == "linux", "false": false} {
+		t.Setenv("TROUPE_CLUSTER_PROOF_OF_DEATH", variable)
+		runner, err := new(call).lighthouse()
+		require.NoError(t, err)
+		require.Equal(t, want, runner.Cluster.ProofOfDeath)
 	}
 }

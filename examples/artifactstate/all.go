@@ -123,8 +123,11 @@ func nodesOf(o options, data string) []launch.Node {
 		if i == 3 && o.dashboard != "" {
 			args = append(args, "-dashboard", o.dashboard)
 		}
+		if o.proofOfDeath != nil {
+			args = append(args, fmt.Sprint("-proof-of-death=", *o.proofOfDeath))
+		}
 		n.Args = append([]string{"-node", n.Role, "-name", n.Name, "-listen", listen, "-seeds", strings.Join(o.seeds, ","), "-log", o.level,
-			"-supervised", fmt.Sprintf("-proof-of-death=%t", o.usesProofOfDeath())}, append(args, o.trust.args()...)...)
+			"-supervised"}, append(args, o.trust.args()...)...)
 		nodes = append(nodes, n)
 	}
 	return nodes

@@ -72,7 +72,7 @@ func (o options) config() node.Config {
 	}
 	c.Settings = o.settings.Config
 	c.Settings.System.StopBudget = cmp.Or(o.stopBudget, c.Settings.System.StopBudget)
-	c.Settings.Cluster.ProofOfDeath = o.usesProofOfDeath()
+	c.ProofOfDeath = o.proofOfDeath
 	if len(o.http) > 0 {
 		c.HTTP = o.http[0]
 	}

@@ -119,8 +119,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	flags.DurationVar(&o.askTimeout, "ask-timeout", 3*time.Second, "how long an endpoint waits for an entity before it answers 503")
 	flags.DurationVar(&o.drain, "drain", time.Second, "how long a leaving endpoint keeps answering after it has reported that it isn't ready")
 	flags.DurationVar(&o.stopBudget, "stop-budget", 0, "time that a single node has for a stop; keep it below the grace period of its process")
-	flags.BoolFunc("proof-of-death", "replace a killed node at once; only if no proxy between nodes preserves both addresses and ports\n"+
-		"(default true for all five, which share a machine; false for a single node)", o.setProofOfDeath)
+	flags.BoolFunc("proof-of-death", "replace a killed node at once (default true on Linux)", o.setProofOfDeath)
 	flags.StringVar(&o.dashboard, "dashboard", "",
 		"address to serve the dashboard on, host:port, or none; a single node takes the token from $"+tokenVariable+"\n"+
 			"(default "+defaultBoard+" on the first endpoint of all five; for a single node none)")
@@ -162,15 +161,6 @@ func (o *options) setProofOfDeath(text string) error {
 	on, err := strconv.ParseBool(text)
 	o.proofOfDeath = &on
 	return err
-}
-
-// usesProofOfDeath reports whether the nodes accept proof of death. It is on by default under the
-// launcher, whose nodes connect to each other without a proxy.
-func (o options) usesProofOfDeath() bool {
-	if o.proofOfDeath != nil {
-		return *o.proofOfDeath
-	}
-	return o.role == "" || o.settings.Cluster.ProofOfDeath
 }
 
 // validate checks the durations, and the flags that depend on the role.

@@ -2,8 +2,6 @@ package main
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -38,26 +36,18 @@ func TestFlagsAndDefaultsDetermineListenHTTPAndSeedAddresses(t *testing.T) {
 	}
 }
 
-func TestOnlyTheLauncherTurnsOnProofOfDeathUnasked(t *testing.T) {
+func TestTheLauncherPassesOnTheFlagForProofOfDeath(t *testing.T) {
 	parse := func(args ...string) options {
 		o, err := parseOptions(args, &bytes.Buffer{})
 		require.NoError(t, err)
 		return o
 	}
-	isOn := func(args ...string) bool { return parse(args...).config().Settings.Cluster.ProofOfDeath }
 	for _, n := range nodesOf(parse(), defaultData) {
-		require.True(t, isOn(n.Args...), n.Name)
+		require.Nil(t, parse(n.Args...).config().ProofOfDeath, n.Name)
 	}
 	for _, n := range nodesOf(parse("-proof-of-death=false"), defaultData) {
-		require.False(t, isOn(n.Args...), n.Name)
+		require.Equal(t, new(false), parse(n.Args...).config().ProofOfDeath, n.Name)
 	}
-	require.False(t, isOn("-node", "entity"))
-	require.True(t, isOn("-node", "entity", "-proof-of-death"))
-
-	file := filepath.Join(t.TempDir(), "node.yaml")
-	require.NoError(t, os.WriteFile(file, []byte("cluster: {proofOfDeath: true}"), 0o600))
-	require.True(t, isOn("-node", "entity", "-config", file))
-	require.False(t, isOn("-node", "entity", "-config", file, "-proof-of-death=false"))
 }
 
 func TestWrongOptionsSayWhat(t *testing.T) {

@@ -63,7 +63,7 @@ func newDemo(host string, firstPort int) (*demo, error) {
 		d.management = append(d.management, addr(8+i))
 		d.nodes = append(d.nodes, launch.Node{Name: fmt.Sprint(role, "-", 1+i%2), Listen: listen, Args: []string{
 			"-roles", role, "-listen", listen, "-seeds", strings.Join(seeds, ","), "-management", d.management[i],
-			"-players", d.gateways[i%2], "-proof-of-death", "-log", "error",
+			"-players", d.gateways[i%2], "-log", "error",
 		}})
 	}
 	return d, errors.Join(taken...)

@@ -122,7 +122,12 @@ func TestPlayersReturnToAnEmptyRoomAfterACrash(t *testing.T) {
 	for name, limit := range map[string]time.Duration{"with proof of death": time.Second, "without": 14 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			var cfg troupetest.Config
-			cfg.Settings.Cluster.ProofOfDeath = name != "without"
+			if name == "without" {
+				cfg.Configure = func(s *troupe.Settings) error {
+					s.Cluster.ProofOfDeath = false
+					return nil
+				}
+			}
 			simtest.Run(t, 3, func(w *simtest.World) {
 				s := simulate(w, cfg)
 				ada := s.play(s.gateway, "ada")

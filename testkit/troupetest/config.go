@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -16,6 +17,11 @@ type Config struct {
 	// Settings holds the settings of each node. Addresses, seed nodes, HTTP.TLS and the sections
 	// Store and Management are ignored. [Simulate] also ignores the section System.
 	Settings troupe.Settings
+	// Configure changes or checks Settings before the first node starts, like
+	// troupe.Options.Configure. Cluster.ProofOfDeath has been turned on by then, on every operating
+	// system, so set it to false here to test the slower failover. An error fails the test. Default:
+	// nothing is changed.
+	Configure func(s *troupe.Settings) error
 	// Roles lists roles that every node has, in addition to those in Settings. With [Start], list
 	// all roles of the service, because there is only one node.
 	Roles []string
@@ -39,15 +45,26 @@ type Config struct {
 	Local []any
 }
 
-func configOf(t testing.TB, optional []Config) Config {
+// configOf returns the optional config, with the settings that its nodes use.
+func configOf(t testing.TB, optional []Config) (c Config) {
 	t.Helper()
 	if len(optional) > 1 {
 		t.Fatalf("%d configs: pass at most one", len(optional))
 	}
-	if len(optional) == 0 {
-		return Config{}
+	if len(optional) == 1 {
+		c = optional[0]
 	}
-	return optional[0]
+	// A service gets this default on Linux, where it usually runs. A seed must give the same run on
+	// every machine, so the operating system of the test doesn't matter.
+	if config.AllowsProofOfDeath(c.Settings.Config) {
+		c.Settings.Cluster.ProofOfDeath = true
+	}
+	if c.Configure != nil {
+		if err := c.Configure(&c.Settings); err != nil {
+			t.Fatalf("Config.Configure: %v", err)
+		}
+	}
+	return c
 }
 
 func (c Config) hasStore(roles ...string) bool {

@@ -2,6 +2,8 @@ package troupetest_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -180,4 +183,36 @@ func TestEntitiesFailOverFromANodeThatCrashesAsSoonAsItIsUp(t *testing.T) {
 		w.Run(5 * time.Second)
 		require.True(w.T(), answered)
 	}, 1, 2, 3, 4)
+}
+
+func TestSimulatedNodesHaveProofOfDeathUnlessItIsTurnedOff(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "node.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("cluster: {proofOfDeath: false}"), 0o600))
+	var loaded troupe.Settings
+	require.NoError(t, config.Load(file, &loaded))
+	turnOff := func(s *troupe.Settings) error {
+		s.Cluster.ProofOfDeath = false
+		return nil
+	}
+	for name, c := range map[string]struct {
+		cfg   troupetest.Config
+		quick bool
+	}{
+		"by default":       {troupetest.Config{}, true},
+		"off in Configure": {troupetest.Config{Configure: turnOff}, false},
+		"off in a file":    {troupetest.Config{Settings: loaded}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				s := troupetest.Simulate(w, func(*troupe.Node) error { return nil }, c.cfg)
+				nodes := []*simtest.Node{s.Add("a"), s.Add("b"), s.Add("c")}
+				w.Until("the nodes are up", time.Minute, w.AllUp(nodes...))
+				w.Run(5 * time.Second)
+				down, crashed := w.Down(nodes[2]), w.Elapsed()
+				w.Crash(nodes[2])
+				w.Until("the node is downed", time.Minute, down)
+				require.Equal(w.T(), c.quick, w.Elapsed()-crashed < time.Second)
+			})
+		})
+	}
 }

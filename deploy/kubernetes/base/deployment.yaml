@@ -59,10 +59,6 @@ spec:
             - -secret=/etc/artifactstate/cluster-secret
             - -data=postgres://
             - -stop-budget=50s # terminationGracePeriodSeconds, less preStop and a margin of 5 s
-            # Replaces a killed node at once (docs/operate/failover.md). This assumes that no proxy
-            # between the nodes preserves both addresses and ports, because its exit would look like
-            # a node's exit. Remove the setting if you have such a proxy.
-            - -proof-of-death
           env:
             - name: REQUIRED # more than half of the replicas
               value: "2"

@@ -19,18 +19,21 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/testkit/simtest"
+	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
-func withProof(proof bool) (s troupe.Settings) {
-	s.Cluster.ProofOfDeath = proof
-	return s
+func withProof(proof bool) troupetest.Config {
+	return troupetest.Config{Configure: func(s *troupe.Settings) error {
+		s.Cluster.ProofOfDeath = proof
+		return nil
+	}}
 }
 
 // eachWorkload runs a script for each workload, with and without proof of death. The service has
 // handled one harmless item before.
 func eachWorkload(t *testing.T, script func(s *service, load workload)) {
 	for _, load := range workloads() {
-		for name, proof := range map[string]bool{"defaults": false, "proof": true} {
+		for name, proof := range map[string]bool{"no proof": false, "proof": true} {
 			t.Run(load.name+"/"+name, func(t *testing.T) {
 				simtest.Run(t, 1, func(w *simtest.World) {
 					s := start(w, load, withProof(proof))
@@ -171,9 +174,9 @@ func TestCrashLoopDelaySetsTheFirstDelay(t *testing.T) {
 	for _, delay := range []time.Duration{-1, 4 * time.Second} {
 		t.Run(delay.String(), func(t *testing.T) {
 			simtest.Run(t, 1, func(w *simtest.World) {
-				settings := withProof(true)
-				settings.Cluster.CrashLoopDelay = delay
-				s := start(w, workload{setup: projections}, settings)
+				var cfg troupetest.Config
+				cfg.Settings.Cluster.CrashLoopDelay = delay
+				s := start(w, workload{setup: projections}, cfg)
 				s.crashesLeft = 2
 				s.send(poison)
 				s.awaitDone(poison, 2*delay+3*time.Second)

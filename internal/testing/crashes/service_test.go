@@ -48,10 +48,10 @@ type node struct {
 	machine *simtest.Node
 }
 
-func start(w *simtest.World, load workload, settings troupe.Settings) *service {
+func start(w *simtest.World, load workload, cfg troupetest.Config) *service {
 	w.StaysBusy()
 	s := &service{World: w, topic: feedtest.NewTopic("jobs", 1), done: map[string]time.Duration{}}
-	sim := troupetest.Simulate(w, func(n *troupe.Node) error { return s.setup(n, load) }, troupetest.Config{Settings: settings})
+	sim := troupetest.Simulate(w, func(n *troupe.Node) error { return s.setup(n, load) }, cfg)
 	for i := range 5 {
 		sim.Add(fmt.Sprint("host", i+1), hostRole)
 	}

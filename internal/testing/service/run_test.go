@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/testing/frozen"
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/persistence"
@@ -243,8 +244,10 @@ func TestTheFlagForProofOfDeathWinsOverTheVariable(t *testing.T) {
 		args     []string
 		want     bool
 	}{
-		{"", nil, false},
-		{"", []string{"-proof-of-death"}, true},
+		{"", nil, runtime.GOOS == "linux"},
+		{"", []string{"-proof-of-death=false"}, false},
+		{"off", nil, false},
+		{"off", []string{"-proof-of-death"}, true},
 		{"on", nil, true},
 		{"on", []string{"-proof-of-death="}, true},
 		{"on", []string{"-proof-of-death=false"}, false},
@@ -253,6 +256,38 @@ func TestTheFlagForProofOfDeathWinsOverTheVariable(t *testing.T) {
 		var s troupe.Settings
 		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Args: c.args}), errSeen)
 		require.Equal(t, c.want, s.Cluster.ProofOfDeath, "%+v", c)
+	}
+}
+
+func TestAFileTurnsProofOfDeathOffWhoeverLoadsIt(t *testing.T) {
+	for content, want := range map[string]bool{
+		"cluster: {proofOfDeath: false}": false,
+		"cluster: {proofOfDeath: true}":  true,
+		"cluster: {proofOfDeath: }":      runtime.GOOS == "linux",
+		config.Reference():               runtime.GOOS == "linux",
+	} {
+		file := filepath.Join(t.TempDir(), "node.yaml")
+		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+		var byNode, byProgram troupe.Settings
+		require.ErrorIs(t, load(t, troupe.Options{Settings: &byNode, Args: []string{"-config", file}}), errSeen)
+		require.Equal(t, want, byNode.Cluster.ProofOfDeath, "%.40s", content)
+		require.NoError(t, config.Load(file, &byProgram))
+		require.ErrorIs(t, load(t, troupe.Options{Settings: &byProgram, Loaded: true}), errSeen)
+		require.Equal(t, want, byProgram.Cluster.ProofOfDeath, "%.40s", content)
+	}
+}
+
+func TestConfigureTurnsProofOfDeathOff(t *testing.T) {
+	for _, loaded := range []bool{false, true} {
+		var s troupe.Settings
+		s.Cluster.Listen, s.Management.Listen = "127.0.0.1:0", troupe.None
+		n, err := troupe.Start(t.Context(), "shop", troupe.Options{Settings: &s, Loaded: loaded, Configure: func(s *troupe.Settings) error {
+			s.Cluster.ProofOfDeath = false
+			return nil
+		}}, func(*troupe.Node) error { return nil })
+		require.NoError(t, err)
+		require.False(t, n.Cluster().Config().ProofOfDeath)
+		require.NoError(t, n.Stop(t.Context()))
 	}
 }
 

@@ -81,6 +81,9 @@ type Config struct {
 	// Traces records the spans of requests, and of the actors that handle them. Default nil: no
 	// tracing.
 	Traces trace.TracerProvider
+	// ProofOfDeath turns proof of death on or off, and overrides Settings. Default nil: Troupe's
+	// default applies, unless Settings comes from a file that sets it.
+	ProofOfDeath *bool
 	// Log is the node's logger. Default nil: the log is discarded.
 	Log *slog.Logger
 }
@@ -96,6 +99,12 @@ func (c Config) origin() string {
 func (c Config) options() troupe.Options {
 	s := &troupe.Settings{Config: c.Settings, Store: troupe.StoreSettings{URL: troupe.None}}
 	o := troupe.Options{Settings: s, Loaded: true, JournalKey: settingJournal}
+	if c.ProofOfDeath != nil {
+		o.Configure = func(s *troupe.Settings) error {
+			s.Cluster.ProofOfDeath = *c.ProofOfDeath
+			return nil
+		}
+	}
 	s.System.Logger = c.Log
 	if c.Traces != nil {
 		s.System.Tracer = oteltroupe.NewTracer(c.Traces)
