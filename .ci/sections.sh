@@ -13,7 +13,7 @@ first_sections='integration'
 waiting_sections='install openapi upgrade runbooks deploy kills discovery drill scaling aging kafka cassandra'
 computing_sections='troupevet workflows api msgpack racebuild simulation matrix'
 # ... and ends with those that need an idle machine.
-last_sections='race limits multinode overload game manual'
+last_sections='race limits multinode failover overload game manual'
 # These run only if --only names them.
 named_sections='flaws cassandradrill fullrace cycles rollout kubelet newpostgres tutorial platforms windows arm64 vulnerabilities seeds'
 
@@ -289,6 +289,13 @@ section_cassandradrill() {
 	{ command -v nft && command -v ip; } >/dev/null || packages nftables iproute2 || true
 	make cassandra DRILL="${DRILL:-1s}" SEED="${DRILL_SEED:-1}"
 	go test -vet=off -count=1 -timeout 20m ./e2e/cassandra -run '^TestTheAuditFindsPlantedFlaws$' -v -flaws
+}
+
+# The README's program fails over within a second, also across a router, and ignores the restart of a transparent proxy.
+# The times are real, so no other section runs meanwhile. The tests with a network need root.
+section_failover() {
+	{ command -v nft && command -v ip && command -v haproxy; } >/dev/null || packages nftables iproute2 haproxy
+	TROUPE_TEST_LIMITS=1 go test -vet=off -count=1 -timeout 20m ./e2e/failover -v -failover -baseline.commit "${RELEASE:-}" | grep -Ev '^ *=== | (DBG|INF) '
 }
 
 # Three real processes under overload. Their load arrives in real time, so no other section runs meanwhile.
