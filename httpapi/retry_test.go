@@ -229,7 +229,10 @@ func TestAClientThatObeysTheProblemsNeverDonatesTwice(t *testing.T) {
 			c := new(charity)
 			c.startFunds(n)
 			return httpapi.Serve(n, config, c.routes)
-		})
+		}, troupetest.Config{Configure: func(s *troupe.Settings) error {
+			s.Cluster.ProofOfDeath = w.Seed()%2 == 0 // without it, held requests time out too
+			return nil
+		}})
 		nodes := service.Fleet(3)
 		w.Until("the cluster has formed", time.Minute, w.AllUp(nodes...))
 		gateway, victim := nodes[2], nodes[w.Rand("victim").IntN(2)]

@@ -73,7 +73,10 @@ func (c *cell) start() {
 	c.ledger, c.receivers = newLedger(c.entities), map[*troupe.Node]func(int) actor.Ref[job]{}
 	c.bystanders.ownType = map[*troupe.Node]*troupe.Entities[job]{}
 	c.database = c.newBottleneck(hostCount * c.slots)
-	c.service = troupetest.Simulate(c.world, c.setup)
+	c.service = troupetest.Simulate(c.world, c.setup, troupetest.Config{Configure: func(s *troupe.Settings) error {
+		s.Cluster.ProofOfDeath = false // a crash then causes the long outage of a lost machine, which is the harder case
+		return nil
+	}})
 	for range hostCount {
 		c.addHost()
 	}

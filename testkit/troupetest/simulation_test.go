@@ -156,6 +156,16 @@ func (pinged) Receive(ctx *actor.Context, _ ping) { ctx.Reply(true) }
 // The oldest node's processes die before they can register with the new shard coordinator.
 func TestEntitiesFailOverFromANodeThatCrashesAsSoonAsItIsUp(t *testing.T) {
 	short.Skip(t, "it is a long simulation")
+	t.Run("with proof of death", func(t *testing.T) { crashAsSoonAsUp(t, troupetest.Config{}) })
+	t.Run("without", func(t *testing.T) { crashAsSoonAsUp(t, troupetest.Config{Configure: withoutProof}) })
+}
+
+func withoutProof(s *troupe.Settings) error {
+	s.Cluster.ProofOfDeath = false
+	return nil
+}
+
+func crashAsSoonAsUp(t *testing.T, cfg troupetest.Config) {
 	simtest.Replay(t, func(w *simtest.World) {
 		w.StaysBusy()
 		var crashing *simtest.Node
@@ -170,7 +180,7 @@ func TestEntitiesFailOverFromANodeThatCrashesAsSoonAsItIsUp(t *testing.T) {
 			}
 			entities[addr], err = troupe.Sharded(n, "pinged", func(*troupe.Entity) actor.Receiver[ping] { return pinged{} })
 			return err
-		})
+		}, cfg)
 		nodes := s.Fleet(3)
 		w.Until("the nodes are up", time.Minute, w.AllUp(nodes...))
 		w.Run(12 * time.Second)
@@ -190,16 +200,12 @@ func TestSimulatedNodesHaveProofOfDeathUnlessItIsTurnedOff(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("cluster: {proofOfDeath: false}"), 0o600))
 	var loaded troupe.Settings
 	require.NoError(t, config.Load(file, &loaded))
-	turnOff := func(s *troupe.Settings) error {
-		s.Cluster.ProofOfDeath = false
-		return nil
-	}
 	for name, c := range map[string]struct {
 		cfg   troupetest.Config
 		quick bool
 	}{
 		"by default":       {troupetest.Config{}, true},
-		"off in Configure": {troupetest.Config{Configure: turnOff}, false},
+		"off in Configure": {troupetest.Config{Configure: withoutProof}, false},
 		"off in a file":    {troupetest.Config{Settings: loaded}, false},
 	} {
 		t.Run(name, func(t *testing.T) {

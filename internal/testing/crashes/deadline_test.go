@@ -64,7 +64,7 @@ func TestHarmlessSagasMeetTheirDeadlineAfterSeveralCrashes(t *testing.T) {
 func TestASagaThatCrashesItsHostsEndsAtMostFourBeforeItsDeadline(t *testing.T) {
 	short.Skip(t, "it simulates many scenarios")
 	for _, deadline := range []time.Duration{10 * time.Second, 45 * time.Second, 2 * time.Minute} {
-		for name, proof := range map[string]bool{"defaults": false, "proof": true} {
+		for name, proof := range map[string]bool{"no proof": false, "proof": true} {
 			t.Run(fmt.Sprint(deadline, "/", name), func(t *testing.T) {
 				simtest.Run(t, 1, func(w *simtest.World) {
 					s := start(w, checkouts(deadline), withProof(proof))

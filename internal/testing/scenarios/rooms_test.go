@@ -124,7 +124,10 @@ func newArena(w *simtest.World) *arena {
 	}
 	a.callMax = a.period * time.Duration(1+r.IntN(12))
 	w.StaysBusy()
-	a.service = troupetest.Simulate(w, a.setup)
+	a.service = troupetest.Simulate(w, a.setup, troupetest.Config{Configure: func(s *troupe.Settings) error {
+		s.Cluster.ProofOfDeath = w.Rand("proof of death").IntN(2) == 0 // cover the slow failover too
+		return nil
+	}})
 	a.gateway = a.service.Add("gateway", "gateway")
 	a.others = []*simtest.Node{a.service.Add("compute1", "compute"), a.service.Add("compute2", "compute")}
 	a.addHost()
