@@ -16,7 +16,7 @@ func (v untyped) append(b []byte) ([]byte, error) {
 	if v.value == nil {
 		return b, nil
 	}
-	return crdt.Append(b, v.stored()), nil
+	return crdt.Append(b, crdt.WithFloor(v.stored())), nil
 }
 
 // read decodes b, a CRDT of type T as encoded by [untyped.append], into v.
@@ -33,7 +33,7 @@ func read[T Type[T]](v *untyped, s codec.Scope, b []byte) error {
 	case value.Kind() != zero.kind() || len(rest) > 0:
 		return fmt.Errorf("%w: a value of another type", codec.ErrMalformed)
 	}
-	v.load(value, nil, zero.canonicalizer(s))
+	v.load(crdt.RestoreFloor(value), nil, zero.canonicalizer(s))
 	return nil
 }
 

@@ -35,6 +35,8 @@ package crdt
 // was removed or overwritten. A dot that isn't in the context is new. Merge relies on this
 // distinction, so a delta whose context lists a live dot must also contain that dot's entry.
 //
+// A removal also discards counters, whose totals must never shrink. floor.go reconciles the two.
+//
 // Entries are kept in immutable treaps. Two versions of a value share most of their tree nodes, so
 // deltas, fingerprints and indexes can be computed by visiting only the nodes that differ. Values
 // need no locks. RetiredSets and Fingerprint are mutable, and their owner must serialise access to

@@ -110,7 +110,7 @@ func (x Index) normalized(names []string) Value {
 	}
 	stored, _ := x.Stored.(Keyed)
 	k, _ := x.Value.(Keyed)
-	k.seen = stored.seen
+	k.seen, k.floor = stored.seen, stored.floor
 	for _, name := range names {
 		var all cells
 		for _, key := range x.encodings(name) {

@@ -24,6 +24,8 @@ type Keyed struct {
 	partial bool
 	// prefix restricts the methods to the keys that begin with it; see [Keyed.Within].
 	prefix string
+	// floor is the largest total in any counter that was removed from the map; see floor.go.
+	floor uint64
 }
 
 // Within returns a sub-map with the keys that begin with prefix, with the prefix stripped. Changes
@@ -48,6 +50,10 @@ func (k Keyed) Put(replica Replica, key string, value Value) (next, delta Keyed)
 	dot := k.seen.Next(replica)
 	put := cells{{dot, value}}
 	was, _ := k.entries.Get(key)
+	if _, counts := value.(Counter); counts {
+		k.noteLost(was, put)
+		put[0].value = raised(value, replica, k.floor)
+	}
 	delta = Keyed{entries: delta.entries.Set(key, put), seen: seenOf(was).With(dot), partial: true}
 	k.entries, k.seen = k.entries.Set(key, put), k.seen.With(dot)
 	return k, delta
@@ -61,6 +67,7 @@ func (k Keyed) Remove(key string) (next, delta Keyed) {
 		return k, Keyed{partial: true}
 	}
 	delta = Keyed{entries: delta.entries.Set(key, nil), seen: seenOf(was), partial: true}
+	k.noteLost(was, nil)
 	k.entries = k.entries.Delete(key)
 	return k, delta
 }
@@ -144,7 +151,7 @@ func (k Keyed) Merge(other Value, p *RetiredSets) (Value, error) {
 	if err != nil {
 		return nil, err
 	}
-	merged := Keyed{entries: k.entries, seen: seen, partial: k.partial && o.partial}
+	merged := Keyed{entries: k.entries, seen: seen, partial: k.partial && o.partial, floor: max(k.floor, o.floor)}
 	if !o.partial {
 		return merged.mergeWhole(k.seen, o, p)
 	}
@@ -216,11 +223,13 @@ func (k Keyed) prune(set uint64, p *RetiredSets) (Value, error) {
 // concurrently. was holds the key's previous writes. If was and c are the same, set leaves the tree
 // untouched, because [Same] detects unchanged values by comparing pointers.
 func (k *Keyed) set(key string, was, c cells) {
-	switch {
-	case was.same(c):
-	case len(c) == 0 && !k.partial:
+	if was.same(c) {
+		return
+	}
+	k.noteLost(was, c)
+	if len(c) == 0 && !k.partial {
 		k.entries = k.entries.Delete(key)
-	default:
+	} else {
 		k.entries = k.entries.Set(key, c)
 	}
 }
