@@ -81,6 +81,9 @@ type Config struct {
 // KeysMax disables that limit. Both limits are enforced every [Config.GossipEvery]; in between, the
 // number of keys may exceed KeysMax by an eighth. An expired or evicted key occupies no memory, and
 // can be used again.
+//
+// A register that was cleared keeps its place until it expires. Those that were cleared without
+// having had a value evict only each other, once there are more than KeysMax of them.
 type Expiry = core.Expiry
 
 func prefixes(all []Expiry) (out []string) {

@@ -71,9 +71,13 @@ func (c *Core) mergeInto(now time.Time, e *entry, i Item, own bool, out *Output)
 	switch {
 	case i.Value == nil:
 		e = c.mergeDeletion(now, e, i, out)
-	case l != nil && !own && l.refuses(i.Value, now):
+	case l != nil && !own && l.refuses(i.Value, known && e.Value != nil, now):
 	case known && e.Value != nil:
+		was := e.Value
 		err = c.mergeValue(e, i, out)
+		if l != nil {
+			c.countLimited(now, l, was, e.Value, out)
+		}
 	case !known || c.isFading(now, e.Deleted):
 		if i.Value, err = crdt.Whole(i.Value, &c.retired); err != nil {
 			return err
@@ -86,7 +90,7 @@ func (c *Core) mergeInto(now time.Time, e *entry, i Item, own bool, out *Output)
 		e.Item = i
 		c.changed(e, out)
 		if l != nil {
-			c.countLimited(now, l, i.Value, out)
+			c.countLimited(now, l, nil, i.Value, out)
 		}
 	}
 	if own && err == nil && e != nil {

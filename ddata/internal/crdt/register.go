@@ -27,8 +27,20 @@ func (g Register) Set(replica Replica, time int64, content string) Register {
 // cleared is the value of Register.Replica that marks a register as cleared.
 const cleared = ^Replica(0)
 
+// neverSet is the value of Register.Content that marks a cleared register as never having been set.
+const neverSet = "-"
+
 // Clear returns an empty register with the timestamp time. The result also serves as the delta.
-func (g Register) Clear(time int64) Register { return Register{Time: time, Replica: cleared} }
+func (g Register) Clear(time int64) Register {
+	next := Register{Time: time, Replica: cleared}
+	if g == (Register{}) || g.ClearedUnset() {
+		next.Content = neverSet
+	}
+	return next
+}
+
+// ClearedUnset reports whether the register was cleared by a replica that had never seen it set.
+func (g Register) ClearedUnset() bool { return g.Replica == cleared && g.Content == neverSet }
 
 // IsSet reports whether the register has a content.
 func (g Register) IsSet() bool { return g != Register{} && g.Replica != cleared }
