@@ -62,14 +62,29 @@ func (c Custom[V]) Value() (value V) {
 //
 // Unlike Value, Since doesn't make a running [Key.Update] read the key from other nodes first.
 func (c Custom[V]) Since(earlier Custom[V]) iter.Seq[V] {
-	return elements[V](c.v, func(yield func(string) bool) {
-		known := as[crdt.Keyed](earlier.v)
-		for part := range as[crdt.Keyed](c.v).All() {
+	return elements[V](c.v, partsSince(c.v.value, earlier.v.value))
+}
+
+// partsSince yields the encoded parts of a Custom's value that its earlier value lacks.
+func partsSince(value, earlier crdt.Value) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		all, _ := value.(crdt.Keyed)
+		known, _ := earlier.(crdt.Keyed)
+		for part := range all.All() {
 			if !known.Has(part) && !yield(part) {
 				return
 			}
 		}
-	})
+	}
+}
+
+// Err returns an error if this node can't decode some of the changes, which Value and Since then
+// omit. [Key.Get] fails in that case, so Err is for a Custom in a map, a message or an [Entity].
+func (c Custom[V]) Err() error { return c.errSince(nil) }
+
+func (Custom[V]) needsCheck() bool { return true }
+func (c Custom[V]) errSince(checked crdt.Value) error {
+	return decodeAll[V](c.v, partsSince(c.v.value, checked))
 }
 
 // smallPart is the size in bytes up to which [Custom.Merge] always combines an existing part of the
@@ -93,7 +108,8 @@ func (c Custom[V]) Merge(change V) Custom[V] {
 		if len(part) > max(2*size, smallPart) {
 			break
 		}
-		if value, ok := decode[V](c.v, part); ok {
+		// A part that can't be decoded stays as it is, so the change loses nothing.
+		if value, err := tryDecode[V](c.v, part); err == nil {
 			change, size, taken = change.Merge(value), size+len(part), append(taken, part)
 		}
 	}

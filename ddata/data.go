@@ -18,6 +18,9 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
+// renderer converts the value of an item for [Data.Value].
+type renderer func(core.Item) (any, error)
+
 // Data is one node's copy of the distributed data. Create it with [Start]. All methods are safe for
 // concurrent use.
 type Data struct {
@@ -43,14 +46,15 @@ type Data struct {
 	ticksPaused bool
 	batching    batching
 	// indexes caches, for each key, the [crdt.Index] of the version that was read last. The index
-	// maps the key's elements to this release's encoding.
+	// maps the key's elements to this release's encoding. For a [singleValue], it only records the
+	// version that was last found to be decodable.
 	indexes map[string]*crdt.Index
 	// hasSubscribers is set while any actor is subscribed. Only then is the replicator told which
 	// keys have changed.
 	hasSubscribers bool
 	// renderers maps a type name to the function that converts values of that type for
 	// [Data.Value].
-	renderers map[string]func(crdt.Value) any
+	renderers map[string]renderer
 
 	sender sender
 	counts counts

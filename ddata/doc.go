@@ -52,6 +52,9 @@
 //     return when the node stops.
 //   - Elements of sets and keys of maps are identified by value, even if a release adds a field to
 //     their type.
+//   - A value that this node can't decode is logged, and never passes for a missing one. It makes
+//     the read of a register or a Custom fail, and any update whose function reads it. Sets and
+//     maps keep their other elements readable, and report it with their method Err.
 //   - A node that missed the deletion of a key can't bring the key back, unless the node was cut
 //     off for half of [Config.DeletedFor].
 //   - The metadata about a removed node is eventually pruned to 8 bytes, while the node's changes

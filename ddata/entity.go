@@ -43,15 +43,16 @@ func NewEntity[T Type[T]](sys *actor.System, replica string) Entity[T] {
 
 // Update returns an effect that persists the changes which modify makes to value. Pass the state
 // that Decide received as value. modify returns the new value and must be pure. If it changes
-// nothing, nothing is stored. The command is refused if an element can't be encoded, or if the
-// result of modify can't be applied as a change of its argument; see [Key.Update].
+// nothing, nothing is stored. The command is refused if an element can't be encoded, if modify reads
+// one that can't be decoded, or if its result can't be applied as a change of its argument; see
+// [Key.Update]. If Decide reads the state outside modify, it should check the state's Err.
 func (e Entity[T]) Update(value T, modify func(T) T) persistence.Effect[T, Change] {
 	name, err := value.typeName(e.scope.Registry)
 	if err != nil {
 		return e.Refuse(err)
 	}
 	arg := e.untyped(value.unwrap().stored(), value)
-	v := modify(value.wrap(arg)).unwrap()
+	v := modified(value.wrap(arg), modify)
 	v.rebase(&arg, value.kind())
 	switch {
 	case v.err != nil:

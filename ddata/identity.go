@@ -32,7 +32,7 @@ func canonicalizerOf[E any](s codec.Scope) canonicalizer {
 // release of the program uses. If that fails, it returns text unchanged.
 func canonical[E any](node *env, text string) string {
 	v := untyped{env: node}
-	if element, ok := decode[E](v, text); ok {
+	if element, err := tryDecode[E](v, text); err == nil {
 		if again, ok := encode(&v, element); ok {
 			return again
 		}

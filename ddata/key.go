@@ -27,6 +27,8 @@ type Key[T Type[T]] struct {
 	// indexed is set if two releases of the program may encode the same set element or map key
 	// differently. Reads then normalise the encodings with a [crdt.Index].
 	indexed bool
+	// single is set if T holds one value, which must be decodable for a read to succeed.
+	single bool
 }
 
 // Use returns a handle for the key called name, whose value has type T. The name must be 1 to 1024
@@ -48,22 +50,26 @@ func Use[T Type[T]](d *Data, name string) (Key[T], error) {
 	if err != nil {
 		return Key[T]{}, fmt.Errorf("use %q: %w", name, err)
 	}
-	k := Key[T]{d, name, typ, d.nameSum ^ xxhash.Sum64String(name), zero.canonicalizer(d.sys.Scope()) != nil}
-	d.addRenderer(typ, func(value crdt.Value) any { return k.wrap(value, nil).render() })
+	single, ok := any(zero).(singleValue)
+	k := Key[T]{d, name, typ, d.nameSum ^ xxhash.Sum64String(name), zero.canonicalizer(d.sys.Scope()) != nil, ok && single.needsCheck()}
+	d.addRenderer(typ, func(i core.Item) (any, error) {
+		value := k.wrap(i, nil)
+		return value.render(), k.checkDecodes(i, value)
+	})
 	return k, nil
 }
 
 // Name returns the name of the key.
 func (k Key[T]) Name() string { return k.name }
 
-// wrap converts the untyped replicated value stored to the key's type T. earlier is nil, or an
+// wrap converts the untyped replicated value of i to the key's type T. earlier is nil, or an
 // index of the elements that were already decoded for another version of the value; wrap doesn't
 // decode those elements again.
-func (k Key[T]) wrap(stored crdt.Value, earlier *crdt.Index) T {
+func (k Key[T]) wrap(i core.Item, earlier *crdt.Index) T {
 	var zero T
-	v := untyped{value: stored, base: stored, env: &k.data.env, origin: k.origin}
+	v := untyped{value: i.Value, base: i.Value, env: &k.data.env, key: i.Key, origin: k.origin}
 	if k.indexed {
-		v.load(stored, earlier, zero.canonicalizer(v.env.scope))
+		v.load(i.Value, earlier, zero.canonicalizer(v.env.scope))
 	}
 	return zero.wrap(v)
 }
@@ -72,20 +78,40 @@ func (k Key[T]) value(i core.Item, ok bool) (value T, err error) {
 	var zero T
 	switch {
 	case !ok:
-		return k.wrap(nil, nil), nil
+		return k.wrap(core.Item{}, nil), nil
 	case i.Value == nil:
 		return zero, ErrDeleted
 	case i.Type != k.typ && !sameType(k.data.sys.Registry(), i.Type, k.typ):
 		return zero, fmt.Errorf("it is used for %s, not for %s", i.Type, k.typ)
 	case !k.indexed:
-		return k.wrap(i.Value, nil), nil
+		return k.wrap(i, nil), nil
 	}
 	earlier := k.data.index(i.Key)
-	value = k.wrap(i.Value, earlier)
+	value = k.wrap(i, earlier)
 	if index := value.unwrap().index; index != earlier {
 		k.data.keepIndex(i.Key, index)
 	}
 	return value, nil
+}
+
+// checkDecodes returns an error if value, which was made from the item i, is a [singleValue] that
+// can't be decoded. It remembers the last good version, so that only changes are decoded.
+func (k Key[T]) checkDecodes(i core.Item, value T) error {
+	if !k.single || i.Value == nil {
+		return nil
+	}
+	var checked crdt.Value
+	if index := k.data.index(i.Key); index != nil {
+		checked = index.Stored
+	}
+	if crdt.Same(checked, i.Value) {
+		return nil
+	}
+	err := any(value).(singleValue).errSince(checked)
+	if err == nil {
+		k.data.keepIndex(i.Key, &crdt.Index{Stored: i.Value, Value: i.Value})
+	}
+	return err
 }
 
 // Get reads the key from as many nodes as level requires and returns its value, or the empty value
@@ -94,6 +120,9 @@ func (k Key[T]) value(i core.Item, ok bool) (value T, err error) {
 // With [Local], Get doesn't block once the node has copied the data; see [Data.Ready]. Until then
 // it reads from a majority. Before the node is Up, it fails with [ErrNotEnough], unless the key was
 // loaded from the node's store.
+//
+// Get fails if this node can't decode the value of an [LWWRegister] or a [Custom]. Sets and maps
+// stay readable, and report undecodable elements with their method Err.
 func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 	if core.Level(level).Local() {
 		return k.result(k.data.readLocal(ctx, k.name))
@@ -109,6 +138,9 @@ func (k Key[T]) Peek() (T, error) { return k.result(k.data.read(k.name)) }
 // result converts the outcome of a read to the results of [Key.Get], and counts the read.
 func (k Key[T]) result(item core.Item, err error) (T, error) {
 	value, wrong := k.value(item, item.Key != "")
+	if k.single && wrong == nil {
+		wrong = k.checkDecodes(item, value)
+	}
 	k.data.counts.countGet(item.Value != nil, cmp.Or(err, wrong))
 	if err == nil {
 		err = wrong
@@ -135,6 +167,9 @@ func (k Key[T]) result(item core.Item, err error) (T, error) {
 // Once the node has transferred its data in order to leave the cluster, or has stopped, the error
 // wraps [actor.ErrStopped] and gives the reason.
 //
+// If modify reads a value or an element that this node can't decode, Update fails and changes
+// nothing. modify can still replace or remove such a value without reading it.
+//
 // modify should derive its result from its argument. A result that is built from something else,
 // such as a zero value or an earlier read, is accepted only where the intent is clear: it replaces
 // the content of a register, its elements are added to a [GSet], or it becomes the value of an
@@ -159,7 +194,7 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 		}
 		arg := value.unwrap()
 		arg.prior = prior
-		v := modify(value.wrap(arg)).unwrap()
+		v := modified(value.wrap(arg), modify)
 		omitted := v.omitted && !prior.hasSpread(item.Value)
 		v.rebase(&arg, value.kind())
 		switch {
@@ -227,6 +262,7 @@ func (k Key[T]) Delete(ctx context.Context, level Level) error {
 //
 // The iteration stops when ctx is done, the key is deleted, or the node leaves the cluster or stops.
 // If the value changes faster than the caller consumes it, only the latest value is yielded.
+// A value that would make [Key.Get] fail because it can't be decoded is skipped.
 func (k Key[T]) Changes(ctx context.Context) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		if !k.data.awaitCopy(ctx) {
@@ -252,7 +288,7 @@ func (k Key[T]) yieldNext(ctx context.Context, yield func(T) bool, last *core.It
 		return false
 	}
 	*last = item
-	return yield(value) && !ended && k.data.sys.Wait(ctx, latch) == nil
+	return (k.checkDecodes(item, value) != nil || yield(value)) && !ended && k.data.sys.Wait(ctx, latch) == nil
 }
 
 // Changed is the message that tells a subscriber the current value of a key. See [Key.Subscribe].
@@ -269,17 +305,21 @@ type Changed[T any] struct {
 // and another one after each change, until the actor stops or is unsubscribed. A subscriber whose
 // mailbox is full misses changes, but receives the current value within a second after the mailbox
 // has free capacity again. The ref of an entity stays subscribed until it is unsubscribed or this
-// node stops.
+// node stops. A value that would make [Key.Get] fail because it can't be decoded isn't sent.
 func (k Key[T]) Subscribe(who actor.Addressable) { k.subscribe(k.name, who) }
 
 // SubscribePrefix is like Subscribe, but subscribes to all keys whose names begin with k's name.
 func (k Key[T]) SubscribePrefix(who actor.Addressable) { k.subscribe(k.name+"*", who) }
 
 func (k Key[T]) subscribe(name string, who actor.Addressable) {
+	_, unchecked := who.(interface{ WantsUndecodable() }) // implemented by package cache
 	k.data.pid.Tell(subscribe{key: name, who: who.PID(), make: func(i core.Item) any {
 		value, err := k.value(i, true)
+		if err == nil && !unchecked {
+			err = k.checkDecodes(i, value)
+		}
 		if err != nil && i.Value != nil {
-			return nil // the key is used for another type, which was logged
+			return nil // the value has another type or can't be decoded, which was logged
 		}
 		return Changed[T]{Key: i.Key, Value: value, Deleted: i.Value == nil}
 	}})

@@ -202,3 +202,22 @@ func (m ORMap[K, V]) All() iter.Seq2[K, V] {
 		}
 	}
 }
+
+// Err returns an error if the map has a key, or a value at any depth, that this node can't decode.
+// All omits such keys, and Len counts them. Err decodes the whole map; to check one value, call its
+// own Err.
+func (m ORMap[K, V]) Err() error {
+	if err := decodeAll[K](m.v, m.keys()); err != nil {
+		return err
+	}
+	for k := range m.keys() {
+		value, hasElements := any(m.at(pathOf(k))).(interface{ Err() error })
+		if !hasElements {
+			break
+		}
+		if err := value.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

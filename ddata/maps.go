@@ -46,9 +46,13 @@ func (m LWWMap[K, V]) All() iter.Seq2[K, V] {
 	}
 }
 
+// Err returns an error if the map has a key or a value that this node can't decode. Get and All
+// omit such entries, and Len counts them. Err decodes the whole map.
+func (m LWWMap[K, V]) Err() error { return m.m.Err() }
+
 // PNCounterMap is a replicated map of counters. If one node adds to a key while another node
 // removes it, the key stays in the map, and its count includes everything that the adding node had
-// added before. The zero PNCounterMap is empty.
+// added before. What a node adds after a removal always counts. The zero PNCounterMap is empty.
 type PNCounterMap[K any] struct{ m ORMap[K, PNCounter] }
 
 func (m PNCounterMap[K]) wrap(v untyped) PNCounterMap[K]               { return PNCounterMap[K]{m.m.wrap(v)} }
@@ -87,6 +91,10 @@ func (m PNCounterMap[K]) All() iter.Seq2[K, int64] {
 		}
 	}
 }
+
+// Err returns an error if the map has a key that this node can't decode. All omits such keys, and
+// Len counts them. Err decodes every key.
+func (m PNCounterMap[K]) Err() error { return m.m.Err() }
 
 // ORMultiMap is a replicated map of sets. If one node adds an element while another node removes
 // that element or its whole key, the added element stays. The removal of a key still removes its
@@ -141,3 +149,7 @@ func (m ORMultiMap[K, E]) All() iter.Seq2[K, E] {
 		}
 	}
 }
+
+// Err returns an error if the map has a key or an element that this node can't decode. Get and All
+// omit those, and Len counts them. Err decodes the whole map.
+func (m ORMultiMap[K, E]) Err() error { return m.m.Err() }

@@ -1,6 +1,8 @@
 package ddata
 
 import (
+	"slices"
+
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
@@ -43,7 +45,7 @@ func (r LWWRegister[V]) Clear() LWWRegister[V] {
 	return r
 }
 
-// Get returns the value; ok is false if there is none.
+// Get returns the value; ok is false if there is none, or if [LWWRegister.Err] isn't nil.
 func (r LWWRegister[V]) Get() (value V, ok bool) {
 	r.v.observe()
 	content := as[crdt.Register](r.v)
@@ -52,3 +54,16 @@ func (r LWWRegister[V]) Get() (value V, ok bool) {
 	}
 	return decode[V](r.v, content.Content)
 }
+
+// Err returns an error if the register has a value that this node can't decode. [Key.Get] fails in
+// that case, so Err is for a register in a map, a message or an [Entity].
+func (r LWWRegister[V]) Err() error {
+	content := as[crdt.Register](r.v)
+	if !content.IsSet() {
+		return nil
+	}
+	return decodeAll[V](r.v, slices.Values([]string{content.Content}))
+}
+
+func (LWWRegister[V]) needsCheck() bool            { return !fixedEncoding[V]() }
+func (r LWWRegister[V]) errSince(crdt.Value) error { return r.Err() }

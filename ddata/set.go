@@ -68,6 +68,10 @@ func (s ORSet[E]) All() iter.Seq[E] {
 	return elements[E](s.v, as[crdt.Keyed](s.v).All())
 }
 
+// Err returns an error if the set has an element that this node can't decode. All omits such
+// elements, and Len counts them. Err decodes every element.
+func (s ORSet[E]) Err() error { return decodeAll[E](s.v, as[crdt.Keyed](s.v).All()) }
+
 // Since yields the differences between s and earlier, a previous value of the same key: each added
 // element with true, and each removed element with false. Its running time depends on the number of
 // changes, not on the size of the sets, so a subscriber can track a large set cheaply. If earlier
@@ -76,7 +80,7 @@ func (s ORSet[E]) Since(earlier ORSet[E]) iter.Seq2[E, bool] {
 	s.v.observe()
 	return func(yield func(E, bool) bool) {
 		for text, added := range as[crdt.Keyed](s.v).KeysSince(as[crdt.Keyed](earlier.v)) {
-			if e, ok := decode[E](untyped{env: cmp.Or(s.v.env, earlier.v.env)}, text); ok && !yield(e, added) {
+			if e, ok := decode[E](untyped{env: cmp.Or(s.v.env, earlier.v.env), key: s.v.key}, text); ok && !yield(e, added) {
 				return
 			}
 		}
@@ -145,6 +149,10 @@ func (s GSet[E]) Len() int { return as[crdt.Grow](s.v).Len() }
 
 // All yields the elements, in an order that is the same on all nodes.
 func (s GSet[E]) All() iter.Seq[E] { return elements[E](s.v, as[crdt.Grow](s.v).All()) }
+
+// Err returns an error if the set has an element that this node can't decode. All omits such
+// elements, and Len counts them. Err decodes every element.
+func (s GSet[E]) Err() error { return decodeAll[E](s.v, as[crdt.Grow](s.v).All()) }
 
 // Flag is a switch that is off at first. Once it is on, it stays on.
 type Flag struct{ v untyped }

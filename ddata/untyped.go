@@ -6,6 +6,7 @@ import (
 	"iter"
 	"reflect"
 	"slices"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -39,6 +40,7 @@ type untyped struct {
 	env   *env       // node's replica id, clock and codecs; nil in a zero value
 	err   error      // error of the first change that failed
 
+	key    string     // name of the key that was read, for the log
 	origin uint64     // hash that identifies the key that was read; 0 if none
 	base   crdt.Value // value as it was read, before any changes
 	// many is set if a set or a map was changed more than once. The field delta then holds only the
@@ -60,6 +62,16 @@ type env struct {
 	me    crdt.Replica
 	clock actor.Clock // timestamps register writes; nil selects a logical clock
 	scope codec.Scope
+	// update is set in the values that the function of an update derives from its argument.
+	update *updateEnv
+}
+
+// updateEnv is the env of one call of an update's function; see [modified].
+type updateEnv struct {
+	env
+	// undecodable is the error of the first element that the function has failed to decode. It is
+	// atomic because values may be shared between goroutines.
+	undecodable atomic.Pointer[error]
 }
 
 // observe records that the outcome of the running update, if any, depends on v's content.
@@ -181,12 +193,11 @@ func encode[E any](v *untyped, element E) (string, bool) {
 	return string(b), err == nil
 }
 
-// decode decodes the element in text. ok is false if text isn't a valid E, for example because it
-// was written by a program that uses another type.
-func decode[E any](v untyped, text string) (element E, ok bool) {
+// tryDecode decodes the element in text. It fails if text isn't a valid E, for example because it
+// was written by another version of the program. Unlike [decode], it doesn't report the failure.
+func tryDecode[E any](v untyped, text string) (element E, err error) {
 	s := v.registry()
 	var value any
-	var err error
 	if t := reflect.TypeFor[E](); t.Kind() == reflect.Interface {
 		value, _, err = s.Registry.Read(s, []byte(text))
 	} else if known, missing := s.Registry.OfType(t); missing != nil {
@@ -195,10 +206,13 @@ func decode[E any](v untyped, text string) (element E, ok bool) {
 		value, err = s.Registry.Decode(s, known.Name(), []byte(text))
 	}
 	if err != nil {
-		return element, false
+		return element, err
 	}
-	element, ok = value.(E)
-	return element, ok
+	element, ok := value.(E)
+	if !ok {
+		return element, fmt.Errorf("it is a %T", value)
+	}
+	return element, nil
 }
 
 // nameOf returns the name of an element's type. It must be the same on all nodes.

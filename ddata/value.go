@@ -1,18 +1,14 @@
 package ddata
 
-import (
-	"fmt"
-
-	"github.com/troupe-go/troupe/ddata/internal/crdt"
-)
+import "fmt"
 
 // addRenderer registers show as the function with which [Data.Value] converts values of the type
 // named typ.
-func (d *Data) addRenderer(typ string, show func(crdt.Value) any) {
+func (d *Data) addRenderer(typ string, show renderer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.renderers == nil {
-		d.renderers = map[string]func(crdt.Value) any{}
+		d.renderers = map[string]renderer{}
 	}
 	if d.renderers[typ] == nil {
 		d.renderers[typ] = show
@@ -24,7 +20,8 @@ func (d *Data) addRenderer(typ string, show func(crdt.Value) any) {
 // maps, and the contained value for a register or a [Custom]. An empty register yields nil.
 //
 // Value is meant for inspection tools; applications use [Key.Get]. It fails if the key doesn't
-// exist, or if this program hasn't called [Use] with the key's type.
+// exist, if this program hasn't called [Use] with the key's type, or if it can't decode the value of
+// a register or a Custom.
 func (d *Data) Value(key string) (any, error) {
 	item, _, ok := d.lookup(key)
 	if !ok && !d.Ready() {
@@ -42,5 +39,9 @@ func (d *Data) Value(key string) (any, error) {
 	if show == nil {
 		return nil, fmt.Errorf("key %q is %s, which the program on this node doesn't use; ask a node that does", key, item.Type)
 	}
-	return show(item.Value), nil
+	value, err := show(item)
+	if err != nil {
+		return nil, fmt.Errorf("key %q: %w", key, err)
+	}
+	return value, nil
 }

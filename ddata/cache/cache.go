@@ -99,11 +99,18 @@ func start[V any](cl *cluster.Cluster, name string, cfg Config) (*Cache[V], erro
 	if err != nil {
 		return nil, err
 	}
-	all.SubscribePrefix(listener)
+	all.SubscribePrefix(invalidator{listener})
 	return c, nil
 }
 
-// Get returns the value of a key; ok is false if there is none.
+// invalidator is the subscriber that discards decoded values.
+type invalidator struct{ actor.Addressable }
+
+// WantsUndecodable tells package ddata to report the changes to undecodable values too. They
+// outdate a decoded value like any other change.
+func (invalidator) WantsUndecodable() {}
+
+// Get returns the value of a key; ok is false if there is none, or if this node can't decode it.
 func (c *Cache[V]) Get(key string) (value V, ok bool) {
 	now := c.clock.Now()
 	c.mu.Lock()
@@ -119,7 +126,7 @@ func (c *Cache[V]) Get(key string) (value V, ok bool) {
 	}
 	r, err := k.Peek()
 	if err != nil {
-		return value, false // other nodes have values of another type, which is logged
+		return value, false // the value has another type or can't be decoded, which is logged
 	}
 	if value, ok = r.Get(); !ok {
 		return value, false
@@ -138,7 +145,8 @@ func (c *Cache[V]) Set(key string, value V) error {
 	return c.update(key, func(r register[V]) register[V] { return r.Set(value) })
 }
 
-// Remove makes all nodes forget the value of a key.
+// Remove makes all nodes forget the value of a key. Removing keys that have no value evicts nothing.
+// The cache remembers the last Config.KeysMax such removals, in case a value is still on its way.
 func (c *Cache[V]) Remove(key string) error { return c.update(key, register[V].Clear) }
 
 func (c *Cache[V]) update(key string, change func(register[V]) register[V]) error {

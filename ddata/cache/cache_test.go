@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/ddata/cache"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
@@ -94,6 +95,59 @@ func TestTheCacheIsBounded(t *testing.T) {
 		for i := range 100 {
 			_, ok := c.Get(fmt.Sprint(i))
 			require.Equal(t, i >= 90, ok, i)
+		}
+	})
+}
+
+func TestRemovingAbsentKeysEvictsNothing(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		nodes := start(t, w, cache.Config{KeysMax: 10}, "a:1", "b:1")
+		for i := range 10 {
+			require.NoError(t, nodes[0].Set(fmt.Sprint(i), page{Title: "kept"}))
+		}
+		for i := range 1000 {
+			require.NoError(t, nodes[i%2].Remove(fmt.Sprint("absent", i/3)))
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(5 * time.Second)
+		for _, n := range nodes {
+			for i := range 10 {
+				require.Equal(t, "kept", title(n, fmt.Sprint(i)))
+			}
+			require.Len(t, ddata.Running(n.sys)[0].Keys(""), 20, "the removals are bounded too")
+		}
+	})
+}
+
+func TestARemovalReachesAValueThatItsNodeHasNotReceived(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		nodes := start(t, w, cache.Config{}, "a:1", "b:1")
+		w.Net.Cut("a:1", "b:1")
+		require.NoError(t, nodes[0].Set("home", page{Title: "stale"}))
+		time.Sleep(time.Second)
+		require.NoError(t, nodes[1].Remove("home"))
+		w.Net.Heal("a:1", "b:1")
+		time.Sleep(10 * time.Second)
+		require.Equal(t, "none none", title(nodes[0], "home")+" "+title(nodes[1], "home"))
+	})
+}
+
+func TestAnUndecodableValueIsAMissAndCanBeReplaced(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		type numberedPage struct{ Title float64 }
+		older, b := start(t, w, cache.Config{}, "a:1")[0], w.Open("b:1")
+		require.NoError(t, codec.Register[numberedPage](b.System().Registry(), "page"))
+		newer, err := cache.Start[numberedPage](b, cache.Config{})
+		require.NoError(t, err)
+		w.AwaitUp(time.Minute)
+		time.Sleep(5 * time.Second)
+		for range 2 {
+			require.NoError(t, older.Set("home", page{Title: "old"}))
+			time.Sleep(time.Second)
+			require.Equal(t, "old", title(older, "home"))
+			require.NoError(t, newer.Set("home", numberedPage{2.5}))
+			time.Sleep(time.Second)
+			require.Equal(t, "none", title(older, "home"))
 		}
 	})
 }
