@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
-	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/readers/states"
 	"github.com/troupe-go/troupe/persistence"
@@ -208,10 +206,9 @@ func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor
 // given role. The role "" matches every member.
 func (n *Node) reachablePeers(role string) (addresses []string) {
 	view := n.cluster.State()
-	unreachable := view.Unreachable()
+	avoided := avoidedMembers(n.cluster, view)
 	for _, m := range view.Members() {
-		isReachable := !slices.ContainsFunc(unreachable, func(u membership.Member) bool { return u.Node == m.Node })
-		if m.Node != n.cluster.Self() && m.Status.IsUp() && isReachable && (role == "" || m.HasRole(role)) {
+		if m.Node != n.cluster.Self() && m.Status.IsUp() && !avoided.Has(m.Node) && (role == "" || m.HasRole(role)) {
 			addresses = append(addresses, m.Addr)
 		}
 	}

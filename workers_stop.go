@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/internal/workers/workpool"
 	"github.com/troupe-go/troupe/router"
@@ -226,8 +227,9 @@ func (s *workersStop) forwardQueue(lastChance bool) {
 func (s *workersStop) awaitRouters() {
 	sys, view := s.sys, s.cluster.State()
 	var routers []actor.PID
+	avoided := avoidedMembers(s.cluster, view)
 	for _, m := range view.Members() {
-		if view.SelfMember().Status == membership.Exiting && m.Status != membership.Down && isReachable(view, m) {
+		if view.SelfMember().Status == membership.Exiting && m.Status != membership.Down && !avoided.Has(m.Node) {
 			routers = append(routers, sys.RefOf(actor.Location{System: sys.Name(), Addr: m.Addr, UID: m.UID, Path: s.routerPath()}))
 		}
 	}
@@ -251,8 +253,9 @@ func (s *workersStop) awaitRouters() {
 	})
 }
 
-func isReachable(view membership.View, m membership.Member) bool {
-	return !slices.ContainsFunc(view.Unreachable(), func(u membership.Member) bool { return u.Node == m.Node })
+// avoidedMembers returns the members of view that count as unreachable for the routers of this node.
+func avoidedMembers(cl *cluster.Cluster, view membership.View) suspicion.Set {
+	return suspicion.Of(cl.System()).Current().Avoided(view, cl.Config().Heartbeat.MonitoredBy)
 }
 
 // sendsHere asks a router for its routees, and reports whether one of them is on this node.

@@ -9,7 +9,8 @@
 //     lost. The cost of a registration or deregistration on each node is constant for an actor, and
 //     grows only logarithmically with the number of entries for an entity.
 //   - Actors that have stopped, or whose node was removed, disappear from all listings. Listings
-//     show actors on unreachable nodes separately.
+//     show actors on unreachable nodes separately. A node that still answers this one counts as
+//     reachable while only one member, or at most half of those that monitor it, report it.
 //   - An actor's own node applies its registrations and deregistrations sequentially, wherever the
 //     calls were made.
 //   - An entity or a singleton stays registered until it is deregistered, as long as any node that

@@ -18,17 +18,16 @@ type members struct {
 	forDirectory directory.Members
 }
 
-func membersOf(v membership.View, lacksReceptionist func(uid uint64) bool) members {
+func (r *replicator) membersOf(v membership.View) members {
+	monitoredBy := r.cluster.Config().Heartbeat.MonitoredBy
 	m := members{view: v, all: map[uint64]directory.Member{}, forDirectory: directory.Members{
 		Zoned: v.Zone() != "" || len(v.Zones()) > 0, Nodes: map[uint64]directory.Member{},
 	}}
-	add := func(zone string, view membership.View, reachable bool) {
-		unreachable := view.Unreachable()
+	add := func(zone string, view membership.View, reachable bool, avoided suspicion.Set) {
 		for _, n := range view.Members() {
 			member := directory.Member{
-				Node: directory.Node{Addr: n.Addr, UID: n.UID}, Zone: zone, NoReceptionist: lacksReceptionist(n.UID),
-				Reachable: reachable && n.Status != membership.Exiting && n.Status != membership.Down &&
-					!slices.ContainsFunc(unreachable, func(o membership.Member) bool { return o.Node == n.Node }),
+				Node: directory.Node{Addr: n.Addr, UID: n.UID}, Zone: zone, NoReceptionist: r.lacksReceptionist(n.UID),
+				Reachable: reachable && n.Status != membership.Exiting && n.Status != membership.Down && !avoided.Has(n.Node),
 			}
 			m.all[n.UID] = member
 			if reachable {
@@ -39,9 +38,9 @@ func membersOf(v membership.View, lacksReceptionist func(uid uint64) bool) membe
 			m.forDirectory.Zones = append(m.forDirectory.Zones, zone)
 		}
 	}
-	add(v.Zone(), v, true)
+	add(v.Zone(), v, true, r.suspects.Avoided(v, monitoredBy))
 	for _, z := range v.Zones() {
-		add(z.Name, z.View(), !z.Unreachable)
+		add(z.Name, z.View(), !z.Unreachable, suspicion.AvoidedIn(z, monitoredBy))
 	}
 	_, m.joined = m.all[v.Self.UID]
 	return m
@@ -51,7 +50,7 @@ func membersOf(v membership.View, lacksReceptionist func(uid uint64) bool) membe
 // membership changes, and when a probe has found out whether a member runs the receptionist.
 func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	before := r.members
-	r.members = membersOf(v, r.lacksReceptionist)
+	r.members = r.membersOf(v)
 	if was, now := before.forDirectory, r.members.forDirectory; was.Zoned != now.Zoned ||
 		!slices.Equal(was.Zones, now.Zones) || !maps.Equal(was.Nodes, now.Nodes) {
 		r.dir.SetMembers(now)
@@ -76,10 +75,14 @@ func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 
 // setSuspects makes subscriber groups and services avoid the nodes that don't answer, seconds before
 // the failure detector reports those nodes as unreachable.
-func (r *replicator) setSuspects(set suspicion.Set) {
+func (r *replicator) setSuspects(ctx *actor.Context, set suspicion.Set) {
 	var nodes []directory.Node
 	for _, n := range set {
 		nodes = append(nodes, directory.Node{Addr: n.Addr, UID: n.UID})
 	}
 	r.dir.SetSuspects(nodes)
+	r.suspects = set
+	if len(r.members.view.Unreachable()) > 0 { // a suspicion confirms the reports of other members
+		r.setMembers(ctx, r.members.view)
+	}
 }

@@ -55,6 +55,9 @@ type replicator struct {
 	self    directory.Node
 	zone    string
 
+	// suspects lists the members of this zone that don't answer this node.
+	suspects suspicion.Set
+
 	members members
 	own     ownChunks
 	peers   map[uint64]*peer // other nodes whose registrations have arrived, by UID
@@ -90,7 +93,7 @@ func newReplicator(cl *cluster.Cluster, data *ddata.Data, dir *directory.Directo
 		absent: map[uint64]time.Time{}, changed: map[string]bool{},
 		announced: map[string]*announcement{},
 	}
-	r.members = membersOf(cl.State(), r.lacksReceptionist)
+	r.members = r.membersOf(cl.State())
 	r.own = newOwnChunks(r.zone, r.self)
 	r.own.add(presenceElement())
 	return r
@@ -134,7 +137,7 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		r.setMembers(ctx, m.View)
 		r.checkReady(ctx, minReadyCheck)
 	case suspicion.Set:
-		r.setSuspects(m)
+		r.setSuspects(ctx, m)
 	case readyCheck:
 		r.checking = false
 		r.checkReady(ctx, min(2*m.after, maxReadyCheck))

@@ -158,8 +158,10 @@ func TestGroupsOnAllNodesSendAKeyToTheSameRoutee(t *testing.T) {
 func TestAGroupOfSeveralPathsSpreadsItsRouteesOverEligibleNodes(t *testing.T) {
 	inCluster(t, func(w *world) {
 		a := w.open("a:1")
-		w.open("b:1", "x", "y")
-		w.open("c:1", "x")
+		for _, n := range []*cluster.Cluster{a, w.open("b:1", "x", "y"), w.open("c:1", "x")} {
+			_, err := n.System().Spawn("other", func() actor.Actor { return &dest{} })
+			require.NoError(t, err)
+		}
 		for title, c := range map[string]struct {
 			cfg  GroupConfig
 			want string
@@ -174,6 +176,56 @@ func TestAGroupOfSeveralPathsSpreadsItsRouteesOverEligibleNodes(t *testing.T) {
 			require.NoError(t, err, title)
 			w.routees(r, c.want)
 		}
+	})
+}
+
+func TestAGroupDropsEachRouteeThatStopsAndFindsItsSuccessor(t *testing.T) {
+	inCluster(t, func(w *world) {
+		a, b := w.open("a:1"), w.open("b:1")
+		spawn := func(n *cluster.Cluster, name string) {
+			_, err := n.System().Spawn(name, func() actor.Actor { return &dest{addr: n.Self().Addr} })
+			require.NoError(w.t, err)
+		}
+		stop := func(n *cluster.Cluster, name string) { n.System().RefAt("", "/user/"+name).Tell(die{}) }
+		spawn(b, "other")
+		group, err := Group(a.System(), "group", GroupConfig{Cluster: a, Paths: []string{"/user/dest", "/user/other"}}, router.RoundRobin{})
+		require.NoError(w.t, err)
+		w.routees(group, "a:1=1 b:1=2")
+		for range 2 {
+			stop(b, "other")
+			w.routees(group, "a:1=1 b:1=1")
+			stop(a, "dest")
+			w.routees(group, "b:1=1")
+			require.Equal(w.t, []string{"b:1"}, w.answers(group, 4))
+			spawn(a, "dest")
+			spawn(b, "other")
+			w.routees(group, "a:1=1 b:1=2")
+		}
+	})
+}
+
+// A router keeps the members that it reaches, and drops one as soon as it loses that member too.
+func TestAReportOfAnotherMemberCountsOnlyIfTheMemberIsSilent(t *testing.T) {
+	inCluster(t, func(w *world) {
+		// Of three nodes, the router's node then doesn't monitor one of the other two.
+		w.Configure = func(c *clustertest.Config) { c.Heartbeat.MonitoredBy = 1 }
+		a := w.open("a:1")
+		w.open("b:1", "work")
+		w.open("c:1", "work")
+		pool, err := Pool(a.System(), "pool", PoolConfig{Cluster: a, Kind: "dest", Roles: []string{"work"}}, router.RoundRobin{})
+		require.NoError(w.t, err)
+		w.routees(pool, "b:1=1 c:1=1")
+		time.Sleep(5 * time.Second)
+
+		w.Net.Stall("b:1", "c:1")
+		w.Until("a member is reported", 10*time.Second, func() bool { return len(a.State().Unreachable()) > 0 })
+		require.Equal(w.t, []string{"b:1", "c:1"}, w.answers(pool, 4))
+		reported := a.State().Unreachable()[0].Addr
+		w.Net.Stall("a:1", reported)
+		time.Sleep(3 * time.Second)
+		require.NotContains(w.t, w.answers(pool, 4), reported)
+		w.Net.Heal("a:1", reported)
+		w.Net.Heal("b:1", "c:1")
 	})
 }
 

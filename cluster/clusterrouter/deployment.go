@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 )
 
 const (
@@ -79,14 +80,16 @@ type (
 
 func (d *deployment) PreStart(ctx *actor.Context) error {
 	d.refusing, d.retiring = map[membership.Node]bool{}, map[actor.PID]membership.Node{}
-	d.pool.cfg.Cluster.Subscribe(ctx.Self())
+	d.follow(ctx, d.pool.cfg.Cluster)
 	return nil
 }
 
 func (d *deployment) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
-	case cluster.Change:
-		d.changed(m)
+	case cluster.Change, suspicion.Set:
+		if !d.changed(m) {
+			return
+		}
 		d.nodes = d.inZone(d.view)
 		maps.DeleteFunc(d.refusing, func(n membership.Node, _ bool) bool { return !slices.Contains(d.nodes, n) })
 		d.reconcile(ctx, func(s *slotState) bool { return !slices.Contains(d.nodes, s.node) })
@@ -131,8 +134,9 @@ func (d *deployment) checkDrained() {
 	if d.drained == nil {
 		return
 	}
+	avoided := d.avoided(d.view)
 	for _, node := range d.retiring { //det:ok any of them prolongs the drain
-		if !isUnreachable(d.view.Unreachable(), node) {
+		if !avoided.Has(node) {
 			return
 		}
 	}

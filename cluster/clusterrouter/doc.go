@@ -12,10 +12,13 @@
 //
 //   - The routers behave like those of package router: they are ordinary refs, with the same logics
 //     and options, and messages go directly from the sender to the routee.
-//   - Routees run on members that are Up or WeaklyUp, are reachable for every other member, and
-//     have all required roles. If the cluster has zones, the routees are in the router's zone,
-//     unless GroupConfig.OtherZones is set. A member that no longer qualifies loses its routees
+//   - Routees run on members that are Up or WeaklyUp, are reachable, and have all required
+//     roles. If the cluster has zones, the routees are in the router's zone, unless
+//     GroupConfig.OtherZones is set. A member that no longer qualifies loses its routees
 //     immediately, and receives new routees when it qualifies again.
+//   - A member that others report as unreachable still qualifies while it answers the router's
+//     node, and only one member, or at most half of those that monitor it, report it.
+//   - A group drops a routee that stops, and finds a new actor at the same path within 2 s.
 //   - A pool keeps as many routees as its limits allow. It replaces a routee that stops or whose
 //     node is gone, after a backoff that grows to 30 s if routees keep failing. Each new routee
 //     starts on the node that has the fewest routees.
@@ -30,9 +33,7 @@
 //
 //   - For a pool, each node must offer the routees by name (remote.Remote.Offer), and allow members
 //     to start them (remote.Access.Spawn, which is empty by default).
-//   - For a group, each node must start the actors itself. Once the router has found an actor on a
-//     node, it uses all of the group's paths there, and a message to a path without an actor
-//     becomes a dead letter on that node.
+//   - For a group, each node must start the actors itself.
 package clusterrouter
 
 // Design
@@ -41,11 +42,12 @@ package clusterrouter
 // Group create a router.Group with a source, which runs an actor that follows the cluster's
 // membership and publishes each new list.
 //
-// For a group, that actor is a lookup. It probes the eligible members for the configured paths. For
-// a pool, it is a deployment, which decides how many routees run on each member, and has one child
-// actor, a slot, for each routee. The slot spawns its routee remotely, replaces it when it stops,
-// and is its owner, so the routee's node stops the routee when the slot stops. Both lookup and
-// deployment embed a nodeSelector, which selects the eligible members and warns if there are none.
+// For a group, that actor is a lookup. It probes the eligible members for the configured paths, and
+// watches what it finds. For a pool, it is a deployment, which decides how many routees run on each
+// member, and has one child actor, a slot, for each routee. The slot spawns its routee remotely,
+// replaces it when it stops, and is its owner, so the routee's node stops the routee when the slot
+// stops. Both lookup and deployment embed a nodeSelector, which selects the eligible members and
+// warns if there are none.
 //
 // The state belongs to these actors, so there are no locks. To lose no message when a pool shrinks,
 // a routee is first removed from the published list, and is stopped only after it has worked

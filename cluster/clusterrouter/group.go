@@ -50,15 +50,15 @@ func (c GroupConfig) Validate() error {
 
 // Group spawns a router on this node whose routees are actors that the members of the cluster have
 // started themselves. For parent, name, logic and opts see [router.Group]. Messages wait until this
-// node has joined the cluster. A member without an actor at any of cfg.Paths receives no messages,
-// as long as another member has such an actor.
+// node has joined the cluster. A path at which a member has no actor, or whose actor has stopped,
+// receives no messages as long as the group has another routee.
 func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logic, opts ...router.Option) (actor.PID, error) {
 	if err := cfg.Validate(); err != nil {
 		return actor.PID{}, fmt.Errorf("spawn router %q: GroupConfig: %w", name, err)
 	}
 	cfg.Total = cmp.Or(cfg.Total, totalDefault)
 	return router.Group(parent, name, source{cluster: cfg.Cluster, roles: cfg.Roles, actor: func(publish func([]actor.PID)) actor.Actor {
-		return &lookup{cfg: cfg, nodeSelector: nodeSelector{name: name, filter: filter{cfg.Roles, cfg.RemoteOnly, cfg.OtherZones}}, publish: publish}
+		return &lookup{cfg: cfg, nodeSelector: nodeSelector{name: name, filter: filter{roles: cfg.Roles, remoteOnly: cfg.RemoteOnly, otherZones: cfg.OtherZones}}, publish: publish}
 	}}, logic, opts...)
 }
 

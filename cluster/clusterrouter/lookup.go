@@ -3,13 +3,13 @@ package clusterrouter
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 )
 
 const (
@@ -23,19 +23,21 @@ const (
 )
 
 // lookup is the actor that finds the routees of a group, and publishes them to the router whenever
-// they change. It omits the nodes that have no actor at any of the group's paths, such as a
-// lighthouse.
+// they change. It omits the paths at which a node has no actor, and watches the actors that it has
+// found.
 type lookup struct {
 	nodeSelector
 	cfg     GroupConfig
 	publish func([]actor.PID)
 
-	probes    map[membership.Node]*probe
+	probed    []membership.Node            // keys of probes, oldest member first
+	probes    map[membership.Node][]*probe // for each eligible member, one probe per path
+	watched   map[actor.PID]*probe         // the probe that has found each actor
 	published bool
-	nodes     []membership.Node // nodes whose routees were last published to the router
+	listed    []*probe // probes whose routees were last published to the router
 }
 
-// presence records whether a node has an actor at one of the group's paths.
+// presence records whether a node has an actor at a path.
 type presence uint8
 
 const (
@@ -44,12 +46,14 @@ const (
 	absent
 )
 
-// probe is the state of the search for a group's routees on one node. The search is repeated until
-// it finds a routee.
+// probe is the state of the search for an actor at one path on one node. The search is repeated
+// until an actor answers, and starts again when that actor stops.
 type probe struct {
-	node     membership.Node
-	presence presence
-	attempts int
+	routee    actor.PID // ref of the path, which leads to whichever actor is there
+	found     actor.PID // the actor that has answered and is watched, or zero
+	presence  presence
+	attempts  int
+	discarded bool // set once the node is no longer eligible
 }
 
 type (
@@ -58,16 +62,17 @@ type (
 )
 
 func (l *lookup) PreStart(ctx *actor.Context) error {
-	l.probes = map[membership.Node]*probe{}
-	l.cfg.Cluster.Subscribe(ctx.Self())
+	l.probes, l.watched = map[membership.Node][]*probe{}, map[actor.PID]*probe{}
+	l.follow(ctx, l.cfg.Cluster)
 	return nil
 }
 
 func (l *lookup) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
-	case cluster.Change:
-		l.changed(m)
-		l.update(ctx)
+	case cluster.Change, suspicion.Set:
+		if l.changed(m) {
+			l.update(ctx)
+		}
 	case noNodesDue:
 		why := l.why()
 		if len(l.probes) > 0 {
@@ -76,12 +81,19 @@ func (l *lookup) Receive(ctx *actor.Context) {
 		l.warn(ctx, why, l.published)
 		l.update(ctx)
 	case probeDue:
-		if l.probes[m.node] == m.probe {
-			l.identify(ctx, m.probe, l.cfg.Paths)
+		if !m.discarded {
+			l.identify(ctx, m.probe)
 		}
 	case probeOverdue:
 		if m.presence == unknown {
 			m.presence = present
+			l.update(ctx)
+		}
+	case actor.Terminated:
+		if p := l.watched[m.Ref]; p != nil {
+			delete(l.watched, m.Ref)
+			p.found, p.presence, p.attempts = actor.PID{}, absent, 0
+			p.retry(ctx)
 			l.update(ctx)
 		}
 	default:
@@ -89,25 +101,26 @@ func (l *lookup) Receive(ctx *actor.Context) {
 	}
 }
 
-// identify sends Identify to each of paths on p's node in turn, until it finds an actor, and
-// records the result in p. If it finds none, it schedules another attempt.
-func (l *lookup) identify(ctx *actor.Context, p *probe, paths []string) {
-	actor.AskAsThen(ctx, routeeAt(ctx.System(), p.node, paths[0]), actor.Identify{}, func(_ actor.ActorIdentity, err error) {
-		letter, dropped := errors.AsType[*actor.DeadLetterError](err)
-		missing := dropped && letter.Reason == actor.DropStopped
-		if missing && len(paths) > 1 {
-			l.identify(ctx, p, paths[1:])
+// identify sends Identify to p's path, and records the result in p. It watches the actor that
+// answers, and otherwise schedules another attempt.
+func (l *lookup) identify(ctx *actor.Context, p *probe) {
+	actor.AskAsThen(ctx, p.routee, actor.Identify{}, func(identity actor.ActorIdentity, err error) {
+		if p.discarded {
 			return
 		}
 		before := p.presence
-		if err == nil || dropped && letter.Reason == actor.DropMailboxFull {
+		letter, dropped := errors.AsType[*actor.DeadLetterError](err)
+		switch {
+		case err == nil, dropped && letter.Reason == actor.DropMailboxFull:
 			p.presence = present
-		} else {
-			if missing {
-				p.presence = absent
-			}
-			ctx.After(actor.Backoff{Min: minProbe, Max: maxProbe}.Delay(p.attempts, nil), probeDue{p})
-			p.attempts++
+		case dropped && letter.Reason == actor.DropStopped:
+			p.presence = absent
+		}
+		if err != nil {
+			p.retry(ctx) // also after a full mailbox, because only an answer provides the ref to watch
+		} else if identity.Ref.IsWatchable() {
+			p.found, l.watched[identity.Ref] = identity.Ref, p
+			ctx.Watch(p.found)
 		}
 		if p.presence != before {
 			l.update(ctx)
@@ -115,74 +128,102 @@ func (l *lookup) identify(ctx *actor.Context, p *probe, paths []string) {
 	})
 }
 
+func (p *probe) retry(ctx *actor.Context) {
+	ctx.After(actor.Backoff{Min: minProbe, Max: maxProbe}.Delay(p.attempts, nil), probeDue{p})
+	p.attempts++
+}
+
 // candidates returns the eligible members of this zone. If OtherZones is set and all of them are
 // known to lack a routee, it adds the eligible members of the other zones.
 func (l *lookup) candidates() []membership.Node {
 	candidates := l.inZone(l.view)
-	if l.otherZones && !slices.ContainsFunc(candidates, func(n membership.Node) bool { return l.presenceOf(n) != absent }) {
+	if l.otherZones && !slices.ContainsFunc(candidates, l.mayHaveRoutee) {
 		candidates = append(candidates, l.inOtherZones(l.view)...)
 	}
 	return candidates
+}
+
+func (l *lookup) mayHaveRoutee(n membership.Node) bool {
+	return l.probes[n] == nil || slices.ContainsFunc(l.probes[n], func(p *probe) bool { return p.presence != absent })
 }
 
 // update starts to look for routees on newly eligible members, and passes the group's routees to
 // the router if they have changed. The first list is held back until each eligible member has
 // answered or timed out.
 func (l *lookup) update(ctx *actor.Context) {
-	candidates := l.candidates()
-	l.probeAll(ctx, candidates)
-	nodes := slices.DeleteFunc(slices.Clone(candidates), func(n membership.Node) bool { return l.presenceOf(n) != present })
-	probing := slices.ContainsFunc(candidates, func(n membership.Node) bool { return l.presenceOf(n) == unknown })
-	l.setEmpty(ctx, len(nodes) == 0)
-	if !l.published && (probing || len(nodes) == 0 && l.incomplete()) {
+	l.probeAll(ctx, l.candidates())
+	listed, probing := l.choose(present), l.choose(unknown)
+	l.setEmpty(ctx, len(listed) == 0)
+	if !l.published && (len(probing) > 0 || len(listed) == 0 && l.incomplete()) {
 		return
 	}
-	// Fall back to nodes without a known routee. One may start there at any moment, and until then
+	// Fall back to paths without a known routee. One may start there at any moment, and until then
 	// the node reports the missing actor to askers.
-	if len(nodes) == 0 {
-		nodes = slices.DeleteFunc(candidates, func(n membership.Node) bool { return probing && l.presenceOf(n) == absent })
+	if len(listed) == 0 {
+		listed = probing
 	}
-	if l.published && slices.Equal(nodes, l.nodes) {
+	if len(listed) == 0 {
+		listed = l.choose(absent)
+	}
+	if l.published && slices.Equal(listed, l.listed) {
 		return
 	}
-	l.published, l.nodes = true, nodes
-	l.publish(l.routees(ctx.System()))
-}
-
-func (l *lookup) presenceOf(n membership.Node) presence {
-	if p := l.probes[n]; p != nil {
-		return p.presence
+	l.published, l.listed = true, listed
+	var routees []actor.PID
+	for _, p := range listed {
+		routees = append(routees, p.routee)
 	}
-	return unknown
+	l.publish(routees)
 }
 
-// probeAll starts a probe for each of nodes that has none yet, and discards the probes of all nodes
-// that aren't in the list.
+// probeAll starts the probes for each of nodes that has none yet, and discards the probes of all
+// nodes that aren't in the list.
 func (l *lookup) probeAll(ctx *actor.Context, nodes []membership.Node) {
-	maps.DeleteFunc(l.probes, func(n membership.Node, _ *probe) bool { return !slices.Contains(nodes, n) })
+	for _, n := range l.probed {
+		if !slices.Contains(nodes, n) {
+			l.discard(ctx, n)
+		}
+	}
+	l.probed = nodes
 	for _, n := range nodes {
-		if l.probes[n] == nil {
-			p := &probe{node: n}
-			l.probes[n] = p
+		if l.probes[n] != nil {
+			continue
+		}
+		for _, path := range l.cfg.Paths {
+			p := &probe{routee: routeeAt(ctx.System(), n, path)}
+			l.probes[n] = append(l.probes[n], p)
 			ctx.After(probeTimeout, probeOverdue{p})
-			l.identify(ctx, p, l.cfg.Paths)
+			l.identify(ctx, p)
 		}
 	}
 }
 
-// routees returns the refs of the group's routees, up to Total: the first path on every node, then
-// the second path on every node, and so on.
-func (l *lookup) routees(sys *actor.System) []actor.PID {
-	var refs []actor.PID
-	for _, path := range l.cfg.Paths {
-		for _, n := range l.nodes {
-			if len(refs) == l.cfg.Total {
-				return refs
-			}
-			refs = append(refs, routeeAt(sys, n, path))
+func (l *lookup) discard(ctx *actor.Context, n membership.Node) {
+	for _, p := range l.probes[n] {
+		p.discarded = true
+		if !p.found.IsZero() {
+			delete(l.watched, p.found)
+			ctx.Unwatch(p.found)
 		}
 	}
-	return refs
+	delete(l.probes, n)
+}
+
+// choose returns up to Total of the probes with the given presence: the first of every node, then
+// the second of every node, and so on.
+func (l *lookup) choose(wanted presence) []*probe {
+	rounds := make([][]*probe, len(l.cfg.Paths))
+	for _, n := range l.probed {
+		round := 0
+		for _, p := range l.probes[n] {
+			if p.presence == wanted {
+				rounds[round] = append(rounds[round], p)
+				round++
+			}
+		}
+	}
+	all := slices.Concat(rounds...)
+	return all[:min(len(all), l.cfg.Total)]
 }
 
 func routeeAt(sys *actor.System, n membership.Node, path string) actor.PID {

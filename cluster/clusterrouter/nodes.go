@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 )
 
 // totalDefault is the maximum number of routees if a router's config doesn't set Total.
@@ -22,6 +23,9 @@ type filter struct {
 	roles      []string
 	remoteOnly bool
 	otherZones bool
+	// monitoredBy is the cluster's Heartbeat.MonitoredBy.
+	monitoredBy int
+	suspects    suspicion.Set // members of this zone that don't answer this node
 }
 
 // inOtherZones returns the members of the other reachable zones that are eligible to run routees.
@@ -30,7 +34,7 @@ func (f filter) inOtherZones(v membership.View) (nodes []membership.Node) {
 		if z.Unreachable {
 			continue
 		}
-		for _, n := range f.inZone(z.View()) {
+		for _, n := range f.eligible(z.View(), suspicion.AvoidedIn(z, f.monitoredBy)) {
 			if !slices.Contains(z.CutOff, n) {
 				nodes = append(nodes, n)
 			}
@@ -39,19 +43,20 @@ func (f filter) inOtherZones(v membership.View) (nodes []membership.Node) {
 	return nodes
 }
 
-func isUnreachable(unreachable []membership.Member, n membership.Node) bool {
-	return slices.ContainsFunc(unreachable, func(m membership.Member) bool { return m.Node == n })
-}
+// avoided returns the members of this zone that count as unreachable for the router.
+func (f filter) avoided(v membership.View) suspicion.Set { return f.suspects.Avoided(v, f.monitoredBy) }
 
-// inZone returns the members of v that are eligible to run routees. They are sorted oldest first,
-// so that a new member doesn't displace existing routees.
-func (f filter) inZone(v membership.View) []membership.Node {
-	unreachable := v.Unreachable()
+// inZone returns the members of this zone that are eligible to run routees.
+func (f filter) inZone(v membership.View) []membership.Node { return f.eligible(v, f.avoided(v)) }
+
+// eligible returns the members of v, other than avoided, that are eligible to run routees. They are
+// sorted oldest first, so that a new member doesn't displace existing routees.
+func (f filter) eligible(v membership.View, avoided suspicion.Set) []membership.Node {
 	var members []membership.Member
 	for _, m := range v.Members() {
 		works := membership.WeaklyUp <= m.Status && m.Status <= membership.ReadyForShutdown
 		lacks := slices.ContainsFunc(f.roles, func(role string) bool { return !m.HasRole(role) })
-		if works && !isUnreachable(unreachable, m.Node) && !lacks && (!f.remoteOnly || m.Node != v.Self) {
+		if works && !avoided.Has(m.Node) && !lacks && (!f.remoteOnly || m.Node != v.Self) {
 			members = append(members, m)
 		}
 	}
@@ -87,12 +92,27 @@ type nodeSelector struct {
 	reportDue bool
 }
 
-func (s *nodeSelector) changed(change cluster.Change) {
+// follow subscribes the embedding actor to the messages that it must pass to changed.
+func (s *nodeSelector) follow(ctx *actor.Context, cl *cluster.Cluster) {
+	s.monitoredBy = cl.Config().Heartbeat.MonitoredBy
+	suspicion.Of(ctx.System()).Subscribe(ctx.Self())
+	cl.Subscribe(ctx.Self())
+}
+
+// changed records msg, a cluster.Change or a suspicion.Set. It reports whether the eligible members
+// may have changed.
+func (s *nodeSelector) changed(msg any) bool {
+	change, ok := msg.(cluster.Change)
+	if !ok {
+		s.suspects, _ = msg.(suspicion.Set)
+		return len(s.view.Unreachable()) > 0 // a suspicion only confirms the reports of others
+	}
 	s.view = change.View
 	s.ended = s.ended || slices.ContainsFunc(change.Events, func(e membership.Event) bool {
 		_, ended := e.(membership.Ended)
 		return ended
 	})
+	return true
 }
 
 func (s *nodeSelector) joining() bool {
@@ -166,7 +186,7 @@ func (s *nodeSelector) why() string {
 			return fmt.Sprintf("no member has the role %q; correct the role, or start nodes with it", role)
 		}
 	}
-	if everywhere := (filter{roles: s.roles}); s.remoteOnly && len(everywhere.inZone(s.view)) > 0 {
+	if everywhere := (filter{roles: s.roles}); s.remoteOnly && len(everywhere.eligible(s.view, s.avoided(s.view))) > 0 {
 		return "RemoteOnly leaves out this node, and no other one qualifies"
 	}
 	return fmt.Sprintf("no member that is Up and reachable has all of the roles %q", s.roles)

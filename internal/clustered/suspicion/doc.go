@@ -1,7 +1,8 @@
 // Package suspicion notifies a node's components of the members of its zone that are currently not
 // answering. The heartbeat actor of package cluster publishes the suspected members. Regions,
 // singleton proxies, routers and the receptionist then hold back or divert their messages for those
-// members.
+// members. [Set.Avoided] combines the suspicions with the reports of other members, for components
+// that choose among interchangeable members.
 //
 // # Guarantees
 //
