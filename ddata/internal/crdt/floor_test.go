@@ -1,6 +1,7 @@
 package crdt_test
 
 import (
+	"encoding/hex"
 	"math/rand/v2"
 	"testing"
 
@@ -72,4 +73,18 @@ func TestRemovalsDoNotInflateTheTotalsOfCounters(t *testing.T) {
 	}
 	require.EqualValues(t, 1_000_000, countOf(t, k, "kept").Count())
 	require.LessOrEqual(t, len(countOf(t, k, "kept").Append(nil)), 16, "each total fits into three bytes")
+}
+
+// Commit 44445f1fe wrote this snapshot, after replica 1 had counted 100 and removed the key.
+func TestAStoredSnapshotKeepsItsFloor(t *testing.T) {
+	snapshot, err := hex.DecodeString("040002000000000000000101ffffffffffffffff64000000")
+	require.NoError(t, err)
+	value, _, err := crdt.Read(snapshot)
+	require.NoError(t, err)
+	before, _ := crdt.Counter{}.Add(1, 100)
+	after, _ := crdt.Counter{}.Add(1, 20)
+	k, _ := crdt.RestoreFloor(value).(crdt.Keyed).Put(1, "a", after)
+	merged, err := countOf(t, k, "a").Merge(before, nil)
+	require.NoError(t, err)
+	require.EqualValues(t, 20, merged.(crdt.Counter).Count())
 }
