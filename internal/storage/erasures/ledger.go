@@ -5,23 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/storage/appends"
 	"github.com/troupe-go/troupe/internal/storage/retention"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
 
-const (
-	// storeTimeout limits each operation on a store. For an append, it includes the retries.
-	storeTimeout = 10 * time.Second
-	// maxRecords is how many records one append or one sweep handles.
-	maxRecords = 1000
-)
+// maxRecords is how many records one sweep handles.
+const maxRecords = 1000
 
 // Kind describes one entity type and its stores. The type's persistence ids have the form Name +
 // "/" + entity id.
@@ -47,14 +41,6 @@ func decodeRecord(payload []byte) (record, error) {
 	return record{r.String(), r.Uvarint()}, r.Err()
 }
 
-// batch collects the erasure records that are written in one append, and holds the result of that
-// append.
-type batch struct {
-	events []persistence.Event
-	done   actor.Latch
-	err    error
-}
-
 // Ledger stores the postponed erasures of one entity type, and sees to their completion. It is safe
 // for concurrent use.
 type Ledger struct {
@@ -64,11 +50,9 @@ type Ledger struct {
 	gate *retention.Gate
 	id   string // persistence id under which the erasures are recorded
 
+	batcher *appends.Batcher
+
 	mu sync.Mutex
-	// batches holds the records that wait to be appended. There is at most one record for each
-	// entity that is erasing or recovering.
-	batches []*batch
-	writing bool
 	// owed holds the incomplete erasures that the last sweep found: for each persistence id, the
 	// sequence number up to which to delete.
 	owed  map[string]uint64
@@ -92,6 +76,7 @@ func Open(sys *actor.System, kind Kind) (*Ledger, error) {
 		return nil, err
 	}
 	l := &Ledger{kind: kind, sys: sys, gate: gate, id: "troupe.erasures/" + kind.Name}
+	l.batcher = appends.NewBatcher(sys, l.append)
 	gate.AddLedger(kind.Name, l)
 	return l, nil
 }
@@ -99,71 +84,28 @@ func Open(sys *actor.System, kind Kind) (*Ledger, error) {
 // Record durably notes that the data of the persistence id must be erased up to the sequence number
 // to. Concurrent calls share one append. It implements retention.Ledger.
 func (l *Ledger) Record(ctx context.Context, id string, to uint64) error {
-	l.mu.Lock()
-	if n := len(l.batches); n == 0 || len(l.batches[n-1].events) == maxRecords {
-		l.batches = append(l.batches, &batch{})
-	}
-	b, idle := l.batches[len(l.batches)-1], !l.writing
-	b.events = append(b.events, persistence.Event{Name: persistence.HandledName, Time: l.sys.Clock().Now(), Payload: record{id, to}.append(nil)})
-	l.writing = true
-	l.mu.Unlock()
-	if idle {
-		l.sys.Executor().Go(l.write)
-	}
-	err := l.sys.Wait(ctx, &b.done)
-	if err == nil {
-		err = b.err
-	}
-	if err != nil {
+	if err := l.batcher.Add(record{id, to}.append(nil)).Wait(ctx); err != nil {
 		return fmt.Errorf("record the postponed erasure in %q: %w", l.id, err)
 	}
 	return nil
 }
 
-// write appends the queued batches of postponed erasures to the journal, until none is left. After
-// each batch, it wakes the callers that wait for it.
-func (l *Ledger) write() {
-	for {
-		l.mu.Lock()
-		l.writing = len(l.batches) > 0
-		if !l.writing {
-			l.batches = nil
-			l.mu.Unlock()
-			return
-		}
-		b := l.batches[0]
-		l.batches = l.batches[1:]
-		l.mu.Unlock()
-		b.err = l.call(func(ctx context.Context) error { return l.append(ctx, b.events) })
-		b.done.Open()
-	}
-}
-
-// append adds events to the end of the ledger. All nodes write to the same persistence id, so it
+// append adds records to the end of the ledger. All nodes write to the same persistence id, so it
 // retries after a conflict, which means that another node has appended first.
-func (l *Ledger) append(ctx context.Context, events []persistence.Event) error {
+func (l *Ledger) append(ctx context.Context, records [][]byte) error {
+	events, now := make([]persistence.Event, len(records)), l.sys.Clock().Now()
 	for {
 		highest, err := l.kind.Journal.HighestSeq(ctx, l.id)
 		if err != nil {
 			return err
 		}
 		for i := range events {
-			events[i].Seq = highest + uint64(i) + 1
+			events[i] = persistence.Event{Seq: highest + uint64(i) + 1, Name: persistence.HandledName, Time: now, Payload: records[i]}
 		}
 		if err = l.kind.Journal.Append(ctx, l.id, actor.Epoch{}, events); !errors.Is(err, persistence.ErrConflict) || ctx.Err() != nil {
 			return err
 		}
 	}
-}
-
-// call runs the store operation f with the timeout storeTimeout. It converts a panic into an error,
-// because the store may be user code.
-func (l *Ledger) call(f func(context.Context) error) (err error) {
-	ctx := ending.New()
-	defer l.sys.Clock().AfterFunc(storeTimeout, func() { ctx.End(actor.ErrTimeout) }).Stop()
-	defer ctx.End(context.Canceled)
-	defer contain.PanicAs(&err)
-	return f(ctx)
 }
 
 // PendingErasure returns the sequence number up to which the data of the persistence id still has

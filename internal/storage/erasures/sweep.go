@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/appends"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -103,7 +104,7 @@ func (l *Ledger) sweep() error {
 	if done == l.deletedTo {
 		return nil
 	}
-	return l.call(func(ctx context.Context) error {
+	return appends.Call(l.sys, func(ctx context.Context) error {
 		err := l.kind.Journal.DeleteTo(ctx, l.id, actor.Epoch{}, done)
 		if err == nil {
 			l.deletedTo = done
@@ -115,7 +116,7 @@ func (l *Ledger) sweep() error {
 // page reads the next records of postponed erasures from the journal, at most maxRecords after the
 // sequence number l.cursor. more reports whether further records follow.
 func (l *Ledger) page() (page []persistence.Event, more bool, err error) {
-	err = l.call(func(ctx context.Context) error {
+	err = appends.Call(l.sys, func(ctx context.Context) error {
 		for e, err := range l.kind.Journal.Replay(ctx, l.id, l.cursor+1, persistence.SeqMax) {
 			more = len(page) == maxRecords
 			if more || err != nil {
@@ -135,7 +136,7 @@ func (l *Ledger) page() (page []persistence.Event, more bool, err error) {
 // still exist.
 func (l *Ledger) isOwed(r record) (left bool, err error) {
 	var follows bool
-	err = l.call(func(ctx context.Context) error {
+	err = appends.Call(l.sys, func(ctx context.Context) error {
 		for e, err := range l.kind.Journal.Replay(ctx, r.id, r.to+1, r.to+1) {
 			if err != nil {
 				return err
@@ -172,7 +173,7 @@ func (l *Ledger) wake(ids []string) {
 			answer.Fail(err)
 		}
 	}
-	_ = l.call(func(ctx context.Context) (err error) { // a slow entity must not delay the next page for long
+	_ = appends.Call(l.sys, func(ctx context.Context) (err error) { // a slow entity must not delay the next page for long
 		for i := 0; i < len(ids) && err == nil; i++ {
 			err = l.sys.Wait(ctx, &answered[i])
 		}

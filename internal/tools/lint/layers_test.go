@@ -103,8 +103,8 @@ var mechanisms = map[string][]string{
 	},
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
-		"failure/errclass", "local/errclass", "ops/connserver", "ops/inspection", "readers/states", "stopping/transit",
-		"storage/retention", "streams", "workers",
+		"failure/errclass", "local/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
+		"stopping/transit", "storage/appends", "storage/retention", "streams", "workers",
 	},
 	clusterMechanisms: {
 		"clustered/certificate", "clustered/courier", "clustered/failover", "clustered/owner",
