@@ -62,6 +62,7 @@ type entity struct {
 func (e *entity) init(cfg *settings, behaviour typedBehaviour, hooks any, durableState bool) {
 	e.store = storage{cfg: *cfg, behaviour: behaviour, hooks: hooks, durableState: durableState}
 	e.store.checker, _ = journals.UnwrapBreakers(cfg.Journal).(AppendChecker)
+	_, e.store.preparesWrites = hooks.(journals.WritePreparer[*actor.Context])
 }
 
 // durability returns Recoverable if a recovery restores the entity's whole state, and Volatile

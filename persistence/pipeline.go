@@ -227,6 +227,8 @@ func (e *entity) carryOut(ctx *actor.Context, c *command) {
 		e.prepareMessages(ctx, *c)
 	case c.plan.deletes:
 		e.prepareDeletion(ctx, &write{command: *c})
+	case e.store.preparesWrites && len(c.plan.events) > 0:
+		e.prepareWrite(ctx, &write{command: *c})
 	case c.stores() || c.durable:
 		e.commit(ctx, &write{command: *c})
 	case e.gathering != nil:
@@ -236,6 +238,19 @@ func (e *entity) carryOut(ctx *actor.Context, c *command) {
 	default:
 		e.replyWithoutEvents(ctx, c)
 	}
+}
+
+// prepareWrite lets a behaviour that is a [journals.WritePreparer] do its preparation, and then
+// commits w. A failure ends the incarnation as a failed append does, so that the commands in the
+// mailbox wait for the store instead of being refused one by one.
+func (e *entity) prepareWrite(ctx *actor.Context, w *write) {
+	e.store.hooks.(journals.WritePreparer[*actor.Context]).PrepareWrite(ctx, func(p journals.Prepared) {
+		if p.Err != nil {
+			e.abort(ctx, &w.command, "persist", fmt.Errorf("%w: %v", ErrUnavailable, p.Err))
+			return
+		}
+		e.commit(ctx, w)
+	})
 }
 
 // prepareDeletion gathers the feed positions and the tags that must survive a deletion, and then commits

@@ -20,6 +20,8 @@ type storage struct {
 	// mixedCommands is set if the behaviour's command type is an interface, so that the concrete
 	// type of each command has to be checked when it arrives.
 	mixedCommands bool
+	// preparesWrites is set if the behaviour is a [journals.WritePreparer].
+	preparesWrites bool
 	// commandsAreReferences is set if the command type is an interface or a pointer, so that converting a
 	// command to an interface allocates nothing.
 	commandsAreReferences bool

@@ -54,7 +54,9 @@ type Config[M any] struct {
 	// any node of the cluster is running; remembered entities survive a change between runs.
 	Shards int
 	// New creates the actor of an entity. It is called when a message arrives for an entity that
-	// isn't running, and when a remembered entity starts.
+	// isn't running, and when a remembered entity starts. If M can hold a replicated.Message that the
+	// program has registered, each host also calls it once with an id of 32 zeros, to find the journal
+	// of the replicas. That actor is never started.
 	New func(e *Entity) actor.Receiver[M]
 	// ProxyOnly makes this node send to entities without hosting any, whatever its roles.
 	ProxyOnly bool

@@ -113,7 +113,7 @@ func startDaemon(cl *cluster.Cluster, cfg DaemonConfig[any], messages reflect.Ty
 			}
 			return index
 		},
-	}, messages, factory)
+	}, messages, factory, nil)
 	if err != nil {
 		return fail(err)
 	}

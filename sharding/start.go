@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/replicas"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -27,7 +28,7 @@ import (
 // Start fails, and leaves nothing running, if cfg is invalid or this name has been started with a
 // different config. When the actor system stops, the node hands its shards off to other hosts.
 func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
-	e, err := startEntities(cl, cfg.settings(), reflect.TypeFor[M](), factoryOf(cfg.New))
+	e, err := startEntities(cl, cfg.settings(), reflect.TypeFor[M](), factoryOf(cfg.New), func(e *Entity) any { return cfg.New(e) })
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +39,8 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
 // function that mentions *engine makes its callers compile every generic type behind the engine.
 //
 //go:noinline
-func startEntities(cl *cluster.Cluster, given *settings, messages reflect.Type, factory host.Factory) (operations, error) {
-	e, err := startEngine(cl, 0, given, messages, factory)
+func startEntities(cl *cluster.Cluster, given *settings, messages reflect.Type, factory host.Factory, receivers receiverFactory) (operations, error) {
+	e, err := startEngine(cl, 0, given, messages, factory, receivers)
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +63,9 @@ var errFailoverWithoutLeases = errors.New("LeaseFailover: there is no store of l
 	"Only the persistent entities and sagas of package troupe have a default, so in a file, set leaseFailover in the sections of their types")
 
 // startEngine starts one type of entities. workerCount is the configured number of workers for a
-// daemon, and 0 for ordinary entities. factory is nil if the config has none.
-func startEngine(cl *cluster.Cluster, workerCount int, given *settings, messages reflect.Type, factory host.Factory) (*engine, error) {
+// daemon, and 0 for ordinary entities. factory is nil if the config has none. receivers is the
+// same factory without its wrapper, and nil for a daemon.
+func startEngine(cl *cluster.Cluster, workerCount int, given *settings, messages reflect.Type, factory host.Factory, receivers receiverFactory) (*engine, error) {
 	cfg := given.withFallbacks()
 	fail := func(err error) (*engine, error) {
 		return nil, fmt.Errorf("start sharding %q: %w", cfg.Name, err)
@@ -99,7 +101,18 @@ func startEngine(cl *cluster.Cluster, workerCount int, given *settings, messages
 		if id := component.JournalIDOf(e.sys, e.name); id != "" {
 			declaration.Must = append(declaration.Must, membership.Setting{Key: "Journal", Value: id})
 		}
-		return e, e.start(declaration)
+		if receivers == nil || cfg.ProxyOnly || factory == nil {
+			return e, e.start(declaration)
+		}
+		t := e.describeForReplicas(receivers)
+		if err := replicas.Declare(e.sys, t); err != nil {
+			return nil, err
+		}
+		if err := e.start(declaration); err != nil {
+			return nil, err
+		}
+		e.resumeReplicationWhenUp(t, messages)
+		return e, nil
 	})
 	if err != nil {
 		return fail(err)

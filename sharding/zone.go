@@ -42,6 +42,9 @@ func (z *crossZoneRef) Send(e ref.Envelope) (*actor.Latch, error) {
 	return z.zones.send(z.zone, m)
 }
 
+// ZoneReachable implements replicas.Zone.
+func (z *crossZoneRef) ZoneReachable() bool { return z.zones.reaches(z.zone, z.id) }
+
 func (z *crossZoneRef) Traits() ref.Traits { return ref.Traits{Locator: z} }
 
 // LocalActor returns no actor, because the entity runs in another zone.

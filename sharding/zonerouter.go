@@ -21,6 +21,9 @@ import (
 const (
 	// zoneWait is how long after the start of sharding messages wait for their zone to become known.
 	zoneWait = 10 * time.Second
+	// zoneLearnedIn is how long a member takes to learn of a zone that answers. The zone is polled
+	// every second, and the news may have to pass through another member.
+	zoneLearnedIn = 3 * time.Second
 	// probeTimeout is the timeout for asking a node of another zone whether it has a region. A node
 	// that hasn't confirmed one is asked again after reprobeAfter.
 	probeTimeout = 2 * time.Second
@@ -59,6 +62,7 @@ type zoneRouter struct {
 	// slotQueues holds a queue for each group of entities whose entrance is unreachable, so that
 	// its messages don't delay those of other groups.
 	slotQueues map[zoneSlot]*messageQueue
+	upAt       time.Time // when the router found its node Up; zero until then
 	retrying   bool
 	closed     bool
 }
@@ -91,13 +95,19 @@ type regionProbe struct {
 }
 
 func newZoneRouter(n *node, h *host.Host) *zoneRouter {
-	return &zoneRouter{
+	z := &zoneRouter{
 		node: n, host: h, waitUntil: n.sys.Clock().Now().Add(zoneWait),
 		stall:     forward.NewStall(n.sys.Clock(), forward.StallAfter, forward.DeparturesOf(n.sys).Load),
 		slotStall: new(forward.Gauges).Stall(n.sys),
 		probes:    map[membership.Node]*regionProbe{}, entrances: map[zoneSlot]membership.Node{}, toldAt: map[zoneSlot]time.Time{},
 		buffered: map[string]*messageQueue{}, slotQueues: map[zoneSlot]*messageQueue{},
 	}
+	n.cluster.Up().Notify(func() {
+		z.mu.Lock()
+		defer z.mu.Unlock()
+		z.upAt = n.sys.Clock().Now()
+	})
+	return z
 }
 
 // send sends m to zone, or buffers it until an entrance is available. If the sender must wait,
@@ -371,6 +381,23 @@ func (z *zoneRouter) explain(zone, id string) (next actor.PID, cause error) {
 		return next, cmp.Or(err, fmt.Errorf("no node of zone %q that runs sharding %q is known yet", zone, z.name))
 	}
 	return z.host.InboxAt(entrance), nil
+}
+
+// reaches reports whether zone is reachable and has an entrance for the entity id, or whether this
+// node is still finding that out.
+func (z *zoneRouter) reaches(zone, id string) bool {
+	zones := z.cluster.State().Zones()
+	known := slices.IndexFunc(zones, func(other membership.Zone) bool { return other.Name == zone })
+	if known >= 0 && zones[known].Unreachable {
+		return false
+	}
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	if known < 0 && zone != z.cluster.Config().Zone && !z.upAt.IsZero() && z.sys.Clock().Now().Sub(z.upAt) >= zoneLearnedIn {
+		return false
+	}
+	_, err := z.entrance(slotOf(zone, id))
+	return err == nil
 }
 
 // isIdle reports whether no message is buffered.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/replicas"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -20,8 +21,8 @@ type Config[S, C any] struct {
 	// Others are the names of the other replicas. To add a replica, start it with the names of the
 	// existing replicas, and then restart each of them with the new name added.
 	Others []string
-	// Ref returns a ref to another replica of the same entity. It is called on the turns of
-	// the actor for each message, and must not block. If it returns the zero Ref, because
+	// Ref returns a ref to another replica of the same entity. It is called for each
+	// message, and must not block. If it returns the zero Ref, because
 	// the replica isn't known yet, the message is dropped and sent again later.
 	Ref func(replica string) actor.Ref[C]
 	// Message turns a [Message] into a command, usually by embedding it in a type of the
@@ -37,8 +38,8 @@ type Config[S, C any] struct {
 	// CatchUpFirst makes a replica fetch the events of all other replicas after each start, before
 	// it stores events of its own. Commands that would store events are stashed meanwhile. Set it
 	// after the journal was lost or restored, so that the replica retrieves its lost events before
-	// it creates new ones. Default false: a replica accepts commands at once, even while it can't
-	// reach the others.
+	// it creates new ones. Default false: only a replica without events of its own asks first. It
+	// waits only for the replicas that it can reach, and for at most 2 s unless they report lost events.
 	CatchUpFirst bool
 }
 
@@ -94,6 +95,6 @@ var ErrDiverged = codec.NewError("troupe.replicated.Diverged", "the replica has 
 func Register(reg *codec.Registry) error {
 	return errors.Join(
 		codec.Register[Entry](reg, "troupe.replicated.Entry.v1"),
-		codec.Register[Message](reg, "troupe.replicated.Message.v1"),
+		codec.Register[Message](reg, replicas.MessageName),
 	)
 }

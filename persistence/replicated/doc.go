@@ -6,7 +6,8 @@
 //
 //   - Every event that a replica has stored reaches every other replica exactly once, as soon as
 //     the replicas can exchange messages, directly or through further replicas. Messages may be
-//     lost or duplicated, and replicas may crash.
+//     lost or duplicated, and replicas may crash. A sharded replica that no longer runs is started
+//     again for that purpose.
 //   - A replica stores and forwards an event in its original encoding, including fields that its
 //     release lacks.
 //   - Delivery is causal: a replica sees an event only after all events that the event's originator
@@ -15,11 +16,13 @@
 //     originator hadn't. [Origin.After] puts all events into a total order that is the same
 //     everywhere and needs no clocks.
 //   - A recovery applies the events in the order in which the replica first saw them.
-//   - A replica whose journal was lost or restored gets its events back from the other replicas. If
-//     the replica stores a new event before that, it has diverged: as soon as it hears from another
-//     replica, it logs an error and refuses further events with [ErrDiverged].
+//   - A replica whose journal was lost or restored gets its events back from the other replicas.
+//     Before its first event, a replica waits up to 2 s for those that it can reach. If it stores a
+//     new event without having found out about the loss, it has diverged: as soon as it hears from
+//     another replica, it logs an error and refuses further events with [ErrDiverged].
 //     [Config.CatchUpFirst] prevents divergence.
-//   - Replicas that have the same events exchange no messages, so idle replicas are passivated.
+//   - Idle replicas are passivated, even while another zone lacks their events. A replica that
+//     receives commands asks the others for events every 30 s.
 //
 // # Duties
 //
@@ -31,8 +34,8 @@
 //   - Register the messages with [Register], and the types of commands and events. Events
 //     must be structs: simple types such as int don't keep their type.
 //   - Don't delete events. Set [Config.CatchUpFirst] when you restore a journal.
-//   - Replicas exchange events only while they run. Replicas that were passivated during a
-//     partition catch up when one of them starts again.
+//   - Keep a replica running unless it is a sharded entity. In a shard, return the result of [New]
+//     from the factory as it is, also for the placeholder id that sharding.Config.New describes.
 //   - Stored events can't be adapted (persistence.Adapters). Add fields, or handle old types
 //     in Evolve.
 //
@@ -54,8 +57,14 @@ package replicated
 //
 // New events are pushed once, on a best-effort basis. Pulls repair any loss: a replica sends its
 // version vector, and the other replica answers with a page of its journal. Knowledge about peers
-// is kept only in memory. There are no locks, because all state changes happen on the actor's
-// turns.
+// is kept only in memory. A replica has no locks, because all its state changes happen on the
+// actor's turns.
+//
+// A sharded replica may stop before its events have arrived, so it lists itself in a backlog in the
+// journal before it stores them (confirm.go, backlog.go). On every host, a sweeper starts the listed
+// entities while the other zone is reachable, and deletes the records of those that confirm the
+// delivery (sweep.go). Remembered entities would instead keep all these replicas in memory during
+// an outage, and like a projection they would need a store that the program has to configure.
 //
 // Each start of a replica has a unique writer id, which its entries record. If two events have the
 // same origin and number but different writer ids, their origin has lost part of its journal and

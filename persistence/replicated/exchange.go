@@ -4,16 +4,19 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/replicas"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // Message is a protocol message between replicas. Its fields are exported only for encoding.
 type Message struct {
-	// From is the name of the sending replica. It is empty in the message of a replica's own timer.
+	// From is the name of the sending replica. It is empty in the messages of a replica's own
+	// timers, and if Confirm is set.
 	From string
 	// Pull marks the message as a request for the entries after Position in the receiver's journal,
 	// except those that the version vector Seen covers. If Pull is false, Entries holds entries
@@ -38,6 +41,13 @@ type Message struct {
 	// Verbatim is set in a request for events if the requester understands [Entry.Encoded], the
 	// original encoding of an event. The answer can then omit the field Entry.Event.
 	Verbatim bool `msgpack:",omitempty"`
+	// Confirm names another replica. It asks the receiver to reply as soon as that replica has all
+	// events that the receiver has now.
+	Confirm string `msgpack:",omitempty"`
+	// ReplyTo is the sender's actor, in a pull across zones by a replica whose first event may be
+	// waiting for the answer. The answer can then bypass sharding, which doesn't route messages to a
+	// restarted zone in its first seconds, or to an entity that is about to move.
+	ReplyTo *actor.PID `msgpack:",omitempty"`
 }
 
 // replication returns m. The method is promoted to commands that embed a Message, which lets a
@@ -59,6 +69,20 @@ type peer struct {
 	// hasRead is set if the field read holds the position up to which the peer's journal has been
 	// received. Otherwise the stored position in Log.Read is used.
 	hasRead bool
+	// routed is set while pulls omit Message.ReplyTo. It changes with each unanswered pull.
+	routed  bool
+	refused bool // whether the last message to the peer couldn't be sent
+
+	// backlog lists the entities whose events the peer may lack. It is nil unless this replica is a
+	// sharded entity.
+	backlog *backlog
+	// listed is set if the backlog has a record of this entity that also covers its next events.
+	listed bool
+	// waiting holds the unanswered requests for a confirmation that the peer has certain events.
+	waiting []confirmation
+	// checkSoon is set if the peer's events are to be compared as soon as it has been sent the
+	// missing ones, instead of at the next tick.
+	checkSoon bool
 }
 
 // settled reports whether pulling from the peer is unnecessary, because it has the same events as l
@@ -88,14 +112,19 @@ func (r *replica[S, C, E]) replicate(s State[S], m Message) persistence.Effect[S
 		forked = self
 	}
 	switch {
+	case m.Confirm != "":
+		return r.None().Then(func(ctx *actor.Context, s State[S]) { r.confirmLater(ctx, s.Log, m.Confirm) })
 	case r.diverged != nil: // a diverged replica must not spread its events
 		return r.None()
+	case m.endsCatchUp():
+		return r.None().Then(func(ctx *actor.Context, s State[S]) { r.giveUpCatchingUp(ctx, s.Log) })
 	case m.From == "":
 		return r.None().Then(func(ctx *actor.Context, s State[S]) { r.pullAll(ctx, s.Log) })
 	case forked != "":
 		return r.None().Then(func(ctx *actor.Context, _ State[S]) { r.diverge(ctx, forked, m) })
 	}
 	lacks, complete := s.Log.missing(m)
+	r.source = m.From
 	return r.Persist(lacks...).Then(func(ctx *actor.Context, s State[S]) {
 		if n := m.counts(self); n > r.made {
 			if r.made <= s.Log.Seen[self] && (n > s.Log.Seen[self] || slices.ContainsFunc(lacks, func(e Entry) bool { return e.Origin == self })) {
@@ -108,10 +137,8 @@ func (r *replica[S, C, E]) replicate(s State[S], m Message) persistence.Effect[S
 		}
 		r.received(s.Log, m, complete)
 		r.schedule(ctx, s.Log)
-		if r.stashed && !r.behind(s.Log) {
-			r.stashed = false
-			ctx.UnstashAll()
-		}
+		r.peer(m.From).confirm()
+		r.unstashIfCaughtUp(ctx, s.Log)
 	})
 }
 
@@ -133,7 +160,10 @@ func (r *replica[S, C, E]) received(l Log, m Message, complete bool) {
 		p.read, p.hasRead = 0, true
 	}
 	more := m.More || !complete || m.Pull && !l.Seen.includes(m.Seen)
-	p.caughtUp = p.caughtUp || (m.Pull || m.Answer) && !more
+	if !p.caughtUp && (m.Pull || m.Answer) && !more {
+		p.caughtUp = true
+		r.node.heard(m.From)
+	}
 	if more && !p.asked {
 		r.pull(l, m.From)
 	}
@@ -165,11 +195,20 @@ func (r *replica[S, C, E]) diverge(ctx *actor.Context, origin string, m Message)
 	}
 }
 
+// send sends m to the replica named to, unless its zone is unreachable. Such messages would fill the
+// buffers for that zone, and then block this replica.
 func (r *replica[S, C, E]) send(to string, m Message) {
 	m.From = r.cfg.Replica
-	if ref := r.cfg.Ref(to); !ref.IsZero() {
-		ref.Tell(r.cfg.command(m))
-	}
+	ref := r.cfg.Ref(to)
+	zone := replicas.ZoneOf(ref.PID())
+	r.peer(to).refused = ref.IsZero() || zone != nil && !zone.ZoneReachable() || ref.TryTell(r.cfg.command(m)) != nil
+}
+
+// sendDirectly sends m to the actor of another replica, without sharding. That replica repeats its
+// pull if m is lost.
+func (r *replica[S, C, E]) sendDirectly(to actor.PID, m Message) {
+	m.From = r.cfg.Replica
+	_ = to.TryTell(r.cfg.command(m))
 }
 
 // summary returns a message for the replica named to, with the version vector and writer ids of l.
@@ -200,10 +239,29 @@ func (r *replica[S, C, E]) pullAll(ctx *actor.Context, l Log) {
 	r.schedule(ctx, l)
 }
 
+// refreshEvery is how often a replica that receives commands asks all other replicas for events.
+const refreshEvery = 30 * time.Second
+
+// refresh asks all other replicas for events, even the settled ones, because a replica that has
+// stopped can't keep its promise to announce its events.
+func (r *replica[S, C, E]) refresh(ctx *actor.Context, s State[S]) {
+	r.refreshed = ctx.Now()
+	for _, other := range r.cfg.Others {
+		r.pull(s.Log, other)
+	}
+}
+
 // pull asks the replica named from for the entries of its journal that this replica hasn't received
 // yet.
 func (r *replica[S, C, E]) pull(l Log, from string) {
 	p, m := r.peer(from), r.summary(l, from)
+	// The direct link may be broken while the zones can relay messages, so try both ways in turn.
+	if p.asked {
+		p.routed = !p.routed
+	}
+	if (r.catchUp != catchUpOver || r.mustWait(l)) && !p.caughtUp && !p.routed && replicas.ZoneOf(r.cfg.Ref(from).PID()) != nil {
+		m.ReplyTo = new(r.ctx.Self())
+	}
 	p.asked, m.Pull, m.Verbatim, m.Position = true, true, true, l.Read[from]
 	if p.hasRead {
 		m.Position = p.read

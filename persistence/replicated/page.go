@@ -21,8 +21,17 @@ func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
 	sys, all := ctx.System(), r.summary(l, pull.From)
 	all.Answer, all.Position = true, l.Length
 	if pull.Seen.includes(l.Seen) {
+		// An answer without events is small and causes no further pull, so it can take both routes.
 		r.send(pull.From, all)
+		if pull.ReplyTo != nil {
+			r.sendDirectly(*pull.ReplyTo, all)
+		}
 		return
+	}
+	// A page takes only one route, because each copy would cause a pull for the next page.
+	direct := pull.ReplyTo != nil && l.Seen[pull.From] > pull.Seen[pull.From]
+	if direct {
+		r.pull(l, pull.From) // reveals the loss even if the direct link is broken
 	}
 	actor.Go(ctx, func(c context.Context) (Message, error) {
 		m, err := r.page(c, sys, all, pull.Position, pull)
@@ -37,7 +46,16 @@ func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
 			ctx.Log().Warn().Str("id", r.cfg.Store.ID).Str("replica", pull.From).Err(err).Msg("events not sent to another replica")
 			return
 		}
+		if direct {
+			r.sendDirectly(*pull.ReplyTo, m)
+			return
+		}
 		r.send(pull.From, m)
+		if p := r.peer(pull.From); p.checkSoon && !m.More {
+			// The other replica reports its events only when it is asked.
+			p.checkSoon = false
+			ctx.AfterKey(pullTimer{}, 0, r.cfg.command(Message{}))
+		}
 	})
 }
 

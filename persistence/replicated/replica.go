@@ -2,10 +2,7 @@ package replicated
 
 import (
 	"fmt"
-	"slices"
-	"sync/atomic"
-
-	"github.com/cespare/xxhash/v2"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
@@ -61,6 +58,16 @@ type replica[S, C, E any] struct {
 	cfg   Config[S, C]
 	peers map[string]*peer
 
+	// These fields are set when the recovery has completed.
+	ctx      *actor.Context
+	node     *node
+	started  time.Time
+	entityID string // empty unless the replica is a sharded entity
+
+	refreshed time.Time // when the replica last asked all others for events
+	catchUp   catchUpPhase
+	source    string // replica that has sent the events of the current effect; empty for own events
+
 	writer  uint64 // unique id of this incarnation; see Entry.Writer
 	wrote   bool   // whether this incarnation has stored an event of its own
 	made    uint64 // highest count of this replica's events that any peer has reported
@@ -68,17 +75,6 @@ type replica[S, C, E any] struct {
 	// diverged is the error with which new events are refused once this replica is found to have
 	// used one number for two different events. Until then it is nil.
 	diverged error
-}
-
-type starts struct{ atomic.Uint64 }
-
-// newWriter returns a unique, non-zero id for a new incarnation of a replica.
-func newWriter(sys *actor.System) (uint64, error) {
-	count, err := actor.Extension(sys, func(*actor.System) (*starts, error) { return &starts{}, nil })
-	if err != nil {
-		return 0, err
-	}
-	return xxhash.Sum64String(fmt.Sprint(sys.UID(), sys.Clock().Now().UnixNano(), count.Add(1))) | 1, nil
 }
 
 // StoresNoFeedPositions implements relay.Positionless: a replica doesn't record in its journal
@@ -114,30 +110,27 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 		})
 	// Once one command is stashed, stash the later ones too, to preserve their order.
 	case r.stashed || r.behind(s.Log) && len(decided.Events()) > 0:
-		r.stashed = true
+		r.stash(s.Log)
 		return r.Stash()
 	}
+	r.source = ""
 	effect := persistence.MapEffect(decided, func(s State[S]) S { return s.Value }, func(event E) Entry {
 		n++
 		e := s.Log.own(r.cfg.Replica, r.writer, n-1, event)
 		e.Tags = decided.Tags()
 		return e
 	})
+	if r.ctx.Now().Sub(r.refreshed) >= max(refreshEvery, r.cfg.PullEvery) {
+		effect = effect.Then(r.refresh)
+	}
 	if n == 0 {
 		return effect
 	}
 	return effect.Then(func(ctx *actor.Context, s State[S]) {
-		r.wrote = true
+		r.wrote, r.catchUp = true, catchUpOver
 		r.publish(ctx.System().Scope(), s.Log, effect.Events())
 		r.schedule(ctx, s.Log)
 	})
-}
-
-// behind reports whether the replica must catch up before it stores new events, because they could
-// reuse the numbers of events that its journal has lost.
-func (r *replica[S, C, E]) behind(l Log) bool {
-	return l.Seen[r.cfg.Replica] < r.made ||
-		r.cfg.CatchUpFirst && slices.ContainsFunc(r.cfg.Others, func(other string) bool { return !r.peer(other).caughtUp })
 }
 
 func (r *replica[S, C, E]) Evolve(s State[S], e Entry) State[S] {
@@ -163,10 +156,15 @@ func (r *replica[S, C, E]) Tags(e Entry) []string {
 func (r *replica[S, C, E]) Signal(ctx *actor.Context, s State[S], signal any) {
 	if _, ok := signal.(persistence.RecoveryCompleted); ok {
 		var err error
-		if r.writer, err = newWriter(ctx.System()); err != nil {
+		if r.node, err = nodeOf(ctx.System()); err != nil {
 			ctx.Fail(err)
 			return
 		}
+		r.ctx, r.writer, r.started, r.refreshed = ctx, r.node.newWriter(), ctx.Now(), ctx.Now()
+		if s.Log.Seen[r.cfg.Replica] > 0 {
+			r.catchUp = catchUpOver
+		}
+		r.findBacklogs(ctx)
 		r.pullAll(ctx, s.Log)
 	}
 	if b, ok := r.inner.(persistence.Signaler[S]); ok {

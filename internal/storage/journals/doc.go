@@ -10,5 +10,10 @@
 // [Record] is the stored format of an entity's bookkeeping. Package persistence writes it, and a
 // courier reads it if a receiver's type no longer exists, so that the entity can't be asked.
 //
+// [WritePreparer] lets a component store a record of its own before an entity stores events.
+//
 // [DeclaresKey] and [IsIDField] define the keys of the structs in a durable state.
 package journals
+
+// The files are independent of each other, and the package has no state. Start reading with
+// systemevent.go and record.go.

@@ -34,6 +34,10 @@ const (
 // application entities store events with the same name, such as deletions.
 const SystemTag = "troupe.system"
 
+// BacklogPrefix begins the persistence ids that list the replicated entities whose events another
+// replica may lack.
+const BacklogPrefix = "troupe.replication/"
+
 // HoldsPrefix begins the persistence id under which all nodes of a service record the projections that
 // hold deletions. The service's name follows.
 const HoldsPrefix = "troupe.holds/"

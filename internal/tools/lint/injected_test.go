@@ -11,7 +11,7 @@ func core(dir string) bool {
 		"internal/clustered/phi", "internal/durablemessages", "internal/failure/clusterclass",
 		"internal/failure/contain", "internal/failure/crashloop", "internal/failure/errclass",
 		"internal/load/overload", "internal/messaging", "internal/ops/logging", "internal/readers",
-		"internal/receptionist", "internal/roster", "internal/stopping", "internal/storage",
+		"internal/receptionist", "internal/replicas", "internal/roster", "internal/stopping", "internal/storage",
 		"internal/streams", "internal/warm", "internal/wire", "internal/workers", "internal/zones",
 	} {
 		if within(dir, tree) {
