@@ -305,7 +305,7 @@ func TestOnlyTheFactoriesOfPossibleReplicasSeeThePlaceholderID(t *testing.T) {
 	})
 }
 
-// The id and the bytes below are the stored format, as commit FIXTURE first wrote it. Don't change them.
+// The id and the bytes below are the stored format, as commit 6bded9390 first wrote it. Don't change them.
 func TestTheStoredFormat(t *testing.T) {
 	inZones(t, "of a backlog", 1, euAndUS(), func(t *testing.T, z *zones) {
 		z.link(z.Net.Cut, "eu", "us")
