@@ -40,7 +40,7 @@ func (c *cell) gather(batched *int) {
 			return
 		}
 		*batched++
-		if !c.spec.shedAsks || !c.consumesUnderLoad(env) {
+		if c.status.Load()&checked == 0 || !c.isTakenByChecks(env) {
 			c.handleMessage(env)
 		}
 		// Refused asks don't fill the gathering, so a flood of them could keep it open for ever.

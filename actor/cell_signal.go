@@ -23,6 +23,7 @@ const (
 	signalSuspend                      // an ancestor has failed
 	signalRelease                      // the failed ancestor was resumed
 	signalCount                        // make a running turn publish its count of handled messages
+	signalEndHold                      // the actor may continue after a pause of the process
 )
 
 // signal is a message from the runtime to a cell. Signals are handled before user

@@ -157,7 +157,7 @@ func (c *cell) batch(budget int, batched *int) (more bool) {
 		}
 		// Count the message before handling it: endTurn recognises a panic by a nonzero count.
 		*batched++
-		if !c.spec.shedAsks || !c.consumesUnderLoad(env) {
+		if c.status.Load()&checked == 0 || !c.isTakenByChecks(env) {
 			c.handleMessage(env)
 		}
 		if c.worker.exhausted() {

@@ -91,6 +91,9 @@ package actor
 // they stay in order with other messages. When a handler fails, the cell suspends itself and
 // signals its parent, whose turn applies the Supervise option.
 //
+// Entities, singletons and their descendants are also suspended while the cluster may have replaced
+// them, after a pause of the process; see cell_pause.go.
+//
 // The default executor (type workers) is a work-stealing pool with one run queue per processor. A
 // receiver usually runs next on its sender's worker. If a handler blocks, the workerMonitor hands
 // the worker's queue to a spare worker.

@@ -37,6 +37,7 @@ type options struct {
 	pinned     bool
 	unique     bool
 	shedAsks   bool
+	guarded    bool
 }
 
 var noOptions = &options{stashMax: stashMaxDefault}

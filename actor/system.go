@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/assertion"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/clustered/pause"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/internal/stopping/shutdown"
@@ -48,6 +49,7 @@ type System struct {
 	account     *overload.Account
 	limited     bool // whether the total size of waiting messages is limited
 	gates       *systemGates
+	pauses      pause.Guard // holds entities and singletons after a pause of the process
 
 	root   *cell
 	user   *cell
@@ -126,6 +128,8 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
 	s.life = ending.New()
+	_, isMachineClock := s.clock.(realClock)
+	s.pauses.Init(s.clock.Now, isMachineClock)
 	s.provideGates(cfg.TenantKey)
 	s.openAccount(cfg.MailboxBytes)
 	s.remoteWatches.clock, s.remoteWatches.pacer = s.clock, overload.NewPacer(s.clock)

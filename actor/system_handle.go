@@ -13,6 +13,7 @@ func (s *System) registerHandle() {
 	h := &handle.System[PID]{
 		Refs: runtimeOf{s}, Asks: runtimeOf{s}, Supervision: runtimeOf{s}, Visitor: visitor{},
 		Account: s.account, Gates: &s.gates.Node, Budget: s.shutdown.Budget(), Calls: &s.calls, Mistakes: &s.mistakes.Reporter,
+		Pauses: &s.pauses,
 	}
 	if s.sendable != nil {
 		h.Sendable = s.checkSent

@@ -113,6 +113,15 @@ const (
 	// instrumented is set if an observer, a shared queue or the profiler must be told about each
 	// turn. Combining them in one flag lets other actors skip all three with one test.
 	instrumented = 1 << 28
+
+	guarded  = 1 << 27 // the actor waits after a pause of the process; see cell_pause.go
+	shedding = 1 << 26 // the actor has the option ShedAsks
+	// checked lets an actor with neither flag skip both checks of each message with one test.
+	checked     = guarded | shedding
+	onHold      = 1 << 25 // the guarded actor is waiting now
+	startOnHold = 1 << 24 // the actor must start or restart when that wait ends
+
+	typeBits = startOnHold - 1
 )
 
 func (f *status) halt()          { f.Or(halted) }
@@ -139,7 +148,7 @@ func (f *status) setWorking(works bool) {
 }
 
 // typeNumber returns the number of the actor's type; 0 if it has never started.
-func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working | served | instrumented) }
+func (f *status) typeNumber() uint32 { return f.Load() & typeBits }
 
 // countType counts an actor in the statistics of its Go type, when the actor starts for the first
 // time. For the first actor of a type, it also warns about lifecycle methods that are misspelt or

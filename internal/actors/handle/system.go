@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/clustered/pause"
 	"github.com/troupe-go/troupe/internal/load/loadshed"
 	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
@@ -27,6 +28,8 @@ type System[PID any] struct {
 	// Gates holds the node's load-shedding gates, which limit the number of unanswered asks during
 	// an overload.
 	Gates *loadshed.Node
+	// Pauses holds entities and singletons after a pause of the process.
+	Pauses *pause.Guard
 	// Budget divides the time for the system's shutdown among the phases.
 	Budget *shutdown.Budget
 	// Calls names the program's functions that would delay the end of the shutdown if they blocked.
@@ -143,4 +146,7 @@ type Supervision interface {
 	// ConsumerOption returns an actor.SpawnOption that makes the spawned actor report its starts,
 	// turns and failures to c.
 	ConsumerOption(c Consumer) any
+	// GuardedOption returns an actor.SpawnOption for an actor that must run on only one node. The
+	// actor and its descendants wait while [System.Pauses] is closed.
+	GuardedOption() any
 }
