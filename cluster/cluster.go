@@ -145,6 +145,8 @@ type Cluster struct {
 	obstacle concurrent.Pointer[string]
 	// rollWait explains why the roll keeps this node from forming a cluster, or is empty.
 	rollWait concurrent.Pointer[string]
+	// isHeld is set while entities and singletons have been waiting for some time after a pause.
+	isHeld atomic.Bool
 	// offRoll opens when this node no longer uses the roll, or at once if it keeps none.
 	offRoll actor.Latch
 	// bootstrapStatus explains why Config.Bootstrap hasn't joined a cluster yet. It is nil if

@@ -55,11 +55,15 @@ func (c *contacts) sentAt(seq uint64) time.Time {
 }
 
 // answered records that n has answered the heartbeat seq. The contact is dated at the heartbeat's
-// send time, because the answer may have waited in a buffer while this process was paused.
-func (c *contacts) answered(n membership.Node, seq uint64) {
-	if last := c.last[seq%uint64(len(c.last))]; last.seq == seq {
-		c.at.Store(n, last.at)
+// send time, because the answer may have waited in a buffer while this process was paused. It
+// returns that time, unless it is forgotten.
+func (c *contacts) answered(n membership.Node, seq uint64) (sent time.Time, known bool) {
+	last := c.last[seq%uint64(len(c.last))]
+	if last.seq != seq {
+		return time.Time{}, false
 	}
+	c.at.Store(n, last.at)
+	return last.at, true
 }
 
 // keep discards the contact times of all peers that aren't in nodes.

@@ -33,6 +33,8 @@
 //     process is paused, and that the members answer the leader within a second. The cluster waits
 //     only for the removal margin when a node loses all links at once and is downed early. See
 //     docs/concepts/split-brain.md.
+//   - After a pause in which a node may have been replaced, its entities and singletons begin no
+//     further work until the other members have answered it.
 //   - With [Config.ProofOfDeath], a member whose process has exited is removed at once, provided
 //     that the strategy would down no other member. Silence, a connection reset and a refused
 //     connection never count as proof.
@@ -86,8 +88,9 @@ package cluster
 // other nodes. If the daemon fails, the node's membership ends.
 //
 // The heartbeat actor is the daemon's child. It is a separate actor so that a busy daemon doesn't
-// delay heartbeats. It drives three state machines: heartbeatState finds unreachable members,
-// suspicionState finds suspected members, and zoneLinks finds broken links to other zones.
+// delay heartbeats. It drives four state machines: heartbeatState finds unreachable members,
+// suspicionState finds suspected members, zoneLinks finds broken links to other zones, and
+// confirmerState decides whether this node may have been replaced during a pause.
 //
 // Cluster is the handle for all other goroutines. Its methods send messages to the daemon, or read
 // the atomic values and latches that the actors have set. It has two locks, which are never held

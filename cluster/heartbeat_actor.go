@@ -24,6 +24,7 @@ type heartbeatActor struct {
 	late  time.Time // when late heartbeats were last logged
 
 	suspector suspector
+	confirmer *confirmer
 
 	links   zoneLinks
 	linksAt time.Time // when the next heartbeats to other zones are due
@@ -43,6 +44,7 @@ const lateEvery = time.Minute
 
 func (h *heartbeatActor) PreStart(ctx *actor.Context) error {
 	h.suspector = newSuspector(h.c, h.cfg, ctx.Self())
+	h.confirmer = newConfirmer(h.c, ctx.Self())
 	return nil
 }
 
@@ -51,6 +53,13 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 		return // a node whose membership has ended must not appear to be alive
 	}
 	now := ctx.Now()
+	if !h.confirmer.receive(ctx, now) {
+		h.receive(ctx, now)
+	}
+	h.confirmer.update(ctx, h.state)
+}
+
+func (h *heartbeatActor) receive(ctx *actor.Context, now time.Time) {
 	if m, ok := ctx.Message().(heartbeatAck); ok && m.Seq >= firstProofSeq && m.Seq < firstCheckSeq {
 		h.daemon.Tell(proof.Answered{Node: m.From, Number: m.Seq - firstProofSeq})
 		return
@@ -67,7 +76,9 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 		if !h.links.heard(m.From) && m.Seq <= h.seq {
 			// An answer with a higher number would belong to an earlier instance of this actor.
 			h.heard(ctx, m.From, m.Seq)
-			h.c.contacts.answered(m.From, m.Seq)
+			if sent, known := h.c.contacts.answered(m.From, m.Seq); known {
+				h.confirmer.heard(m.From, sent)
+			}
 		}
 	case viewChanged:
 		h.viewChanged(ctx, m.view)
@@ -76,6 +87,7 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 			h.c.remote.CheckConnection(n.Addr, n.UID)
 		}
 		h.beat(h.state.beat(now))
+		h.confirmer.repeat(h.state.active())
 		h.checkLinks(now)
 	case zoneUnconnected:
 		h.links.failed(m.addr)

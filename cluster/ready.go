@@ -15,14 +15,17 @@ import (
 // at the moment.
 var ErrNotReady = errors.New("node is not ready")
 
+// heldText explains why a node's entities and singletons wait; see [confirmerState].
+const heldText = "entities and singletons wait after a pause of this process, until the other members have answered or are downed"
+
 // Ready returns nil if this node is Up and passes its readiness checks. It doesn't block, and is
 // intended for readiness probes.
 //
 // Otherwise it returns an error that wraps [ErrNotReady] and explains the cause and the remedy:
 //
 //   - for a node that hasn't joined, what each seed answered or which members don't answer;
-//   - for a member, which components have other settings than on most nodes ([Cluster.Declare]), or
-//     which check of [Cluster.ReadyWhen] fails;
+//   - for a member, which components have other settings than on most nodes ([Cluster.Declare]), which
+//     check of [Cluster.ReadyWhen] fails, or that it waits for the other members after a pause;
 //   - for a former member, why its membership ended.
 //
 // A role that no member has, or a component that some members lack, doesn't affect readiness.
@@ -32,6 +35,9 @@ func (c *Cluster) Ready() error {
 	}
 	if !c.State().SelfMember().Status.IsUp() {
 		return fmt.Errorf("%w: %w", ErrNotReady, c.notUp())
+	}
+	if c.isHeld.Load() {
+		return fmt.Errorf("%w: node %v: %s", ErrNotReady, c.self, heldText)
 	}
 	if faults := concurrent.Load(&c.faults); faults != nil && len(*faults) > 0 {
 		return fmt.Errorf("%w: node %v: %s", ErrNotReady, c.self, strings.Join(*faults, "; "))

@@ -24,8 +24,12 @@ type heartbeat struct {
 // probeSeq marks the heartbeat with which a joining node probes a member; see package admission.
 const probeSeq = math.MaxUint64
 
+// firstConfirmSeq is added to the sender's [uptime] to form the Seq of a [confirmer]'s heartbeat.
+// The receiver only copies the number into its answer.
+const firstConfirmSeq = 1 << 61
+
 // firstProofSeq is added to the number of a [proof.Check] to form the Seq of its heartbeat. The
-// failure detector's heartbeats have lower numbers, and the suspector's have higher ones.
+// failure detector's and the confirmer's heartbeats have lower numbers, and the suspector's higher ones.
 const firstProofSeq = 1 << 62
 
 type heartbeatAck struct {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/failure/clusterclass"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
 )
@@ -144,7 +145,8 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 			defer e.limiter.release()
 			a.queued.Store(false)
 		}
-		if c.Err() != nil {
+		// The process may have been paused during the waits above.
+		if await.Ownership(c, e.sys) != nil || c.Err() != nil {
 			return result{err: context.Cause(c), harmless: true}, nil
 		}
 		defer e.limit(step, number, t.timeout, cancel)()

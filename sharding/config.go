@@ -145,7 +145,7 @@ type Config[M any] struct {
 	// By then, a host that was wrongly declared dead has stopped its entities. Default 2.75 s, or
 	// more if the cluster's settings need more; [Start] fails if the value is too low for those
 	// settings, see [cluster.Cluster.RemovalMargin]. A higher value means a longer gap after
-	// a crash; with a lower value, a paused process may run an entity for a moment beside
+	// a crash; with a lower value, a node that stops late may run an entity for a moment beside
 	// its successor, whose epoch is newer. With Leases, the margin applies only if
 	// LeasePerShard is set.
 	RemovalMargin time.Duration
@@ -239,11 +239,11 @@ func (c settings) handOff(phase time.Duration) (time.Duration, error) {
 	return timeout, nil
 }
 
-// options combines the spawn options of entities. An entity that fails is stopped; its
-// shard then starts it again.
-func (c settings) options() (actor.SpawnOption, error) {
+// options combines the spawn options of entities, followed by more. An entity that fails is
+// stopped; its shard then starts it again.
+func (c settings) options(more ...actor.SpawnOption) (actor.SpawnOption, error) {
 	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
-	return actor.Options(slices.Concat([]actor.SpawnOption{actor.ShedAsks(true)}, c.Options, []actor.SpawnOption{stop, actor.UniqueName{}})...)
+	return actor.Options(slices.Concat([]actor.SpawnOption{actor.ShedAsks(true)}, c.Options, []actor.SpawnOption{stop, actor.UniqueName{}}, more)...)
 }
 
 func (c settings) backoff() actor.Backoff {

@@ -27,7 +27,8 @@ type engine struct {
 func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) actor.Actor, daemon bool) *engine {
 	n := newNode(cl, cfg.inForce())
 	c := n.config
-	options, _ := cfg.options() // validate has checked the options
+	guarded := access.System(n.sys).Supervision.GuardedOption().(actor.SpawnOption)
+	options, _ := cfg.options(guarded) // validate has checked the options
 	s := host.Settings{
 		Name: c.Name, Shards: c.Shards, ShardOf: cfg.ShardOf, BufferMax: c.BufferMax,
 		Options: []actor.SpawnOption{options}, Backoff: c.Backoff, PassivateAfter: c.PassivateAfter,

@@ -70,7 +70,7 @@ type Config[M any] struct {
 	// on another node. By then, a node that was wrongly declared dead has stopped its instance. Default
 	// 2.75 s, or more if the cluster's settings need more; [Start] fails if the value is too
 	// low for those settings, see [cluster.Cluster.RemovalMargin]. A higher value means a longer
-	// gap after a crash; with a lower value, a paused process may run its instance for a
+	// gap after a crash; with a lower value, a node that stops late may run its instance for a
 	// moment beside the successor, whose epoch is newer. A negative value means no margin, which
 	// suits instances that may run twice. With a Lease, the default is no margin.
 	RemovalMargin time.Duration
@@ -277,7 +277,8 @@ func (c settings) declaration(margin time.Duration) cluster.Declaration {
 // the backoff. The second result is the field MinBackoffForAsks of the chosen [actor.Supervise].
 func instanceOptions(sys *actor.System, chosen []actor.SpawnOption, backoff lifecycle.Backoff) (_ []actor.SpawnOption, minBackoffForAsks bool) {
 	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
-	options := append([]actor.SpawnOption{stop, actor.ShedAsks(true)}, chosen...)
+	guarded := access.System(sys).Supervision.GuardedOption().(actor.SpawnOption)
+	options := append([]actor.SpawnOption{stop, guarded, actor.ShedAsks(true)}, chosen...)
 	s := access.System(sys).Supervision.SuperviseIn(options).(actor.Supervise)
 	switch {
 	case reflect.DeepEqual(s, actor.Supervise{MinBackoffForAsks: true}):

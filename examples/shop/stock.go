@@ -90,7 +90,7 @@ var (
 )
 
 func stockConfig() (c troupe.EntityConfig[Stock, StockCommand]) {
-	c.Persistence.VerifyOwner = true // prevents stale replies from a frozen or partitioned node
+	c.Persistence.VerifyOwner = true // prevents stale replies from a partitioned node that stops too late
 	return c
 }
 

@@ -272,7 +272,7 @@ func (p *projection) skip(ctx *actor.Context, a attempt, done func(error)) {
 	cfg, from := p.cfg, p.status.Progress
 	to := Progress{Offset: a.reached, Paused: from.Paused}
 	p.run(ctx, func(c context.Context, t *task) error {
-		if !t.enter() {
+		if !t.enter(c) {
 			return context.Canceled
 		}
 		for _, event := range a.events {

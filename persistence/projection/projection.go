@@ -273,7 +273,7 @@ func (p *projection) handle(ctx *actor.Context) {
 		switch {
 		case err != nil || !b.store:
 			return err
-		case !t.enter():
+		case !t.enter(c):
 			return context.Canceled
 		case len(b.events) == 0: // the filter or the adapters have dropped every event
 			return asStoreError(cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to))

@@ -20,6 +20,7 @@ import (
 // target (see [task.enter]), the projection waits for it to return, so that handler calls never
 // overlap. Otherwise the task is abandoned and may no longer call the target.
 type task struct {
+	sys    *actor.System
 	call   *call
 	batch  atomic.Pointer[batch] // batch that the task has read; nil until then
 	stage  atomic.Int32
@@ -42,8 +43,12 @@ const (
 )
 
 // enter marks the task as calling the target, after which it can't be abandoned. It returns false
-// if the task was already abandoned; the task must then not call the target.
-func (t *task) enter() bool   { return t.stage.CompareAndSwap(preparing, entered) }
+// if the task was already abandoned; the task must then not call the target. If the process was
+// paused while the task read its events, enter first waits until the node is sure to own the projection.
+func (t *task) enter(c context.Context) bool {
+	return await.Ownership(c, t.sys) == nil && t.stage.CompareAndSwap(preparing, entered)
+}
+
 func (t *task) entered() bool { return t.stage.Load() == entered }
 
 // abandon cancels the task unless it has begun to call the target, and reports whether it cancelled
@@ -70,7 +75,7 @@ const holdsFor = 250 * time.Millisecond
 // result on a later turn of the actor.
 func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) error, then func(*task, error)) {
 	ctx.Detach() // the task doesn't belong to the ask that happens to start it
-	t := &task{call: p.newCall(), then: then, err: callback.ErrGoexit}
+	t := &task{sys: ctx.System(), call: p.newCall(), then: then, err: callback.ErrGoexit}
 	t.timer = ctx.After(p.cfg.handleTimeout(), tooLong{t})
 	p.task = t
 	sys, self, holds := ctx.System(), ctx.Self(), holdsFor

@@ -107,7 +107,7 @@ var mechanisms = map[string][]string{
 		"stopping/transit", "storage/appends", "storage/retention", "streams", "workers",
 	},
 	clusterMechanisms: {
-		"clustered/certificate", "clustered/courier", "clustered/failover", "clustered/owner",
+		"clustered/certificate", "clustered/confirmation", "clustered/courier", "clustered/failover", "clustered/owner",
 		"clustered/suspicion", "messaging/courier", "readers/reading", "sagas", "storage/erasures",
 		"storage/holds", "storage/storehealth", "zones",
 	},

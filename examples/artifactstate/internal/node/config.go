@@ -67,13 +67,11 @@ type Config struct {
 	// access to the data contains the name to use. Default empty: no takeover.
 	TakeOverFrom string
 	// VerifyReads makes entities check with the journal that this node still owns them before they
-	// answer queries. Without the check, a node that was frozen and replaced may return stale state
-	// until it notices.
+	// answer queries. Without the check, a node that was cut off and stops too late may return
+	// stale state.
 	VerifyReads bool
 	// AskTimeout is how long a request waits for its entity. Default 3 s. With a higher value,
-	// requests survive longer moves of a shard. If the value exceeds the time needed to remove a
-	// frozen node, about ten seconds, that node may wake up and answer waiting requests with stale
-	// state.
+	// requests survive longer moves of a shard.
 	AskTimeout time.Duration
 	// Drain is how long a node that was asked to leave keeps answering HTTP requests after
 	// it has reported that it isn't ready. Default 0.
