@@ -14,15 +14,17 @@ import (
 //	SB-5  a process that others have declared dead learns that it is no longer a
 //	      member before the removal margin has passed, after which the others
 //	      start its singletons and shards elsewhere
+//	SB-7  if a process is still paused at that time, none of its entities and
+//	      singletons starts, or begins to handle a message or a result, afterwards
 //
-// The check waits until the process that declared the other one dead has also removed it, because
+// The check of SB-5 waits until the process that declared the other one dead has also removed it, because
 // no replacements are started before then. It is skipped in these cases:
 //
 //   - The downed process never saw itself as Up, and so runs no singletons or shards.
 //   - Either process was paused.
 //   - The declaring process is no longer a running member, and so starts no replacements.
 //
-// The check is active in every world that has a [Clustered] node; see [World.Members].
+// Both checks are active in every world that has a [Clustered] node; see [World.Members].
 type Downed struct {
 	w     *World
 	known map[downDeclaration]bool
@@ -33,6 +35,7 @@ type Downed struct {
 	// checked for having learned of its downing once the process that declared it dead has removed
 	// it from the cluster.
 	expired  []downDeadline
+	replaced map[*process]replacement
 	declared int
 	err      error
 }
@@ -50,7 +53,9 @@ type downDeadline struct {
 	from, until time.Duration
 }
 
-func newDowned(w *World) *Downed { return &Downed{w: w, known: map[downDeclaration]bool{}} }
+func newDowned(w *World) *Downed {
+	return &Downed{w: w, known: map[downDeclaration]bool{}, replaced: map[*process]replacement{}}
+}
 
 // Name implements Checker.
 func (d *Downed) Name() string { return "SB" }
@@ -133,11 +138,17 @@ func overdue(queue *[]downDeadline, now time.Duration) iter.Seq[downDeadline] {
 // removed it from its view yet.
 func (d *Downed) judge(s downDeadline) bool {
 	w, victim := d.w, d.w.processOf(s.dead)
-	if d.err != nil || victim == nil || w.Members().out(victim) || s.by.dead || w.Members().out(s.by) || w.missedByPause(victim, s.from) || w.missedByPause(s.by, s.from) {
+	if d.err != nil || victim == nil || w.Members().out(victim) || s.by.dead || w.Members().out(s.by) || w.missedByPause(s.by, s.from) {
 		return true
 	}
 	if _, member := w.Members().views[s.by].view.Member(s.dead); member {
 		return false
+	}
+	if victim.isPaused() {
+		d.noteReplaced(victim, s)
+	}
+	if w.missedByPause(victim, s.from) {
+		return true
 	}
 	d.err = fmt.Errorf("SB-5: %s declared %v dead at %v, which doesn't know so %v later, when what ran on it is started elsewhere",
 		s.by.node.name, s.dead, s.from, w.Elapsed()-s.from)

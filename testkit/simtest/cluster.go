@@ -65,6 +65,7 @@ func (c Clustered) boot(n *Node) error {
 	if err := n.w.Members().follow(n, cl); err != nil {
 		return err
 	}
+	n.w.Members().downed.watchOwners(p)
 	if p.roll != nil {
 		if err := n.w.Members().followRoll(p); err != nil {
 			return err

@@ -200,6 +200,9 @@ func (w *World) Pause(n *Node, d time.Duration) {
 		return
 	}
 	w.fault(n.name, "%s paused %s", n.name, lasting(d))
+	if !p.isPaused() {
+		p.pausedAt = w.Elapsed()
+	}
 	p.pauses++
 	if d <= 0 {
 		return

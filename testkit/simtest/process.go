@@ -48,6 +48,7 @@ type process struct {
 	dead      bool
 	pauses    int           // number of active pauses
 	resumed   int           // how often the process has continued after pauses
+	pausedAt  time.Duration // virtual time at which the process last stopped running because of a pause
 	woke      time.Duration // virtual time at which the last pause ended; 0 if none
 	held      []*event      // events that became due during a pause
 	suspended map[uint64]*strand

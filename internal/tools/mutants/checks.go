@@ -47,6 +47,7 @@ var (
 	chaos        = scenarios(30, "TestClustersSurviveChaos")
 	joiningSim   = scenarios(5, "TestSeedsRejoinTheirCluster|TestHalfConnectedNodesWaitOutside|TestTwoClustersThatMeet|TestTwoFirstSeeds|TestNodesLeaveTogether|TestWhoLeftWasNotDead|TestManyJoinAtOnce|TestAClusterIsShutDownAsAWhole")
 	crashSim     = scenarios(5, "TestACrashIsKnownAndDecidedInTime|TestAKilledNodeComesBackAsAnother|TestShortPausesHarmNobody|TestASleeperDoesNotGoOnFromThePast|TestAFlappingLink|TestAFirewallForgetsConnections")
+	pauseSim     = scenarios(8, "TestAReplacedNodeDoesNoWorkWhenItResumes|TestShortPausesDuringAPartitionLetNoReplacedOwnerWork")
 	sleeperSim   = scenarios(60, "TestASleeperDoesNotGoOnFromThePast")
 	cutSim       = scenarios(5, "TestWhoSurvivesACut|TestHalvesAndThirds|TestABridge|TestTheLeaseDecides|TestNothingRunsTwiceUnderCleanPartitions")
 	removalSim   = scenarios(2, "TestTheLastLinksBreakJustBeforeTheDecision|TestADownedNodeThatExpectsToWinIsNotReplacedWhileItRuns|TestADownedNodeWaitsForTheReceiptOfItsLastMessages|TestOneBrokenLinkDoesNotDelayTheRemoval|TestAnIsolatedNodeOfALargeClusterStopsInTime")

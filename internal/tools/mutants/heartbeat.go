@@ -22,6 +22,18 @@ var heartbeat = area{
 		checks: []check{clusterTests, crashSim},
 		breaks: "a heartbeat reply that was queued during a pause counts as fresh contact",
 	}, {
+		name: "a-resumed-node-works-at-once", file: "cluster/confirmer.go",
+		old:    `f.guard.SetDeadline(s.clock.Add(workTime))`,
+		new:    `f.guard.SetDeadline(s.clock.Add(workTime + time.Hour))`,
+		checks: []check{pauseSim},
+		breaks: "a replaced entity handles messages until the heartbeat actor has noticed the pause",
+	}, {
+		name: "short-pauses-do-not-add-up", file: "cluster/confirmer_state.go",
+		old:    `s.delayEnd = s.now`,
+		new:    `s.delayEnd = 0`,
+		checks: []check{clusterTests, pauseSim},
+		breaks: "a cut-off node that pauses repeatedly downs itself late, and works beside its successors",
+	}, {
 		name: "asks-for-a-lease-that-others-have-used", file: "cluster/expeller.go",
 		old:    `c.contacts.lost(n, releaseAfter)`,
 		new:    `c.contacts.lost(n, releaseAfter) && false`,
