@@ -52,7 +52,8 @@ const maxClose = 5 * time.Second
 // Close stops accepting messages, waits until a gateway has acknowledged all messages sent with
 // Tell, and then stops the client. The wait, which may include waiting for a connection, lasts
 // until ctx is done, or at most 5 s if ctx has no deadline. Any remaining messages then become dead
-// letters, and unanswered asks fail with [ErrClosed].
+// letters, and unanswered asks fail with [ErrClosed]. An acknowledgement means that a gateway that
+// reaches a majority of its cluster has passed the message on, not that the message has arrived.
 //
 // Close returns an error if any tell that the client accepted during its lifetime was later
 // dropped, refused by the gateway or left unacknowledged. The error gives the number of such

@@ -30,7 +30,8 @@
 //   - Tell blocks while the gateway can't keep up, or the target applies backpressure to the
 //     gateway.
 //   - A message sent with Tell is acknowledged by the gateway, or becomes a dead letter.
-//     [Client.Close] waits for the acknowledgements, and returns an error if a message was lost.
+//     [Client.Close] waits for the acknowledgements, and returns an error if one is missing. They
+//     mean that a gateway that reaches a majority of its cluster has passed the message on.
 //   - An ask's deadline is passed to the cluster, and the ask fails with the same errors as inside
 //     the cluster. If it times out while the client is disconnected, the error explains why there
 //     is no connection. If its handler failed without replying, the timeout error includes that

@@ -31,6 +31,8 @@
 //   - Offer, TryTell and topics never wait for a client, and with Config.DropWhenBehind neither
 //     does Tell. Messages that don't fit in the queue become dead letters. When senders have been
 //     blocked by a client for 3 s, the gateway logs a warning, once per connection.
+//   - A gateway acknowledges tells only after it has passed them on, and a majority of the cluster
+//     has then answered its node. A gateway that is cut off acknowledges nothing.
 //   - A client that watches an actor receives the actor's messages before it is notified of the
 //     actor's termination.
 //   - A stopping gateway first sends the queued publications, and then redirects its clients to

@@ -100,6 +100,7 @@ type session struct {
 	silent        int                // consecutive heartbeat ticks without incoming data
 	asks          map[uint64]openAsk // the client's pending asks, by gateway-assigned number
 	lastAsk       uint64
+	acks          pendingAcks
 	leaving       bool // the gateway has begun to redirect the client
 	saidGoodbye   bool // the client has sent Goodbye, and will send no more frames
 	tunnels       map[string]*replyTunnel
@@ -303,11 +304,11 @@ func (s *session) handshake(f core.Frame) error {
 }
 
 // finish calls change while holding s.mu. If the client has then sent Goodbye and has no pending
-// asks, finish closes the connection once the queued messages have been written.
+// asks or acknowledgements, finish closes the connection once the queued messages have been written.
 func (s *session) finish(change func()) {
 	s.mu.Lock()
 	change()
-	done := s.saidGoodbye && len(s.asks) == 0
+	done := s.saidGoodbye && len(s.asks) == 0 && len(s.acks.frames) == 0
 	s.mu.Unlock()
 	if done {
 		afterFlush(s.replyTunnels(), s.conn.CloseAfterFlush)
@@ -365,13 +366,6 @@ func (s *session) refuseTell(f core.Frame, to actor.PID, msg any, err error) {
 		s.lastRefusal = fmt.Sprintf("%v: %.1000v", f.Target, hideCause(err))
 	}
 	s.refuse(f.Target, err)
-}
-
-// acknowledge sends an Ack frame, which confirms that the client's earlier frames have been
-// handled, and reports how many tells were refused since the previous Ack.
-func (s *session) acknowledge() {
-	s.send(core.Frame{Kind: core.Ack, Number: s.refusedTells, Text: s.lastRefusal})
-	s.refusedTells, s.lastRefusal = 0, ""
 }
 
 // notSent wraps the error of a message that failed before it was passed to any ref, and so hasn't
@@ -540,6 +534,9 @@ func (s *session) Closed(cause error) {
 	s.ended = true
 	if s.timer != nil {
 		s.timer.Stop()
+	}
+	if s.acks.cancel != nil {
+		s.acks.cancel()
 	}
 	for _, l := range byKey(s.tunnels) {
 		s.gateway.sys.StopActor(l.pid)
