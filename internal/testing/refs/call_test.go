@@ -132,7 +132,7 @@ func (d *depot) survivesPanics(w *simtest.World) {
 		result := d.askLater(context.Background(), panicParcel)
 		w.Until("the ask has failed", time.Second, simtest.That(func() bool { return *result != nil }))
 		require.ErrorIs(d.T(), *result, actor.ErrTimeout)
-		require.ErrorContains(d.T(), *result, "perhaps done: its handler has failed: panic: a bug")
+		require.ErrorContains(d.T(), *result, "perhaps done: its handler has failed: "+d.causeOfPanic())
 		require.False(d.T(), troupe.NotDone(*result))
 		require.Equal(d.T(), 500, troupe.Statuses{}.Of(*result))
 	}

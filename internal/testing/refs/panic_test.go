@@ -16,11 +16,20 @@ import (
 
 func takesNoAsks(kind refKind, _ bool) bool { return kind.silent }
 
+// causeOfPanic returns what the sender reads about a panic. A gateway hides the text from its
+// clients, because it may contain other users' data.
+func (d *depot) causeOfPanic() string {
+	if d.senderIsClient {
+		return "see the log of the cluster"
+	}
+	return "panic: a bug"
+}
+
 // requireNamedPanic checks that err is an ordinary timeout that mentions the panic in its text but
 // doesn't wrap it.
 func (d *depot) requireNamedPanic(err error) {
 	require.ErrorIs(d.T(), err, actor.ErrTimeout)
-	require.ErrorContains(d.T(), err, "deadline exceeded): its handler has failed: panic: a bug")
+	require.ErrorContains(d.T(), err, "deadline exceeded): its handler has failed: "+d.causeOfPanic())
 	require.NotErrorAs(d.T(), err, new(*actor.PanicError))
 	require.False(d.T(), troupe.NotDone(err))
 	require.Equal(d.T(), troupe.Statuses{}.Of(actor.ErrTimeout), troupe.Statuses{}.Of(err))

@@ -209,6 +209,7 @@ type depot struct {
 	connections         int
 	adjust              []func(*remote.Config)
 	front, host, sender process
+	senderIsClient      bool
 	nodes               map[string]process // by address
 	to                  actor.Ref[Parcel]
 	systems             []*actor.System
@@ -346,7 +347,7 @@ func (d *depot) useClient() {
 		_, err := gateway.Start(d.front.System(), cfg)
 		require.NoError(d.T(), err)
 	})
-	d.sender, d.watch = d.outsider("client"), atOnce
+	d.sender, d.senderIsClient, d.watch = d.outsider("client"), true, atOnce
 	d.sender.Do(func() {
 		sys := d.sender.System()
 		d.systems = append(d.systems, sys)
