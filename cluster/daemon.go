@@ -178,8 +178,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 			d.step(ctx, membership.Lost{Addr: m.Addr})
 		}
 	case remote.Connected:
-		d.unmet.forget(membership.Node{Addr: m.Addr, UID: m.UID})
-		d.step(ctx, membership.Met{Node: membership.Node{Addr: m.Addr, UID: m.UID}})
+		d.connected(ctx, membership.Node{Addr: m.Addr, UID: m.UID})
 	case remote.DeclaredDead:
 		d.declaredDead(ctx, membership.Node{Addr: m.By, UID: m.UID})
 	case remote.Gone:
@@ -291,6 +290,13 @@ func (d *daemon) proven(ctx *actor.Context, n membership.Node) {
 		d.tell(Change{View: d.c.State()})
 	}
 	d.remover.apply(ctx, removal.Stopped{Node: n})
+}
+
+// connected reports the first handshake with the incarnation n to the components that wait for it.
+func (d *daemon) connected(ctx *actor.Context, n membership.Node) {
+	d.roll.receive(ctx, roll.Reached{Node: n})
+	d.unmet.forget(n)
+	d.step(ctx, membership.Met{Node: n})
 }
 
 // notConnected reports a failed connection attempt to the membership core and the admitter. If the

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/internal/proof"
+	"github.com/troupe-go/troupe/cluster/internal/roll"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
 )
@@ -62,6 +63,10 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 func (h *heartbeatActor) receive(ctx *actor.Context, now time.Time) {
 	if m, ok := ctx.Message().(heartbeatAck); ok && m.Seq >= firstProofSeq && m.Seq < firstCheckSeq {
 		h.daemon.Tell(proof.Answered{Node: m.From, Number: m.Seq - firstProofSeq})
+		return
+	}
+	if m, ok := ctx.Message().(heartbeatAck); ok && m.Seq == rollSeq {
+		h.daemon.Tell(roll.Reached{Node: m.From})
 		return
 	}
 	if h.suspector.receive(now, ctx.Message(), h.state) {

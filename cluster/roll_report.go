@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -32,6 +33,7 @@ type rollReporter struct {
 	c         *Cluster
 	core      *roll.Core
 	discovers bool
+	alone     bool // whether the node has neither other seeds nor a bootstrap
 
 	logged   string    // the latest reason for waiting that was logged
 	warnedAt time.Time // when a failure of the database was last logged
@@ -46,42 +48,35 @@ type rollReporter struct {
 	inviteWarnedAt time.Time
 }
 
-// rollWaits explains, for each state of the roll, why a node doesn't form a cluster.
-var rollWaits = map[roll.State]string{
-	roll.Outside: "it asks the database whether a cluster is running",
-	roll.Calling: "the database lists members that may still be running; this is normal after a crash or a restore, " +
-		"and the node forms a cluster unless one of them answers within " + roll.CallFor.String(),
-	roll.Refused: "a running cluster has answered through the database, but this node can't reach it: check the seeds or the discovery, " +
-		"and the firewalls and proxies between the nodes; to start a separate cluster, stop that one first, or use another database; " +
-		"a program that only reads, such as a report, can run beside that cluster with store.owner: none",
-}
+// readsBeside ends each explanation that a program which only reads may meet.
+const readsBeside = "a program that only reads, such as a report, needs store.owner: none"
+
+// namedMax is the number of members that an explanation names.
+const namedMax = 3
 
 // report publishes why the node waits, and logs each new reason.
 func (r *rollReporter) report(ctx *actor.Context) {
-	state, err, why := r.core.State(), r.core.Err(), ""
+	state, err, why, isProblem := r.core.State(), r.core.Err(), "", false
 	if state == roll.Refused && r.answeredAt.IsZero() {
 		r.answeredAt = ctx.Now()
 	}
-	isProblem := state == roll.Refused
 	// An invited node doesn't want to form a cluster, but it may be unable to reach its inviter.
-	cutOff := state == roll.Refused && r.obstacle != "" && *concurrent.Load(&r.c.obstacle) == ""
-	switch {
-	case r.discovers && (r.core.Blocks() || cutOff):
-		why, isProblem = r.discoveryWait(ctx.Now())
-	case r.core.Blocks():
-		why = rollWaits[state]
+	cutOff := r.discovers && state == roll.Refused && r.obstacle != "" && *concurrent.Load(&r.c.obstacle) == ""
+	if r.core.Blocks() || cutOff {
+		why, isProblem = r.explain(ctx.Now())
 	}
 	concurrent.Store(&r.c.rollWait, &why)
 	switch {
 	case err != nil && state == roll.Member && r.discovers:
 		// Without seeds, the database is a new node's only way to find this member.
-		r.warnOfDatabase(ctx, "this member can't show through the database that it is running, so a new node that can use the database "+
-			"could form a second cluster; if the password has changed, stop all nodes before you start new ones, "+
-			"or start those with -seeds "+r.c.self.Addr)
+		r.warnOfDatabase(ctx, "this member can't show through the database that it is running, so new nodes can't find it; "+
+			"if the password has changed, start them with -seeds "+r.c.self.Addr)
 	case err != nil && state == roll.Member:
 		r.warnOfDatabase(ctx, "this member can't show through the database that it is running, so a node that is cut off could form a second cluster")
 	case err != nil && r.discovers && why != "":
 		r.warnOfDatabase(ctx, "the node can't find its cluster through the database, and keeps trying")
+	case err != nil && why != "":
+		r.warnOfDatabase(ctx, "the node can't ask the database whether a cluster is running, and forms none until it can; "+readsBeside)
 	case why == "" || why == r.logged || state == roll.Outside:
 	case isProblem:
 		r.logged = why
@@ -92,16 +87,59 @@ func (r *rollReporter) report(ctx *actor.Context) {
 	}
 }
 
-// discoveryWait explains why a node that uses discovery through the database is in no cluster yet.
-func (r *rollReporter) discoveryWait(now time.Time) (why string, isProblem bool) {
-	switch state, err := r.core.State(), r.core.Err(); {
-	case err != nil:
+// explain returns why the roll keeps the node from forming a cluster.
+func (r *rollReporter) explain(now time.Time) (why string, isProblem bool) {
+	switch state, err, running := r.core.State(), r.core.Err(), r.core.OutOfTouch(); {
+	case err != nil && r.discovers:
 		return fmt.Sprintf("it can't find its cluster through the database: %v; %s", err, checkDatabase), true
+	case err != nil && state != roll.Refused:
+		return fmt.Sprintf("it can't ask the database whether a cluster is running: %v; %s; %s", err, checkDatabase, readsBeside), true
 	case state == roll.Outside:
-		return rollWaits[state], false
-	case state == roll.Calling || now.Sub(r.answeredAt) < invitationWithin:
+		return "it asks the database whether a cluster is running", false
+	case running != "":
+		return r.explainOutOfTouch(running), true
+	case r.discovers && (state == roll.Calling || now.Sub(r.answeredAt) < invitationWithin):
 		return "the database lists members; it joins them if one answers, and forms a cluster if none does within " + roll.RecallFor.String(), false
+	case r.discovers:
+		return r.explainNoInvitation(), true
+	case state == roll.Calling:
+		return "the database lists members that may still be running; this is normal after a crash or a restore, " +
+			"and the node forms a cluster unless one of them answers within " + roll.CallFor.String(), false
 	}
+	return r.explainAnswer(), true
+}
+
+// explainOutOfTouch explains the wait for the member at addr, which only answers over the network.
+func (r *rollReporter) explainOutOfTouch(addr string) string {
+	join := "to join it, pass -seeds " + addr
+	if !r.discovers {
+		// Other seeds would change the store's default owner.
+		join = "stop it first, or join it with -discovery database -seeds " + addr + " and its store.owner"
+	}
+	return "the member " + addr + " is running, but doesn't answer through this database, perhaps because it has no store or an old password: " +
+		join + "; if this database is a copy, give this node another secret"
+}
+
+// explainAnswer explains the wait of a node without discovery whose call a member has answered.
+func (r *rollReporter) explainAnswer() string {
+	why, addrs := "a running cluster has answered through the database", r.core.Answerers()
+	if len(addrs) > 0 {
+		why += " (running: " + strings.Join(addrs[:min(namedMax, len(addrs))], ", ")
+		if slices.Contains(addrs, r.c.self.Addr) {
+			why += "; another machine or container has this node's address"
+		}
+		why += ")"
+	}
+	if r.alone {
+		return why + ", and this node starts when that cluster has stopped: " +
+			"to run several replicas, or to update one without stopping it first, start all of them with -discovery database; " + readsBeside
+	}
+	return why + ", but this node can't reach it: check the firewalls and proxies between the nodes, and the seeds or the bootstrap, " +
+		"which -discovery database can replace; to start a separate cluster, stop that one first, or use another database; " + readsBeside
+}
+
+// explainNoInvitation explains the wait of a node with discovery whose call a member has answered.
+func (r *rollReporter) explainNoInvitation() string {
 	self, cause := r.c.self.Addr, r.obstacle
 	if cause == "" && ownaddr.IsLoopback(self) {
 		cause = "its address " + self + " is on loopback, which members on other machines can't reach: leave -listen out, or name another address"
@@ -113,7 +151,7 @@ func (r *rollReporter) discoveryWait(now time.Time) (why string, isProblem bool)
 		cause += "; this node has no shared secret, which the members may demand"
 	}
 	return "a running cluster has answered through the database, but " + cause +
-		"; a program that only reads, such as a report, can run beside that cluster with -discovery none and store.owner: none", true
+		"; a program that only reads, such as a report, can run beside that cluster with -discovery none and store.owner: none"
 }
 
 // observe notes the messages of the daemon that show why an invitation has had no effect.
@@ -142,14 +180,6 @@ func (r *rollReporter) warnOfCaller(ctx *actor.Context, addr, why string) {
 	if ctx.Now().Sub(r.inviteWarnedAt) >= inviteWarnEvery {
 		r.inviteWarnedAt = ctx.Now()
 		ctx.Log().Warn().Msgf("a node has asked through the database to join, but can't be invited: %s %s", addr, why)
-	}
-}
-
-// forms warns if the node is about to form a cluster although the database has failed.
-func (r *rollReporter) forms(ctx *actor.Context) {
-	if r.core.Err() != nil {
-		r.warnedAt = time.Time{}
-		r.warnOfDatabase(ctx, "the node forms a cluster although it can't ask the database whether one is running")
 	}
 }
 

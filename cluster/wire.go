@@ -28,6 +28,10 @@ const probeSeq = math.MaxUint64
 // The receiver only copies the number into its answer.
 const firstConfirmSeq = 1 << 61
 
+// rollSeq marks the heartbeat with which a node that is about to form a cluster probes a member that
+// its database lists; see package roll.
+const rollSeq = probeSeq - 1
+
 // firstProofSeq is added to the number of a [proof.Check] to form the Seq of its heartbeat. The
 // failure detector's and the confirmer's heartbeats have lower numbers, and the suspector's higher ones.
 const firstProofSeq = 1 << 62

@@ -24,7 +24,7 @@ import (
 
 var flagReject = flag.Bool("reject", false, "run the test of a first seed behind a rejecting firewall; it needs root, nft and ip")
 
-// seedHosts exist only in the test's network namespace. Nodes on loopback addresses would keep no roll.
+// seedHosts exist only in the test's network namespace.
 var seedHosts = []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}
 
 const adminToken = "the-management-token-of-the-nodes-in-this-test"

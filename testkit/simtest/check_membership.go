@@ -24,10 +24,9 @@ import (
 //	MB-7  the encoded size of a view is bounded by its numbers of members, reachability
 //	      records and tombstones (checked for a sample)
 //	MB-9  a process belongs to at most one cluster during its life
-//	MB-11 a node of a service with a store forms a second cluster only if it can't use
-//	      the database, if no member can answer through the database, or if it is
-//	      the only seed and only one member can answer; an Exiting member that has
-//	      handed over all its work doesn't count
+//	MB-11 a node of a service with a store forms a second cluster only if no member can
+//	      answer through the database; an Exiting member that has handed over all its
+//	      work doesn't count
 //
 // Pass every view of every node to [Membership.Saw].
 type Membership struct {

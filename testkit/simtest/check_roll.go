@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	// rollTimeout is how long a node waits for an operation on the roll, less a tolerance.
-	rollTimeout = 1900 * time.Millisecond
 	// rollPrompt is the longest operation with which a member is still certain to answer in time.
 	rollPrompt = time.Second
 	// rollWindow covers a call of 5 s, and the operations before and after it.
@@ -32,7 +30,6 @@ type rollAccess struct {
 	started   int           // number of operations so far
 	startedAt time.Duration // when the latest operation began
 	busy      bool          // whether the latest operation is still in progress
-	failed    bool          // whether the latest operation has failed or timed out
 	// ableSince is when the process became a member, or last had a failed or slow operation.
 	ableSince time.Duration
 }
@@ -73,13 +70,11 @@ func (a *rollAccess) measure(operation func() error) error {
 	}
 	a.startedAt, a.busy = began, true
 	err := operation()
-	took := a.w.Elapsed() - began
-	failed := err != nil && !errors.Is(err, lease.ErrChanged) || took >= rollTimeout
-	if failed || took > rollPrompt {
+	if err != nil && !errors.Is(err, lease.ErrChanged) || a.w.Elapsed()-began > rollPrompt {
 		a.ableSince = a.w.Elapsed()
 	}
 	if number == a.started {
-		a.busy, a.failed = false, failed
+		a.busy = false
 	}
 	return err
 }
@@ -89,9 +84,7 @@ func (a *rollAccess) waitsFor(d time.Duration) bool { return a.busy && a.w.Elaps
 
 // checkForming checks MB-11 at the moment when p, which has a roll, becomes Up in the view v.
 func (m *Membership) checkForming(p *process, v membership.View) error {
-	// With discovery through the database, neither a failure nor a single replica is an excuse.
-	discovers := p.config.Discovery == cluster.DiscoveryDatabase
-	if v.SelfMember().UpNumber != 1 || !discovers && (p.roll.failed || p.roll.waitsFor(rollTimeout)) {
+	if v.SelfMember().UpNumber != 1 {
 		return nil
 	}
 	var able []*Node // the members of other clusters that could have answered
@@ -105,8 +98,7 @@ func (m *Membership) checkForming(p *process, v membership.View) error {
 			able = append(able, n)
 		}
 	}
-	replacesSingleReplica := len(able) == 1 && len(p.config.Seeds) <= 1 && p.config.Bootstrap == nil && !discovers
-	if len(able) == 0 || replacesSingleReplica {
+	if len(able) == 0 {
 		return nil
 	}
 	return fmt.Errorf("MB-11: %v has formed a second cluster, although it and the members %v can use the database", p.node, able)
@@ -126,9 +118,10 @@ func (m *Membership) hasExited(q *process) bool {
 	return errors.Is(err, actor.ErrStopped)
 }
 
-// followRoll starts the check of MB-11 for p. A second cluster remains possible while the database
-// fails, so followRoll also imitates how package troupe recovers from one: it reports the journal's
-// stamp to the membership protocol, and stops a node whose cluster the journal has fenced.
+// followRoll starts the check of MB-11 for p. A second cluster remains possible while the members
+// are paused, or cut off from the database too. So followRoll also imitates how package troupe
+// recovers from one: it reports the journal's stamp to the membership protocol, and stops a node
+// whose cluster the journal has fenced.
 func (m *Membership) followRoll(p *process) error {
 	cl, disk := p.cluster, p.w.disk
 	cl.Up().Notify(func() {

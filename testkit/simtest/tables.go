@@ -39,7 +39,7 @@ func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 // Swap implements [lease.Store].
 func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) error {
 	swap := func() error { return l.s.d.leases.Swap(context.Background(), name, old, next) }
-	if strings.HasPrefix(name, "troupe-roll-") { // keep the list of members out of failure reports
+	if strings.HasPrefix(name, "troupe-roll-") || strings.HasPrefix(name, "troupe-members-") { // keep these out of failure reports
 		return l.s.do(ctx, "write the roll", name, nil, swap)
 	}
 	return l.s.Transact(ctx, "leases", swap)

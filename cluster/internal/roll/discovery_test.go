@@ -25,7 +25,7 @@ var alone = Intent{Form: true, Alone: true}
 // Commit 6af8023a first wrote this format. Nodes of different releases share the record, so these
 // values must never change.
 func TestTheStoredFormatOfCallers(t *testing.T) {
-	require.Equal(t, "troupe-callers-e6744e2735dcb34c", CallersName("shop@10.0.0.1:2551"))
+	require.Equal(t, "troupe-callers-e6744e2735dcb34c", ListOfCallers.Name("shop@10.0.0.1:2551"))
 	w := discovering("10.0.0.1:2551")
 	nodes := callers{{Addr: "10.0.0.2:2551", UID: 1234567}, {Addr: "[fd00::3]:2551", UID: math.MaxUint64}}
 	for _, n := range nodes {
@@ -64,13 +64,16 @@ func TestANewcomersWaitWithoutAnAnswerDependsOnTheRoll(t *testing.T) {
 
 // While the database only serves reads, the newcomer sees its call, and the member can't remove it.
 func TestTimeWithoutWritesIsNotSilence(t *testing.T) {
-	w := discovering("b:1")
-	w.start("a:1", alone)
-	w.start("c:1", alone)
-	w.writeErr = errDown
-	w.run(time.Minute)
-	w.writeErr = nil
-	require.InDelta(t, 14, w.run(time.Minute), 1)
+	for discovers, seconds := range map[bool]float64{false: 3, true: 14} {
+		w := listing("b:1")
+		w.discovers = discovers
+		w.start("a:1", alone)
+		w.start("c:1", alone)
+		w.writeErr = errDown
+		w.run(time.Minute)
+		w.writeErr = nil
+		require.InDelta(t, seconds, w.run(time.Minute), 1)
+	}
 }
 
 func TestOnlyAMemberWithDiscoveryInvites(t *testing.T) {
@@ -205,7 +208,7 @@ func TestANodeThatIsInvitedButNeverJoinsAsksForInvitationsLessOften(t *testing.T
 
 func TestTheLastMemberLeavesTheEntryOfANodeThatItHasJustDowned(t *testing.T) {
 	w := discovering("a:1", "downed:1", "left:1")
-	a := w.start("a:1", members("a:1", "downed:1", "left:1"), Members{Addrs: []string{"a:1"}, Downed: []string{"downed:1"}})
+	a := w.start("a:1", members("a:1", "downed:1", "left:1"), Members{All: members("a:1").All, Downed: []string{"downed:1"}})
 	w.run(5 * time.Second)
 	w.step(a, Ended{})
 	require.Equal(t, entryOf("downed:1"), w.record.Owner)

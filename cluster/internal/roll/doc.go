@@ -7,20 +7,26 @@
 // marks it, which is a call. Any member that reads a call answers by removing the mark. The node
 // forms a cluster only if its call stays unanswered.
 //
-// With discovery through the database, the roll also introduces the nodes to each other. A caller
-// first adds its address to a second record, the list of callers. The member that answers the call
-// empties that list, and invites the nodes on it.
+// Members without a store, or with an outdated password, can't answer. So the members keep their
+// addresses in a second record, the list of members. A caller that gets no answer dials them, and
+// forms no cluster while one of them is running.
 //
-// [Core] is the protocol of one node, without I/O or a clock. It has these invariants:
+// With discovery through the database, the roll also introduces the nodes to each other. A caller
+// first adds its address to a third record, the list of callers. The member that answers the call
+// empties that list, and invites the nodes on it.
+package roll
+
+// Design
+//
+// Core is the protocol of one node, without I/O or a clock. It has these invariants:
 //
 //   - It only delays or forbids forming. It never stops a member or makes one unready.
 //   - It has at most one database operation in progress, and every write is a compare-and-swap.
 //   - While the members stay the same and nobody calls, it only reads.
-//   - The roll stores hashes, so no node can dial a listed member. Otherwise a node on a copy of the
+//   - A node never joins a member whose address it has read. Otherwise a node on a copy of the
 //     database would join the original cluster. For the same reason, a node that uses the list of
 //     callers empties it before it forms a cluster, or after it has joined one through seeds.
-//   - With discovery through the database, only a successful claim of the roll permits forming.
+//   - Only a successful claim of the roll permits forming. An error of the database never does.
 //
-// Start reading with core.go, then caller.go, member.go and discovery.go. record.go and callers.go
+// Start reading with core.go, then caller.go and member.go. record.go, list.go and callers.go
 // define the stored formats.
-package roll

@@ -19,6 +19,7 @@ type member struct {
 	view     []string             // roll entries (hashed addresses) of the members that this node knows
 	exited   []string             // roll entries of the known members that have stopped all their work
 	deleteAt map[string]time.Time // when to delete each roll entry that belongs to no known member
+	lister   lister
 
 	// The remaining fields serve discovery through the database.
 
@@ -54,12 +55,13 @@ func (c *Core) setMembers(now time.Time, in Members) {
 		}
 	}
 	m.view = m.view[:0]
-	for _, addr := range in.Addrs {
-		e := entryOf(addr)
+	for _, known := range in.All {
+		e := entryOf(known.Addr)
 		m.view = append(m.view, e)
 		delete(m.deleteAt, e)
 	}
 	m.exited = nil // a new process may have taken one of those addresses
+	m.lister.setMembers(now, in.All)
 }
 
 func (m *member) noteExit(entry string) {
@@ -82,7 +84,9 @@ func (c *Core) completeAsMember(now time.Time, op operation, r Result) Effect {
 	case op == reading && r.Err == nil:
 		roll := decode(r.Record)
 		c.planVisit(roll)
-		if next := c.revise(now, roll).after(r.Record); next.Owner != r.Record.Owner {
+		roll = c.revise(now, roll)
+		m.lister.review(now, roll.entries)
+		if next := roll.after(r.Record); next.Owner != r.Record.Owner {
 			return c.write(now, updating, r.Record, next)
 		}
 		if m.visits {
@@ -109,9 +113,8 @@ func (c *Core) completeAsMember(now time.Time, op operation, r Result) Effect {
 func (c *Core) revise(now time.Time, roll content) content {
 	m := &c.member
 	// An answer deletes unknown entries early. It has to write anyway, and a leftover entry would
-	// make a single replica look like a cluster of two to its successor. Discovery through the
-	// database has no rule for single replicas, and there the entry may belong to a node that has just
-	// joined.
+	// delay the caller once this member has stopped. With discovery through the database, the entry
+	// may belong to a node that has just joined.
 	answers := roll.called && c.state == Member
 	roll.entries = slices.DeleteFunc(roll.entries, func(e string) bool {
 		if e == c.self {

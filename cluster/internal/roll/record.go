@@ -5,9 +5,11 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/cluster/membership"
 )
 
 // The roll is a stored format, which docs/internals/roll.md specifies.
@@ -17,13 +19,34 @@ const (
 	callMark   = "?"
 )
 
-// Name returns the name of the roll in a store with the given owner. A cluster that takes the store
-// over has another owner, so the members of the former cluster don't keep it from forming.
-func Name(owner string) string { return "troupe-roll-" + hashOf(owner) }
+// maxListBytes is the length that every store allows for the owner of a record. It holds about ten
+// nodes with IPv4 addresses.
+const maxListBytes = 300
 
-func hashOf(owner string) string {
+// Record identifies one of the protocol's three records in the database.
+type Record string
+
+// The records, which docs/internals/roll.md specifies.
+const (
+	Roll          Record = "troupe-roll-"    // the hashed addresses of the members that use the database
+	ListOfMembers Record = "troupe-members-" // the addresses of some members, including those without a store
+	ListOfCallers Record = "troupe-callers-" // the addresses of the nodes that wait for an invitation
+)
+
+// Name returns the name of the record in a store with the given owner. A cluster that takes the store
+// over has another owner, so the members of the former cluster don't keep it from forming.
+func (r Record) Name(owner string) string {
 	sum := sha256.Sum256([]byte(owner))
-	return hex.EncodeToString(sum[:8])
+	return string(r) + hex.EncodeToString(sum[:8])
+}
+
+// encodeNode returns the word that stands for n in the lists of members and of callers.
+func encodeNode(n membership.Node) string { return n.Addr + "#" + strconv.FormatUint(n.UID, 36) }
+
+func decodeNode(word string) (_ membership.Node, ok bool) {
+	addr, digits, _ := strings.Cut(word, "#")
+	uid, err := strconv.ParseUint(digits, 36, 64)
+	return membership.Node{Addr: addr, UID: uid}, err == nil && uid != 0 && membership.ValidAddr(addr) == nil
 }
 
 // entryOf returns the six characters that stand for an address on the roll.

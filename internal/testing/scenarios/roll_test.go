@@ -24,8 +24,8 @@ func keepsRoll(n *simtest.Node, _ *cluster.Config) {
 type site struct {
 	*simtest.World
 	nodes  []*simtest.Node
-	owner  string // the store's owner; if empty, nodes keep no roll
-	name   string // name of the roll, as last read
+	owner  string          // the store's owner; if empty, nodes keep no roll
+	names  map[string]bool // the records that have been read
 	leases *lease.Memory
 	hangs  bool // the database answers no process, and ignores contexts
 	adjust func(*cluster.Config)
@@ -48,7 +48,7 @@ func (l siteLeases) Get(ctx context.Context, name string) (lease.Record, error) 
 	if _, err := l.store.Leases().Get(ctx, name); err != nil { // for the latency and the outages
 		return lease.Record{}, err
 	}
-	l.site.name = name
+	l.site.names[name] = true
 	return l.Memory.Get(ctx, name)
 }
 
@@ -63,7 +63,7 @@ func (l siteLeases) Swap(ctx context.Context, name string, old, next lease.Recor
 
 func newSite(w *simtest.World, names ...string) *site {
 	w.StaysBusy()
-	s := &site{World: w, owner: "blue", leases: lease.NewMemory()}
+	s := &site{World: w, owner: "blue", names: map[string]bool{}, leases: lease.NewMemory()}
 	s.nodes = s.add(names...)
 	w.Until("all are up", time.Minute, w.AllUp(s.nodes...))
 	w.Run(12 * time.Second)
@@ -101,10 +101,13 @@ func (s *site) restart(count int) *simtest.Node {
 
 // restore moves later processes to a copy of the database.
 func (s *site) restore() {
-	r, err := s.leases.Get(context.Background(), s.name)
-	require.NoError(s.T(), err)
+	original := s.leases
 	s.leases = lease.NewMemory()
-	require.NoError(s.T(), s.leases.Swap(context.Background(), s.name, lease.Record{}, r))
+	for name := range s.names {
+		r, err := original.Get(context.Background(), name)
+		require.NoError(s.T(), err)
+		require.NoError(s.T(), s.leases.Swap(context.Background(), name, lease.Record{}, r))
+	}
 }
 
 func (s *site) secondsUntilUp(n *simtest.Node) float64 {
@@ -122,15 +125,19 @@ func TestHowLongFormingTakesWithARoll(t *testing.T) {
 		seconds float64
 		event   func(*site) *simtest.Node
 	}{
-		"a single node was killed":    {1, 0.3, func(s *site) *simtest.Node { return s.restart(1) }},
-		"a single replica is updated": {1, 0.3, func(s *site) *simtest.Node { return s.add("x")[0] }},
-		"a new owner takes over":      {5, 0.3, func(s *site) *simtest.Node { s.owner = "green"; return s.add("x", "y")[0] }},
-		"the database refuses":        {5, 0.3, func(s *site) *simtest.Node { s.Outage(0); return s.restart(1) }},
-		"all restart after a crash":   {5, 5.4, func(s *site) *simtest.Node { return s.restart(5) }},
-		"all restart after a restore": {5, 5.4, func(s *site) *simtest.Node { s.restore(); return s.restart(5) }},
-		"the database hangs":          {5, 2.3, func(s *site) *simtest.Node { s.hangs = true; return s.restart(1) }},
-		"only the seed returns":       {5, 5.4, func(s *site) *simtest.Node { return s.restart(1) }},
-		"the addresses are new":       {5, 5.4, func(s *site) *simtest.Node { s.restart(0); return s.add("x", "y")[0] }},
+		"a single node was killed":      {1, 5.4, func(s *site) *simtest.Node { return s.restart(1) }},
+		"a new owner takes over":        {5, 0.3, func(s *site) *simtest.Node { s.owner = "green"; return s.add("x", "y")[0] }},
+		"the database refuses for 20 s": {5, 25.3, func(s *site) *simtest.Node { s.Outage(20 * time.Second); return s.restart(1) }},
+		"all restart after a crash":     {5, 5.4, func(s *site) *simtest.Node { return s.restart(5) }},
+		"all restart after a restore":   {5, 5.4, func(s *site) *simtest.Node { s.restore(); return s.restart(5) }},
+		"the machines have lost power": {5, 5.4, func(s *site) *simtest.Node {
+			for _, n := range s.nodes {
+				s.PowerOff(n)
+			}
+			return s.add("x", "y")[0]
+		}},
+		"only the seed returns": {5, 5.4, func(s *site) *simtest.Node { return s.restart(1) }},
+		"the addresses are new": {5, 5.4, func(s *site) *simtest.Node { s.restart(0); return s.add("x", "y")[0] }},
 		"an orderly stop": {5, 0.3, func(s *site) *simtest.Node {
 			for _, n := range s.nodes {
 				s.Stop(n)
@@ -156,7 +163,8 @@ func TestHowLongFormingTakesWithARoll(t *testing.T) {
 			}
 			return seed
 		}},
-		"a staging copy has the same owner": {5, 5.4, func(s *site) *simtest.Node {
+		"a staging cluster with another name has the same owner": {5, 5.4, func(s *site) *simtest.Node {
+			s.adjust = func(cfg *cluster.Config) { cfg.Name = "staging" }
 			s.restore()
 			s.hangs = true // MB-11 knows only one database, so give it a reason for the silence
 			s.Run(2 * time.Second)
@@ -195,17 +203,43 @@ func TestARejectedFirstSeedWaitsForItsCluster(t *testing.T) {
 	})
 }
 
-func TestARejectedFirstSeedWithoutTheDatabaseFormsASecondCluster(t *testing.T) {
+func TestARejectedFirstSeedWithoutTheDatabaseWaits(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		nodes := fleet(w, 3, simtest.Clustered{Adjust: keepsRoll})
 		w.Until("all are up", time.Minute, w.AllUp(nodes...))
 		w.Reject(nodes[0], 0)
 		w.Outage(0)
-		w.Run(30 * time.Second)
-		require.Len(w.T(), w.Members().Clusters(), 2)
+		w.Run(time.Minute)
+		require.ErrorContains(w.T(), nodes[0].Cluster().Ready(), "it can't ask the database whether a cluster is running")
 		w.Heal()
-		w.Until("one cluster remains", 2*time.Minute, w.AllUp(nodes...))
+		w.Until("all are up again", time.Minute, w.AllUp(nodes...))
+		require.Len(w.T(), w.Members().Clusters(), 1)
 	})
+}
+
+// The front end has no store, so only the network shows that it is running.
+func TestNoClusterFormsWhileAMemberWithoutAStoreRuns(t *testing.T) {
+	for name, c := range map[string]struct {
+		end     func(*simtest.World, *simtest.Node)
+		seconds float64
+	}{
+		"its process exits":       {func(w *simtest.World, n *simtest.Node) { w.Crash(n) }, 1},
+		"its machine loses power": {func(w *simtest.World, n *simtest.Node) { w.PowerOff(n) }, 30},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 2, func(w *simtest.World) {
+				s := newSite(w, "back")
+				front := w.Node("front", simtest.Clustered{Seeds: []string{"back"}}, simtest.Relaunch(time.Hour))
+				w.Until("both are up", time.Minute, w.AllUp(s.nodes[0], front))
+				w.Until("the back end has stopped", time.Minute, w.Stop(s.nodes[0]))
+				x := s.add("x")[0]
+				w.Run(time.Minute)
+				require.ErrorContains(w.T(), x.Cluster().Ready(), "the member "+front.Addr()+" is running")
+				c.end(w, front)
+				require.LessOrEqual(w.T(), s.secondsUntilUp(x), c.seconds)
+			})
+		})
+	}
 }
 
 func TestNoClusterFormsBesideARunningOne(t *testing.T) {

@@ -50,7 +50,7 @@ func TestANodeKeepsARollUnlessItsSettingsRuleItOut(t *testing.T) {
 		sleeps, keeps     bool
 	}{
 		"default":  {keeps: true},
-		"loopback": {addr: "127.0.0.1:1"},
+		"loopback": {addr: "127.0.0.1:1", keeps: true},
 		"zone":     {zone: "east"},
 		"no owner": {owner: troupe.None},
 		"sleeping": {sleeps: true},

@@ -12,44 +12,34 @@ var roll = area{
 	checks: []check{rollTests},
 	mutants: []mutant{{
 		name: "forms-without-a-call", file: "cluster/internal/roll/caller.go",
-		old:    `listed == 0 ||`,
-		new:    `true ||`,
+		old:    `c.caller.unanswered >= c.callFor() &&`,
+		new:    ``,
 		breaks: "a rejected first seed forms a second cluster",
 	}, {
-		name: "only-seed-ignores-all", file: "cluster/internal/roll/caller.go",
-		old:    `listed == 1`,
-		new:    `listed >= 1`,
-		breaks: "the only seed forms a second cluster beside any number of members",
+		name: "ignores-a-replica", file: "cluster/internal/roll/caller.go",
+		old:    `case listed > 0:`,
+		new:    `case listed > 1:`,
+		breaks: "a second replica forms a cluster beside the first",
 	}, {
-		name: "replica-waits", file: "cluster/internal/roll/caller.go",
-		old:    `k.intent.Alone && `,
-		new:    `false && `,
-		breaks: "the rolling update of a single replica hangs",
-	}, {
-		name: "error-outweighs-an-answer", file: "cluster/internal/roll/caller.go",
-		old:    `c.state == Calling && now`,
-		new:    `now`,
-		breaks: "an outage lets a refused node form a second cluster",
-	}, {
-		name: "one-error-ends-a-call", file: "cluster/internal/roll/caller.go",
-		old:    `now.Sub(k.failingSince) >= CallFor`,
-		new:    `true`,
-		breaks: "one failed query lets a calling node form a second cluster",
-	}, {
-		name: "outage-forbids", file: "cluster/internal/roll/caller.go",
-		old:    `c.state == Outside || `,
+		name: "ignores-the-network", file: "cluster/internal/roll/caller.go",
+		old:    ` && c.caller.search.isOver()`,
 		new:    ``,
-		breaks: "no cluster forms while the database is down",
+		breaks: "a node claims the roll of members that have an old password",
+	}, {
+		name: "forgets-front-ends", file: "cluster/internal/roll/search.go",
+		old:    `m.onRoll && rollIsEmpty`,
+		new:    `rollIsEmpty`,
+		breaks: "a second cluster forms beside the members without a store",
+	}, {
+		name: "awaits-withdrawn-members", file: "cluster/internal/roll/search.go",
+		old:    ` || m.onRoll && rollIsEmpty`,
+		new:    ``,
+		breaks: "a start after an orderly stop waits for addresses that are gone",
 	}, {
 		name: "outage-is-silence", file: "cluster/internal/roll/caller.go",
-		old:    `k.seenAt = time.Time{} //`,
-		new:    `//`,
+		old:    `k.seenAt, k.search.seenAt = true, time.Time{},`,
+		new:    `k.search.seenAt = true,`,
 		breaks: "time in which no member could answer counts as silence",
-	}, {
-		name: "pause-is-an-outage", file: "cluster/internal/roll/caller.go",
-		old:    `now.Sub(c.startedAt) > pausedAfter`,
-		new:    `false`,
-		breaks: "a paused node takes its timeout for an outage",
 	}, {
 		name: "pause-is-silence", file: "cluster/internal/roll/caller.go",
 		old:    `min(now.Sub(k.seenAt), Timeout)`,
@@ -57,8 +47,8 @@ var roll = area{
 		breaks: "time in which the database was not observed counts as silence",
 	}, {
 		name: "short-recall", file: "cluster/internal/roll/caller.go",
-		old:    `wait = RecallFor`,
-		new:    `wait = CallFor`,
+		old:    `(c.discovers || c.state == Refused)`,
+		new:    `c.discovers`,
 		breaks: "a slow cluster that has answered is given up after 5 s",
 	}, {
 		name: "misses-a-shared-answer", file: "cluster/internal/roll/caller.go",
@@ -106,17 +96,12 @@ var roll = area{
 		new:    ``,
 		breaks: "a restarted seed forms a cluster beside a member that is still leaving",
 	}, {
-		name: "newcomer-ignores-a-replica", file: "cluster/internal/roll/discovery.go",
-		old:    `case listed > 0:`,
-		new:    `case listed > 1:`,
-		breaks: "a stray node forms a second cluster beside a single member",
-	}, {
-		name: "stray-comes-first", file: "cluster/internal/roll/discovery.go",
+		name: "stray-comes-first", file: "cluster/internal/roll/caller.go",
 		old:    `k.answers >= strayAfter`,
 		new:    `false`,
 		breaks: "a waiting laptop forms the cluster while the service restarts",
 	}, {
-		name: "trusts-a-lost-roll", file: "cluster/internal/roll/discovery.go",
+		name: "trusts-a-lost-roll", file: "cluster/internal/roll/caller.go",
 		old:    `case k.sawFailure:`,
 		new:    `case false:`,
 		breaks: "a second cluster forms when the database returns without the roll",
@@ -131,7 +116,7 @@ var roll = area{
 		new:    `true`,
 		breaks: "a cluster on a copy of the database invites a node of the original",
 	}, {
-		name: "read-only-is-silence", file: "cluster/internal/roll/discovery.go",
+		name: "read-only-is-silence", file: "cluster/internal/roll/caller.go",
 		old:    `k.unanswered >= probeAfter`,
 		new:    `false`,
 		breaks: "a newcomer forms a cluster as soon as a read-only database accepts writes again",
