@@ -517,6 +517,7 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 		detail = cmp.Or(d.c.joinObstacle(), detail)
 	}
 	last := newMembershipEnd(reason, detail, d.leaseStoreErr(reason))
+	last.survivors = d.downer.survivorsToAwait(reason, d.roll)
 	d.roll.end(ctx, reason)
 	d.admitter.endApplication()
 	event := last.event()

@@ -22,6 +22,9 @@ type downer struct {
 	expeller *expeller
 	// step passes an input to the membership core.
 	step func(*actor.Context, membership.Input)
+	// otherSide holds the members that were unreachable when this node decided to down itself. Later
+	// views don't show them, because the reports of a downed node no longer count.
+	otherSide []membership.Member
 }
 
 func newDowner(c *Cluster, core *membership.Core, p *prover) (d *downer, err error) {
@@ -75,6 +78,9 @@ func (d *downer) decide(ctx *actor.Context, decision downing.Decision) bool {
 		d.report(ctx, decision, d.cause(decision))
 		if d.isProven(decision) {
 			d.prover.apply(ctx, proof.Downing{Nodes: decision.Down})
+		}
+		if d.otherSide == nil && slices.Contains(decision.Down, d.c.self) {
+			d.otherSide = d.core.View().Unreachable()
 		}
 		d.step(ctx, membership.DownNodes{Nodes: decision.Down})
 		return true

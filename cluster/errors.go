@@ -79,6 +79,9 @@ var errLeaseStore = errors.New("the node couldn't reach the lease store")
 type membershipEnd struct {
 	reason membership.Reason
 	detail error // further explanation, which may wrap a cause; nil if there is none
+	// survivors holds the addresses of the former members that must be reachable before the node
+	// restarts; see [Cluster.awaitSurvivors].
+	survivors []string
 }
 
 // newMembershipEnd combines the membership core's reason and detail with storeErr, the failure of the

@@ -54,6 +54,10 @@ const restartMax = time.Minute
 // the cluster because ctx was done, a signal arrived, or another node asked it to leave. Otherwise
 // it returns a configuration error, an error from Prepare, Open or Up, the failure of a component
 // that has stopped the node, or one of the errors that [Cluster.Err] lists.
+//
+// If the first seed is downed during a partition, and neither another seed nor the database would
+// keep it from forming a second cluster, Run stops the node but doesn't restart it or return yet. It
+// waits until a former member accepts a connection, all of them have refused one, or ctx is done.
 func (r Runner) Run(ctx context.Context) error {
 	if r.RestartAfter < 0 {
 		return fmt.Errorf("run node: RestartAfter %v: want a positive time, or 0 for no restart", r.RestartAfter)
@@ -146,7 +150,11 @@ func (r Runner) live(ctx context.Context, sys *actor.System) (wasUp, asked bool,
 		}
 		_ = sys.Wait(ctx, &stopping) // the system is stopped next, even if ctx is done
 	}
-	if err := sys.Stop(context.WithoutCancel(ctx)); err != nil {
+	err = sys.Stop(context.WithoutCancel(ctx))
+	if !stoppedFirst.Load() {
+		cl.awaitSurvivors(ctx)
+	}
+	if err != nil {
 		return wasUp, false, err
 	}
 	return wasUp, stoppedFirst.Load(), cl.Err()
