@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Commit ROLLHASH first wrote this format. Nodes of different releases share the record, so these
+// Commit 711a5b668 first wrote this format. Nodes of different releases share the record, so these
 // values must never change.
 func TestTheStoredFormatOfMembers(t *testing.T) {
 	require.Equal(t, "troupe-members-e6744e2735dcb34c", ListOfMembers.Name("shop@10.0.0.1:2551"))
