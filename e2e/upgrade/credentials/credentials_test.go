@@ -127,21 +127,23 @@ func deploy(t *testing.T, host string, tapped bool, first stage) *deployment {
 		}
 		d.nodes, d.addrs = append(d.nodes, n), append(d.addrs, n.addr)
 	}
-	d.start(0, first, "100ms") // the first seed forms the cluster at once
+	// The first process is its own only seed. A tap accepts connections even before its node runs, and
+	// no seed forms a cluster while another one may be alive.
+	d.start(0, first, d.addrs[:1], "100ms")
 	await[[]string](d, d.nodes[0], "/up", nil, nil)
 	for i := 1; i < size; i++ {
-		d.start(i, first, "1h")
+		d.start(i, first, d.addrs, "1h")
 	}
 	d.check()
 	return d
 }
 
-func (d *deployment) start(i int, s stage, seedTimeout string) {
+func (d *deployment) start(i int, s stage, seeds []string, seedTimeout string) {
 	n := d.nodes[i]
 	n.stage = s
 	n.Process = d.kit.Start(fmt.Sprint("node-", i), multinode.Program{
 		Path: s.path,
-		Args: s.with("-listen", n.listen, "-advertise", n.addr, "-seeds", strings.Join(d.addrs, ","), "-http", n.endpoint, "-management", "none").args,
+		Args: s.with("-listen", n.listen, "-advertise", n.addr, "-seeds", strings.Join(seeds, ","), "-http", n.endpoint, "-management", "none").args,
 		// No node crashes in this test, so a pause of a busy machine must not count as a crash.
 		Env: append([]string{"TROUPE_CLUSTER_HEARTBEAT_ACCEPTABLE_PAUSE=30s", "TROUPE_CLUSTER_MEMBERSHIP_SEED_TIMEOUT=" + seedTimeout}, s.env...),
 	})
@@ -151,7 +153,7 @@ func (d *deployment) update(next stage) {
 	for i, n := range slices.Backward(d.nodes) {
 		require.NotContains(d.t, n.Output(), "bad input")
 		require.Zero(d.t, n.Stop(syscall.SIGTERM), "the exit code of node %d", i)
-		d.start(i, next, "1h")
+		d.start(i, next, d.addrs, "1h")
 		d.check()
 	}
 }
