@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -32,21 +33,13 @@ func TestAWorldThatEndsDuringTLSHandshakesLeavesNoGoroutine(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	Run(t, 1, func(w *World) {
 		w.Fleet(2, withSecret(t))
-		for !handshakeRuns() {
+		// An acceptor's first bytes are its challenge, with which its TLS handshake begins.
+		for !slices.ContainsFunc(w.net.conns, func(c *conn) bool { return c.ends[1].inFlight > 0 }) {
 			require.Less(w.T(), w.Elapsed(), 10*time.Second, "no TLS handshake has begun")
-			w.Run(200 * time.Microsecond)
+			w.Run(20 * time.Microsecond)
 		}
 		for _, n := range w.Nodes() {
 			w.Crash(n)
 		}
 	})
-}
-
-func handshakeRuns() bool {
-	for _, g := range goroutines() {
-		if g.calls("crypto/tls.") {
-			return true
-		}
-	}
-	return false
 }
