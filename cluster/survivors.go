@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"syscall"
 	"time"
 
@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/await"
 	"github.com/troupe-go/troupe/internal/base/concurrent"
+	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -20,6 +21,8 @@ const (
 	survivorsCheckEvery = 50 * time.Millisecond
 	// redialAfter is the minimum interval between two attempts to connect to a survivor.
 	redialAfter = time.Second
+	// answerWithin is how long an attempt waits for the survivor's answer. The connection may be dead.
+	answerWithin = 10 * time.Second
 	// survivorsWarnEvery is the interval between the warnings of a node that waits for survivors.
 	survivorsWarnEvery = time.Minute
 	// winsockRefused is WSAECONNREFUSED, which doesn't match syscall.ECONNREFUSED on Windows. No other
@@ -57,12 +60,16 @@ func (d *downer) survivorsToAwait(reason membership.Reason, roll *rollKeeper) (a
 }
 
 // awaitSurvivors delays the restart of a downed node until its partition has ended, because the next
-// process would form a second cluster. It returns when a survivor accepts a connection, when all have
-// refused one, or when ctx is done. The actor system has stopped by then, so it uses the transport.
+// process would form a second cluster. It returns when a survivor answers, when all have refused a
+// connection, or when ctx is done. The actor system has stopped by then, so it uses the transport.
 func (c *Cluster) awaitSurvivors(ctx context.Context) {
 	last := concurrent.Load(&c.last)
 	if last == nil || len(last.survivors) == 0 || ctx.Err() != nil {
 		return
+	}
+	lifelines, err := ended.Lifelines(c.sys)
+	if err != nil {
+		return // remoting has never started, so the node was no member
 	}
 	network := c.cfg.Remote.Transport
 	if network == nil {
@@ -70,16 +77,16 @@ func (c *Cluster) awaitSurvivors(ctx context.Context) {
 	}
 	survivors := make([]*survivor, len(last.survivors))
 	for i, addr := range last.survivors {
-		survivors[i] = &survivor{addr: addr, cancel: func() {}}
-		defer func() { survivors[i].cancel() }()
+		survivors[i] = &survivor{addr: addr, request: lifelines.Knock(addr)}
+		defer survivors[i].stop()
 	}
 	for warnAt := c.sys.Clock().Now().Add(redialAfter); ; {
 		now, exited := c.sys.Clock().Now(), 0
 		for _, s := range survivors {
 			switch s.advance(now, network) {
-			case dialAccepted:
+			case knockAnswered:
 				return
-			case dialRefused:
+			case knockRefused:
 				exited++
 			}
 		}
@@ -94,51 +101,107 @@ func (c *Cluster) awaitSurvivors(ctx context.Context) {
 	}
 }
 
-// dialState is the outcome of the latest attempt to connect to a survivor.
-type dialState uint32
-
-const (
-	dialFailed dialState = iota // the attempt has had no definite outcome, or none has been made yet
-	dialPending
-	dialAccepted
-	// dialRefused is final. The survivor has exited, and a later process at its address may be on this
-	// side of the partition, waiting for a seed.
-	dialRefused
-)
-
 // survivor is a former member that a downed node tries to reach.
 type survivor struct {
-	addr   string
-	state  atomic.Uint32 // a dialState, which the transport's callback sets
-	dialAt time.Time     // the earliest time for the next attempt
-	cancel func()        // aborts the attempt in progress
+	addr      string
+	request   []byte // what each attempt sends
+	latest    *knock // nil before the first attempt
+	startedAt time.Time
 }
 
-// advance starts another attempt to connect if one is due, and returns the state before that.
-func (s *survivor) advance(now time.Time, network transport.Transport) dialState {
-	state := dialState(s.state.Load())
-	if state != dialFailed || now.Before(s.dialAt) {
-		return state
-	}
-	s.state.Store(uint32(dialPending))
-	s.dialAt = now.Add(redialAfter)
-	s.cancel = network.Dial(s.addr, func(conn transport.Conn, err error) {
-		outcome := dialFailed
-		if err == nil {
-			outcome = dialAccepted
-			conn.Start(unusedConn{})
-			conn.Close()
-		} else if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, winsockRefused) {
-			outcome = dialRefused
+// advance starts another attempt if one is due, and returns the state of the latest one.
+func (s *survivor) advance(now time.Time, network transport.Transport) knockState {
+	if s.latest != nil {
+		state, age := s.latest.outcome(), now.Sub(s.startedAt)
+		if state == knockAnswered || state == knockRefused || age < redialAfter || state == knockPending && age < answerWithin {
+			return state
 		}
-		s.state.Store(uint32(outcome))
-	})
-	return state
+		s.stop()
+	}
+	s.latest, s.startedAt = &knock{request: s.request}, now
+	s.latest.cancel = network.Dial(s.addr, s.latest.dialed)
+	return knockPending
 }
 
-// unusedConn is the handler of a connection that is closed at once.
-type unusedConn struct{}
+// stop aborts the attempt in progress, if there is one.
+func (s *survivor) stop() {
+	if s.latest != nil {
+		s.latest.cancel()
+		s.latest.end(knockFailed)
+	}
+}
 
-func (unusedConn) Outgoing() [][]byte { return nil }
-func (unusedConn) Data([]byte)        {}
-func (unusedConn) Closed(error)       {}
+// knockState is the outcome of a [knock].
+type knockState uint8
+
+const (
+	knockPending knockState = iota
+	knockFailed             // the attempt has ended without a definite outcome
+	knockAnswered
+	// knockRefused is final. The survivor has exited, and a later process at its address may be on this
+	// side of the partition, waiting for a seed.
+	knockRefused
+)
+
+// knock is one attempt to get an answer from a survivor, and the handler of its connection. A
+// connection alone proves nothing: the operating system accepts it for a paused process, and a proxy
+// accepts it before it has reached the other side. Neither would invite the restarted seed.
+type knock struct {
+	request []byte // becomes nil when it has been passed to the transport
+	cancel  func() // aborts the dial
+
+	mu    sync.Mutex
+	state knockState
+	conn  transport.Conn // nil until the dial has succeeded
+}
+
+func (k *knock) outcome() knockState {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.state
+}
+
+// end records the outcome, unless there is one already, and closes the connection.
+func (k *knock) end(outcome knockState) {
+	k.mu.Lock()
+	if k.state == knockPending {
+		k.state = outcome
+	}
+	conn := k.conn
+	k.conn = nil
+	k.mu.Unlock()
+	if conn != nil {
+		conn.Close()
+	}
+}
+
+func (k *knock) dialed(conn transport.Conn, err error) {
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, winsockRefused):
+		k.end(knockRefused)
+		return
+	case err != nil:
+		k.end(knockFailed)
+		return
+	}
+	k.mu.Lock()
+	k.conn = conn
+	hasEnded := k.state != knockPending
+	k.mu.Unlock()
+	conn.Start(k)
+	if hasEnded {
+		k.end(knockFailed)
+		return
+	}
+	conn.Flush()
+}
+
+func (k *knock) Outgoing() (out [][]byte) {
+	if k.request != nil {
+		out, k.request = [][]byte{k.request}, nil
+	}
+	return out
+}
+
+func (k *knock) Data([]byte)  { k.end(knockAnswered) }
+func (k *knock) Closed(error) { k.end(knockFailed) }

@@ -98,6 +98,17 @@ func (k *lifelines) IsUnsupportedBy(peer lifeline.Peer) bool {
 	return supportOf(k.peers.known(peer.Addr), peer.UID) == assoc.Unsupported
 }
 
+// Knock implements lifeline.Keeper. It requests a lifeline from this node's own incarnation, which
+// every other node declines, or first answers with its challenge.
+func (k *lifelines) Knock(addr string) []byte {
+	self, can := k.node.self, k.node.self.Capabilities
+	return proto.AppendHello(nil, proto.Hello{
+		Version: can.Version, Oldest: proto.OldestVersion, From: self, To: addr, Lane: proto.LaneProbe, Lifeline: self.UID,
+		// Encryption isn't offered, because the acceptor would log the abandoned TLS handshake.
+		Features: can.Features | proto.FeatureSecret, LargeMax: can.LargeMax,
+	})
+}
+
 // close closes all lifelines that this node has dialed, and prevents new ones.
 func (k *lifelines) close() {
 	k.mu.Lock()

@@ -25,6 +25,7 @@ type fixedLifelines struct {
 
 func (*fixedLifelines) Enable()                            {}
 func (*fixedLifelines) Keep([]lifeline.Peer)               {}
+func (*fixedLifelines) Knock(string) []byte                { return nil }
 func (*fixedLifelines) IsUnsupportedBy(lifeline.Peer) bool { return false }
 func (l *fixedLifelines) Reports() []lifeline.Report       { return *l.reports.Load() }
 

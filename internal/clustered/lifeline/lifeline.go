@@ -20,6 +20,9 @@ type Keeper interface {
 	// IsUnsupportedBy reports whether a handshake has shown that the peer's release has no lifelines,
 	// and so is older than 0.6. The peer's settings and transport don't affect the result.
 	IsUnsupportedBy(peer Peer) bool
+	// Knock returns the first bytes for a connection to addr, which any running node answers without
+	// logging or remembering them. It also works after remoting has closed.
+	Knock(addr string) []byte
 }
 
 // State is the connection state of a lifeline. Only a [Direct] lifeline can prove that the peer's

@@ -25,6 +25,11 @@ type partitioned struct {
 // partition starts a node for each letter in names, and cuts the first cutOff of them off for two minutes.
 // Only the nodes in withStore have a store.
 func partition(t *testing.T, names, seeds, withStore string, cutOff int) partitioned {
+	return partitionWith(t, (*memnet.Network).Cut, names, seeds, withStore, cutOff)
+}
+
+// partitionWith is like partition, but applies the given fault to the links.
+func partitionWith(t *testing.T, fault func(net *memnet.Network, a, b string), names, seeds, withStore string, cutOff int) partitioned {
 	p := partitioned{installation: installation{t, newRollDatabase(), memnet.New()}, cutOff: cutOff}
 	for _, name := range strings.Split(names, "") {
 		args := []string{"-seeds=" + strings.Join(strings.Split(seeds, ""), ":2551,") + ":2551"}
@@ -34,7 +39,7 @@ func partition(t *testing.T, names, seeds, withStore string, cutOff int) partiti
 		p.nodes = append(p.nodes, p.start(name+":2551", args...))
 	}
 	requireCluster(t, 20*time.Second, p.nodes...)
-	p.change(p.net.Cut)
+	p.change(func(a, b string) { fault(p.net, a, b) })
 	t.Cleanup(func() { p.change(p.net.Heal) })
 	requireCluster(t, 2*time.Minute, p.nodes[cutOff:]...)
 	return p
@@ -99,4 +104,20 @@ func TestADownedOnlySeedExitsWhenAllSurvivorsHaveExited(t *testing.T) {
 		p.net.Heal("a:2551", "c:2551")
 		require.True(t, p.firstSeedExits())
 	})
+}
+
+// A stalled link accepts connections, as the machine of a paused process does, or a proxy during a partition.
+func TestADownedOnlySeedWaitsForSurvivorsThatAcceptButDoNotAnswer(t *testing.T) {
+	for name, secret := range map[string]string{"without a secret": "", "with a secret": oldSecret} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("CLUSTER_SECRET", secret)
+			synctest.Test(t, func(t *testing.T) {
+				p := partitionWith(t, (*memnet.Network).Stall, "abc", "a", "", 1)
+				require.False(t, p.firstSeedExits())
+
+				p.change(p.net.Heal)
+				require.True(t, p.firstSeedExits())
+			})
+		})
+	}
 }
