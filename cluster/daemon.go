@@ -200,7 +200,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.c.remote.Quarantine(m.node.Addr, m.node.UID)
 	case giveUp:
 		if !d.over {
-			d.finish(ctx, membership.Left, m.detail)
+			d.finish(ctx, m.reason, m.detail)
 		}
 	case subscribe:
 		d.subscribe(ctx, m)

@@ -133,7 +133,7 @@ func (c *Cluster) flush() {
 func (c *Cluster) awaitRemoval(ctx context.Context) error {
 	c.daemon.Tell(membership.ExitDone{})
 	if !c.exiting.IsOpen() {
-		c.daemon.Tell(giveUp{"the other members did not agree on its removal in time"})
+		c.daemon.Tell(giveUp{membership.Left, "the other members did not agree on its removal in time"})
 	}
 	return c.sys.Wait(ctx, &c.ended)
 }
@@ -159,5 +159,8 @@ func (c *Cluster) awaitOtherZones(ctx context.Context) {
 }
 
 // giveUp tells the daemon to end this node's membership at once, because the node can't leave
-// gracefully.
-type giveUp struct{ detail string }
+// gracefully, or has been replaced.
+type giveUp struct {
+	reason membership.Reason
+	detail string
+}

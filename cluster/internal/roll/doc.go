@@ -20,7 +20,8 @@ package roll
 //
 // Core is the protocol of one node, without I/O or a clock. It has these invariants:
 //
-//   - It only delays or forbids forming. It never stops a member or makes one unready.
+//   - It delays or forbids forming, and never makes a member unready. It stops a member only if that
+//     is alone in its cluster, has been absent, and then finds other nodes in the list of members.
 //   - It has at most one database operation in progress, and every write is a compare-and-swap.
 //   - While the members stay the same and nobody calls, it only reads.
 //   - A node never joins a member whose address it has read. Otherwise a node on a copy of the

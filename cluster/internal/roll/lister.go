@@ -24,6 +24,8 @@ type lister struct {
 	writing string    // the text of the write in progress
 	checkAt time.Time // when to read the list even if wanted equals stored
 	isDue   bool      // whether to read the list as soon as no other operation is in progress
+
+	wasListed bool // whether the list has ever had the text that this member wanted
 }
 
 // setMembers notes the members of a new view.
@@ -54,9 +56,15 @@ func (c *Core) completeListing(now time.Time, op operation, r Result) Effect {
 	case r.Err != nil || c.state != Member:
 	case l.onRoll == nil: // the read dates from before this node joined
 	case op == relisting:
-		l.stored = l.writing
+		l.stored, l.wasListed = l.writing, true
 	default:
+		if by, found := c.successorIn(now, decodeMembers(r.Record)); found {
+			// The node leaves its entry on the roll, because its successor may have the same address.
+			c.state = Done
+			return Yield{To: by}
+		}
 		l.stored, l.checkAt = r.Record.Owner, now.Add(relistEvery)
+		l.wasListed = l.wasListed || l.stored == l.wanted
 		if l.stored != l.wanted {
 			l.writing = l.wanted
 			return c.write(now, relisting, r.Record, successor(r.Record, l.writing))

@@ -20,6 +20,7 @@ type member struct {
 	exited   []string             // roll entries of the known members that have stopped all their work
 	deleteAt map[string]time.Time // when to delete each roll entry that belongs to no known member
 	lister   lister
+	absence  absence
 
 	// The remaining fields serve discovery through the database.
 
@@ -41,6 +42,7 @@ func (c *Core) setMembers(now time.Time, in Members) {
 		c.state, c.due, c.caller = Member, now, caller{}
 	}
 	m := &c.member
+	m.absence.neverYields = in.NeverYields
 	if c.err != nil {
 		clear(m.deleteAt) // only a read prunes the map, so it would grow while the database fails
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/lease/leasetest"
 	"github.com/troupe-go/troupe/persistence"
@@ -45,6 +46,33 @@ func TestASecondReplicaStartsWhenTheFirstHasStopped(t *testing.T) {
 			requireWaiting(t, second, "running: "+addrs[0], "-discovery database")
 			require.NoError(t, first.Stop(t.Context()))
 			requireCluster(t, 2*time.Second, second)
+		})
+	}
+}
+
+func TestASingleReplicaStopsOnlyIfItWasReplacedInItsAbsence(t *testing.T) {
+	t.Setenv("TROUPE_STORE_OWNER", "bank")
+	for _, addrs := range [][2]string{{"127.0.0.1:2551", "127.0.0.1:2551"}, {"a:2551", "b:2551"}} {
+		synctest.Test(t, func(t *testing.T) {
+			leases := lease.NewMemory()
+			access, i := leasetest.NewFaulty(leases), installation{t: t, net: memnet.New()}.using(leases)
+			first := i.using(access).start(addrs[0])
+			requireCluster(t, time.Second, first)
+			access.Refuse(persistence.ErrUnavailable)
+			time.Sleep(time.Minute)
+			access.Refuse(nil)
+			requireCluster(t, time.Minute, first)
+
+			second := i.elsewhere().start(addrs[1])
+			access.Refuse(persistence.ErrUnavailable)
+			requireCluster(t, time.Minute, second)
+			access.Refuse(nil)
+			requireCluster(t, 2*time.Second, second)
+			require.ErrorIs(t, first.Cluster().Err(), cluster.ErrSuperseded)
+			require.ErrorContains(t, first.Cluster().Err(), second.Cluster().Self().String())
+
+			requireWaiting(t, i.start(addrs[0]), "running: "+addrs[1])
+			requireCluster(t, time.Second, second)
 		})
 	}
 }
