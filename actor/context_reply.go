@@ -111,15 +111,18 @@ func (r Responder[R]) send(msg any) {
 // named function. It returns no recipient if request may belong to another asker.
 func (c *Context) askerOf(function string, request any) (to *process, onTurn bool) {
 	to, onTurn = c.sender()
-	if !onTurn || c.cell.sys.mistakes.IsCurrent(c.cell.msg, request) {
+	if !onTurn || c.cell.sys.mistakes.IsUnchanged(c.cell.msg, request) {
 		return to, onTurn
 	}
 	// The request may be a copy that the handler has changed, which must still be answered. So the
 	// answer is withheld only if there is a second sign that the request is an earlier one.
 	typ := reflect.TypeOf(request)
-	c.cell.sys.mistakes.ReportKeptRequest(function, reflect.TypeOf(c.cell.msg), typ)
 	contextIsEarlier := c.asker() == nil && askScopeOf(to) != nil
-	if contextIsEarlier || c.cell.hasLeftOpen(typ) {
+	mayBeEarlier := contextIsEarlier || c.cell.hasLeftOpen(typ)
+	if mayBeEarlier || !c.cell.sys.mistakes.IsCurrent(c.cell.msg, request) {
+		c.cell.sys.mistakes.ReportKeptRequest(function, reflect.TypeOf(c.cell.msg), typ)
+	}
+	if mayBeEarlier {
 		return nil, false
 	}
 	return to, true

@@ -306,3 +306,35 @@ func TestAChangedRequestIsAnsweredUnlessItsTypeWasLeftOpen(t *testing.T) {
 		require.Equal(t, "ada!", <-askSeat(lobby, "ada"))
 	})
 }
+
+type referringSeat struct {
+	actor.Returns[string]
+	Player *string
+	Labels map[string]string
+}
+
+func TestAKeptRequestIsRecognisedByItsReferences(t *testing.T) {
+	for name, seatOf := range map[string]func(player string) referringSeat{
+		"a pointer": func(player string) referringSeat { return referringSeat{Player: &player} },
+		"a map":     func(player string) referringSeat { return referringSeat{Labels: map[string]string{"player": player}} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys, _ := loggedSystem(t)
+				var waiting []referringSeat
+				lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) {
+					waiting = append(waiting, ctx.Message().(referringSeat))
+					if len(waiting) == 2 {
+						actor.Reply(ctx, waiting[0], "ada")
+						actor.Reply(ctx, waiting[1], "bert")
+					}
+				})
+				_, err := actor.AskAs[string](t.Context(), lobby, seatOf("ada"))
+				require.ErrorIs(t, err, actor.ErrTimeout)
+				got, err := actor.AskAs[string](t.Context(), lobby, seatOf("bert"))
+				require.NoError(t, err)
+				require.Equal(t, "bert", got)
+			})
+		})
+	}
+}

@@ -86,3 +86,38 @@ func TestAReplyToAKeptCommandNeverReachesTheCurrentAsker(t *testing.T) {
 		})
 	}
 }
+
+type referringOrder struct {
+	actor.Returns[string]
+	User *string
+}
+
+// referringDesk answers the previous order before the current one.
+type referringDesk struct {
+	persistence.Effects[referringOrder, orderKept]
+}
+
+func (d referringDesk) Decide(kept, c referringOrder) persistence.Effect[referringOrder, orderKept] {
+	if kept.User == nil {
+		return d.Persist(orderKept{*c.User})
+	}
+	return persistence.Reply(persistence.Reply(d.None(), kept, *kept.User), c, *c.User)
+}
+
+func (referringDesk) Evolve(_ referringOrder, e orderKept) referringOrder {
+	return referringOrder{User: &e.User}
+}
+
+func TestAKeptCommandIsRecognisedByItsPointers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := system(t)
+		require.NoError(t, codec.Register[orderKept](sys.Registry(), "orderKept"))
+		cfg := persistence.Config[referringOrder]{ID: "desk/1", Journal: persistence.NewMemory()}
+		desk, err := actor.SpawnTyped(sys, "", func() actor.Receiver[referringOrder] { return persistence.New(referringDesk{}, cfg) })
+		require.NoError(t, err)
+		desk.Tell(referringOrder{User: new("ada")})
+		got, err := actor.Ask(context.Background(), desk, referringOrder{User: new("bert")})
+		require.NoError(t, err)
+		require.Equal(t, "bert", got)
+	})
+}

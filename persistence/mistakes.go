@@ -157,8 +157,7 @@ func (s *storage) logFault(ctx *actor.Context, err *Error) {
 func checkReplies(ctx *actor.Context, mistakes *mistake.Reporter, p *plan) {
 	command := ctx.Message()
 	for _, s := range p.then {
-		if !mistakes.IsCurrent(command, s.request) {
-			mistakes.ReportKeptRequest("persistence.Reply", reflect.TypeOf(command), reflect.TypeOf(s.request))
+		if !mistakes.IsUnchanged(command, s.request) {
 			dropEarlierReplies(ctx, mistakes, p)
 			break
 		}
@@ -183,9 +182,16 @@ func dropEarlierReplies(ctx *actor.Context, mistakes *mistake.Reporter, p *plan)
 	command := ctx.Message()
 	// A request that was kept in the state outlives the actor that has left it open, so a separate
 	// answer to the command counts as evidence too.
-	commandIsAnswered := slices.ContainsFunc(p.then, func(s sideEffect) bool { return s.request != nil && mistakes.IsCurrent(command, s.request) })
+	commandIsAnswered := slices.ContainsFunc(p.then, func(s sideEffect) bool { return s.request != nil && mistakes.IsUnchanged(command, s.request) })
 	p.then, p.thenUsed = slices.DeleteFunc(slices.Clone(p.then), func(s sideEffect) bool {
-		if mistakes.IsCurrent(command, s.request) || !commandIsAnswered && !access.Turn(ctx).HasLeftOpen(reflect.TypeOf(s.request)) {
+		if mistakes.IsUnchanged(command, s.request) {
+			return false
+		}
+		mayBeEarlier := commandIsAnswered || access.Turn(ctx).HasLeftOpen(reflect.TypeOf(s.request))
+		if mayBeEarlier || !mistakes.IsCurrent(command, s.request) {
+			mistakes.ReportKeptRequest("persistence.Reply", reflect.TypeOf(command), reflect.TypeOf(s.request))
+		}
+		if !mayBeEarlier {
 			return false
 		}
 		lost := s.value

@@ -15,9 +15,22 @@ const maxDepth = 6
 // it can't decide, as for a bare actor.Returns, it returns true. It allocates nothing, and lets
 // neither argument escape to the heap.
 func (r *Reporter) IsCurrent(current, request any) bool {
-	if isCopy(current, request) {
-		return true
-	}
+	return isCopy(current, request) || comparison{Reporter: r}.matches(current, request)
+}
+
+// IsUnchanged is a stricter [Reporter.IsCurrent]: the pointers, maps and channels in request must also
+// be those of current. Two requests may differ only there, but so may a request and its deep copy.
+func (r *Reporter) IsUnchanged(current, request any) bool {
+	return isCopy(current, request) || comparison{Reporter: r, strict: true}.matches(current, request)
+}
+
+// comparison holds the rules for comparing a request with the current message.
+type comparison struct {
+	*Reporter
+	strict bool // see Reporter.IsUnchanged
+}
+
+func (r comparison) matches(current, request any) bool {
 	want := reflect.Indirect(reflect.ValueOf(request))
 	return !want.IsValid() || r.contains(reflect.Indirect(reflect.ValueOf(current)), want, maxDepth) || want.Type().PkgPath() == ownPackage
 }
@@ -42,7 +55,7 @@ func bytesOf(v *any, size uintptr) string {
 	return unsafe.String((*[2]*byte)(unsafe.Pointer(v))[1], size)
 }
 
-func (r *Reporter) contains(v, want reflect.Value, depth int) bool {
+func (r comparison) contains(v, want reflect.Value, depth int) bool {
 	switch {
 	case !v.IsValid() || depth == 0:
 		return false
@@ -78,7 +91,7 @@ func (r *Reporter) ignores(t reflect.Type) bool {
 
 // equal compares two values of one type. Unlike reflect.DeepEqual, it doesn't read the contents of
 // maps.
-func (r *Reporter) equal(a, b reflect.Value, depth int) bool {
+func (r comparison) equal(a, b reflect.Value, depth int) bool {
 	switch kind := a.Kind(); {
 	case depth == 0, a.Type().Size() == 0, kind == reflect.Struct && r.ignores(a.Type()):
 	case kind == reflect.Struct:
@@ -101,6 +114,8 @@ func (r *Reporter) equal(a, b reflect.Value, depth int) bool {
 		return a.Len() == b.Len()
 	case kind == reflect.Slice || kind == reflect.Array:
 		return r.equalElements(a, b, depth)
+	case r.strict && (kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Chan):
+		return a.UnsafePointer() == b.UnsafePointer()
 	case kind == reflect.Interface || kind == reflect.Pointer:
 		if a.IsNil() || b.IsNil() {
 			return a.IsNil() == b.IsNil()
@@ -112,14 +127,14 @@ func (r *Reporter) equal(a, b reflect.Value, depth int) bool {
 	return true
 }
 
-// elementsMax is how many elements of a slice or array are compared.
+// elementsMax is how many elements of a slice or array are compared, unless the comparison is strict.
 const elementsMax = 32
 
-func (r *Reporter) equalElements(a, b reflect.Value, depth int) bool {
+func (r comparison) equalElements(a, b reflect.Value, depth int) bool {
 	if a.Len() != b.Len() {
 		return false
 	}
-	for i := range min(a.Len(), elementsMax) {
+	for i := 0; i < a.Len() && (r.strict || i < elementsMax); i++ {
 		if !r.equal(a.Index(i), b.Index(i), depth-1) {
 			return false
 		}
