@@ -101,6 +101,21 @@ func (c *cell) passesPill() bool {
 	return receives
 }
 
+// takePill stops the actor for a [PoisonPill]. The pill waits for no stash but a brief one.
+func (c *cell) takePill() {
+	if c.hasBriefStash() {
+		c.drain(lifecycle.Drain{StashWithin: stashExpired})
+		return
+	}
+	c.beginStop()
+}
+
+// hasBriefStash reports whether the stash holds messages for which every orderly stop must wait; see
+// handle.Turn.SetStashIsBrief.
+func (c *cell) hasBriefStash() bool {
+	return c.x != nil && c.x.rare != nil && c.x.rare.stashIsBrief && len(c.x.stash) > 0
+}
+
 // endDrain logs a warning and stops an actor that hasn't finished its work in the time, within,
 // that its Drain allowed.
 func (c *cell) endDrain(within time.Duration) {
@@ -141,7 +156,7 @@ func (d *draining) stop() {
 // hasAcceptedWork reports whether a graceful stop (lifecycle.Drain) must still wait for the actor's
 // asynchronous calls or stashed messages.
 func (c *cell) hasAcceptedWork() bool {
-	return c.accepted > 0 || c.x != nil && len(c.x.stash) > 0 && (c.x.drain == nil || !c.x.drain.ignoreStash)
+	return c.accepted > 0 || c.x != nil && len(c.x.stash) > 0 && (c.x.drain == nil || !c.x.drain.ignoreStash || c.hasBriefStash())
 }
 
 // continueDrain resumes a pending graceful stop, by resending its lifecycle.Drain message, once the

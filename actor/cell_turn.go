@@ -231,7 +231,7 @@ func (c *cell) consumesOwn(env envelope) bool {
 		if c.isGuardian() || c.passesPill() {
 			return false
 		}
-		c.beginStop()
+		c.takePill()
 	case lifecycle.Drain:
 		c.drain(msg)
 	case Kill:

@@ -26,6 +26,8 @@ func (t turnHandle) WaitsIn(p loadshed.Place) { t.ctx.cell.noteWait(p) }
 func (t turnHandle) LeaveOpen()                            { t.ctx.cell.leaveOpen() }
 func (t turnHandle) HasLeftOpen(request reflect.Type) bool { return t.ctx.cell.hasLeftOpen(request) }
 
+func (t turnHandle) SetStashIsBrief(brief bool) { t.ctx.cell.rareExtras().stashIsBrief = brief }
+
 func (t turnHandle) Carried() wire.Carried { return t.ctx.cell.currentCarried() }
 func (t turnHandle) Carry(msg any) any     { return t.Carried().On(msg) }
 

@@ -253,6 +253,9 @@ func (c *cell) saved() any {
 func (x *extras) endMessage() { x.origin, x.stashedAt = nil, notStashed }
 
 func (c *cell) takeStash() (all []envelope) {
+	if c.x != nil && c.x.rare != nil {
+		c.x.rare.stashIsBrief = false
+	}
 	if c.x != nil && len(c.x.stash) > 0 {
 		all, c.x.stash = c.x.stash, nil
 		c.unstashed(len(all))

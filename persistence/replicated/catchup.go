@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/replicas"
 )
@@ -70,6 +71,7 @@ func (r *replica[S, C, E]) stash(l Log) {
 	if r.catchUp == catchUpPending {
 		r.catchUp = catchUpRunning
 		ctx.AfterKey(catchUpTimer{}, catchUpTimeout, r.cfg.command(Message{Answer: true}))
+		access.Turn(ctx).SetStashIsBrief(true)
 		// The pulls of the start may have been lost, or not sent because a zone was unreachable then.
 		if ctx.Now().Sub(r.started) >= catchUpTimeout || slices.ContainsFunc(r.cfg.Others, func(other string) bool { return r.peer(other).refused }) {
 			r.pullAll(ctx, l)
@@ -95,6 +97,7 @@ func (r *replica[S, C, E]) giveUpCatchingUp(ctx *actor.Context, l Log) {
 		}
 	}
 	r.catchUp = catchUpOver
+	access.Turn(ctx).SetStashIsBrief(false) // a replica that must wait longer doesn't delay a stop
 	r.unstashIfCaughtUp(ctx, l)
 }
 

@@ -21,6 +21,8 @@
 //     new event without having found out about the loss, it has diverged: as soon as it hears from
 //     another replica, it logs an error and refuses further events with [ErrDiverged].
 //     [Config.CatchUpFirst] prevents divergence.
+//   - A PoisonPill or a hand-off waits for the commands that wait for those 2 s. The replica may
+//     therefore also handle commands that arrive after a PoisonPill.
 //   - Idle replicas are passivated, even while another zone lacks their events. A replica that
 //     receives commands asks the others for events every 30 s.
 //

@@ -280,3 +280,27 @@ func TestSnapshotsKeepWhatShowsADivergence(t *testing.T) {
 		require.ErrorIs(t, err, replicated.ErrDiverged)
 	})
 }
+
+func TestAPoisonPillWaitsForTheCommandsThatTheCatchUpHasStashed(t *testing.T) {
+	for title, c := range map[string]struct {
+		catchUpFirst bool
+		stored       int
+	}{"they are stored": {false, 3}, "but not for ever": {true, 0}} {
+		inPlaces(t, title, func(t *testing.T, p *places) {
+			silent, err := actor.SpawnTyped(p.sys, "", func() actor.Receiver[Command] { return listener(make(chan replicated.Message, 100)) })
+			require.NoError(t, err)
+			cfg := p.config("eu")
+			cfg.Others, cfg.Store.ID, cfg.Ref = []string{"mars"}, "new", func(string) actor.Ref[Command] { return silent }
+			cfg.CatchUpFirst = c.catchUpFirst
+			ref, err := actor.SpawnTyped(p.sys, "", func() actor.Receiver[Command] { return replicated.New(Auction{}, cfg) })
+			require.NoError(t, err)
+			for range 3 {
+				ref.Tell(Bid{Amount: 1})
+			}
+			require.NoError(t, actor.GracefulStop(t.Context(), ref))
+			stored, err := cfg.Store.Journal.HighestSeq(t.Context(), "new")
+			require.NoError(t, err)
+			require.EqualValues(t, c.stored, stored)
+		})
+	}
+}

@@ -483,3 +483,20 @@ func TestCommandsThatWaitForTheCatchUpSurviveAMove(t *testing.T) {
 		z.awaitStored("us", "auction/", auctions, 2*time.Minute)
 	})
 }
+
+func TestCommandsThatWaitForTheCatchUpSurviveTheStopOfTheLastNode(t *testing.T) {
+	inZones(t, "the other zone doesn't answer", 1, euAndUS(), func(t *testing.T, z *zones) {
+		const auctions = 12
+		for i := range auctions {
+			z.show("eu", strconv.Itoa(i))
+		}
+		time.Sleep(4 * time.Minute) // the replicas are passivated
+		z.link(z.Net.Stall, "eu", "us")
+		for i := range auctions {
+			z.nodes["eu"][0].auctions.Ref(strconv.Itoa(i)).Tell(Bid{Amount: 1})
+		}
+		z.Stop(z.nodes["eu"][0].Cluster)
+		require.Equal(t, auctions, z.stored("eu", "auction/"))
+		z.link(z.Net.Heal, "eu", "us")
+	})
+}

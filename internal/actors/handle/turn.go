@@ -18,6 +18,12 @@ type Turn[PID any] interface {
 	Request[PID]
 	Gathering
 
+	// SetStashIsBrief declares that Troupe itself stashes the actor's messages for a moment. Their
+	// senders can't know that, so a PoisonPill and a hand-off wait for the stash, and the actor handles
+	// the messages that arrive meanwhile. The caller must end that state within a few seconds, by passing
+	// false or by unstashing all messages. A restart ends it too.
+	SetStashIsBrief(brief bool)
+
 	// Incarnation returns the actor's current incarnation, which can release resources when the
 	// actor restarts or stops.
 	Incarnation() lifecycle.Incarnation
