@@ -4,10 +4,14 @@ import (
 	"bytes"
 	"crypto/x509"
 	"errors"
+	"net"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/failure/callback"
+	"github.com/troupe-go/troupe/remote/transport"
 )
 
 // Trust describes the certificates that a port with TLS accepts.
@@ -49,7 +53,9 @@ func RemoveClientPort(sys *actor.System, addr string) { Remove[clientPort](sys, 
 // includes reports whether t accepts every certificate that other accepts. A partial overlap doesn't
 // count, because a gateway may trust the nodes' authority in order to serve the team's own programs.
 func (t Trust) includes(other Trust) bool {
-	allowsMore := func(pattern string) bool { return !slices.Contains(t.Allow, pattern) }
+	allowsMore := func(pattern string) bool {
+		return !slices.ContainsFunc(t.Allow, func(own string) bool { return covers(own, pattern) })
+	}
 	if len(t.Allow) > 0 && (len(other.Allow) == 0 || slices.ContainsFunc(other.Allow, allowsMore)) {
 		return false
 	}
@@ -59,6 +65,31 @@ func (t Trust) includes(other Trust) bool {
 		others, _ = other.Authorities()
 	})
 	return own != nil && others != nil && containsPool(own, others)
+}
+
+// covers reports whether the pattern outer matches every name that the pattern inner matches. It
+// tries outer on a certificate whose name is inner, or on both ends of a network.
+func covers(outer, inner string) bool {
+	matchesIP := func(ip net.IP) bool {
+		return transport.MatchesName(outer, &x509.Certificate{IPAddresses: []net.IP{ip}})
+	}
+	if strings.EqualFold(outer, inner) && !strings.Contains(inner, "://") {
+		return true
+	}
+	if _, network, err := net.ParseCIDR(inner); err == nil {
+		last := slices.Clone(network.IP)
+		for i := range last {
+			last[i] |= ^network.Mask[i]
+		}
+		return matchesIP(network.IP) && matchesIP(last)
+	}
+	if ip := net.ParseIP(inner); ip != nil {
+		return matchesIP(ip)
+	}
+	if strings.Contains(inner, "://") {
+		return transport.MatchesName(outer, &x509.Certificate{URIs: []*url.URL{{Opaque: inner}}})
+	}
+	return transport.MatchesName(outer, &x509.Certificate{DNSNames: []string{inner}})
 }
 
 // containsPool reports whether outer has all authorities of inner. A pool reveals only the subjects
