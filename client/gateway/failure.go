@@ -11,12 +11,14 @@ import (
 // failureLabel matches the words with which Troupe's errors introduce a panic, or the error with
 // which an actor has failed. What follows may contain other users' data, so clients must not read
 // it. The gateway has to search the text, because that is all that arrives from another node.
-var failureLabel = regexp.MustCompile(`(?:^|: )(?:` +
-	`panic|[^:]* panicked(?: in Load)?` +
+var failureLabel = regexp.MustCompile(`(?:^|[:;] |\n|\()(?:` +
+	`panic|[^:]* panicked(?: in Load)?|the store panics|(?:Config\.ShardOf|the function of ByID)[^:]* panics[^:]*` +
 	`|its handler has failed` +
 	`|the actor has failed and hasn't been restarted yet` +
 	`|start of /\S*` + // actor.StartError
-	`|the instance has failed, and waits for the end of its backoff` + // of a singleton
+	`|the (?:entity|instance) has failed, and waits for the end of its backoff` +
+	`|dead letter: discarded` + // a handler has stashed the request, and then failed
+	`|[^:]* after a failure` + // of the actor that owns a stream
 	`|no worker can start` +
 	`): `)
 

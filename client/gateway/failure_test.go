@@ -41,6 +41,8 @@ func TestAClientLearnsOfAFailureButNotItsText(t *testing.T) {
 		"a panic that leaves it open": {func(ctx *actor.Context) { _ = ctx.Sender(); panic(secret) }, "its handler has failed: see the log", false},
 		"a nested ask":                {passOn(func() actor.Actor { return actor.Func(func(*actor.Context) { panic(secret) }) }), "pay: ", true},
 		"a failed start":              {answerWith(&actor.StartError{Path: "/user/till", Err: errors.New(secret)}), "start of /user/till: see the log", false},
+		"a failure after a stash":     {func(ctx *actor.Context) { _ = ctx.Stash(); ctx.Fail(errors.New(secret)) }, "see the log", false},
+		"a panic among joined errors": {answerWith(errors.Join(errors.New("pay"), &actor.PanicError{Value: secret})), "pay\npanic: see the log", true},
 		"the handler's own error":     {answerWith(errors.New("don't panic: the card has expired")), "don't panic: the card has expired", false},
 	} {
 		t.Run(name, func(t *testing.T) {
