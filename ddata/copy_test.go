@@ -146,6 +146,28 @@ func TestRestartedZonesWaitForTheDataOfAnother(t *testing.T) {
 	}
 }
 
+// countTwice creates a counter in a map and changes it, at the level Majority.
+func countTwice(t *testing.T, n *node) {
+	t.Helper()
+	for range 2 {
+		_, err := use[usage](t, n, "set/usage").Update(t.Context(), ddata.Majority, func(u usage) usage { return u.Add("ada", 1) })
+		require.NoError(t, err)
+	}
+}
+
+func TestCountingInARestartedZoneDoesNotWaitForTheCopy(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		withData(t, openZone(w, "eu", 1, "us"))
+		old := withData(t, openZone(w, "us", 1, "eu"))[0]
+		time.Sleep(30 * time.Second)
+		w.Crash(old.Cluster)
+		n := withData(t, openZone(w, "us", 1, "eu"))[0]
+		w.Until("the node is Up", time.Minute, n.Up().IsOpen)
+		countTwice(t, n)
+		require.False(t, n.data.Ready())
+	})
+}
+
 func TestANewZoneWaitsOnlyBrieflyIfNoZoneHasData(t *testing.T) {
 	for name, other := range map[string]func(t *testing.T, w *clustertest.World){
 		"the other is down":    func(*testing.T, *clustertest.World) {},

@@ -182,6 +182,9 @@ func (k Key[T]) result(item core.Item, err error) (T, error) {
 // modify receives only what this node has, which on a new node may be nothing. The same holds at
 // every level for the types that only grow: [GSet], [GCounter] and [Flag].
 //
+// Update also reads first if modify changes an existing counter, GSet, Flag or [Custom] in a map, so
+// that the change doesn't undo an acknowledged removal of that value.
+//
 // A read at level also follows the change, in order to repair other nodes, if part of the update had
 // no effect on this node, as in a retry, or if another node still has an entry that it removes.
 func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (value T, err error) {
@@ -210,7 +213,7 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 		case v.delta == nil:
 			// There is nothing to write, but the current value may not have reached the store or
 			// enough other nodes yet. A read at the same level ensures both.
-			if err := k.data.repair(ctx, k.name, level); err != nil {
+			if _, err := k.data.repair(ctx, k.name, level); err != nil {
 				return fail(err)
 			}
 			return k.Peek()
@@ -235,9 +238,16 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 // the read fails, the change is still made on this node, as it is for any update that finds too few
 // nodes, but it doesn't wait for them a second time.
 func (p *priorRead) perform(ctx context.Context, d *Data, key string, level Level) (context.Context, Level) {
-	ctx = begunContext{ctx, d.sys.Clock().Now()}
-	item, err := d.query(ctx, key, level)
-	p.done, p.err = true, err
+	if p.met == needsNothing {
+		ctx = begunContext{ctx, d.sys.Clock().Now()}
+	}
+	p.met = need(p.needed.Load())
+	read := d.query
+	if p.met == needsRemovals {
+		read = d.fetchRemovals
+	}
+	item, err := read(ctx, key, level)
+	p.err = err
 	if err != nil {
 		return ctx, Local
 	}

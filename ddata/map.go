@@ -105,10 +105,15 @@ func (m ORMap[K, V]) Update(key K, modify func(V) V) ORMap[K, V] {
 	}
 	path := pathOf(k)
 	value := m.at(path)
+	if m.v.prior != nil && rewritesContent[V]() && m.has(k) {
+		m.v.prior.require(needsRemovals)
+	}
 	arg, changed := value.unwrap(), modify(value).unwrap()
 	m.v.omitted = m.v.omitted || changed.omitted || changed.delta == nil
 	if value.kind() != crdt.KindCounter || changed.delta == nil { // any changed counter can replace the key's value
 		changed.rebase(&arg, value.kind())
+	} else if changed.prior != arg.prior {
+		arg.observe() // a replacement removes the earlier count
 	}
 	if m.v.err == nil {
 		m.v.err = changed.err
@@ -124,6 +129,14 @@ func (m ORMap[K, V]) Update(key K, modify func(V) V) ORMap[K, V] {
 		m.v = m.v.changed(next, delta)
 	}
 	return m
+}
+
+// rewritesContent reports whether a change of a V in a map may write the earlier content again.
+func rewritesContent[V Type[V]]() bool {
+	var zero V
+	_, single := any((*V)(nil)).(singleValue)
+	isCustom := single && zero.kind() == crdt.KindKeyed
+	return isCustom || zero.kind() == crdt.KindCounter || zero.kind() == crdt.KindGrow
 }
 
 // Remove returns the map without a key.

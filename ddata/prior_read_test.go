@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
@@ -17,6 +19,9 @@ import (
 func onAnOutdatedNode[T ddata.Type[T]](t *testing.T, first, missed, last func(T) T) (read T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		nodes := startWith(t, w, ddata.Config{GossipEvery: time.Hour}, "a:1", "b:1", "c:1")
+		for _, n := range nodes {
+			require.NoError(t, codec.Register[bits](n.System().Registry(), "test.Bits.v1"))
+		}
 		_, err := use[T](t, nodes[0], "k").Update(t.Context(), ddata.All, first)
 		require.NoError(t, err)
 		w.Stall(nodes[2].Cluster)
@@ -87,6 +92,53 @@ func TestARemovalCancelsWhatAMajorityHasAcknowledged(t *testing.T) {
 			require.False(t, isSet)
 		})
 	}
+}
+
+// changing returns a function that applies modify to one value of a map.
+func changing[V ddata.Type[V]](modify func(V) V) func(ddata.ORMap[string, V]) ddata.ORMap[string, V] {
+	return func(m ddata.ORMap[string, V]) ddata.ORMap[string, V] { return m.Update("k", modify) }
+}
+
+// afterAMissedRemoval applies first to a value in a map, removes that value, and lets a node that
+// lacks the removal apply last.
+func afterAMissedRemoval[V ddata.Type[V]](t *testing.T, first, last func(V) V) V {
+	remove := func(m ddata.ORMap[string, V]) ddata.ORMap[string, V] { return m.Remove("k") }
+	return onAnOutdatedNode(t, changing(first), remove, changing(last)).Get("k")
+}
+
+func counting(n int64) func(ddata.PNCounter) ddata.PNCounter {
+	return func(c ddata.PNCounter) ddata.PNCounter { return c.Add(n) }
+}
+
+type bits uint8
+
+func (b bits) Merge(other bits) bits { return b | other }
+
+func TestAChangeOfAValueInAMapFollowsAnAcknowledgedRemoval(t *testing.T) {
+	type (
+		grown  = ddata.GSet[string]
+		custom = ddata.Custom[bits]
+	)
+	grow := func(e string) func(grown) grown { return func(s grown) grown { return s.Add(e) } }
+	merge := func(b bits) func(custom) custom { return func(c custom) custom { return c.Merge(b) } }
+
+	t.Run("the removed value stays removed", func(t *testing.T) {
+		assert.EqualValues(t, 1, afterAMissedRemoval(t, counting(100), counting(1)).Value())
+		assert.Equal(t, []string{"bob"}, slices.Collect(afterAMissedRemoval(t, grow("ada"), grow("bob")).All()))
+		assert.EqualValues(t, 2, afterAMissedRemoval(t, merge(1), merge(2)).Value())
+		add := func(n int64) func(usage) usage { return func(u usage) usage { return u.Add("ada", n) } }
+		assert.EqualValues(t, 1, afterAMissedRemoval(t, add(100), add(1)).Get("ada"))
+	})
+	t.Run("a change that repeats the removed one is made", func(t *testing.T) {
+		assert.True(t, afterAMissedRemoval(t, ddata.Flag.On, ddata.Flag.On).IsOn())
+		assert.True(t, afterAMissedRemoval(t, grow("ada"), grow("ada")).Has("ada"))
+		assert.EqualValues(t, 1, afterAMissedRemoval(t, merge(1), merge(1)).Value())
+	})
+}
+
+func TestANewCounterInAMapReplacesWhatAMajorityHasAcknowledged(t *testing.T) {
+	replace := changing(func(ddata.PNCounter) ddata.PNCounter { return ddata.PNCounter{}.Add(5) })
+	require.EqualValues(t, 5, onAnOutdatedNode(t, unchanged, changing(counting(100)), replace).Get("k").Value())
 }
 
 func TestOnlyAnUpdateThatDependsOnTheValueReadsFirst(t *testing.T) {

@@ -115,6 +115,7 @@ func TestOnlyReadsOfDurableKeysWaitForLostStoresAndOnlyForAMinute(t *testing.T) 
 			_, err := use[ddata.Flag](t, a, "set/flag").Update(t.Context(), ddata.Majority, ddata.Flag.On)
 			require.NoError(t, err)
 		}
+		countTwice(t, a)
 		_, err := use[words](t, a, "volatile").Get(t.Context(), ddata.Majority)
 		require.NoError(t, err)
 		_, err = hasEve(t, a, ddata.Local)

@@ -75,11 +75,7 @@ type updateEnv struct {
 }
 
 // observe records that the outcome of the running update, if any, depends on v's content.
-func (v *untyped) observe() {
-	if v.prior != nil {
-		v.prior.needed.Store(true)
-	}
-}
+func (v *untyped) observe() { v.prior.require(needsValue) }
 
 // me returns the replica id to which changes of v are attributed, or 0 if v is the zero value.
 func (v *untyped) me() crdt.Replica {
