@@ -297,7 +297,7 @@ func (d *Data) change(ctx context.Context, delta core.Item, own uint64, level Le
 		err = d.await(ctx, op, w)
 	}
 	if ok && err == nil && !core.Level(level).Local() && (partial || w.survivors) {
-		_, err = d.repair(ctx, delta.Key, level)
+		err = d.repair(ctx, delta.Key, level)
 	}
 	return item, ok, err
 }
@@ -322,23 +322,19 @@ func (d *Data) query(ctx context.Context, key string, level Level) (core.Item, e
 }
 
 // repair waits until as many nodes as level requires have, and have stored, this node's value of key.
-// It also merges their values, and returns the result.
-func (d *Data) repair(ctx context.Context, key string, level Level) (core.Item, error) {
-	return d.ask(ctx, key, level.driver(), func(c *core.Core, now time.Time) (uint64, core.Output) {
+func (d *Data) repair(ctx context.Context, key string, level Level) error {
+	_, err := d.ask(ctx, key, level.driver(), func(c *core.Core, now time.Time) (uint64, core.Output) {
 		return c.Repair(now, d.deadline(ctx, now), key, core.Level(level))
 	})
+	return err
 }
 
-// fetchRemovals makes the read for [needsRemovals]. It returns no item in a new zone, whose writes
-// must not wait for other zones.
-func (d *Data) fetchRemovals(ctx context.Context, key string, level Level) (core.Item, error) {
-	d.mu.Lock()
-	newZone := d.core.AwaitsZone()
-	d.mu.Unlock()
-	if newZone {
-		return core.Item{}, nil
-	}
-	return d.repair(ctx, key, level)
+// catchUp merges the values of key that as many nodes as level requires have. Its item is zero if it
+// succeeds, because the merged value may not have spread.
+func (d *Data) catchUp(ctx context.Context, key string, level Level) (core.Item, error) {
+	return d.ask(ctx, key, level.driver(), func(c *core.Core, now time.Time) (uint64, core.Output) {
+		return c.CatchUp(now, d.deadline(ctx, now), key, core.Level(level))
+	})
 }
 
 // ask waits for the read of key that begin starts. If the read fails, ask returns this node's item

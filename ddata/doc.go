@@ -40,7 +40,7 @@
 //     or leave, this guarantee may lag by a few seconds. After all nodes have stopped, it holds
 //     for durable keys if the nodes share a store, or return with their stores within a minute.
 //   - A removal with Majority cancels every addition that a majority had acknowledged before,
-//     and no later update with Majority restores those additions.
+//     and a later update with Majority in the same running zone doesn't restore them.
 //   - Get and Changes don't report an existing key as empty because their node is new; see
 //     [Data.Ready].
 //   - The durable keys in a store belong to one cluster, and Start refuses any other.

@@ -213,7 +213,7 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 		case v.delta == nil:
 			// There is nothing to write, but the current value may not have reached the store or
 			// enough other nodes yet. A read at the same level ensures both.
-			if _, err := k.data.repair(ctx, k.name, level); err != nil {
+			if err := k.data.repair(ctx, k.name, level); err != nil {
 				return fail(err)
 			}
 			return k.Peek()
@@ -244,7 +244,7 @@ func (p *priorRead) perform(ctx context.Context, d *Data, key string, level Leve
 	p.met = need(p.needed.Load())
 	read := d.query
 	if p.met == needsRemovals {
-		read = d.fetchRemovals
+		read = d.catchUp
 	}
 	item, err := read(ctx, key, level)
 	p.err = err

@@ -38,7 +38,7 @@ type priorRead struct {
 	// argument to other goroutines.
 	needed atomic.Int32
 	met    need       // need for which the key was read
-	found  crdt.Value // value that enough nodes have, if the read has succeeded
+	found  crdt.Value // value that enough nodes have, if a read for needsValue has succeeded
 	err    error      // why the read has failed
 }
 
@@ -70,5 +70,5 @@ func (p *priorRead) failure() error {
 
 // hasSpread reports whether the read has ensured that enough nodes have value.
 func (p *priorRead) hasSpread(value crdt.Value) bool {
-	return p != nil && p.met != needsNothing && p.err == nil && crdt.Same(p.found, value)
+	return p != nil && p.met == needsValue && p.err == nil && crdt.Same(p.found, value)
 }

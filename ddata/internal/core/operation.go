@@ -42,6 +42,7 @@ type purpose uint8
 const (
 	toAnswer    purpose = iota // see [Core.Query]
 	toRepair                   // see [Core.Repair]
+	toCatchUp                  // see [Core.CatchUp]
 	untilCopied                // see [Core.QueryUntilCopied]
 )
 
@@ -83,6 +84,13 @@ func (c *Core) Query(now, deadline time.Time, key string, level Level) (op uint6
 // stores of former nodes, so its result may lack their writes.
 func (c *Core) Repair(now, deadline time.Time, key string, level Level) (op uint64, out Output) {
 	op = c.begin(now, &operation{deadline: deadline, level: level, key: key, purpose: toRepair}, &out)
+	return op, out
+}
+
+// CatchUp is like [Core.Query], but only merges the values of the other nodes, and has no result. It
+// precedes a write, so it waits neither for the stores of former nodes nor for other zones.
+func (c *Core) CatchUp(now, deadline time.Time, key string, level Level) (op uint64, out Output) {
+	op = c.begin(now, &operation{deadline: deadline, level: level, key: key, purpose: toCatchUp}, &out)
 	return op, out
 }
 
@@ -219,11 +227,17 @@ func (c *Core) check(now time.Time, o *operation, out *Output) {
 	case o.purpose == untilCopied && c.Ready():
 		o.found, _, _ = c.Get(o.key)
 		c.end(o, c.Incomplete(o.key), out)
+	case o.purpose == toCatchUp && !c.zoneCopy.until.IsZero():
+		c.end(o, nil, out)
 	case !o.level.Local() && (c.ended != nil || !o.writing && c.Incomplete(o.key) != nil):
 		c.end(o, c.explain(o), out)
 	case all == 0 && !o.level.Local(): // this node doesn't know the others yet
 	case c.awaitsAcknowledgement(o), c.awaitsStores(o):
 	case have >= need && c.hasStayingMajority(o):
+		if o.purpose == toCatchUp {
+			c.end(o, nil, out)
+			return
+		}
 		if o.needsConfirmation() {
 			o.confirming = true
 			c.read(now, o, out)

@@ -46,7 +46,7 @@ func (c *Core) StoringNodes() []membership.Node { return c.restart.nodes }
 // needsAllStores reports whether o is a read that every node must answer, because any single store
 // may have the only copy of a write.
 func (c *Core) needsAllStores(o *operation) bool {
-	return !c.restart.until.IsZero() && c.restart.expected > 0 && !o.writing && o.purpose != toRepair && !o.level.Local() && c.durable(o.key)
+	return !c.restart.until.IsZero() && c.restart.expected > 0 && !o.writing && o.purpose != toRepair && o.purpose != toCatchUp && !o.level.Local() && c.durable(o.key)
 }
 
 // awaitsStores reports whether o must wait because there are fewer nodes than before the restart.

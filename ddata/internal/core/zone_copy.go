@@ -59,9 +59,6 @@ func (c *Core) pullFromZone(now time.Time, out *Output) {
 	}
 }
 
-// AwaitsZone reports whether reads are waiting for the initial copy from another zone.
-func (c *Core) AwaitsZone() bool { return !c.zoneCopy.until.IsZero() }
-
 // isWaiting reports whether the other zone is known to be new too.
 func (z *zoneCopy) isWaiting(other Zone) bool {
 	return slices.ContainsFunc(z.waiting, func(n membership.Node) bool { return slices.Contains(other.Nodes, n) })
