@@ -33,7 +33,8 @@ func TestTheFirstProgramAnswersAgainWithinASecond(t *testing.T) {
 				gaps = append(gaps, gap.Round(time.Millisecond))
 			})
 		}
-		if slices.Sort(gaps); len(gaps) > 0 {
+		slices.Sort(gaps)
+		if len(gaps) > 0 {
 			t.Logf("after kill -9 of the %s compute node, all players answer again in a median of %v; all kills: %v", victim.name, gaps[len(gaps)/2], gaps)
 		}
 	}
