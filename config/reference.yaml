@@ -976,8 +976,8 @@ sharding:
   # then, a host that was wrongly declared dead has stopped its entities. Default 2.75 s, or more if
   # the cluster's settings need more; Start fails if the value is too low for those settings, see
   # cluster.Cluster.RemovalMargin. A higher value means a longer gap after a crash; with a lower
-  # value, a paused process may run an entity for a moment beside its successor, whose epoch is
-  # newer. With leases, the margin applies only if leasePerShard is set.
+  # value, a node that stops late may run an entity for a moment beside its successor, whose epoch
+  # is newer. With leases, the margin applies only if leasePerShard is set.
   removalMargin:
   # leases is an optional lease store; if it is set, each node hosts shards only while it holds a
   # lease of its own. The shards of a dead node then start elsewhere when its lease expires, instead
