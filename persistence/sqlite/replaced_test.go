@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/drivertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/sqlite"
@@ -48,7 +49,8 @@ func TestAReplacedNodeStopsWhicheverWriteIsRefused(t *testing.T) {
 			run := func() func(context.Context) {
 				up := make(chan func(context.Context), 1)
 				o := troupe.Options{
-					Drivers: []persistence.Driver{sqlite.Driver{}}, Args: []string{"-data", url, "-listen", "127.0.0.1:0", "-management", "none", "-log", "fatal"},
+					Drivers: []persistence.Driver{drivertest.WithoutLeases{Driver: sqlite.Driver{}}},
+					Args:    []string{"-data", url, "-listen", "127.0.0.1:0", "-management", "none", "-log", "fatal"},
 				}
 				nodes.Go(func() {
 					ended <- troupe.Run(ctx, "test", o, func(n *troupe.Node) error {

@@ -15,12 +15,14 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/testing/drivertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/sqlite"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// rivals runs nodes of one service in virtual time.
+// rivals runs nodes of one service in virtual time. They don't ask the database before they form a
+// cluster, so only fencing separates two clusters on one file.
 type rivals struct {
 	ctx   context.Context
 	net   *memnet.Network
@@ -51,7 +53,7 @@ func (r *rivals) start(addr, url string, writer bool, seeds ...string) chan erro
 	s.Cluster.Listen, s.Cluster.Advertise, s.Cluster.Seeds, s.Cluster.Remote.Transport = addr, addr, seeds, r.net.Node(addr)
 	s.Management.Listen, s.HTTP.Listen, s.System.Logger = troupe.None, troupe.None, slog.New(slog.DiscardHandler)
 	s.Store.URL, s.Store.Owner = url, "shop"
-	o := troupe.Options{Loaded: true, Settings: s, Drivers: []persistence.Driver{sqlite.Driver{}}}
+	o := troupe.Options{Loaded: true, Settings: s, Drivers: []persistence.Driver{drivertest.WithoutLeases{Driver: sqlite.Driver{}}}}
 	ended := make(chan error, 1)
 	r.nodes.Go(func() {
 		ended <- troupe.Run(r.ctx, "shop", o, func(n *troupe.Node) error {

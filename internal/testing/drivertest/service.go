@@ -93,6 +93,8 @@ func start(t *testing.T, driver persistence.Driver, url, owner string, args ...s
 		return n, nil
 	case err := <-n.ended:
 		return nil, fmt.Errorf("the node has ended: %w", err)
+	case <-time.After(2 * time.Minute):
+		return nil, errors.New("the node is in no cluster after two minutes")
 	}
 }
 
@@ -115,9 +117,9 @@ func Service(t *testing.T, driver persistence.Driver, url, other string) {
 	_, err = start(t, driver, other, "", "-seeds", seed)
 	require.ErrorIs(t, err, cluster.ErrIncompatible, "a node with another store")
 
-	// A second cluster is started with the same owner name by mistake, and fences the first. The
-	// first must stop instead of running on with failing writes.
-	second, err := start(t, driver, url, "")
+	// A second cluster with the same owner name doesn't notice the first, and fences it. The first
+	// must stop instead of running on with failing writes.
+	second, err := start(t, WithoutLeases{driver}, url, "")
 	require.NoError(t, err)
 	_, err = increment(second, "a")
 	require.NoError(t, err)
