@@ -3,7 +3,7 @@
 #
 #   docker build -f deploy/Dockerfile -t artifactstate:dev --build-arg VERSION=1 .
 
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 ARG VERSION

@@ -49,7 +49,7 @@ func TestNewCreatesAProjectUnlessTheNameIsTakenOrInvalid(t *testing.T) {
 	require.Contains(t, enter(nil, "troupe new example.com/shop"), "cd shop\n")
 	module, err := os.ReadFile("shop/go.mod")
 	require.NoError(t, err)
-	require.Equal(t, "module example.com/shop\n\ngo 1.26\n", string(module))
+	require.Equal(t, "module example.com/shop\n\ngo 1.27\n", string(module))
 	files, err := filepath.Glob("shop/*")
 	require.NoError(t, err)
 	require.Len(t, files, 12)

@@ -69,7 +69,7 @@ func (p *podman) buildGo(t *testing.T, more ...string) {
 	goRoot, modules := goEnv(t, "GOROOT"), goEnv(t, "GOMODCACHE")
 	require.NoError(t, os.WriteFile(filepath.Join(base, "Dockerfile"), []byte(golang), 0o644))
 	writeFile(t, filepath.Join(base, "root", "wrapper", "go"), fmt.Sprintf(goWrapper, goEnv(t, "GOFLAGS"), goRoot+"/bin/go"))
-	p.do(t, "build", "--tag=localhost/golang:1.26", base)
+	p.do(t, "build", "--tag=localhost/golang:1.27", base)
 
 	args := []string{"build", "--pull=never", "--network=none", "--volume=" + modules + ":/modules:ro", "--volume=" + goEnv(t, "GOCACHE") + ":/compiled"}
 	for _, dir := range []string{"/usr", "/bin", "/lib", "/lib64", goRoot} {

@@ -110,7 +110,7 @@ func newModule(t *testing.T, dir string) (env []string) {
 	require.NoError(t, err)
 	absolute := regexp.MustCompile(`(?m)(^\t|=> )\.`).ReplaceAllString(string(work), "${1}"+root)
 	for name, text := range map[string]string{
-		"go.mod": "module example.com/manual\n\ngo 1.26.0\n", "go.work": absolute + "\nuse .\n", "go.work.sum": string(sums),
+		"go.mod": "module example.com/manual\n\ngo 1.27.0\n", "go.work": absolute + "\nuse .\n", "go.work.sum": string(sums),
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}

@@ -56,7 +56,7 @@ func guarded(t *testing.T) *runner {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod": "module guard\n\ngo 1.26\n", "go.work": "go 1.26\n\nuse .\n", "guard.go": guardSource, "guard_test.go": guardTest,
+		"go.mod": "module guard\n\ngo 1.27\n", "go.work": "go 1.27\n\nuse .\n", "guard.go": guardSource, "guard_test.go": guardTest,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}

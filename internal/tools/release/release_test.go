@@ -38,13 +38,13 @@ func newSample(t *testing.T) sample {
 	s.commit(map[string]string{
 		".gitignore":         "/dist/\n",
 		"LICENSE":            "terms\n",
-		"go.work":            "go 1.26.0\n\nuse (\n\t.\n\t./driver\n\t./examples\n)\n",
-		"go.mod":             "module ROOT\n\ngo 1.26.0\n",
+		"go.work":            "go 1.27.0\n\nuse (\n\t.\n\t./driver\n\t./examples\n)\n",
+		"go.mod":             "module ROOT\n\ngo 1.27.0\n",
 		"root.go":            "package sample\n\nconst Word = \"first\"\n",
 		"cmd/troupe/main.go": "package main\n\nfunc main() {}\n",
-		"driver/go.mod":      "module ROOT/driver\n\ngo 1.26.0\n\nrequire ROOT v0.0.0\n\nreplace ROOT => ..\n",
+		"driver/go.mod":      "module ROOT/driver\n\ngo 1.27.0\n\nrequire ROOT v0.0.0\n\nreplace ROOT => ..\n",
 		"driver/driver.go":   "package driver\n\nimport \"ROOT\"\n\nconst Word = sample.Word\n",
-		"examples/go.mod":    "module ROOT/examples\n\ngo 1.26.0\n\nrequire (\n\tROOT v0.0.0\n\tROOT/driver v0.0.0\n)\n",
+		"examples/go.mod":    "module ROOT/examples\n\ngo 1.27.0\n\nrequire (\n\tROOT v0.0.0\n\tROOT/driver v0.0.0\n)\n",
 		"examples/main.go":   "package main\n\nimport (\n\t\"os\"\n\n\t\"ROOT/driver\"\n)\n\nfunc main() { os.Stdout.WriteString(driver.Word) }\n",
 	})
 	return s
@@ -217,14 +217,14 @@ func TestAPinThatARebaseHasOrphanedIsReported(t *testing.T) {
 
 func TestANewModuleIsNotOverlooked(t *testing.T) {
 	s := newSample(t)
-	s.commit(map[string]string{"extra/go.mod": "module ROOT/extra\n\ngo 1.26.0\n", "extra/extra.go": "package extra\n\nimport _ \"ROOT\"\n"})
+	s.commit(map[string]string{"extra/go.mod": "module ROOT/extra\n\ngo 1.27.0\n", "extra/extra.go": "package extra\n\nimport _ \"ROOT\"\n"})
 	_, err := s.release("pin")
 	require.ErrorContains(t, err, "go work use ./extra")
 
-	s.commit(map[string]string{"go.work": "go 1.26.0\n\nuse (\n\t.\n\t./driver\n\t./examples\n\t./extra\n)\n"})
+	s.commit(map[string]string{"go.work": "go 1.27.0\n\nuse (\n\t.\n\t./driver\n\t./examples\n\t./extra\n)\n"})
 	_, err = s.release("pin")
 	require.ErrorContains(t, err, `add "require `+rootPath+` v0.0.0"`)
 
-	s.commit(map[string]string{"extra/go.mod": "module ROOT/extra\n\ngo 1.26.0\n\nrequire ROOT v0.0.0\n"})
+	s.commit(map[string]string{"extra/go.mod": "module ROOT/extra\n\ngo 1.27.0\n\nrequire ROOT v0.0.0\n"})
 	require.Contains(t, s.mustRelease("pin", "v0.1.0"), "git tag extra/v0.1.0 ")
 }
