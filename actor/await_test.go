@@ -131,8 +131,7 @@ func TestAwaitCallDeliversOneResultBeforeTheNextMessage(t *testing.T) {
 			return
 		}
 		actor.AwaitCall(ctx, start, func(s string, err error) {
-			var failed *actor.PanicError
-			if errors.As(err, &failed) {
+			if _, ok := errors.AsType[*actor.PanicError](err); ok {
 				s = "panicked"
 			}
 			r.add(s)

@@ -1,5 +1,7 @@
 package actor
 
+import "slices"
+
 // Intercept is the spawn option for a function that sees each message before the actor
 // does, whatever the actor's current behaviour. It can log, measure, change or refuse
 // messages. It passes one on by calling next, with the same message or another one. If it
@@ -41,8 +43,8 @@ func (c *cell) around(receive func(*Context)) func(*Context) {
 		c.msg = msg
 		receive(current)
 	}
-	for i := len(layers) - 1; i >= 0; i-- {
-		layer, inner := layers[i], next
+	for _, layer := range slices.Backward(layers) {
+		inner := next
 		next = func(msg any) { layer(current, msg, inner) }
 	}
 	return func(ctx *Context) {

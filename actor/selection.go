@@ -224,7 +224,7 @@ func (s *System) deliverSelected(pattern string, e refEnvelope) (retry *Latch, e
 
 func (s *System) matching(pattern string) []*cell {
 	level := []*cell{s.root}
-	for _, element := range strings.Split(strings.Trim(pattern, "/"), "/") {
+	for element := range strings.SplitSeq(strings.Trim(pattern, "/"), "/") {
 		var next []*cell
 		for _, c := range level {
 			next = c.matchingChildren(next, element)

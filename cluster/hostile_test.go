@@ -480,7 +480,7 @@ func (v *victim) requireCleanLog() {
 	v.t.Helper()
 	v.log.mu.Lock()
 	defer v.log.mu.Unlock()
-	for _, line := range bytes.Split(bytes.TrimSpace(v.log.text.Bytes()), []byte("\n")) {
+	for line := range bytes.SplitSeq(bytes.TrimSpace(v.log.text.Bytes()), []byte("\n")) {
 		require.True(v.t, json.Valid(line), "a line of the log is one object: %q", line)
 		require.Less(v.t, len(line), 4<<10)
 		require.NotContains(v.t, string(line), "\x1b")

@@ -322,12 +322,8 @@ func (r *Registry) add(t *Type) error {
 		byType: make(map[reflect.Type]*Type, len(old.byType)+1),
 		byName: make(map[string]*Type, len(old.byName)+len(names)),
 	}
-	for k, v := range old.byType {
-		next.byType[k] = v
-	}
-	for k, v := range old.byName {
-		next.byName[k] = v
-	}
+	maps.Copy(next.byType, old.byType)
+	maps.Copy(next.byName, old.byName)
 	next.byType[t.goType] = t
 	for _, name := range names {
 		next.byName[name] = t

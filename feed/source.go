@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -115,9 +116,9 @@ type Header struct {
 
 // Header returns the value of the last header with the key, or nil.
 func (r *Record) Header(key string) []byte {
-	for i := len(r.Headers) - 1; i >= 0; i-- {
-		if r.Headers[i].Key == key {
-			return r.Headers[i].Value
+	for _, header := range slices.Backward(r.Headers) {
+		if header.Key == key {
+			return header.Value
 		}
 	}
 	return nil

@@ -57,7 +57,7 @@ func TestADamagedStoreOfRememberedEntitiesIsReportedAndRebuilt(t *testing.T) {
 		there := b.lamps(journal) // before the coordinator's node, so that both get shards
 		here := a.lamps(journal)
 		var lost []string // an entity of the second node
-		for _, id := range strings.Fields("hall stairs attic cellar kitchen porch garage garden shed") {
+		for id := range strings.FieldsSeq("hall stairs attic cellar kitchen porch garage garden shed") {
 			_, err := actor.Ask(t.Context(), here.Ref(id), add{})
 			require.NoError(t, err)
 			if here.Locate(id).Node == b.cl.Self() {

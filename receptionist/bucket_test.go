@@ -2,16 +2,14 @@ package receptionist
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
 func changesOf(before, now elements, written map[string]bool) map[string]bool {
-	changes := map[string]bool{}
-	for element, present := range bucketChanges(before, now, written) {
-		changes[element] = present
-	}
+	changes := maps.Collect(bucketChanges(before, now, written))
 	return changes
 }
 

@@ -24,7 +24,7 @@ func TestPartsOfTroupeThatArentStartedAreNoWarning(t *testing.T) {
 			c.say(proto.EndFrame(proto.AppendMessage(nil, h.From, proto.BareForm, actor.Location{Path: "/user/x"}, actor.Location{}, 0, name), 0))
 			require.EqualValues(t, 1, r.Stats().Undecodable)
 		})
-		for _, line := range bytes.Split(log.Bytes(), []byte("\n")) {
+		for line := range bytes.SplitSeq(log.Bytes(), []byte("\n")) {
 			if bytes.Contains(line, []byte("\"message can't be decoded\"")) {
 				require.Contains(t, string(line), want)
 				want = ""

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -42,8 +43,8 @@ func (w *witness) Fatalf(format string, args ...any) {
 }
 
 func (w *witness) end() string {
-	for i := len(w.cleanups) - 1; i >= 0; i-- {
-		w.cleanups[i]()
+	for _, v := range slices.Backward(w.cleanups) {
+		v()
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -48,7 +48,7 @@ func member(t *testing.T, word string) membership.Member {
 // sides parses a text such as "{a b} | {c d e}".
 func sides(text string) [][]string {
 	var out [][]string
-	for _, side := range strings.Split(text, "|") {
+	for side := range strings.SplitSeq(text, "|") {
 		out = append(out, strings.Fields(strings.Trim(strings.TrimSpace(side), "{}")))
 	}
 	return out
@@ -62,7 +62,7 @@ func view(t *testing.T, text [][]string, own int, seen, broken string) membershi
 	var cut [][2]membership.Node
 	for i, side := range text {
 		for _, word := range side {
-			for _, other := range strings.Fields(seen) {
+			for other := range strings.FieldsSeq(seen) {
 				if other[:1] == word[:1] {
 					word = other
 				}
@@ -80,7 +80,7 @@ func view(t *testing.T, text [][]string, own int, seen, broken string) membershi
 			}
 		}
 	}
-	for _, pair := range strings.Fields(broken) {
+	for pair := range strings.FieldsSeq(broken) {
 		cut = append(cut, [2]membership.Node{node(pair[:1]), node(pair[1:])})
 	}
 	return membership.ViewOf(membership.Assemble(7, members, cut...), node(text[own][0][:1]))
@@ -91,11 +91,11 @@ func view(t *testing.T, text [][]string, own int, seen, broken string) membershi
 func cutOff(own, others, self string) membership.View {
 	var members []membership.Member
 	var pairs [][2]membership.Node
-	for _, name := range strings.Fields(own + " " + others) {
+	for name := range strings.FieldsSeq(own + " " + others) {
 		members = append(members, membership.Member{Node: node(name), Status: membership.Up, UpNumber: ages[name]})
 	}
-	for _, x := range strings.Fields(own) {
-		for _, y := range strings.Fields(others) {
+	for x := range strings.FieldsSeq(own) {
+		for y := range strings.FieldsSeq(others) {
 			pairs = append(pairs, [2]membership.Node{node(x), node(y)})
 		}
 	}

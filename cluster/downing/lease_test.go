@@ -200,7 +200,7 @@ func TestOnlyTheSideThatGetsTheLeaseSurvives(t *testing.T) { // SB-1
 				answer = Granted
 			}
 			down := res.Answer(now.Add(10*time.Second), v, answer).Down
-			for _, name := range strings.Fields(parts[i]) {
+			for name := range strings.FieldsSeq(parts[i]) {
 				if !slices.Contains(down, node(name)) {
 					left += " " + name
 				}

@@ -37,7 +37,7 @@ func parse(t *testing.T, text string) State {
 			s = s.seenBy(m.Node)
 		}
 	}
-	for _, pair := range strings.Fields(reach) {
+	for pair := range strings.FieldsSeq(reach) {
 		s = s.withReach(s.reach.Change(node(pair[:1]), node(pair[2:]), Unreachable))
 	}
 	return s

@@ -126,7 +126,7 @@ func TestComposeRuns(t *testing.T) {
 		return nil
 	})
 	c.do(t, "stop")
-	for _, line := range strings.Split(p.do(t, "ps", "--all", "--format={{.Names}} exited {{.ExitCode}}"), "\n") {
+	for line := range strings.SplitSeq(p.do(t, "ps", "--all", "--format={{.Names}} exited {{.ExitCode}}"), "\n") {
 		require.Contains(t, line, " exited 0") // the nodes have left the cluster
 	}
 	c.do(t, "down", "--volumes")

@@ -107,7 +107,7 @@ func (s Schedule) round() (round []Fault, _ error) {
 			round = append(round, slices.Repeat([]Fault{f}, f.Times)...)
 		}
 	}
-	for _, name := range strings.Fields(strings.ReplaceAll(s.Only, ",", " ")) {
+	for name := range strings.FieldsSeq(strings.ReplaceAll(s.Only, ",", " ")) {
 		i := slices.Index(known, name)
 		if i < 0 {
 			return nil, fmt.Errorf("there is no fault %q: want some of %s", name, strings.Join(known, ", "))

@@ -270,7 +270,7 @@ func decodeStrictly(t *testing.T, path, text string, into any) {
 func readObjects(t *testing.T, path string) []any {
 	t.Helper()
 	var all []any
-	for _, text := range strings.Split(readDeploy(t, "kubernetes/"+path), "\n---\n") {
+	for text := range strings.SplitSeq(readDeploy(t, "kubernetes/"+path), "\n---\n") {
 		var o struct{ Kind string }
 		require.NoError(t, yaml.Unmarshal([]byte(text), &o), path)
 		require.Contains(t, kinds, o.Kind, path)

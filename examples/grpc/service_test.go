@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -179,10 +180,8 @@ func TestACancellationEndsTheAskAndTheStream(t *testing.T) {
 
 func (n node) awaitSpan(t *testing.T, what string, is func(sdk.ReadOnlySpan) bool) {
 	testkit.Eventually(t, time.Minute, func() error {
-		for _, s := range n.spans.Ended() {
-			if is(s) {
-				return nil
-			}
+		if slices.ContainsFunc(n.spans.Ended(), is) {
+			return nil
 		}
 		return fmt.Errorf("no span of %s", what)
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -232,9 +233,7 @@ func (w *world) now() view {
 	for k, h := range w.heard {
 		v.heard[k] = append([]heard{}, h...)
 	}
-	for k, n := range w.starts {
-		v.starts[k] = n
-	}
+	maps.Copy(v.starts, w.starts)
 	return v
 }
 

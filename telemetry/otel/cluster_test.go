@@ -89,7 +89,7 @@ func TestTracesCrossNodes(t *testing.T) {
 
 // elsewhere returns the id of an entity on another node, which has saved 1.
 func elsewhere(t *testing.T, bank *sharding.Sharding[save]) string {
-	for _, id := range strings.Split("abcdefghijklmnopqrstuvwxyz", "") {
+	for id := range strings.SplitSeq("abcdefghijklmnopqrstuvwxyz", "") {
 		_, err := actor.Ask(t.Context(), bank.Ref(id), save{Amount: 1})
 		require.NoError(t, err)
 		if !slices.Contains(bank.EntityIDs(bank.ShardOf(id)), id) {

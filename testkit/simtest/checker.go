@@ -41,8 +41,7 @@ func violation(about []string, format string, args ...any) error {
 // broken fails the seed with the error of a checker.
 func (w *World) broken(c Checker, when string, err error) {
 	w.t.Helper()
-	var v *Violation
-	if errors.As(err, &v) {
+	if v, ok := errors.AsType[*Violation](err); ok {
 		w.concerns(v.About...)
 	}
 	w.identity = c.Name() + w.template(err.Error())

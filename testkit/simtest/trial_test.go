@@ -79,7 +79,7 @@ func FirstFailure(t *testing.T, first uint64, script func(w *World)) string {
 	require.LessOrEqual(t, strings.Count(text, "\n"), reportLines, text)
 
 	flags := map[string]string{}
-	for _, word := range strings.Fields(strings.Split(text, "\n")[1]) {
+	for word := range strings.FieldsSeq(strings.Split(text, "\n")[1]) {
 		name, value, _ := strings.Cut(word, "=")
 		flags[name] = value
 	}

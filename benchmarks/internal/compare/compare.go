@@ -25,7 +25,7 @@ func Chosen[W any](all []W, only string, id func(W) string) ([]W, error) {
 		return all, nil
 	}
 	var out []W
-	for _, name := range strings.Split(only, ",") {
+	for name := range strings.SplitSeq(only, ",") {
 		before := len(out)
 		for _, w := range all {
 			if id(w) == name {

@@ -376,8 +376,7 @@ func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
 			c.restoreSet(set)
 		}
 	}
-	var unknown *crdt.UnknownSetError
-	if errors.As(err, &unknown) { // read that set, and then this record again
+	if unknown, ok := errors.AsType[*crdt.UnknownSetError](err); ok { // read that set, and then this record again
 		d.unsaved = d.unsaved.Set(setKey(unknown.Set), struct{}{})
 	} else if err != nil { // don't overwrite the record: a newer release may have written it
 		d.failure, d.retry, d.failed[r.Key] = err, now.Add(retryAfter), true

@@ -418,7 +418,7 @@ func splitting() *service {
 	s.before = func(n *troupe.Node) (err error) {
 		s.cfg.Persistence.Adapters, err = persistence.NewAdapters(n.System().Registry(),
 			persistence.FromJournal("t.Counted", func(e counted) (events []counted) {
-				for _, word := range strings.Fields(e.Word) {
+				for word := range strings.FieldsSeq(e.Word) {
 					events = append(events, counted{word})
 				}
 				return events

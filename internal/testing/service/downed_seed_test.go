@@ -31,7 +31,7 @@ func partition(t *testing.T, names, seeds, withStore string, cutOff int) partiti
 // partitionWith is like partition, but applies the given fault to the links.
 func partitionWith(t *testing.T, fault func(net *memnet.Network, a, b string), names, seeds, withStore string, cutOff int) partitioned {
 	p := partitioned{installation: installation{t, newRollDatabase(), memnet.New()}, cutOff: cutOff}
-	for _, name := range strings.Split(names, "") {
+	for name := range strings.SplitSeq(names, "") {
 		args := []string{"-seeds=" + strings.Join(strings.Split(seeds, ""), ":2551,") + ":2551"}
 		if !strings.Contains(withStore, name) {
 			args = append(args, "-data=none")

@@ -25,7 +25,7 @@ func TestLLMsTxtFollowsTheIndex(t *testing.T) {
 	require.NoError(t, err)
 	introduction, _, _ := strings.Cut(string(have), "\n## ")
 	want := introduction
-	for _, line := range strings.Split(string(index), "\n") {
+	for line := range strings.SplitSeq(string(index), "\n") {
 		if strings.HasPrefix(line, "## ") {
 			want += "\n" + line + "\n\n"
 		} else if m := indexRow.FindStringSubmatch(line); m != nil {

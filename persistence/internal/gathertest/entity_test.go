@@ -218,7 +218,7 @@ func (f *fixture) spawn() actor.PID {
 // send sends the commands in text, which are separated by spaces. "add/k" is the command add with the
 // id k.
 func (f *fixture) send(text string) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		_ = f.entity.TellFrom(parse(word), f.sender) // the entity may have stopped
 	}
 }

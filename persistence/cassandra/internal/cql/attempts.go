@@ -114,8 +114,7 @@ func classify(err error) (sent, temporary bool) {
 	if errors.Is(err, gocql.ErrSessionClosed) {
 		return false, false
 	}
-	var refusal gocql.RequestError
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[gocql.RequestError](err); ok {
 		switch refusal.Code() {
 		case gocql.ErrCodeSyntax, gocql.ErrCodeUnauthorized, gocql.ErrCodeConfig, gocql.ErrCodeAlreadyExists:
 			return false, false
