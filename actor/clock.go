@@ -29,19 +29,4 @@ func (realClock) Now() time.Time { return time.Now() }
 // monotonic clock and not the wall clock. Package remote calls it for each ask.
 func (realClock) MonotonicUntil(t time.Time) time.Duration { return time.Until(t) }
 
-func (realClock) AfterFunc(d time.Duration, f func()) Timer {
-	// In a testing/synctest bubble, Go 1.26 fires a timer that is already due on the caller's thread.
-	// All timers of a bubble share one context of the race detector, so two such timers at the same
-	// moment crash the process (https://go.dev/issue/78156). A due timer only starts a goroutine for
-	// f, so builds with the race detector start that goroutine directly.
-	if raceDetector && d <= 0 {
-		go f()
-		return firedTimer{}
-	}
-	return time.AfterFunc(d, f)
-}
-
-// firedTimer is a timer whose call has already begun.
-type firedTimer struct{}
-
-func (firedTimer) Stop() bool { return false }
+func (realClock) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
