@@ -7,7 +7,7 @@ import (
 )
 
 var (
-	goroutineHeader = regexp.MustCompile(`^goroutine \d+ .*?\[([^,\]]+).*\]:$`)
+	goroutineHeader = regexp.MustCompile(`^goroutine \d+ .*?\[([^,\]]+).*\]( \{.*\})?:$`) // profiler labels may follow the state
 	frameLocation   = regexp.MustCompile(`^\t(.+:\d+)`)
 	frameArguments  = regexp.MustCompile(`\([^()]*\)$| in goroutine \d+$`)
 	runtimeFunction = regexp.MustCompile(`^(created by )?(runtime|internal/)`)
