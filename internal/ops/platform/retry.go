@@ -34,7 +34,7 @@ var (
 
 // unanswered is the error of a request that received no complete response.
 type unanswered struct {
-	error
+	cause     error
 	permanent bool // set for a TLS failure, which a retry wouldn't fix
 	unsent    bool // set if connecting failed, so the request had no effect
 }
@@ -43,13 +43,14 @@ func noAnswer(ctx context.Context, err error) *unanswered {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	op, isOp := errors.AsType[*net.OpError](err)
 	return &unanswered{
-		error:     reason(ctx, err),
+		cause:     reason(ctx, err),
 		permanent: untrusted || errors.Is(err, http.ErrSchemeMismatch) || isOp && op.Op == "remote error",
 		unsent:    isOp && op.Op == "dial",
 	}
 }
 
-func (u *unanswered) Unwrap() error { return u.error }
+func (u *unanswered) Error() string { return u.cause.Error() }
+func (u *unanswered) Unwrap() error { return u.cause }
 
 func (u *unanswered) Is(kind error) bool {
 	return kind == errUnanswered || kind == errTemporary && !u.permanent
