@@ -84,6 +84,8 @@ func TestJSONOutputIsAPI(t *testing.T) {
 // fieldsOfType lists the JSON fields of a type, at all depths.
 func fieldsOfType(at string, t reflect.Type) (lines []string) {
 	switch {
+	case t == reflect.TypeFor[json.RawMessage](): // an alias, so reflection reports another name
+		return []string{at + " as RawMessage"}
 	case t.Implements(reflect.TypeFor[json.Marshaler]()):
 		return []string{at + " as " + t.Name()}
 	case t.Kind() == reflect.Slice:

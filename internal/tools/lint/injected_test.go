@@ -42,7 +42,6 @@ type implementation struct {
 
 var injected = []implementation{
 	{"actor/clock.go", clock, "the production clock"},
-	{"actor/clock.go", goroutine, "with the race detector, the production clock makes a due call without a timer"},
 	{"internal/base/ending/ending.go", goroutine, "the context of an ask is the caller's: package context reports its end on a goroutine of its own"},
 	{"actor/system.go", chance, "the UID and the seed of a system whose Config names none"},
 	{"actor/sched_group.go", goroutine, "all goroutines of the production executor"},
