@@ -22,7 +22,8 @@
 //     another replica, it logs an error and refuses further events with [ErrDiverged].
 //     [Config.CatchUpFirst] prevents divergence.
 //   - A PoisonPill or a hand-off waits for the commands that wait for those 2 s. The replica may
-//     therefore also handle commands that arrive after a PoisonPill.
+//     therefore also handle commands that arrive after a PoisonPill. If it is stopped in another way,
+//     for example with its parent, the waiting commands become dead letters.
 //   - Idle replicas are passivated, even while another zone lacks their events. A replica that
 //     receives commands asks the others for events every 30 s.
 //

@@ -29,6 +29,9 @@ type Shared struct {
 // Call Share once on each node that runs sharding, with the same cfg; all types of entities can use
 // the store. The default of cfg.Name is "entities". Every node keeps the entity ids of all shards
 // in memory.
+//
+// If one type of entities runs in several zones, set cfg.OwnZone. Otherwise the zones take each
+// other's shards for their own, and entities fail to start.
 func Share(cl *cluster.Cluster, cfg ddata.Config) (*Shared, error) {
 	if err := codec.Register[entitySet](cl.System().Registry(), "troupe.sharding.Roll.v1"); err != nil {
 		return nil, fmt.Errorf("share the running entities: %w", err)
