@@ -64,8 +64,8 @@ const (
 	// lostFor is how long a seed that is still a member is probed after a connection to it was lost
 	// or refused. The seed may be restarting.
 	lostFor = 2 * time.Second
-	// recheckAfter is the delay before a seed's address is probed again, after a probe has found a
-	// removed node that is still running.
+	// recheckAfter is the delay before the address of a seed other than the first is probed again,
+	// after a probe has found a removed node that is still running.
 	recheckAfter = 10 * time.Second
 )
 
@@ -172,8 +172,11 @@ func (c *Core) watchedAt(addr string) *watched {
 // rejectRemoved handles contact with a running node n that this cluster has removed, or that has
 // removed this node. The two will never communicate again, so it postpones the next probe of n's
 // address, and checks whether the cluster has split in two.
+//
+// The probes of the first seed continue at their normal rate. A removed node is usually about to be
+// restarted, and the next process at that address forms a cluster unless it is invited in time.
 func (c *Core) rejectRemoved(n Node) {
-	if w := c.watchedAt(n.Addr); w != nil {
+	if w := c.watchedAt(n.Addr); w != nil && n.Addr != c.cfg.Seeds[0] {
 		w.due = c.now.Add(recheckAfter)
 	}
 	c.split(n)

@@ -359,6 +359,19 @@ func TestNodesWaitForTheirSeeds(t *testing.T) {
 	})
 }
 
+// The members find the removed process when it resumes, just before its supervisor replaces it.
+func TestAnOnlySeedThatWasDownedInAPauseJoinsAgain(t *testing.T) {
+	simtest.Run(t, 4, func(w *simtest.World) {
+		program := simtest.Clustered{Seeds: []string{"a"}}
+		a, b, c := w.Node("a", program, simtest.Relaunch(time.Second)), w.Node("b", program), w.Node("c", program)
+		w.Until("all up", 30*time.Second, w.AllUp(a, b, c))
+		w.Pause(a, 25*time.Second)
+		w.Run(25 * time.Second)
+		w.Until("all up again", 5*time.Second, w.AllUp(a, b, c))
+		require.Equal(w.T(), 2, a.Process())
+	})
+}
+
 // Many nodes join at once; benchmarks/cluster measures this with a hundred.
 func TestManyJoinAtOnce(t *testing.T) {
 	short.Skip(t, "it is a long simulation")
