@@ -57,7 +57,8 @@ const restartMax = time.Minute
 //
 // If the first seed is downed during a partition, and neither another seed nor the database would
 // keep it from forming a second cluster, Run stops the node but doesn't restart it or return yet. It
-// waits until a former member answers, all of them have refused a connection, or ctx is done.
+// waits until 3 s after a former member has answered, until all of them have refused a connection, or
+// until ctx is done.
 func (r Runner) Run(ctx context.Context) error {
 	if r.RestartAfter < 0 {
 		return fmt.Errorf("run node: RestartAfter %v: want a positive time, or 0 for no restart", r.RestartAfter)

@@ -23,6 +23,10 @@ const (
 	redialAfter = time.Second
 	// answerWithin is how long an attempt waits for the survivor's answer. The connection may be dead.
 	answerWithin = 10 * time.Second
+	// exitAfterAnswer is how long a node still waits after a survivor has answered. The survivors'
+	// probes of its address may date from the partition, and TCP repeats them only every one or two
+	// seconds. A process that started sooner could form a cluster before it is invited.
+	exitAfterAnswer = 3 * time.Second
 	// survivorsWarnEvery is the interval between the warnings of a node that waits for survivors.
 	survivorsWarnEvery = time.Minute
 	// winsockRefused is WSAECONNREFUSED, which doesn't match syscall.ECONNREFUSED on Windows. No other
@@ -60,8 +64,9 @@ func (d *downer) survivorsToAwait(reason membership.Reason, roll *rollKeeper) (a
 }
 
 // awaitSurvivors delays the restart of a downed node until its partition has ended, because the next
-// process would form a second cluster. It returns when a survivor answers, when all have refused a
-// connection, or when ctx is done. The actor system has stopped by then, so it uses the transport.
+// process would form a second cluster. It returns shortly after a survivor has answered, when all have
+// refused a connection, or when ctx is done. The actor system has stopped by then, so it uses the
+// transport.
 func (c *Cluster) awaitSurvivors(ctx context.Context) {
 	last := concurrent.Load(&c.last)
 	if last == nil || len(last.survivors) == 0 || ctx.Err() != nil {
@@ -85,6 +90,7 @@ func (c *Cluster) awaitSurvivors(ctx context.Context) {
 		for _, s := range survivors {
 			switch s.advance(now, network) {
 			case knockAnswered:
+				_ = await.Sleep(ctx, c.sys, exitAfterAnswer) // ctx may end the wait, as in the loop
 				return
 			case knockRefused:
 				exited++

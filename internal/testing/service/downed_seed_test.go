@@ -53,9 +53,11 @@ func (p partitioned) change(link func(a, b string)) {
 	}
 }
 
-// firstSeedExits reports whether the process of the first seed would exit within two seconds.
-func (p partitioned) firstSeedExits() bool {
-	ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Second)
+// firstSeedExits reports whether the process of the first seed would exit within five seconds.
+func (p partitioned) firstSeedExits() bool { return p.firstSeedExitsWithin(5 * time.Second) }
+
+func (p partitioned) firstSeedExitsWithin(d time.Duration) bool {
+	ctx, cancel := context.WithTimeout(p.t.Context(), d)
 	defer cancel()
 	err := p.nodes[0].Stop(ctx)
 	if ctx.Err() == nil {
@@ -80,13 +82,24 @@ func TestADownedFirstSeedExitsOnlyIfItsRestartIsSafe(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := partition(t, c.names, c.seeds, c.withStore, c.cutOff)
-				require.Equal(t, !c.waits, p.firstSeedExits())
+				require.Equal(t, !c.waits, p.firstSeedExitsWithin(2*time.Second))
 				require.Equal(t, c.waits, p.nodes[0].logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: "doesn't exit until it reaches"}) > 0)
 				p.change(p.net.Heal)
 				require.True(t, p.firstSeedExits())
 			})
 		})
 	}
+}
+
+// TCP repeats a survivor's attempt to connect up to two seconds after the partition has ended. A
+// seed that restarted sooner wouldn't be invited, and would form a second cluster.
+func TestADownedOnlySeedGivesTheSurvivorsTimeToReachItsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := partition(t, "abc", "a", "", 1)
+		p.change(p.net.Heal)
+		require.False(t, p.firstSeedExitsWithin(2500*time.Millisecond))
+		require.True(t, p.firstSeedExitsWithin(2*time.Second))
+	})
 }
 
 func TestADownedOnlySeedExitsWhenAllSurvivorsHaveExited(t *testing.T) {
