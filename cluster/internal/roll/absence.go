@@ -18,6 +18,7 @@ const doubtFor = RecallFor
 type absence struct {
 	roundAt    time.Time // when the member last completed a round without an error; zero before the first
 	doubtUntil time.Time // when the search for a successor ends
+	isUnread   bool      // whether the list of members has yet to be read after the absence
 
 	neverYields bool // see [Members]
 }
@@ -25,7 +26,7 @@ type absence struct {
 // noteRound records a round without an error.
 func (a *absence) noteRound(now time.Time) {
 	if a.isOngoing(now) {
-		a.doubtUntil = now.Add(doubtFor)
+		a.doubtUntil, a.isUnread = now.Add(doubtFor), true
 	}
 	a.roundAt = now
 }
@@ -39,6 +40,14 @@ func (a *absence) isOngoing(now time.Time) bool {
 func (c *Core) mayBeReplaced(now time.Time) bool {
 	a := &c.member.absence
 	return !c.discovers && !a.neverYields && len(c.member.lister.members) == 1 && (a.isOngoing(now) || now.Before(a.doubtUntil))
+}
+
+// mayShareEntry reports whether this node's entry on the roll may stand for a successor with the same
+// address, which the node has had no chance to find. Deleting the entry would let the next process
+// form a cluster beside that successor.
+func (c *Core) mayShareEntry(now time.Time) bool {
+	a := &c.member.absence
+	return !c.discovers && len(c.member.lister.members) <= 1 && (a.isOngoing(now) || a.isUnread && now.Before(a.doubtUntil))
 }
 
 // successorIn returns a node that has replaced this one, according to the list of members that has

@@ -63,6 +63,7 @@ func (c *Core) completeListing(now time.Time, op operation, r Result) Effect {
 			c.state = Done
 			return Yield{To: by}
 		}
+		c.member.absence.isUnread = false
 		l.stored, l.checkAt = r.Record.Owner, now.Add(relistEvery)
 		l.wasListed = l.wasListed || l.stored == l.wanted
 		if l.stored != l.wanted {

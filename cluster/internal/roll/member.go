@@ -73,7 +73,8 @@ func (m *member) noteExit(entry string) {
 }
 
 func (c *Core) end(now time.Time) {
-	if c.state == Member && c.err == nil { // a failing database must not delay the stop
+	// A failing database must not delay the stop.
+	if c.state == Member && c.err == nil && !c.mayShareEntry(now) {
 		c.state, c.due = Withdrawing, now
 	} else if c.state != Withdrawing {
 		c.state = Done
