@@ -304,7 +304,8 @@ func TestJSONLosesNothingSilently(t *testing.T) {
 		require.Equal(t, open{V: c.arrives}, roundTrip(t, reg, open{V: c.sent}))
 	}
 	for title, msg := range map[string]open{
-		"no UTF-8": {S: "\xff"}, "a large integer": {V: int64(1<<53 + 1)}, "the largest": {V: uint64(math.MaxUint64)}, "an error": {V: errors.New("boom")},
+		"no UTF-8": {S: "\xff"}, "no UTF-8 in a key": {V: map[string]int{"\xff": 1}},
+		"a large integer": {V: int64(1<<53 + 1)}, "the largest": {V: uint64(math.MaxUint64)}, "an error": {V: errors.New("boom")},
 		"not a number": {V: math.NaN()}, "unexported fields": {V: struct{ a int }{1}}, "the largest signed": {V: int64(math.MaxInt64)},
 	} {
 		_, _, err := reg.Encode(Scope{Registry: reg}, nil, msg)

@@ -3,11 +3,12 @@ package codec
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
-	"strings"
 	"time"
 )
 
@@ -89,7 +90,10 @@ func (j jsonOf) Append(_ Scope, b []byte, msg any) ([]byte, error) {
 	if err != nil {
 		return b, err
 	}
-	if err := checkJSON(body, true); err != nil {
+	if err := checkJSONDepth(body); err != nil {
+		return b, err
+	}
+	if err := checkJSONText(msg, body); err != nil {
 		return b, err
 	}
 	if j.hasAny {
@@ -101,7 +105,7 @@ func (j jsonOf) Append(_ Scope, b []byte, msg any) ([]byte, error) {
 }
 
 func (j jsonOf) Decode(_ Scope, typ reflect.Type, body []byte) (any, error) {
-	if err := checkJSON(body, false); err != nil {
+	if err := checkJSONDepth(body); err != nil {
 		return nil, err
 	}
 	v := reflect.New(typ)
@@ -274,17 +278,25 @@ func checkJSONAny(v reflect.Value) error {
 	return nil
 }
 
-// checkJSON returns an error if the JSON text b is nested deeper than MaxDepth. It doesn't validate
-// the syntax. If written is set, b is output of encoding/json, and checkJSON also rejects an
-// escaped U+FFFD, which that encoder emits only in place of invalid UTF-8.
-func checkJSON(b []byte, written bool) error {
+// checkJSONText returns an error if json.Marshal has replaced invalid UTF-8 in msg while it wrote body.
+// The replacement, U+FFFD, is a valid character too, so only a second, strict encoding can tell.
+func checkJSONText(msg any, body []byte) error {
+	if !bytes.Contains(body, []byte("\uFFFD")) {
+		return nil
+	}
+	if jsonv2.MarshalWrite(io.Discard, msg, json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false)) != nil {
+		return &json.UnsupportedValueError{Str: "text that is not UTF-8 can't be JSON; use []byte"}
+	}
+	return nil
+}
+
+// checkJSONDepth returns an error if the JSON text b is nested deeper than MaxDepth. It doesn't
+// validate the syntax.
+func checkJSONDepth(b []byte) error {
 	depth, quoted := 0, false
 	for i := 0; i < len(b); i++ {
 		switch c := b[i]; {
 		case quoted && c == '\\':
-			if written && strings.HasPrefix(string(b[i+1:min(i+6, len(b))]), "ufffd") {
-				return &json.UnsupportedValueError{Str: "text that is not UTF-8 can't be JSON; use []byte"}
-			}
 			i++
 		case c == '"':
 			quoted = !quoted
