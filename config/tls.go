@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"slices"
 
 	"github.com/troupe-go/troupe/internal/ops/pemfile"
 )
@@ -92,10 +93,11 @@ func (f tlsFiles) parseAuthorities(contents [][]byte) (*x509.CertPool, error) {
 func followAuthorities(c *tls.Config, authorities *pemfile.Reloader[*x509.CertPool]) {
 	first, unchanged := c.RootCAs, c.RootCAs.Clone()
 	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		// The result replaces all settings of the server. An HTTP server has its own copy of c, to
-		// which package http has added HTTP/2, and which the program may have changed.
+		// The result replaces all settings of the server. An HTTP server has its own copy of c, which the
+		// program may have changed.
 		base, handshake := c, contextOf(hello)
-		if s := serverOf(handshake); s != nil && s.TLSConfig != nil && (s.TLSConfig.RootCAs == first || s.TLSConfig.ClientCAs == first) {
+		s := serverOf(handshake)
+		if s != nil && s.TLSConfig != nil && (s.TLSConfig.RootCAs == first || s.TLSConfig.ClientCAs == first) {
 			base = s.TLSConfig
 		}
 		if base.ClientCAs != first || !first.Equal(unchanged) { // the program has chosen the authorities itself
@@ -107,8 +109,24 @@ func followAuthorities(c *tls.Config, authorities *pemfile.Reloader[*x509.CertPo
 		}
 		next := base.Clone()
 		next.ClientCAs = now
+		if s != nil {
+			next.NextProtos = protocolsOf(s, next.NextProtos)
+		}
 		return next, nil
 	}
+}
+
+// protocolsOf adds the versions of HTTP that s serves to the configured protocols. Package http adds
+// them only to a private copy of the server's TLS settings.
+func protocolsOf(s *http.Server, configured []string) []string {
+	all := slices.Clip(configured)
+	if s.TLSNextProto["h2"] != nil && !slices.Contains(all, "h2") {
+		all = append(all, "h2")
+	}
+	if (s.Protocols == nil || s.Protocols.HTTP1()) && !slices.Contains(all, "http/1.1") {
+		all = append(all, "http/1.1")
+	}
+	return all
 }
 
 // contextOf returns the context of a handshake. It returns nil if a callback of a tls.Config was
