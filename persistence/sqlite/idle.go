@@ -32,6 +32,7 @@ type idleGate struct {
 type driverConn interface {
 	fullConn
 	modernc.HookRegisterer
+	modernc.AuthorizerRegisterer
 	modernc.FileControl
 	sync.Locker
 	TryLock() bool
