@@ -133,6 +133,7 @@ func (a *Allowance) sizeOf(msg any, address int) (_ size, known bool) {
 	}
 	sent := len(body)
 	if from := a.connection.CompressFrom; from > 0 && sent >= from {
+		//lint:ignore SA1019 the size must be that of the wire format
 		sent = max(min(sent, len(s2.Encode(nil, body))), sent/maxCompression)
 	}
 	return size{frame: int64(minFrame + address + sent), memory: int64(messageOverhead + address + len(body))}, true

@@ -99,6 +99,7 @@ func (f *Form) Compress(b []byte, at int, scratch []byte) (out, used []byte) {
 	if most := s2.MaxEncodedLen(len(body)); cap(scratch) < most {
 		scratch = make([]byte, most)
 	}
+	//lint:ignore SA1019 S2 is the wire format, and the recommended successor writes another
 	packed := s2.Encode(scratch[:cap(scratch)], body)
 	if len(packed) >= len(body)-len(body)/16 || len(body) > maxUnpacked(len(packed)) {
 		return b, scratch // too little gain, or so much that the receiver would refuse to unpack it

@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 S2 is the wire format, although its encoder is deprecated
+
 package proto
 
 import (
