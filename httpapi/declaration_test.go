@@ -133,7 +133,7 @@ func TestAWrongDeclarationNamesItsMistake(t *testing.T) {
 		{"tag minimum has no effect", routeEcho[quoted]},
 	} {
 		_, err := httpapi.Describe(config, func(api *httpapi.API) { new(charity).routes(api); c.declare(api) })()
-		require.ErrorContains(t, err, c.mistake)
+		require.ErrorContains(t, err, c.mistake, c.mistake)
 		require.Regexp(t, `^route "`, err.Error())
 	}
 }

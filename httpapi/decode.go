@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"net/http"
@@ -106,7 +107,12 @@ func explainJSON(location string, err error) error {
 		return refuse(http.StatusBadRequest, "%s: malformed JSON at byte %d: %s", location, syntax.Offset, cause)
 	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return invalid(FieldError{strings.TrimSuffix(location+"."+mismatch.Field, "."), explainMismatch(mismatch)})
+		field := location + "." + mismatch.Field
+		if key, isNumber := strings.CutPrefix(mismatch.Value, "number "); isNumber {
+			// If a map's key is the wrong value, the path ends with it, escaped as in a JSON pointer.
+			field = strings.TrimSuffix(field, "."+strings.TrimPrefix(string(jsontext.Pointer("").AppendToken(key)), "/"))
+		}
+		return invalid(FieldError{strings.TrimSuffix(field, "."), explainMismatch(mismatch)})
 	}
 	return invalid(FieldError{location, undecodable})
 }

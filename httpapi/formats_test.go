@@ -157,7 +157,7 @@ var formatSamples = map[string][2][]string{
 	"iri":            {{"https://a.b/c d"}, {"/c"}},
 	"uri-reference":  {{"/c d", "/<ü>"}, {"%"}},
 	"iri-reference":  {{"/c d"}, {"%"}},
-	"uri-template":   {{"/a/{b}", "/a?{b", "/a/{}"}, {"/a/{b", "https://{host}/a"}},
+	"uri-template":   {{"/a/{b}", "/a/{b c}"}, {"/a/{b", "/a?{b", "/a/{}", "https://{host}/a"}},
 	"uuid":           {{someUUID}, {"x"}},
 	"regex":          {{`(?P<a>\pL)`}, {`(?=a)`, `(a)\1`}},
 	"json-pointer":   {{"/a~0"}, {"a"}},

@@ -120,6 +120,12 @@ func (s *schemas) ofCustomEncoding(t reflect.Type) *huma.Schema {
 	return nil
 }
 
+// isJSONKey reports whether every value of type t can be the key of a JSON object.
+func isJSONKey(t reflect.Type) bool {
+	isInteger := t.Kind() >= reflect.Int && t.Kind() <= reflect.Uintptr
+	return isInteger || t.Kind() == reflect.String || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
 func (s *schemas) ofContainer(t reflect.Type) *huma.Schema {
 	// A type that contains itself, such as "type Tree map[string]Tree", is cut off where its name
 	// recurs. In "type List *[]List" only the pointer has a name, so a container without a name is
@@ -129,10 +135,8 @@ func (s *schemas) ofContainer(t reflect.Type) *huma.Schema {
 	}
 	s.expanding = append(s.expanding, t)
 	defer func() { s.expanding = s.expanding[:len(s.expanding)-1] }()
-	if t.Kind() == reflect.Map {
-		if _, err := json.Marshal(reflect.Zero(reflect.MapOf(t.Key(), reflect.TypeFor[int]())).Interface()); err != nil {
-			panic(fmt.Errorf("a %v has no JSON form: use strings or integers as keys, or tag the field `json:\"-\"`", t))
-		}
+	if t.Kind() == reflect.Map && !isJSONKey(t.Key()) {
+		panic(fmt.Errorf("a %v has no JSON form: use strings or integers as keys, or tag the field `json:\"-\"`", t))
 	}
 	var schema *huma.Schema
 	// huma describes all sequences of bytes as base64, but encoding/json does that only for slices

@@ -68,7 +68,8 @@ func TestTroupesOwnErrorsQuoteNoValue(t *testing.T) {
 	}])
 	for _, body := range []string{
 		`{"URI":"https://ada:4711@a b"}`, `{"Email":"a@b 4711"}`, `{"UUID":"4711` + strings.Repeat("a", 41) + `"}`, `{"Regex":"(4711"}`,
-		`{"Time":"4711"}`, `{"ByNumber":{"4711":1}}`, `{"Quoted":"4711"}`, `{"Quoted":"x4711"}`, `{"Flag":"x4711"}`,
+		`{"Time":"4711"}`, `{"ByNumber":{"4711":1}}`, `{"ByNumber":{"x/4711":1}}`,
+		`{"Quoted":"4711"}`, `{"Quoted":"x4711"}`, `{"Flag":"x4711"}`,
 		`{"Small":47114711471147}`, `{"Any":4711e999}`, `{"PIN":{"Digits":4711.5}}`,
 	} {
 		got := node.Request("POST", "/x", body)
