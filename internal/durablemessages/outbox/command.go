@@ -29,7 +29,7 @@ func CommandName(command any) string {
 // IsCausedByValue reports whether a marshalling method is known to have failed because of its value,
 // so that redelivering a message can't help. A program's own method may fail for other reasons.
 func IsCausedByValue(err *json.MarshalerError) bool {
-	for _, t := range []reflect.Type{reflect.TypeFor[time.Time](), reflect.TypeFor[json.RawMessage]()} {
+	for _, t := range []reflect.Type{reflect.TypeFor[time.Time](), reflect.TypeFor[json.RawMessage](), reflect.TypeFor[json.Number]()} {
 		if err.Type == t || err.Type == reflect.PointerTo(t) {
 			return true
 		}
