@@ -126,5 +126,5 @@ func TestFromRequestToRequest(t *testing.T) {
 
 	require.NoError(t, w.Stop(context.Background()))
 	require.NoError(t, w.provider.Shutdown(context.Background()))
-	require.Equal(t, []string{"POST", "ask string", "process otel_test.TestFromRequestToRequest.func2", "HTTP GET"}, spans.chain())
+	require.Equal(t, []string{"POST", "ask string", "process otel_test.TestFromRequestToRequest.func2", "GET"}, spans.chain())
 }
