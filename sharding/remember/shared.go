@@ -30,13 +30,13 @@ type Shared struct {
 // the store. The default of cfg.Name is "entities". Every node keeps the entity ids of all shards
 // in memory.
 //
-// If one type of entities runs in several zones, set cfg.OwnZone. Otherwise the zones take each
-// other's shards for their own, and entities fail to start.
+// Each zone has its own shards, so Share always sets cfg.OwnZone. Zones that keep durable keys in one
+// store need a cfg.Name each.
 func Share(cl *cluster.Cluster, cfg ddata.Config) (*Shared, error) {
 	if err := codec.Register[entitySet](cl.System().Registry(), "troupe.sharding.Roll.v1"); err != nil {
 		return nil, fmt.Errorf("share the running entities: %w", err)
 	}
-	cfg.Name = cmp.Or(cfg.Name, "entities")
+	cfg.Name, cfg.OwnZone = cmp.Or(cfg.Name, "entities"), true
 	data, err := ddata.Start(cl, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("share the running entities: %w", err)

@@ -175,3 +175,30 @@ func TestTheCostOfAChangeDoesNotGrowWithTheShard(t *testing.T) {
 		measured.AtMost(t, allocated(30_000), 1.5*allocated(3000), "allocated bytes")
 	})
 }
+
+// Zones number their epochs independently, so a shard must not see its namesake in another zone.
+func TestEachZoneRemembersItsOwnEntities(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		ctx, shard := t.Context(), sharding.ShardID{Sharding: "sensor", Shard: 7}
+		open := func(zone, other string) *Shared {
+			addr := zone + ":1"
+			s, err := Share(w.Open(addr, func(c *clustertest.Config) {
+				c.Zone, c.Seeds, c.OtherZones = zone, []string{addr}, []string{other + ":1"}
+			}), ddata.Config{})
+			require.NoError(t, err)
+			return s
+		}
+		eu, us := open("eu", "us"), open("us", "eu")
+		w.Until("both zones are ready", time.Minute, func() bool { return eu.data.Ready() && us.data.Ready() })
+		require.NoError(t, us.Update(ctx, shard, epochOf(5), []string{"porch"}, nil))
+		time.Sleep(time.Minute) // virtual time, in which shared data would spread
+
+		require.NoError(t, eu.Update(ctx, shard, epochOf(1), []string{"hall"}, nil))
+		time.Sleep(time.Minute)
+		for s, want := range map[*Shared]string{eu: "hall", us: "porch"} {
+			found, err := s.Open(ctx, shard, epochOf(6))
+			require.NoError(t, err)
+			require.Equal(t, []string{want}, found)
+		}
+	})
+}
