@@ -224,7 +224,9 @@ func (s *shop) audit() (keys []string) {
 			require.NoError(t, err)
 			values, err := (*persistence.Adapters)(nil).Decode(n.sys.Scope(), e)
 			require.NoError(t, err)
-			stored[values[0].(booked).Key]++
+			for _, event := range values { // the record of a command that changed nothing has no event
+				stored[event.(booked).Key]++
+			}
 		}
 	}
 	acknowledged, _ := s.promised()
