@@ -16,6 +16,7 @@ mkdir -p -m 1777 "$0/tmp" "$0/var/lib/postgresql/data"
 mkdir "$0/etc"
 echo postgres:x:999:999::/:/bin/sh > "$0/etc/passwd"
 echo postgres:x:999: > "$0/etc/group"
+cp /etc/ld.so.cache "$0/etc" # finds the libraries that are outside the standard folders
 cp --parents --recursive --dereference "$@" $(ldd "$@" 2>/dev/null | grep -o '/[^ ]* (0x' | cut -d' ' -f1 | sort -u) "$0"`
 
 // imageOf builds an image from a shell and files of this machine. Unlike an image of standIn, it
