@@ -33,6 +33,9 @@ func decodeMembers(r lease.Record) (list []listedMember) {
 // encodeMembers returns the text of the list of members. Only about ten members fit, so it prefers
 // those that are off the roll, because nothing else shows that they are running. Nodes with the same
 // roles tend to be stopped together, so it begins with one member of each kind.
+//
+// It omits members that have never been Up. Such a node may not know that it was admitted. If its
+// cluster then ends, it waits for the next one, so the node that forms that cluster mustn't wait for it.
 func encodeMembers(members []membership.Member, onRoll map[membership.Node]bool) string {
 	type candidate struct {
 		word string
@@ -41,6 +44,9 @@ func encodeMembers(members []membership.Member, onRoll map[membership.Node]bool)
 	var candidates []candidate
 	ofKind := map[string]int{}
 	for _, m := range members {
+		if m.UpNumber == 0 {
+			continue
+		}
 		mark := offRollMark
 		if onRoll[m.Node] {
 			mark = ""

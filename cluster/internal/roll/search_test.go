@@ -114,7 +114,7 @@ func TestALargeClusterListsMembersOfEachKind(t *testing.T) {
 	for _, size := range []struct{ back, front int }{{12, 3}, {60, 2}, {2, 30}} {
 		w, view := listing(), Members{}
 		for i := range size.back + size.front {
-			m := membership.Member{Node: nodeAt(fmt.Sprintf("10.0.0.%d:2551", 100+i))}
+			m := membership.Member{Node: nodeAt(fmt.Sprintf("10.0.0.%d:2551", 100+i)), UpNumber: uint64(i + 1)}
 			if i >= size.back {
 				m.Roles = []string{"front"}
 			}
@@ -166,4 +166,15 @@ func TestANodeThatJoinsDuringARoundKeepsTheList(t *testing.T) {
 	a.Step(w.now, Result{Record: w.record})
 	a.Step(w.now, members("a:1", "back:1", "front:1"))
 	require.Equal(t, Read{Roll}, a.Step(w.now, Result{Record: w.list}))
+}
+
+// A node can be admitted without learning of it. It then keeps running outside any cluster.
+func TestANodeDoesNotWaitForAMemberThatWasNeverUp(t *testing.T) {
+	w, view := listing(), members("back:1")
+	view.All = append(view.All, membership.Member{Node: nodeAt("late:1"), Status: membership.Joining})
+	w.start("back:1", view)
+	w.running = nil
+	w.network = map[string]Input{"back:1": Unreached{Addr: "back:1", Gone: true}, "late:1": Reached{Node: nodeAt("late:1")}}
+	w.start("a:1", alone)
+	require.Equal(t, CallFor.Seconds(), w.run(time.Minute))
 }
