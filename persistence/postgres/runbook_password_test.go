@@ -125,14 +125,14 @@ func (s *site) requireService() {
 }
 
 // lockOut changes the password and ends the open connections. It waits until each member's log names
-// the remedies.
+// the remedy.
 func (s *site) lockOut() {
 	s.changePassword()
 	s.endConnections()
 	for _, n := range s.nodes {
-		remedies := "stop all nodes before you start new ones, or start those with -seeds " + n.Cluster().Self().Addr
+		remedy := "if the password has changed, start them with -seeds " + n.Cluster().Self().Addr
 		until(s.t, "the member warns", func() bool {
-			return n.logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: remedies}) > 0
+			return n.logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: remedy}) > 0
 		})
 	}
 }
