@@ -96,10 +96,10 @@ need_prometheus() {
 	return 1
 }
 
-# The real servers of Kafka and Cassandra need Java 17, and Maven to fetch them.
+# The real servers of Kafka and Cassandra need Java, and Maven to fetch them. Cassandra runs only on Java 17.
 need_java() {
-	if command -v mvn >/dev/null && java -version 2>&1 | grep -Eq 'version "(1[7-9]|[2-9][0-9])'; then return; fi
-	packages default-jre-headless maven || true
+	command -v mvn >/dev/null || packages maven || true
+	compgen -G '/usr/lib/jvm/*17*/bin/java' >/dev/null || packages openjdk-17-jre-headless || true
 }
 
 # The tests of troupe top need tmux.

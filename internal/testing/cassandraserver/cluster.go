@@ -91,7 +91,9 @@ func Install() error {
 }
 
 func install() (jvm.Installation, error) {
-	return jvm.Install("cassandra-"+Version, jvm.Artifact{Group: "org.apache.cassandra", Name: "cassandra-all", Version: Version})
+	// Cassandra 5.0 installs a security manager, which later releases of Java refuse.
+	runsOn := jvm.Versions{Oldest: 17, Newest: 17}
+	return jvm.Install("cassandra-"+Version, runsOn, jvm.Artifact{Group: "org.apache.cassandra", Name: "cassandra-all", Version: Version})
 }
 
 // Start starts the servers, and waits until each serves clients and sees all others.

@@ -1,6 +1,6 @@
 // Package jvm downloads and runs the Java servers of packages kafkaserver and cassandraserver.
 //
-// [Install] needs Java 17, and Maven to download a server once into the user's cache folder. On
+// [Install] needs Java, and Maven to download a server once into the user's cache folder. On
 // Linux a [Process] is killed when the process that started it exits.
 package jvm
 

@@ -16,10 +16,13 @@ import (
 )
 
 // ErrNotInstalled is wrapped by the error of [Install] if Java or Maven is missing.
-var ErrNotInstalled = errors.New("this server needs Java 17 or later and Maven (Debian: apt-get install default-jre-headless maven)")
+var ErrNotInstalled = errors.New("this server needs Java 17 and Maven (Debian: apt-get install openjdk-17-jre-headless maven)")
 
 // Artifact names a library in Maven's repositories.
 type Artifact struct{ Group, Name, Version string }
+
+// Versions is the range of Java releases on which a server runs. If Newest is 0, there is no upper limit.
+type Versions struct{ Oldest, Newest int }
 
 // Installation holds the paths that are needed to run a downloaded Java server.
 type Installation struct {
@@ -29,8 +32,8 @@ type Installation struct {
 
 // Install finds Java, and on the first call fetches the artifacts and their dependencies.
 // The name, which must include the server's version, identifies the folder in the cache.
-func Install(name string, artifacts ...Artifact) (Installation, error) {
-	java, err := findJava()
+func Install(name string, runsOn Versions, artifacts ...Artifact) (Installation, error) {
+	java, err := findJava(runsOn)
 	if err != nil {
 		return Installation{}, err
 	}
@@ -43,7 +46,7 @@ func Install(name string, artifacts ...Artifact) (Installation, error) {
 func Require(t testing.TB, err error) {
 	t.Helper()
 	if errors.Is(err, ErrNotInstalled) {
-		servertest.Missing(t, "Java 17 or Maven", servertest.Debian("default-jre-headless maven"))
+		servertest.Missing(t, "Java 17 or Maven", servertest.Debian("openjdk-17-jre-headless maven"))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -59,21 +62,22 @@ func pom(artifacts []Artifact) []byte {
 	return append(text, "</dependencies></project>\n"...)
 }
 
-// findJava returns the path of the java executable, which must be version 17 or later.
-func findJava() (string, error) {
-	java, err := exec.LookPath("java")
-	if err != nil {
-		return "", fmt.Errorf("no java in PATH: %w", ErrNotInstalled)
+// findJava returns the first java executable with one of the given versions. It tries the one in
+// PATH, and then those that Linux distributions install.
+func findJava(want Versions) (string, error) {
+	installed, _ := filepath.Glob("/usr/lib/jvm/*/bin/java") // the pattern is valid
+	for _, name := range append([]string{"java"}, installed...) {
+		out, _ := exec.Command(name, "-version").CombinedOutput() // a missing program prints no version
+		m := regexp.MustCompile(`version "(\d+)`).FindSubmatch(out)
+		if m == nil {
+			continue
+		}
+		major, _ := strconv.Atoi(string(m[1]))
+		if major >= want.Oldest && (want.Newest == 0 || major <= want.Newest) {
+			return exec.LookPath(name)
+		}
 	}
-	out, _ := exec.Command(java, "-version").CombinedOutput()
-	major := 0
-	if m := regexp.MustCompile(`version "(\d+)`).FindSubmatch(out); m != nil {
-		major, _ = strconv.Atoi(string(m[1]))
-	}
-	if major < 17 {
-		return "", fmt.Errorf("%s is too old or doesn't run: %w", java, ErrNotInstalled)
-	}
-	return java, nil
+	return "", fmt.Errorf("no suitable java in PATH or /usr/lib/jvm: %w", ErrNotInstalled)
 }
 
 // fetch returns the folder of a server's libraries, which Maven fills on the first call.

@@ -79,7 +79,7 @@ func Require(t testing.TB, err error) {
 // Start formats the storage of a broker, starts the broker and waits until it serves.
 func Start(opt Options) (s *Server, err error) {
 	s = &Server{opt: opt}
-	s.installed, err = jvm.Install("kafka-"+Version,
+	s.installed, err = jvm.Install("kafka-"+Version, jvm.Versions{Oldest: 17},
 		jvm.Artifact{Group: "org.apache.kafka", Name: "kafka_2.13", Version: Version},
 		jvm.Artifact{Group: "org.slf4j", Name: "slf4j-simple", Version: "1.7.36"}) // a logger that needs no configuration file
 	if err != nil {
