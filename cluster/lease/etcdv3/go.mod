@@ -6,7 +6,7 @@ replace github.com/troupe-go/troupe => ../../..
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20270108104325-17492083069e
+	github.com/troupe-go/troupe v0.0.0-20270108115905-14485d875cb8
 	go.etcd.io/etcd/api/v3 v3.7.5
 	go.etcd.io/etcd/client/v3 v3.7.5
 	go.uber.org/goleak v1.3.0
