@@ -66,7 +66,7 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 	c.sys.contain("describing a failure", func() { o.err.describe(failure) }) // the methods of failure are user code
 	s := a.askRecord.Load()
 	staysOpen := !s.EndsWith(o.handler) || s.Location() == asks.Lent && !inCallback
-	waitsForSupervisor := c.accepted > 0 || hasEndHook(c.actor)
+	waitsForSupervisor := c.accepted.isOpen() || hasEndHook(c.actor)
 	if staysOpen || waitsForSupervisor || s.Forwarders() > 0 {
 		reportCause(o.ask, o.err.cause)
 	}

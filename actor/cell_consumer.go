@@ -19,7 +19,7 @@ func (c *cell) reportIdle() {
 	if c.x != nil {
 		stashed = len(c.x.stash)
 	}
-	c.spec.consumer.Idle(int(c.accepted), stashed)
+	c.spec.consumer.Idle(c.accepted.total(), stashed)
 }
 
 // sharedBacklog returns the actor's share of the messages that wait in a queue outside its mailbox.

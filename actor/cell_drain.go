@@ -25,12 +25,6 @@ type draining struct {
 	// workBegan is when the actor last started an asynchronous call while waiting to move to
 	// another node.
 	workBegan time.Time
-	// readWork counts the unfinished asynchronous calls that handlers of read-only requests have
-	// started while the actor was waiting to move to another node.
-	readWork int
-	// ignoredWork counts the unfinished asynchronous calls that the stop doesn't wait for, because of
-	// lifecycle.IgnoreTimerWork.
-	ignoredWork int
 	// repeat is the stop request that the actor sends itself in order to check again whether its
 	// work is finished. It shares the cancellation flag of the original request.
 	repeat lifecycle.Drain
@@ -128,9 +122,8 @@ func (c *cell) endDrain(within time.Duration) {
 
 func (c *cell) beginDrain(m lifecycle.Drain) *draining {
 	d := &draining{repeat: lifecycle.Drain{Cancelled: m.Cancelled}, timerRule: lifecycle.LimitTimerWork}
-	if move := c.x.drain; move != nil { // the Drain replaces a move
+	if c.x.drain != nil { // the Drain replaces a move
 		c.releaseTicks()
-		d.ignoredWork = move.ignoredWork
 	}
 	c.x.drain = d
 	if m.Within > 0 {
@@ -156,7 +149,7 @@ func (d *draining) stop() {
 // hasAcceptedWork reports whether a graceful stop (lifecycle.Drain) must still wait for the actor's
 // asynchronous calls or stashed messages.
 func (c *cell) hasAcceptedWork() bool {
-	return c.accepted > 0 || c.x != nil && len(c.x.stash) > 0 && (c.x.drain == nil || !c.x.drain.ignoreStash || c.hasBriefStash())
+	return c.accepted.isOpen() || c.x != nil && len(c.x.stash) > 0 && (c.x.drain == nil || !c.x.drain.ignoreStash || c.hasBriefStash())
 }
 
 // continueDrain resumes a pending graceful stop, by resending its lifecycle.Drain message, once the
@@ -164,7 +157,7 @@ func (c *cell) hasAcceptedWork() bool {
 // node, continueDrain instead asks its lifecycle.Host whether it may stop now.
 func (c *cell) continueDrain() {
 	switch {
-	case c.x == nil || c.x.drain == nil:
+	case c.x == nil || c.x.drain == nil || c.isEndingCalls():
 		return
 	case c.isMoving():
 		c.reportToHost()
@@ -201,13 +194,13 @@ func (c *cell) isFromFamily(env envelope) bool {
 
 // handUnhandledToHost closes the mailbox of a stopped actor. If last, the actor's final instance,
 // has a lifecycle.Host, the host may take the unhandled messages in order to deliver them
-// elsewhere. The remaining messages are returned. cancelledWork becomes lifecycle.End.CancelledWork.
-func (c *cell) handUnhandledToHost(last Actor, cancelledWork bool) []envelope {
+// elsewhere. The remaining messages are returned.
+func (c *cell) handUnhandledToHost(last Actor) []envelope {
 	host := hostOf(last)
 	if host == nil || host.HostKind() == lifecycle.SelfDraining {
 		return c.leftovers()
 	}
-	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0, CancelledWork: cancelledWork}
+	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0}
 	stashed := 0
 	if c.isMoving() {
 		c.undoUnstash()

@@ -30,7 +30,7 @@ func (c *cell) isGathering() bool { return c.x != nil && c.x.rare != nil && c.x.
 func (c *cell) gather(batched *int) {
 	g := c.x.rare.gatherer
 	// An interceptor may call Await too, and messages must then wait.
-	for c.active() && !c.signals.waiting() && int(c.awaiting) == g.Awaits() && g.IsOpen() {
+	for c.active() && !c.signals.waiting() && int(c.x.awaits) == g.Awaits() && g.IsOpen() {
 		env, ok := c.mailbox.pop()
 		if !ok {
 			return

@@ -50,17 +50,6 @@ func (c *cell) mayFollow(marker lifecycle.Drain, atMarker bool) bool {
 	return host != nil && host.MayFollow(hostedTurn{c}, marker, atMarker)
 }
 
-// noteWorkInMove records that a moving actor has started asynchronous work with the callback k, and
-// whether a read-only request started it.
-func (c *cell) noteWorkInMove(k *continuation) {
-	d := c.x.drain
-	d.workBegan = c.sys.clock.Now()
-	if TraitsOf(c.msg).ReadOnly {
-		k.kind = readWork
-		d.readWork++
-	}
-}
-
 func (t hostedTurn) Report(marker lifecycle.Drain) {
 	if t.c.active() {
 		t.c.beginMove(marker)

@@ -47,14 +47,13 @@ type continuation struct {
 	incarnation uint32
 	await       bool // whether the actor handles no messages until the callback has run
 	detached    bool // whether Detach has lifted the asker's deadline
-	// background is set if a graceful stop (lifecycle.Drain) needn't wait for this callback to run.
-	background bool
-	kind       workKind // which of the actor's further counters includes this work
-	fn         runnable
-	msg        any
-	from       *process
-	ctx        *Context // Context of the handler that scheduled the callback; may be nil
-	span       *activeSpan
+	listed      bool // whether the actor's openCalls holds the call; see work_calls.go
+	kind        workKind
+	fn          runnable
+	msg         any
+	from        *process
+	ctx         *Context // Context of the handler that scheduled the callback; may be nil
+	span        *activeSpan
 	// permit is the ask's slot under OpenMax, the limit on asks in progress. It is nil unless this
 	// pending callback holds that slot.
 	permit *asks.Permit

@@ -117,15 +117,11 @@ func (c *cell) needsTicks() bool {
 	switch {
 	case c.x.drain.repeat.IsCancelled() || c.timerRule() != lifecycle.LimitTimerWork:
 		return true
-	case c.accepted > 0:
-		return c.hasRequestWork()
+	case c.accepted.isOpen():
+		return c.accepted.has(requestWork)
 	}
 	return c.hasAcceptedWork()
 }
-
-// hasRequestWork reports whether a stopping actor has unfinished work that neither a timer, a watch
-// nor a read-only request has started.
-func (c *cell) hasRequestWork() bool { return int(c.accepted) > int(c.x.timerWork)+c.x.drain.readWork }
 
 // releaseTicks returns the held ticks to the mailbox. c.x.drain must not be nil.
 func (c *cell) releaseTicks() {

@@ -7,44 +7,79 @@ import (
 )
 
 // This file counts an actor's asynchronous work, so that a graceful stop (lifecycle.Drain) knows
-// what to wait for, and a move knows whether the actor's warm state is complete.
+// what to wait for.
 
-// workKind specifies which counter includes a piece of asynchronous work, apart from cell.accepted.
+// workKind specifies what has started a piece of asynchronous work, such as a call of [Go] or
+// [AskThen].
 type workKind uint8
 
+// A graceful stop waits for the first three kinds, which are called accepted work.
 const (
-	plainWork workKind = iota // no further counter includes it
-	// readWork was started by a read-only request while the actor was waiting to move to another
-	// node. draining.readWork counts it.
-	readWork
-	// timerWork is accepted work that a timer or a watch has started. extras.timerWork counts it.
+	// requestWork was started for an ordinary message.
+	requestWork workKind = iota
+	// timerWork was started for the tick of a timer, or for a Terminated.
 	timerWork
-	// ignoredWork is background work only because a stop had begun. draining.ignoredWork counts it.
+	// readWork was started for a read-only request while the actor was waiting to move to another
+	// node.
+	readWork
+
+	// backgroundWork was started by PreStart, or by the callback of other work that isn't accepted.
+	backgroundWork
+	// ignoredWork would be accepted, but a stop doesn't wait for it: either the stop has the rule
+	// lifecycle.IgnoreTimerWork, or the counter of its kind is full.
 	ignoredWork
 )
 
-// acceptWork decides whether a Drain must wait for the work whose callback is k, and counts the
-// work if so. A Drain doesn't wait for background work: work that is started while the actor isn't
-// in the running phase (as in PreStart), by other background work, or by a timer or watch during a
-// drain that ignores such work.
+func (k workKind) isAccepted() bool { return k < backgroundWork }
+
+// acceptedWork counts, for each kind, the accepted work whose callback hasn't run. Wider counters
+// would enlarge every actor.
+type acceptedWork [backgroundWork]uint16
+
+// start counts new work of an accepted kind. It returns false if the counter is full.
+func (w *acceptedWork) start(kind workKind) bool {
+	if w[kind] == math.MaxUint16 {
+		return false
+	}
+	w[kind]++
+	return true
+}
+
+// end is called when the callback of work of an accepted kind is about to run.
+func (w *acceptedWork) end(kind workKind) { w[kind]-- }
+
+// isOpen reports whether any accepted work is unfinished.
+func (w *acceptedWork) isOpen() bool { return w[requestWork]|w[timerWork]|w[readWork] != 0 }
+
+// has reports whether work of an accepted kind is unfinished.
+func (w *acceptedWork) has(kind workKind) bool { return w[kind] > 0 }
+
+// hasOnly reports whether work is unfinished, and all of it has the given accepted kind.
+func (w *acceptedWork) hasOnly(kind workKind) bool { return w.has(kind) && int(w[kind]) == w.total() }
+
+func (w *acceptedWork) total() int { return int(w[requestWork]) + int(w[timerWork]) + int(w[readWork]) }
+
+// acceptWork sets the kind of the work whose callback is k, and counts the work if a graceful stop
+// must wait for it.
 func (c *cell) acceptWork(k *continuation) {
 	switch {
 	case c.hasOrigin() && c.timerRule() == lifecycle.IgnoreTimerWork:
-		c.ignoreWork(k)
+		k.kind = ignoredWork
 	case c.background || c.phase != running:
-		k.background = true
+		k.kind = backgroundWork
 	default:
 		c.countWork(k)
 	}
 }
 
-// acceptCancellableWork is called after acceptWork for the work of [GoWith], which a Drain waits for
+// acceptCancellableWork is like acceptWork for the work of [GoWith], which a graceful stop waits for
 // even if PreStart or background work has started it.
 func (c *cell) acceptCancellableWork(k *continuation) {
+	c.acceptWork(k)
 	switch {
-	case !k.background || k.kind == ignoredWork:
+	case k.kind != backgroundWork:
 	case c.timerRule() == lifecycle.IgnoreTimerWork:
-		c.ignoreWork(k)
+		k.kind = ignoredWork
 	default:
 		c.countWork(k)
 	}
@@ -54,61 +89,29 @@ func (c *cell) acceptCancellableWork(k *continuation) {
 // that is the message whose handler started the work.
 func (c *cell) hasOrigin() bool { return c.x != nil && c.x.origin != nil }
 
-func (c *cell) ignoreWork(k *continuation) {
-	k.background, k.kind = true, ignoredWork
-	c.x.drain.ignoredWork++
-}
-
-// countWork counts an asynchronous operation in c.accepted, so that a graceful stop (Drain) waits
-// for it. k is the operation's callback. If the counter is at its maximum, the operation is instead
-// marked as background work, for which a Drain doesn't wait.
+// countWork counts the work whose callback is k as accepted work.
 func (c *cell) countWork(k *continuation) {
-	k.background = c.accepted == math.MaxUint16 // a wider counter would enlarge every actor
-	if k.background {
-		return
-	}
-	c.accepted++
-	c.status.setWorking(true)
-	if c.isMoving() && !k.await {
-		c.noteWorkInMove(k)
-	}
+	k.kind = requestWork
 	if c.hasOrigin() {
 		c.spendOrigin()
-		if k.kind == plainWork {
-			k.kind = timerWork
-			c.x.timerWork++
+		k.kind = timerWork
+	}
+	if c.isMoving() && !k.await {
+		c.x.drain.workBegan = c.sys.clock.Now()
+		if TraitsOf(c.msg).ReadOnly {
+			k.kind = readWork
 		}
 	}
+	if !c.accepted.start(k.kind) {
+		k.kind = ignoredWork
+	}
+	c.status.setWorking(true)
 }
 
-// uncountWork removes work of the given kind from its counter, when its callback is about to run.
-func (c *cell) uncountWork(kind workKind) {
-	// The counters of a drain stop at 0, because the work may be from a move that was called off.
-	switch d := c.x.drain; {
-	case kind == timerWork:
-		c.x.timerWork--
-	case kind == readWork && d != nil:
-		d.readWork = max(d.readWork-1, 0)
-	case kind == ignoredWork && d != nil:
-		d.ignoredWork = max(d.ignoredWork-1, 0)
+// awaits returns the number of unfinished calls of [Await]. Messages wait until it is 0.
+func (c *cell) awaits() int32 {
+	if c.x == nil {
+		return 0
 	}
-}
-
-// forgetWork resets the counters of all kinds of work, when an incarnation ends. c.x must not be
-// nil.
-func (c *cell) forgetWork() {
-	c.x.timerWork = 0
-	if d := c.x.drain; d != nil {
-		d.readWork, d.ignoredWork = 0, 0
-	}
-}
-
-// hasUnfinishedWork reports whether stopping now would drop a callback on which the actor's state
-// may depend; see lifecycle.End.CancelledWork.
-func (c *cell) hasUnfinishedWork() bool {
-	open := int(c.accepted)
-	if c.x != nil && c.x.drain != nil {
-		open += c.x.drain.ignoredWork - c.x.drain.readWork
-	}
-	return open > 0 || c.awaiting > 0
+	return c.x.awaits
 }

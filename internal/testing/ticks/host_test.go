@@ -42,6 +42,7 @@ type books struct {
 	Started  bool // false after a cold start
 	Open     int  // calls whose callbacks haven't run
 	Answered int  // callbacks that have run
+	Cut      int  // callbacks that have received actor.ErrMoved
 	Flushed  bool // set by the programs that must finish something before they move
 }
 
@@ -83,14 +84,24 @@ func (s *subject) PostStop(ctx *actor.Context) {
 
 // call starts work that takes d, unless it is cancelled. then, if given, runs in its callback.
 func (s *subject) call(ctx *actor.Context, d time.Duration, then ...func()) actor.Work {
-	s.Open++
-	return actor.GoWith(ctx, actor.WorkOptions{}, sleeps(d), func(struct{}, error) {
-		s.Open--
-		s.Answered++
+	return actor.GoWith(ctx, actor.WorkOptions{}, sleeps(d), s.callback(func(error) {
 		for _, f := range then {
 			f()
 		}
-	})
+	}))
+}
+
+// callback enters a new call in the books, and returns its callback, which ends by calling then.
+func (s *subject) callback(then func(error)) func(struct{}, error) {
+	s.Open++
+	return func(_ struct{}, err error) {
+		s.Open--
+		s.Answered++
+		if errors.Is(err, actor.ErrMoved) {
+			s.Cut++
+		}
+		then(err)
+	}
 }
 
 // untilCancelled is the duration of a call that only the actor ends.
@@ -220,3 +231,6 @@ func onStage(t *testing.T, s *stage, test func(t *testing.T, first, second *host
 
 // coldStarts returns how many cold starts the nodes have logged.
 func (s *stage) coldStarts() int { return strings.Count(s.log.String(), "starts cold") }
+
+// droppedCallbacks returns how often the nodes have logged that a state has moved without a callback.
+func (s *stage) droppedCallbacks() int { return strings.Count(s.log.String(), "without the callbacks") }

@@ -14,6 +14,7 @@ type moved struct {
 	books                    // the successor's state
 	took       time.Duration // from the stop of the node to that of the subject
 	coldStarts int           // warnings about cold starts
+	dropped    int           // warnings about callbacks that haven't run
 }
 
 // leave runs each program in all kinds of actor, stops its node gracefully, and checks the result.
@@ -29,7 +30,7 @@ func leave(t *testing.T, programs map[string]func() program, check func(t *testi
 					began := time.Now()
 					s.Stop(first.Cluster)
 					took := s.observed().stopped.Sub(began)
-					check(t, moved{books: second.booksOf(0), took: took, coldStarts: s.coldStarts()})
+					check(t, moved{books: second.booksOf(0), took: took, coldStarts: s.coldStarts(), dropped: s.droppedCallbacks()})
 				})
 			})
 		}
@@ -39,7 +40,13 @@ func leave(t *testing.T, programs map[string]func() program, check func(t *testi
 func requireWarm(t *testing.T, got moved) {
 	require.True(t, got.Started, "the successor has started cold")
 	require.Zero(t, got.Open, "calls without a callback")
-	require.Zero(t, got.coldStarts)
+	require.Zero(t, got.coldStarts+got.dropped, "warnings")
+}
+
+// requireFinished also requires that the move has waited for all calls.
+func requireFinished(t *testing.T, got moved) {
+	requireWarm(t, got)
+	require.Zero(t, got.Cut, "calls that ended with ErrMoved")
 }
 
 // every returns a program that runs onTick periodically, and onRequest for the request.
@@ -124,7 +131,7 @@ func TestCallsThatOverlapEndBeforeTheStateMoves(t *testing.T) {
 			}
 		},
 	}, func(t *testing.T, got moved) {
-		requireWarm(t, got)
+		requireFinished(t, got)
 		require.Positive(t, got.Answered)
 		require.Less(t, got.took, 3*time.Second)
 	})
@@ -198,7 +205,7 @@ func TestTicksContinueWhileTheMoveNeedsThem(t *testing.T) {
 			}
 		},
 	}, func(t *testing.T, got moved) {
-		requireWarm(t, got)
+		requireFinished(t, got)
 		require.True(t, got.Flushed)
 	})
 }
@@ -238,7 +245,11 @@ var neverFinishing = map[string]func() program{
 	"each callback starts the next call": func() program {
 		return func(s *subject, ctx *actor.Context, msg any) {
 			var poll func()
-			poll = func() { s.call(ctx, 150*ms, poll) }
+			poll = func() {
+				if s.Cut == 0 {
+					s.call(ctx, 150*ms, poll)
+				}
+			}
 			switch msg.(type) {
 			case start:
 				ctx.After(ms, tick{})
@@ -249,15 +260,14 @@ var neverFinishing = map[string]func() program{
 	},
 }
 
-func TestAnActorWhoseCallsDontEndStartsColdAndSaysSo(t *testing.T) {
+func TestCallsThatDontEndInTimeAreCutOffAndTheStateMoves(t *testing.T) {
 	leave(t, neverFinishing, func(t *testing.T, got moved) {
-		require.Zero(t, got.books)
-		require.Equal(t, 1, got.coldStarts)
+		requireWarm(t, got)
+		require.Positive(t, got.Cut)
 	})
 }
 
-// The manual recommends these changes for the programs of neverFinishing.
-func TestSmallChangesKeepThoseActorsWarm(t *testing.T) {
+func TestSmallChangesLetTheCallsOfThoseActorsFinish(t *testing.T) {
 	type phase int
 	leave(t, map[string]func() program{
 		"a tick is skipped while a slow call is open": func() program {
@@ -281,7 +291,7 @@ func TestSmallChangesKeepThoseActorsWarm(t *testing.T) {
 				}
 			}
 		},
-	}, requireWarm)
+	}, requireFinished)
 }
 
 // delegate is a child actor that runs a program in place of its parent.
@@ -293,7 +303,7 @@ func (d *delegate) Receive(ctx *actor.Context, msg any) {
 }
 
 // A move doesn't wait for an actor's children, so this one change helps every such program.
-func TestAChildThatMakesTheCallsKeepsThoseActorsWarm(t *testing.T) {
+func TestAChildThatMakesTheCallsLetsThoseActorsMoveQuickly(t *testing.T) {
 	programs := map[string]func() program{}
 	for title, newProgram := range neverFinishing {
 		programs[title] = func() program {
@@ -314,7 +324,7 @@ func TestAChildThatMakesTheCallsKeepsThoseActorsWarm(t *testing.T) {
 		}
 	}
 	leave(t, programs, func(t *testing.T, got moved) {
-		requireWarm(t, got)
+		requireFinished(t, got)
 		require.True(t, got.Flushed, "the child's results are part of the state")
 		require.Less(t, got.took, 2*time.Second)
 	})
@@ -340,12 +350,15 @@ func TestAnActorWithoutAWarmStateKeepsItsTicksAndIgnoresTheirCalls(t *testing.T)
 	}
 }
 
-func TestAnActorThatStopsItselfDuringTheMoveWithACallOpenStartsCold(t *testing.T) {
+func TestAnActorThatStopsItselfDuringTheMoveWithACallOpenStaysWarm(t *testing.T) {
 	leave(t, map[string]func() program{"in a callback": func() program {
 		return every(40*ms, calling(150*ms), func(s *subject, ctx *actor.Context) {
 			s.call(ctx, 3*time.Second, func() { ctx.Stop(ctx.Self().PID()) })
 		})
-	}}, func(t *testing.T, got moved) { require.Zero(t, got.books) })
+	}}, func(t *testing.T, got moved) {
+		requireWarm(t, got)
+		require.Positive(t, got.Cut)
+	})
 }
 
 func TestAnActorThatStopsItselfInItsLastCallbackStaysWarm(t *testing.T) {
@@ -363,16 +376,4 @@ func TestAnActorThatStopsItselfInItsLastCallbackStaysWarm(t *testing.T) {
 			}
 		}
 	}}, func(t *testing.T, got moved) { require.Equal(t, books{Started: true, Answered: 2}, got.books) })
-}
-
-func TestWarningsAboutColdStartsAreLimited(t *testing.T) {
-	s := &stage{kind: asEntity, newProgram: startsAndSweeps}
-	onStage(t, s, func(t *testing.T, first, _ *host) {
-		for number := 1; number < 50; number++ {
-			first.subject(number).Tell(start{})
-		}
-		time.Sleep(time.Second)
-		s.Stop(first.Cluster)
-		require.Equal(t, 10, s.coldStarts())
-	})
 }

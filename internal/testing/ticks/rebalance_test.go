@@ -101,7 +101,8 @@ func TestAWorkerWithOverlappingCallsIsRebalancedWithAllItsCallbacks(t *testing.T
 // A rebalance has no deadline that would end the wait for calls that only a held tick can end.
 func TestAWorkerThatNeedsItsHeldTicksIsNotPausedForever(t *testing.T) {
 	rebalanceWorkers(t, startsAndSweeps, 30*time.Second, func(t *testing.T, s *stage, states []books) {
-		require.Contains(t, states, books{})
-		require.Equal(t, 1, s.coldStarts())
+		require.True(t, states[0].Started && states[1].Started, "a worker has started cold")
+		require.Zero(t, min(states[0].Open, states[1].Open))
+		require.Positive(t, states[0].Cut+states[1].Cut)
 	})
 }

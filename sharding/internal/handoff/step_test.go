@@ -148,7 +148,7 @@ func TestTransitionsThatDependOnFactsOrHistory(t *testing.T) {
 
 func TestOnlyAnOrderlyHandOffPassesStatesOn(t *testing.T) {
 	for p := range numPhases {
-		require.Equal(t, p != serving && p != expired, State{phase: p}.SavesStates(), "phase %d", p)
+		require.Equal(t, p != serving, State{phase: p}.SavesStates(), "phase %d", p)
 		require.False(t, State{phase: p, aborted: true}.SavesStates(), "phase %d after an abort", p)
 	}
 }

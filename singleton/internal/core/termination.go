@@ -3,7 +3,7 @@ package core
 // Termination holds the facts about an instance that has stopped on this node.
 type Termination struct {
 	Failed       bool // an error has stopped the instance
-	Forced       bool // the manager has stopped the instance before it had finished its work
+	Forced       bool // the manager has stopped the instance because it may no longer run here
 	LeaseLost    bool // the singleton needs a lease, which this node no longer holds
 	HasUnhandled bool // the instance has left messages unhandled
 	// HasState is set if there is a state for the next instance; see [Core.PassesState].
@@ -28,7 +28,7 @@ const (
 )
 
 // PassesState reports whether the next host may have the stopped instance's state. The state must
-// be complete and current: the instance finished its work normally, still had its lease, and no
+// be complete and current: the instance neither failed nor was forced to stop, still had its lease, and no
 // other instance can run before the successor's.
 func (c *Core) PassesState(t Termination) bool {
 	_, direct, ok := c.Successor()
