@@ -265,6 +265,16 @@ func TestWaitingJobsShowAsABacklog(t *testing.T) {
 	}
 }
 
+func TestANewHostSharesTheBacklogOfTheOnlyOne(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, _ := s.open("a")
+		s.tell(front, 1, 60, time.Second)
+		s.service.Add("b", "host")
+		s.awaitFinished(60, 40*time.Second) // one worker would need a minute
+	})
+}
+
 func TestWaitingJobsSurviveALeave(t *testing.T) {
 	for name, leaving := range map[string][]int{"of the sender": {0}, "of a host": {1}, "of all hosts": {1, 2}, "of all nodes": {0, 1, 2}} {
 		t.Run(name, func(t *testing.T) {
