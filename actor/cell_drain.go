@@ -97,6 +97,7 @@ func (c *cell) passesPill() bool {
 
 // takePill stops the actor for a [PoisonPill]. The pill waits for no stash but a brief one.
 func (c *cell) takePill() {
+	c.status.Or(retires)
 	if c.hasBriefStash() {
 		c.drain(lifecycle.Drain{StashWithin: stashExpired})
 		return
@@ -171,7 +172,10 @@ func (c *cell) continueDrain() {
 	}
 }
 
-func (t hostedTurn) MarkDone() { t.c.extras().done = true }
+func (t hostedTurn) MarkDone() {
+	t.c.extras().done = true
+	t.c.status.Or(retires)
+}
 
 // unmarkDone withdraws the actor's declaration that it has nothing left to do (MarkDone), if the
 // message env brings new work. Messages from the actor or its children, stop requests and

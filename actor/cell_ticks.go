@@ -110,9 +110,9 @@ func (c *cell) holdsTick(env envelope) bool {
 }
 
 // needsTicks reports whether a stopping actor must receive the ticks of its spent timers. Work that
-// a request has started may be waiting for a tick, for example to be flushed. So may a stash, but
-// there the ticks return only when no call is open, which gives the host a moment at which it can
-// stop the actor and move the stash.
+// a request has started may be waiting for a tick, for example to be flushed. So may a stash, or an
+// owed answer for which a move waits. For those two, the ticks return only when no call is open, which
+// gives the host a moment at which it can stop the actor.
 func (c *cell) needsTicks() bool {
 	switch {
 	case c.x.drain.repeat.IsCancelled() || c.timerRule() != lifecycle.LimitTimerWork:
@@ -120,7 +120,7 @@ func (c *cell) needsTicks() bool {
 	case c.accepted.isOpen():
 		return c.accepted.has(requestWork)
 	}
-	return c.hasAcceptedWork()
+	return c.hasAcceptedWork() || c.isMoving() && c.hasLentAsks()
 }
 
 // releaseTicks returns the held ticks to the mailbox. c.x.drain must not be nil.

@@ -272,6 +272,9 @@ func (c *Context) Children() []PID {
 // actor itself. The messages left in its mailbox become dead letters.
 func (c *Context) Stop(who Addressable) {
 	c.onTurn()
+	if processOf(who) == &c.cell.process {
+		c.cell.status.Or(retires)
+	}
 	stop(who, &c.cell.process)
 }
 

@@ -30,6 +30,7 @@ var (
 	working  = lifecycle.Activity{Works: true}
 	awaiting = lifecycle.Activity{Awaits: true, HasBacklog: true}
 	stashing = lifecycle.Activity{Stashed: 1}
+	owing    = lifecycle.Activity{Owes: true}
 	queued   = lifecycle.Activity{HasBacklog: true}
 )
 
@@ -197,4 +198,30 @@ func TestTimersDelayTheVoluntaryMoveOfAWorkerForOneHandOffTimeoutInTotal(t *test
 		require.Equal(t, step.effects, e.Step(at(step.seconds), step.input), "the effects of step %d", i+1)
 		require.Equal(t, step.rule, e.TimerRule(), "the rule after step %d", i+1)
 	}
+}
+
+func TestAMoveWaitsForOwedAnswersForALimitedTime(t *testing.T) {
+	play(t, Limits{}, Checking, map[string][]line{
+		"an answer without a turn is noticed within a second": {
+			{0, marker(owing), Announce | Serve, Working},
+			{0.9, Tick{}, 0, Working},
+			{1, Tick{}, Inspect, Working},
+			{1, seen(idle), Mark, Checking},
+			{1, marker(idle), Stop, Stopping},
+		},
+		"a voluntary move waits for a minute": {
+			{0, marker(owing), Announce | Serve, Working},
+			{59, seen(owing), 0, Working},
+			{60, Tick{}, Inspect, Working},
+			{60, seen(owing), Mark, Checking},
+			{60, marker(owing), Stop, Stopping},
+		},
+		"a forced move waits for two seconds": {
+			{0, marker(owing), Announce | Serve, Working},
+			{1, Force{}, 0, Working},
+			{2.9, seen(owing), 0, Working},
+			{3, Tick{}, Inspect, Working},
+			{3, seen(owing), Stop, Stopping},
+		},
+	})
 }
