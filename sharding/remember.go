@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -53,4 +54,9 @@ func (s namedStore) Open(ctx context.Context, shard uint32, epoch actor.Epoch) (
 
 func (s namedStore) Update(ctx context.Context, shard uint32, epoch actor.Epoch, started, stopped []string) error {
 	return s.store.Update(ctx, ShardID{Sharding: s.name, Shard: int(shard)}, epoch, started, stopped)
+}
+
+// storeOfNode is implemented by remember.InCluster, which stands for another store on each node.
+type storeOfNode interface {
+	StoreFor(*cluster.Cluster) (EntityStore, error)
 }

@@ -1,7 +1,7 @@
 // Package remember provides stores for remembered entities, which sharding restarts without waiting
-// for a message; see sharding.Config.Remember. [New] keeps the entity ids in a journal, and [Share]
-// in the memory of the nodes. [KeepHomes] returns a placement strategy that puts shards back on
-// their previous hosts.
+// for a message; see sharding.Config.Remember. [New] keeps the entity ids in a journal, and [InCluster]
+// in the memory of the nodes. [Share] is InCluster with settings. [KeepHomes] returns a placement
+// strategy that puts shards back on their previous hosts.
 //
 // [New] works with every persistence.Journal. Every shard has its own persistence id, and its epoch
 // is the fencing token: a host that was replaced can't write any more.
