@@ -76,3 +76,52 @@ func TestAnAskTimeoutInATurnReachesTheReceiverAndFindsCycles(t *testing.T) {
 		}
 	})
 }
+
+func TestAContextWithAnAskTimeoutServesAsksThatDontBlock(t *testing.T) {
+	for title, c := range map[string]struct {
+		outer   time.Duration // the timeout of the request that is being handled; 0 for a tell
+		prepare func(*actor.Context) *actor.Context
+		want    time.Duration
+	}{
+		"a tell":              {0, func(ctx *actor.Context) *actor.Context { return ctx.WithAskTimeout(time.Minute) }, time.Minute},
+		"a later deadline":    {time.Hour, func(ctx *actor.Context) *actor.Context { return ctx.WithAskTimeout(time.Minute) }, time.Minute},
+		"an earlier deadline": {time.Second, func(ctx *actor.Context) *actor.Context { return ctx.WithAskTimeout(time.Minute) }, time.Second},
+		"the last timeout wins": {0, func(ctx *actor.Context) *actor.Context {
+			return ctx.WithAskTimeout(time.Second).WithAskTimeout(time.Hour)
+		}, time.Hour},
+		"the original is intact": {0, func(ctx *actor.Context) *actor.Context { ctx.WithAskTimeout(time.Hour); return ctx }, 5 * time.Second},
+		"Detach removes the deadline of both": {time.Second, func(ctx *actor.Context) *actor.Context {
+			limited := ctx.WithAskTimeout(time.Minute)
+			limited.Detach()
+			_, hasDeadline := ctx.Deadline()
+			assert.False(t, hasDeadline)
+			return limited
+		}, time.Minute},
+	} {
+		t.Run(title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys, left := configured(t, actor.Config{}), make(chan time.Duration, 1)
+				clock := spawn(t, sys, "clock", func(ctx *actor.Context) {
+					deadline, _ := ctx.Deadline()
+					ctx.Reply(time.Until(deadline))
+				})
+				front := spawn(t, sys, "front", func(ctx *actor.Context) {
+					limited := c.prepare(ctx)
+					actor.AskAsThen(limited, clock, "?", func(d time.Duration, _ error) {
+						left <- d
+						if c.outer > 0 {
+							limited.Reply(true)
+						}
+					})
+				})
+				if c.outer == 0 {
+					front.Tell("go")
+				} else {
+					_, err := actor.AskAs[bool](actor.WithAskTimeout(context.Background(), c.outer), front, "go")
+					require.NoError(t, err)
+				}
+				require.Equal(t, c.want, <-left)
+			})
+		})
+	}
+}

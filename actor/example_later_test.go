@@ -2,6 +2,7 @@ package actor_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -47,4 +48,33 @@ func ExampleReplyLater() {
 	// Unordered output:
 	// Ada plays Bert
 	// Bert plays Ada
+}
+
+// Sell asks for a seat. The reply is the seat's number.
+type Sell struct{ actor.Returns[int] }
+
+// BoxOffice sells a limited number of seats.
+type BoxOffice struct{ free int }
+
+func (b *BoxOffice) Receive(ctx *actor.Context, request Sell) {
+	if b.free == 0 {
+		actor.ReplyError(ctx, request, errors.New("sold out"))
+		return
+	}
+	actor.Reply(ctx, request, b.free)
+	b.free--
+}
+
+func ExampleReplyError() {
+	ctx := context.Background()
+	sys, _ := actor.NewSystem("theatre", actor.Config{})
+	defer sys.Stop(ctx)
+	office, _ := actor.SpawnTyped(sys, "office", func() actor.Receiver[Sell] { return &BoxOffice{free: 1} })
+
+	fmt.Println(actor.Ask(ctx, office, Sell{}))
+	_, err := actor.Ask(ctx, office, Sell{})
+	fmt.Println(err)
+	// Output:
+	// 1 <nil>
+	// sold out
 }

@@ -31,7 +31,7 @@ func checkNoReply(p *program, report reporter) {
 			continue
 		}
 		for _, end := range paths.silentEnds(h.body, h.scope) {
-			report(end, "the %s gets no answer on this path, %s: reply, reply with actor.Failure, or call ctx.Unhandled", p.typeText(h.request), fix)
+			report(end, "the %s gets no answer on this path, %s: reply, call actor.ReplyError, or call ctx.Unhandled", p.typeText(h.request), fix)
 		}
 	}
 }

@@ -8,7 +8,8 @@ import (
 
 // takesCurrentRequest are the functions whose second argument must be the request of the current turn.
 var takesCurrentRequest = []string{
-	"actor.Reply", "actor.ReplyLater", "persistence.Reply", "persistence.ReplyWith", "persistence.ReplyAt", "stream.Reply", "stream.NewEmitter",
+	"actor.Reply", "actor.ReplyError", "actor.ReplyLater", "persistence.Reply", "persistence.ReplyWith", "persistence.ReplyAt",
+	"stream.Reply", "stream.NewEmitter",
 }
 
 func checkKeptRequest(p *program, report reporter) {

@@ -90,6 +90,12 @@ type thorough struct {
 	next  actor.Ref[Find]
 }
 
+var _ = actor.Func(func(ctx *actor.Context) {
+	if m, ok := ctx.Message().(Find); ok {
+		actor.ReplyError(ctx, m, errors.New("an error is an answer too"))
+	}
+})
+
 func refuse(ctx *actor.Context, key string) (refused bool) {
 	if key == "" {
 		ctx.Reply(actor.Failure{Err: errors.New("no key")})
