@@ -53,12 +53,14 @@ func ExampleReplyLater() {
 // Sell asks for a seat. The reply is the seat's number.
 type Sell struct{ actor.Returns[int] }
 
+var errNoSeat = errors.New("sold out")
+
 // BoxOffice sells a limited number of seats.
 type BoxOffice struct{ free int }
 
 func (b *BoxOffice) Receive(ctx *actor.Context, request Sell) {
 	if b.free == 0 {
-		actor.ReplyError(ctx, request, errors.New("sold out"))
+		actor.ReplyError(ctx, request, errNoSeat)
 		return
 	}
 	actor.Reply(ctx, request, b.free)
@@ -73,8 +75,8 @@ func ExampleReplyError() {
 
 	fmt.Println(actor.Ask(ctx, office, Sell{}))
 	_, err := actor.Ask(ctx, office, Sell{})
-	fmt.Println(err)
+	fmt.Println(errors.Is(err, errNoSeat))
 	// Output:
 	// 1 <nil>
-	// sold out
+	// true
 }

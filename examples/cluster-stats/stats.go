@@ -71,7 +71,7 @@ func (s *service) PreStart(ctx *actor.Context) (err error) {
 func (s *service) Receive(ctx *actor.Context, job Job) {
 	words, sum, open := strings.Fields(job.Text), 0, 0
 	if len(words) == 0 {
-		ctx.Reply(actor.Failure{Err: errors.New("the text has no words")})
+		actor.ReplyError(ctx, job, errors.New("the text has no words"))
 	}
 	for _, word := range words {
 		open++
@@ -79,7 +79,7 @@ func (s *service) Receive(ctx *actor.Context, job Job) {
 			sum, open = sum+length, open-1
 			switch {
 			case err != nil:
-				ctx.Reply(actor.Failure{Err: err})
+				actor.ReplyError(ctx, job, err)
 			case open == 0:
 				actor.Reply(ctx, job, Result{Mean: float64(sum) / float64(len(words)), Node: s.cl.Self().Addr})
 			}

@@ -80,7 +80,7 @@ func (r *room) Receive(ctx *actor.Context, msg RoomMessage) {
 	case Join:
 		if b.index(m.Session) < 0 {
 			if len(b.Players) == playersMax || slices.ContainsFunc(b.Players, func(p *Player) bool { return p.Name == m.Name }) {
-				actor.ReplyLater(ctx, m).Fail(errRefused)
+				actor.ReplyError(ctx, m, errRefused)
 				return
 			}
 			b.Players = append(b.Players, &Player{Name: m.Name, Session: m.Session})

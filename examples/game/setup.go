@@ -7,7 +7,6 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/sharding/remember"
 )
@@ -23,8 +22,8 @@ func startRooms(n *troupe.Node) *troupe.Entities[RoomMessage] {
 	newRoom := func(*troupe.Entity) actor.Receiver[RoomMessage] { return &room{hunters: hunters} }
 	return troupe.Must(troupe.Sharded(n, "room", newRoom, sharding.Config[RoomMessage]{
 		Role:          "world",
-		Remember:      troupe.Must(remember.Share(n.Cluster(), ddata.Config{})), // rooms run without messages
-		LingerTimeout: 10 * time.Second,                                         // rebalance even a room that is never idle
+		Remember:      remember.InCluster, // rooms run without messages
+		LingerTimeout: 10 * time.Second,   // rebalance even a room that is never idle
 	}))
 }
 

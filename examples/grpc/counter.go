@@ -53,7 +53,7 @@ func (c *Counter) Receive(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
 	case Add:
 		if c.value+m.Amount < 0 { // an overflow also makes the sum negative
-			ctx.Reply(actor.Failure{Err: ErrRange})
+			actor.ReplyError(ctx, m, ErrRange)
 			return
 		}
 		c.value += m.Amount

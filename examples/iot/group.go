@@ -65,7 +65,7 @@ func (g *Group) Receive(ctx *actor.Context, msg GroupMessage) {
 
 func (g *Group) track(ctx *actor.Context, m Track) {
 	if m.Group != g.id {
-		ctx.Reply(actor.Failure{Err: fmt.Errorf("device %q belongs to group %q, not to %q", m.Device, m.Group, g.id)})
+		actor.ReplyError(ctx, m, fmt.Errorf("device %q belongs to group %q, not to %q", m.Device, m.Group, g.id))
 		return
 	}
 	device, known := g.devices[m.Device]
@@ -73,7 +73,7 @@ func (g *Group) track(ctx *actor.Context, m Track) {
 		var err error
 		device, err = actor.SpawnTyped(ctx, m.Device, func() actor.Receiver[DeviceMessage] { return g.make(m.Device) })
 		if err != nil {
-			ctx.Reply(actor.Failure{Err: err})
+			actor.ReplyError(ctx, m, err)
 			return
 		}
 		ctx.WatchWith(device, deviceEnded{m.Device})
@@ -90,6 +90,6 @@ func (g *Group) query(ctx *actor.Context, m Temperatures) {
 		return newQuery(devices, asker, m.Within)
 	})
 	if err != nil {
-		ctx.Reply(actor.Failure{Err: err})
+		actor.ReplyError(ctx, m, err)
 	}
 }

@@ -91,7 +91,7 @@ func (m *Manager) track(ctx *actor.Context, msg Track) {
 		var err error
 		group, err = actor.SpawnTyped(ctx, msg.Group, func() actor.Receiver[GroupMessage] { return NewGroup(msg.Group, m.make) })
 		if err != nil {
-			ctx.Reply(actor.Failure{Err: err})
+			actor.ReplyError(ctx, msg, err)
 			return
 		}
 		ctx.WatchWith(group, groupEnded{msg.Group})

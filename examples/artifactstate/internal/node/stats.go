@@ -115,7 +115,7 @@ func (c *collector) Receive(ctx *actor.Context, msg toCollector) {
 		c.reports[m.Node] = dated{m, now}
 	case statsQuery:
 		if len(c.reports) == 0 {
-			ctx.Reply(actor.Failure{Err: errors.New("no entity node has reported yet")})
+			actor.ReplyError(ctx, m, errors.New("no entity node has reported yet"))
 			return
 		}
 		actor.Reply(ctx, m, c.reports.sum(now, entityNodes(c.cluster.State())))
