@@ -18,7 +18,7 @@ import (
 // if the connection closes. An acknowledgement request is always outstanding while any remain, so a
 // message is kept for up to about two round trips.
 type unacked struct {
-	messages []queued // unacknowledged tells, oldest first, without their frames
+	messages []queued // unacknowledged tells, oldest first; their frames keep only the target
 	// requests holds, for each outstanding acknowledgement request, the number of messages that it
 	// covers.
 	requests []int
@@ -63,7 +63,7 @@ func (o *sendQueue) track(conn *framing.Conn, q queued, bytes int) {
 		u = &unacked{}
 		o.unacked[conn] = u
 	}
-	q.frame, q.sent, u.bytes = core.Frame{}, bytes, u.bytes+bytes
+	q.frame, q.sent, u.bytes = core.Frame{Target: q.frame.Target}, bytes, u.bytes+bytes
 	u.messages = append(u.messages, q)
 	if len(u.requests) == 0 {
 		u.request(conn)
@@ -92,8 +92,12 @@ func (o *sendQueue) acknowledged(conn *framing.Conn, refused uint64, reason stri
 			u.request(conn)
 		}
 	}
+	isComplete := o.isHandoverComplete(conn)
 	o.mu.Unlock()
 	conn.Flush()
+	if isComplete {
+		o.endHandover(conn)
+	}
 	o.notifyIfFlushed()
 }
 

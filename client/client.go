@@ -52,8 +52,9 @@ const maxClose = 5 * time.Second
 // Close stops accepting messages, waits until a gateway has acknowledged all messages sent with
 // Tell, and then stops the client. The wait, which may include waiting for a connection, lasts
 // until ctx is done, or at most 5 s if ctx has no deadline. Any remaining messages then become dead
-// letters, and unanswered asks fail with [ErrClosed]. An acknowledgement means that a gateway that
-// reaches a majority of its cluster has passed the message on, not that the message has arrived.
+// letters, including those that wait in the gateway for a slow receiver, and unanswered asks fail with
+// [ErrClosed]. An acknowledgement means that a gateway that reaches a majority of its cluster has
+// passed the message on, not that the message has arrived.
 //
 // Close returns an error if any tell that the client accepted during its lifetime was later
 // dropped, refused by the gateway or left unacknowledged. The error gives the number of such
@@ -144,7 +145,7 @@ type remoteRef struct {
 // and a latch that opens when the sender should retry.
 func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
 	if _, asked := actor.AskDeadline(e.From); e.MayBlock && !asked {
-		if retry := r.out.capacityLatch(); retry != nil {
+		if retry := r.out.capacityLatch(r.target); retry != nil {
 			return retry, actor.ErrBackpressure
 		}
 	}
@@ -154,10 +155,13 @@ func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
 
 func (r *remoteRef) Traits() ref.Traits { return ref.Traits{Isolated: true} }
 
-// Explain returns the reason why the client is disconnected, if it is, for inclusion in an ask's
-// timeout error.
+// Explain returns the reason why the client can't send to the target, if it can't, for inclusion in an
+// ask's timeout error.
 func (r *remoteRef) Explain(any) ref.Explanation {
 	r.out.mu.Lock()
 	defer r.out.mu.Unlock()
+	if r.out.offline == nil && r.out.isHeld(r.target) {
+		return ref.Explanation{Cause: errHeld}
+	}
 	return ref.Explanation{Cause: r.out.offline}
 }

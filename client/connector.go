@@ -40,10 +40,8 @@ type (
 	giveUp         struct{}                     // Config.GiveUpAfter has passed
 )
 
-const (
-	pingsPerTimeout = 4
-	maxGoodbye      = 30 * time.Second // time allowed for pending replies from a stopping gateway
-)
+// maxGoodbye is the time that a stopping gateway has to finish the client's messages.
+const maxGoodbye = 30 * time.Second
 
 var (
 	errSilent  = errors.New("the gateway is silent")
@@ -64,8 +62,7 @@ type connector struct {
 	refs      *refs           // resolves the refs in messages from the cluster
 	addr      string          // address of the current gateway
 	connected bool            // the current gateway has accepted the handshake
-	received  uint64          // bytes received plus frames handled, as of the last heartbeat tick
-	silent    int             // consecutive heartbeat ticks without incoming data
+	silence   silence         // detects that the current gateway has stopped sending
 
 	watches      map[uint64]*watch
 	watchNumbers map[actor.PID]uint64 // protocol number of the watch on each watched ref
@@ -163,7 +160,7 @@ func (c *connector) dial(ctx *actor.Context) {
 	in.scope.System = c.refs
 	in.conn = framing.New(core.FrameMax, in)
 	c.conns = append(c.conns, in.conn)
-	c.conn, c.addr, c.connected, c.received, c.silent = in.conn, c.contacts.Next(), false, 0, 0
+	c.conn, c.addr, c.connected, c.silence = in.conn, c.contacts.Next(), false, silence{}
 	c.write(core.Frame{Kind: core.Hello, Number: core.Version, Within: c.cfg.Timeout / pingsPerTimeout, Actor: ctx.Self().Location().Append(nil), Text: release.Current()})
 	c.conn.Dial(c.cfg.Transport, c.addr)
 }
@@ -172,21 +169,16 @@ func (c *connector) write(f core.Frame) { c.conn.Send(f.Append(nil)) }
 
 // tick sends a heartbeat, or fails over if the gateway has sent nothing for Config.Timeout.
 func (c *connector) tick(ctx *actor.Context) {
-	if c.conn == nil {
-		return
+	for _, former := range c.out.silentHandovers() {
+		former.Close(errSilent) // which ends the handover
 	}
-	if now := c.conn.Progress(); now != c.received {
-		c.received, c.silent = now, 0
-	} else {
-		c.silent++
-		if c.silent >= pingsPerTimeout {
-			c.conn.Close(errSilent)
-			c.lost(ctx, errSilent)
-			return
-		}
-	}
-	if c.connected {
-		c.write(core.Frame{Kind: core.Ping, Number: c.received})
+	switch {
+	case c.conn == nil:
+	case c.silence.step(c.conn.Progress()):
+		c.conn.Close(errSilent)
+		c.lost(ctx, errSilent)
+	case c.connected:
+		c.write(core.Frame{Kind: core.Ping, Number: c.silence.progress})
 	}
 }
 
@@ -204,7 +196,7 @@ func (c *connector) ended(ctx *actor.Context, m ended) {
 // lost handles the failure of the current connection: it fails the pending asks, reports the
 // unacknowledged tells as dead letters, and fails over to another gateway.
 func (c *connector) lost(ctx *actor.Context, err error) {
-	c.out.disconnect()
+	c.out.disconnect(false)
 	c.out.fail(c.conn, fmt.Errorf("%w: %w", ErrDisconnected, err))
 	c.failOver(ctx, err)
 }
@@ -288,7 +280,7 @@ func (c *connector) arrived(ctx *actor.Context, m incoming) {
 	case core.Ended:
 		c.endWatch(ctx, m.frame.Number)
 	case core.Goodbye:
-		c.out.disconnect()
+		c.out.disconnect(true)
 		c.write(core.Frame{Kind: core.Goodbye}) // nothing more follows on this connection
 		ctx.After(maxGoodbye, goodbyeTimeout{m.conn})
 		c.failOver(ctx, errLeaving)

@@ -70,6 +70,10 @@ func (i *inbox) answer(f core.Frame) {
 		i.out.acknowledged(i.conn, 0, "")
 		return
 	}
+	if f.Number == core.BarrierNumber {
+		i.out.barrierAnswered(i.conn)
+		return
+	}
 	answer, _, err := i.scope.Registry.Read(i.scope, f.Body)
 	if err != nil {
 		answer = actor.Failure{Err: fmt.Errorf("decode the answer: %w", err)}

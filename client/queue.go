@@ -32,17 +32,23 @@ const overhead = 200 // estimated bytes per queued message, excluding its body
 
 func (q queued) size() int { return len(q.frame.Body) + overhead }
 
-// queue buffers outgoing messages while the client is disconnected, up to a total of max bytes.
+// queue buffers outgoing messages while the client is disconnected, or while a handover holds them
+// back.
 type queue struct {
 	max, size int
 	all       []queued
 }
 
+// push appends q, even if that exceeds the size limit.
+func (s *queue) push(q queued) {
+	s.all = append(s.all, q)
+	s.size += q.size()
+}
+
 // add appends q, then removes and returns the oldest messages until the queue is within its size
 // limit. If q alone exceeds the limit, q is dropped too.
 func (s *queue) add(q queued) (dropped []queued) {
-	s.all = append(s.all, q)
-	s.size += q.size()
+	s.push(q)
 	n := 0
 	for s.size > s.max {
 		s.size -= s.all[n].size()
@@ -52,11 +58,18 @@ func (s *queue) add(q queued) (dropped []queued) {
 	return dropped
 }
 
-// take removes and returns all queued messages.
-func (s *queue) take() []queued {
+// take removes and returns the messages for which wanted returns true, oldest first.
+func (s *queue) take(wanted func(queued) bool) (taken []queued) {
 	all := s.all
 	s.all, s.size = nil, 0
-	return all
+	for _, q := range all {
+		if wanted(q) {
+			taken = append(taken, q)
+		} else {
+			s.push(q)
+		}
+	}
+	return taken
 }
 
 // hasTells reports whether the queue contains any tells, as opposed to asks.

@@ -26,18 +26,21 @@ type sendQueue struct {
 	sys *actor.System
 	max int // buffer limit in bytes, from Config.BufferMax
 
-	mu       sync.Mutex
-	conn     *framing.Conn // connection for new messages; nil while disconnected
-	closed   bool          // the client has stopped
-	closing  bool          // Client.Close was called, so new messages are refused
-	offline  error         // why the client is disconnected; nil while it is connected
-	queue    queue
-	unacked  map[*framing.Conn]*unacked
-	senders  forward.Waiters // senders blocked by a full send window or a missing connection
-	lost     losses
-	flushing *actor.Latch // opens when no tells are pending; nil if no caller is waiting
-	asks     map[uint64]pendingAsk
-	lastAsk  uint64
+	mu      sync.Mutex
+	conn    *framing.Conn // connection for new messages; nil while disconnected
+	closed  bool          // the client has stopped
+	closing bool          // Client.Close was called, so new messages are refused
+	offline error         // why the client is disconnected; nil while it is connected
+	queue   queue
+	unacked map[*framing.Conn]*unacked
+	senders forward.Waiters // senders blocked by a full send window or a missing connection
+	// handovers has an entry for each former gateway that may still have messages to pass on.
+	handovers   []*handover
+	heldSenders forward.Waiters // senders blocked by a handover
+	lost        losses
+	flushing    *actor.Latch // opens when no tells are pending; nil if no caller is waiting
+	asks        map[uint64]pendingAsk
+	lastAsk     uint64
 	// subscriptions maps each active subscription to a serial number, starting at 1, that records
 	// the order of creation.
 	subscriptions    map[subscription]uint64
@@ -56,6 +59,7 @@ func (s subscription) frame(kind core.Kind) []byte {
 
 // pendingAsk is a request that was sent and has no answer yet.
 type pendingAsk struct {
+	to       core.Target
 	from     actor.PID
 	deadline time.Time
 	conn     *framing.Conn
@@ -108,14 +112,16 @@ const (
 	frameOverhead = 32
 )
 
-// capacityLatch decides whether a sender that may block must wait. If so, it returns a latch that
-// opens when the sender should check again. It returns nil if there is free capacity, the wait has
-// timed out, or the client is closing.
-func (o *sendQueue) capacityLatch() *actor.Latch {
+// capacityLatch decides whether a sender that may block must wait before it sends to a target. If
+// so, it returns a latch that opens when the sender should check again. It returns nil if there is free
+// capacity, the wait has timed out, or the client is closing.
+func (o *sendQueue) capacityLatch(to core.Target) *actor.Latch {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch u := o.unacked[o.conn]; {
 	case o.closed || o.closing:
+	case o.queue.size > o.max/2 && o.isHeld(to):
+		return o.heldSenders.Wait(&o.mu, forward.AfterIdle(o.sys.Clock(), maxGoodbye, nil))
 	case o.conn == nil && o.queue.size > o.max/2:
 		return o.senders.Wait(&o.mu, forward.AfterIdle(o.sys.Clock(), maxOfflineWait, nil))
 	case u != nil && u.bytes > min(o.max/2, core.WindowMax):
@@ -127,7 +133,7 @@ func (o *sendQueue) capacityLatch() *actor.Latch {
 func (o *sendQueue) submit(q queued, checked bool) error {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
-	l := o.conn
+	l, isHeld := o.conn, o.isHeld(q.frame.Target)
 	switch {
 	case o.closed || o.closing:
 		o.mu.Unlock()
@@ -142,7 +148,11 @@ func (o *sendQueue) submit(q queued, checked bool) error {
 			return ErrBufferFull
 		}
 		return nil
-	case l.Waiting() > o.max:
+	case isHeld && o.queue.size <= o.max:
+		o.queue.push(q)
+		o.mu.Unlock()
+		return nil
+	case isHeld || l.Waiting() > o.max:
 		cause := fmt.Errorf("%w: %w", ErrBufferFull, actor.ErrBackpressure)
 		if q.needsAck() && !checked {
 			o.lost.add(1, cause)
@@ -162,7 +172,7 @@ func (o *sendQueue) put(l *framing.Conn, q queued, now time.Time) {
 	if q.frame.Kind == core.Ask {
 		o.lastAsk++
 		q.frame.Number, q.frame.Within = o.lastAsk, q.deadline.Sub(now)
-		o.asks[o.lastAsk] = pendingAsk{from: q.from, deadline: q.deadline, conn: l}
+		o.asks[o.lastAsk] = pendingAsk{to: q.frame.Target, from: q.from, deadline: q.deadline, conn: l}
 	}
 	if q.forwarded { // before the metadata, which applies to the very next frame
 		l.Put(core.Frame{Kind: core.Forwarded, Number: q.frame.Number}.Append(nil))
@@ -251,30 +261,36 @@ func (o *sendQueue) start() {
 }
 
 // open makes l the connection for new messages. It first renews the subscriptions on l and sends
-// the buffered messages, except for asks that have expired or were cancelled.
+// the buffered messages.
 func (o *sendQueue) open(l *framing.Conn) {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
 	for _, s := range o.inOrder(slices.Collect(maps.Keys(o.subscriptions))) { //det:ok they are sorted
 		l.Put(s.frame(core.Subscribe))
 	}
-	for _, q := range o.queue.take() {
-		if (q.deadline.IsZero() || now.Before(q.deadline)) && (q.cancelled == nil || !q.cancelled.Load()) {
-			o.put(l, q, now)
-		}
-	}
+	o.putQueued(l, now)
 	o.conn, o.offline = l, nil
 	defer forward.OpenLatches(o.senders.Release())
 	o.mu.Unlock()
 	l.Flush()
 }
 
-// disconnect detaches the current connection, so that new messages are buffered. Asks that were
-// already sent can still receive replies.
-func (o *sendQueue) disconnect() {
+// putQueued appends the buffered messages to l, except for those that a handover holds back. It skips
+// asks that have expired or were cancelled. The caller must hold o.mu, and flush l.
+func (o *sendQueue) putQueued(l *framing.Conn, now time.Time) {
+	for _, q := range o.queue.take(func(q queued) bool { return !o.isHeld(q.frame.Target) }) {
+		if (q.deadline.IsZero() || now.Before(q.deadline)) && (q.cancelled == nil || !q.cancelled.Load()) {
+			o.put(l, q, now)
+		}
+	}
+}
+
+// disconnect detaches the current connection, so that new messages are buffered. If isGraceful is
+// set, the gateway has said Goodbye, and will still finish the messages that were sent to it.
+func (o *sendQueue) disconnect(isGraceful bool) {
 	o.mu.Lock()
-	if u := o.unacked[o.conn]; u != nil {
-		u.request(o.conn) // last chance: the client sends nothing after its Goodbye
+	if isGraceful && o.conn != nil {
+		o.beginHandover(o.conn)
 	}
 	o.conn = nil
 	defer forward.OpenLatches(o.senders.Release())
@@ -285,7 +301,7 @@ func (o *sendQueue) disconnect() {
 func (o *sendQueue) beginClose() {
 	o.mu.Lock()
 	o.closing = true
-	defer forward.OpenLatches(o.senders.Release())
+	defer forward.OpenLatches(o.senders.Release(), o.heldSenders.Release())
 	o.mu.Unlock()
 	o.failWaitingAsks(ErrClosed)
 }
@@ -303,7 +319,7 @@ func (o *sendQueue) close() {
 	o.mu.Lock()
 	o.conn, o.closed = nil, true
 	defer forward.OpenLatches(o.senders.Release())
-	waiting := o.queue.take()
+	waiting := o.queue.take(func(queued) bool { return true })
 	o.mu.Unlock()
 	o.dropQueued(waiting, actor.DropStopped, ErrClosed)
 	o.fail(nil, ErrClosed)
@@ -312,14 +328,7 @@ func (o *sendQueue) close() {
 // failWaitingAsks fails the asks that wait for a connection. Other messages keep waiting.
 func (o *sendQueue) failWaitingAsks(cause error) {
 	o.mu.Lock()
-	var asks []queued
-	for _, q := range o.queue.take() {
-		if q.frame.Kind == core.Ask {
-			asks = append(asks, q)
-		} else {
-			o.queue.add(q) // drops nothing, because these messages fitted before
-		}
-	}
+	asks := o.queue.take(func(q queued) bool { return q.frame.Kind == core.Ask })
 	o.mu.Unlock()
 	for _, q := range asks {
 		_ = o.drop(q, actor.DropRefused, cause)
@@ -367,6 +376,7 @@ func (o *sendQueue) fail(on *framing.Conn, err error) {
 		_ = who.TryTell(actor.Failure{Err: err}) // the asker may have given up
 	}
 	o.abandon(on, err)
+	o.endHandover(on)
 }
 
 // subscribe adds the given topic subscriptions if yes is true, and removes them otherwise. If the

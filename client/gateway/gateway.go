@@ -168,7 +168,8 @@ func (g *Gateway) refusesClients() bool {
 // Close stops the gateway and redirects its clients to other gateways. It waits until the replies
 // to their pending asks and the messages queued for their actors have been sent, or until ctx is
 // done. Queued publications are sent before the redirection, and may use up to half of the time
-// until ctx's deadline. Close returns an error if it runs out of time. Further calls do nothing.
+// until ctx's deadline. Close returns an error if it runs out of time; tells that still wait
+// for a slow receiver then become dead letters. Further calls do nothing.
 func (g *Gateway) Close(ctx context.Context) error {
 	g.mu.Lock()
 	if !g.open {

@@ -12,7 +12,7 @@ import (
 // could arrive after newer ones from its next gateway. Further calls do nothing.
 func (s *session) goodbye() {
 	s.mu.Lock()
-	handshaking, again := s.pingEvery == 0, s.leaving
+	handshaking, again := s.heartbeat.every == 0, s.leaving
 	s.leaving = true
 	s.mu.Unlock()
 	if again {

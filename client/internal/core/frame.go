@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -98,6 +99,14 @@ func AckRequest() Frame { return Frame{Kind: Ask} }
 
 // IsAckRequest reports whether f is an [AckRequest].
 func (f Frame) IsAckRequest() bool { return f.Kind == Ask && f.Number == 0 && f.Target == Target{} }
+
+// BarrierNumber is the number of a [Barrier], and of the Answer to it.
+const BarrierNumber = math.MaxUint64
+
+// Barrier returns a frame that a gateway answers as soon as it has passed on all preceding messages.
+// Unlike an acknowledgement, that answer doesn't wait for the gateway's cluster. The frame is an Ask
+// without a target, which the gateways of all releases refuse in its turn.
+func Barrier() Frame { return Frame{Kind: Ask, Number: BarrierNumber} }
 
 // Announcement returns the frame of kind Gateways that lists the given addresses.
 func Announcement(reachable, unreachable []string) Frame {

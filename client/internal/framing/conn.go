@@ -126,7 +126,8 @@ func (c *Conn) Attach(stream transport.Conn) {
 	stream.Flush()
 }
 
-func (c *Conn) closed() bool {
+// IsClosed reports whether the connection has closed. Handler.Closed may not have been called yet.
+func (c *Conn) IsClosed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.cause != nil
@@ -243,7 +244,7 @@ func (c *Conn) CloseAfterFlush() {
 // Data implements [transport.Handler].
 func (c *Conn) Data(b []byte) {
 	c.received.Add(uint64(len(b)))
-	if c.closed() {
+	if c.IsClosed() {
 		return
 	}
 	c.in = append(c.in, b...)
