@@ -41,9 +41,10 @@ type web struct {
 // node stops, it first reports that it isn't ready, then drains its connections as [HTTPSettings]
 // describes, and only then hands off its shards.
 //
-// WebSockets are drained too. After [HTTPSettings].Drain, their request contexts are cancelled, and
-// a second later their reads fail. The node then waits up to Grace for the handlers to send their
-// last frames and close their connections.
+// WebSockets and other hijacked connections stop like those of [Node.ServeConns]. After
+// [HTTPSettings].Drain, their reads fail once the client is quiet, and at the latest after a quarter of
+// Grace. Their request contexts are cancelled after three quarters, so that work in progress can
+// finish. A handler that only writes should watch [Node.Context], or it delays the stop until then.
 //
 // A program that runs its own server calls [Node.Adopt] instead.
 //

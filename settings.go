@@ -100,7 +100,8 @@ type HTTPSettings struct {
 	Drain time.Duration
 	// Grace is how long a stopping node waits for requests in progress, after Drain has passed.
 	// Default 10 s. If requests are still running then, their connections are closed, and [Run]
-	// returns an error. A higher value delays the hand-off of shards.
+	// returns an error. A higher value delays the hand-off of shards. The reads of WebSockets and of
+	// [Node.ServeConns] end within its first quarter, and their contexts after three quarters.
 	Grace time.Duration
 	// ConnectionsMax is the maximum number of open HTTP connections. At the limit, a new connection
 	// replaces the one that has been idle for longest. Default: one for each 64 KiB of the memory

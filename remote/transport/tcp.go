@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
 	"syscall"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/sockets"
 )
 
 // TCP is the transport for production. The zero value is ready to use. It runs two goroutines
@@ -72,49 +73,28 @@ func (t *TCP) Listen(addr string, accept func(Conn)) (Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	tl := &tcpListener{l: l, done: make(chan struct{})}
-	go tl.run(t, accept)
-	return tl, nil
+	listening, stop := context.WithCancel(context.Background())
+	go func() {
+		// A Listener has no way to report a failure, so the loop keeps trying after every error.
+		for c, err := range sockets.Accept(listening, l) {
+			if err == nil {
+				accept(t.accepted(c))
+			}
+		}
+	}()
+	return &tcpListener{l: l, stop: stop}, nil
 }
 
 type tcpListener struct {
 	l    net.Listener
-	once sync.Once
-	done chan struct{}
-}
-
-// run accepts connections until the listener is closed. After an error, such as running out of file
-// descriptors, it retries with a backoff. It can't use actor.Backoff, because this package doesn't
-// import package actor.
-func (l *tcpListener) run(t *TCP, accept func(Conn)) {
-	const minWait, maxWait = 5 * time.Millisecond, time.Second
-	wait := minWait
-	for {
-		c, err := l.l.Accept()
-		if err == nil {
-			wait = minWait
-			accept(t.accepted(c))
-			continue
-		}
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		select {
-		case <-time.After(wait):
-			wait = min(2*wait, maxWait)
-		case <-l.done:
-			return
-		}
-	}
+	stop context.CancelFunc // ends the accept loop
 }
 
 func (l *tcpListener) Addr() string { return l.l.Addr().String() }
 
 func (l *tcpListener) Close() {
-	l.once.Do(func() {
-		close(l.done)
-		_ = l.l.Close() // nothing to do about an error
-	})
+	l.stop()
+	_ = l.l.Close() // nothing to do about an error
 }
 
 // Dial connects to addr in the background, performs the TLS handshake if TLS is set, and passes the

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/sockets"
 )
 
 // Adopt adds draining to an http.Server whose listeners the program opens itself. The server must
@@ -39,7 +41,7 @@ type foreignListeners struct {
 func (f *foreignListeners) add(l net.Listener) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if IsLocal(f.widest) {
+	if sockets.IsLocal(f.widest) {
 		f.widest = l.Addr()
 	}
 }
@@ -50,19 +52,12 @@ func (f *foreignListeners) addr() net.Addr {
 	return f.widest
 }
 
-// drain waits for the duration drain, or until the program shuts the server down. If the deadline
-// of ctx is too close for both drain and grace, it shortens the wait to leave time for the requests
-// in progress. That happens if the program created its own actor system, and didn't extend the
-// shutdown phase.
-func (f *foreignListeners) drain(ctx context.Context, drain, grace time.Duration) {
-	if deadline, limited := ctx.Deadline(); limited {
-		left := time.Until(deadline)
-		drain = min(drain, max(left-grace, left/2))
-	}
+// drain waits for the duration drain, or until the program shuts the server down.
+func (f *foreignListeners) drain(ctx context.Context, drain time.Duration) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.shutDown, cancel)()
-	Pause(ctx, drain)
+	sockets.Pause(ctx, drain)
 }
 
 // finish shuts the server down, and waits for its requests. If the program has already called

@@ -42,7 +42,7 @@ func TestAnAdoptedServerIsLocalUnlessAListenerIsNot(t *testing.T) {
 }
 
 func TestTheDrainOfAnAdoptedServerLeavesTimeForRequests(t *testing.T) {
-	for left, want := range map[time.Duration]time.Duration{time.Minute: 20 * time.Second, 25 * time.Second: 15 * time.Second, 4 * time.Second: 2 * time.Second} {
+	for left, want := range map[time.Duration]time.Duration{time.Minute: 20 * time.Second, 25 * time.Second: 14900 * time.Millisecond, 4 * time.Second: 1950 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), left)
 			defer cancel()

@@ -3,13 +3,14 @@ package httpserver
 import (
 	"container/list"
 	"context"
-	"crypto/tls"
 	"net"
 	"net/http"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/sockets"
 )
 
 const (
@@ -172,7 +173,7 @@ func (g *Gate) evictOldest() time.Duration {
 	}
 	g.idle.Remove(oldest)
 	g.evicted++
-	conn := WithoutTLS(c.conn)
+	conn := sockets.WithoutTLS(c.conn)
 	// Only the reading half is closed at first, so that a request that has just arrived gets an answer.
 	// On Windows, that wouldn't wake the reader.
 	grace := evictionGrace
@@ -181,14 +182,6 @@ func (g *Gate) evictOldest() time.Duration {
 	}
 	c.idle, c.closing = nil, time.AfterFunc(grace, func() { _ = conn.Close() })
 	return evictAfter
-}
-
-// WithoutTLS returns the connection that carries conn if that uses TLS, and otherwise conn.
-func WithoutTLS(conn net.Conn) net.Conn {
-	if secure, ok := conn.(*tls.Conn); ok {
-		return secure.NetConn()
-	}
-	return conn
 }
 
 // pressure returns the two reasons for refusing a request on this connection. evicted reports that

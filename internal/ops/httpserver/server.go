@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/sockets"
 )
 
 // Server is an HTTP server that can be drained. Create one with [Start] or [Adopt].
@@ -15,7 +17,7 @@ type Server struct {
 	http       *http.Server
 	connSource connSource
 	conns      conns
-	hijacked   hijacked
+	hijacked   *hijacked
 	draining   atomic.Bool
 }
 
@@ -25,8 +27,8 @@ type connSource interface {
 	// addr returns the address on which the server listens, or nil if it doesn't yet.
 	addr() net.Addr
 	// drain blocks while the server continues to accept connections, for the duration drain or
-	// until ctx is done. grace is the time that requests in progress will need afterwards.
-	drain(ctx context.Context, drain, grace time.Duration)
+	// until ctx is done.
+	drain(ctx context.Context, drain time.Duration)
 	// finish shuts server down once the requests on the open connections have been answered. It
 	// returns an error if ctx is done first.
 	finish(ctx context.Context, server *http.Server, open *conns) error
@@ -43,8 +45,8 @@ type ownListener struct {
 
 func (o ownListener) addr() net.Addr { return o.listener.Addr() }
 
-func (o ownListener) drain(ctx context.Context, drain, _ time.Duration) {
-	Pause(ctx, drain)
+func (o ownListener) drain(ctx context.Context, drain time.Duration) {
+	sockets.Pause(ctx, drain)
 	o.listener.end()
 	// Accept may be blocked at the connection limit, and must get through the remaining
 	// connections.
@@ -60,16 +62,6 @@ func (o ownListener) finish(ctx context.Context, server *http.Server, open *conn
 func (o ownListener) close() {
 	<-o.accepted
 	_ = o.listener.Close() // ServeTLS leaves the listener open if the TLS config is invalid
-}
-
-// Pause blocks for the duration d, or until ctx is done.
-func Pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // Start binds server.Addr and serves on it in the background, within the connection limit of port.
@@ -94,14 +86,13 @@ func Start(server *http.Server, port *Port, failed func(error)) (*Server, error)
 // newServer returns a Server that wraps the handler and the hooks of server, in order to track its
 // requests and connections.
 func newServer(server *http.Server, from connSource) *Server {
-	s := &Server{http: server, connSource: from, conns: conns{open: map[net.Conn]bool{}}}
-	s.hijacked.ending, s.hijacked.end = context.WithCancelCause(context.Background())
+	s := &Server{http: server, connSource: from, conns: conns{open: map[net.Conn]bool{}}, hijacked: newHijacked()}
 	handler, extend, observer := server.Handler, server.ConnContext, server.ConnState
 	server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 		if extend != nil {
 			ctx = extend(ctx, conn)
 		}
-		return context.WithValue(ctx, sendQueueKey{}, &sendQueue{conn: conn})
+		return context.WithValue(withOrigin(ctx, conn), sendQueueKey{}, &sendQueue{conn: conn})
 	}
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ProtoMajor > 1 {
@@ -110,7 +101,7 @@ func newServer(server *http.Server, from connSource) *Server {
 				defer q.add(-1, 0)
 			}
 		}
-		if isUpgrade(r) { // the response must have "Connection: Upgrade", not "close"
+		if isUpgrade(r) || isTunnel(r) { // the response must have "Connection: Upgrade", not "close"
 			s.hijacked.serve(w, r, handler)
 			return
 		}
@@ -142,42 +133,44 @@ func (s *Server) serve(l net.Listener) error {
 func (s *Server) Addr() net.Addr { return s.connSource.addr() }
 
 // IsLocal reports whether no other machine can reach the server.
-func (s *Server) IsLocal() bool { return IsLocal(s.Addr()) }
+func (s *Server) IsLocal() bool { return sockets.IsLocal(s.Addr()) }
 
-// IsLocal reports whether no other machine can reach a listener with the address addr.
-func IsLocal(addr net.Addr) bool {
-	tcp, ok := addr.(*net.TCPAddr)
-	return !ok || tcp.IP.IsLoopback()
-}
-
-// Shutdown stops the server gracefully, in these steps. Call it only once.
+// Shutdown stops the server gracefully, in these steps. It shortens drain and grace if the
+// deadline of ctx is too close for both. Call it only once.
 //
 //  1. From the start, every response has the header "Connection: close".
 //  2. The server continues to serve for the duration drain, so that load balancers and clients can
 //     switch to other servers.
 //  3. It accepts the connections that are already established, but no new ones. An adopted server
 //     just closes its listeners.
-//  4. It cancels the contexts of upgrade requests, such as WebSockets. A second later, reads on
-//     hijacked connections fail.
+//  4. It ends the reads of hijacked connections, such as WebSockets, and later cancels the contexts
+//     of their handlers; see [sockets.Drain].
 //  5. It waits until the requests in progress are answered and the hijacked connections are closed,
 //     but at most for the duration grace or until ctx is done. It then closes the remaining
 //     connections, and returns an error if that interrupted a request.
 func (s *Server) Shutdown(ctx context.Context, drain, grace time.Duration) error {
 	s.draining.Store(true)
-	s.connSource.drain(ctx, drain, grace)
+	drain, grace = sockets.Fit(ctx, drain, grace)
+	s.connSource.drain(ctx, drain)
 	ctx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	fresh := time.AfterFunc(min(freshGrace, grace/2), s.conns.closeFresh)
 	defer fresh.Stop()
-	s.hijacked.end(http.ErrServerClosed)
-	readsEnd := time.Now().Add(min(readGrace, grace/2))
-	err := s.connSource.finish(ctx, s.http, &s.conns)
-	if cut := s.hijacked.drain(ctx, readsEnd); cut > 0 && s.http.ErrorLog != nil {
+	// Both kinds of connections drain together, so that a slow request doesn't use up the time of the
+	// hijacked ones.
+	var err error
+	finished := make(chan struct{})
+	go func() {
+		defer close(finished)
+		err = s.connSource.finish(ctx, s.http, &s.conns)
+	}()
+	if cut := s.hijacked.drain(ctx, grace, finished); cut > 0 && s.http.ErrorLog != nil {
 		s.http.ErrorLog.Printf("%d hijacked connections on %s were cut off after %v: close a connection when its request's context ends or a read fails",
-			cut, s.Addr(), grace)
+			cut, s.Addr(), grace.Round(time.Millisecond))
 	}
+	<-finished
 	if err != nil {
-		return errors.Join(fmt.Errorf("requests on %s were cut off after %v: %w", s.Addr(), grace, err), s.http.Close())
+		return errors.Join(fmt.Errorf("requests on %s were cut off after %v: %w", s.Addr(), grace.Round(time.Millisecond), err), s.http.Close())
 	}
 	return nil
 }
@@ -186,6 +179,5 @@ func (s *Server) Shutdown(ctx context.Context, drain, grace time.Duration) error
 func (s *Server) Close() {
 	_ = s.http.Close()
 	s.connSource.close()
-	s.hijacked.end(http.ErrServerClosed)
 	s.hijacked.close()
 }

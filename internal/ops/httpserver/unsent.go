@@ -49,7 +49,7 @@ func (q *sendQueue) add(requests, limiting int) {
 	q.limiting += limiting
 	switch isWanted := q.limiting > 0 && q.limiting >= q.requests; {
 	case isWanted && q.restore == nil:
-		q.restore = limitUnsent(WithoutTLS(q.conn))
+		q.restore = limitUnsent(q.conn)
 	case !isWanted && q.restore != nil:
 		q.restore()
 		q.restore = nil

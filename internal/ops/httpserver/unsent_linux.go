@@ -2,9 +2,10 @@ package httpserver
 
 import (
 	"net"
-	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/troupe-go/troupe/internal/ops/sockets"
 )
 
 // unsentMax is how many bytes may wait in the kernel under [LimitUnsent]. Data that is on its way to
@@ -20,15 +21,9 @@ func limitUnsent(conn net.Conn) (restore func()) {
 
 // swapUnsentMax sets the limit of conn, and returns the previous one. 0 stands for the system's default.
 func swapUnsentMax(conn net.Conn, limit int) (previous int) {
-	socket, ok := conn.(syscall.Conn)
-	if !ok {
-		return 0
-	}
-	if raw, err := socket.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) {
-			previous, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT)
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, limit)
-		})
-	}
+	sockets.Control(conn, func(fd int) {
+		previous, _ = unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT)
+		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, limit)
+	})
 	return previous
 }

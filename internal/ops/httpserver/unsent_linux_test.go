@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/troupe-go/troupe/internal/ops/sockets"
 )
 
 // ownUnsentMax is the limit that the program in these tests sets on each connection.
@@ -47,8 +49,8 @@ func startLimited(t *testing.T, http2 bool) *limitedServer {
 		}
 	}))
 	s.Config.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
-		swapUnsentMax(WithoutTLS(conn), ownUnsentMax)
-		s.conn <- WithoutTLS(conn)
+		swapUnsentMax(conn, ownUnsentMax)
+		s.conn <- sockets.WithoutTLS(conn)
 		return ctx
 	}
 	Adopt(s.Config)

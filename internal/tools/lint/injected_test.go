@@ -88,8 +88,6 @@ var injected = []implementation{
 	{"remote/transport/conn.go", clock, "deadlines of sockets are in the machine's time"},
 	{"remote/transport/conn.go", choice, "a socket has bytes to write, or is closed"},
 	{"remote/transport/tcp.go", goroutine, "accepting and connecting block"},
-	{"remote/transport/tcp.go", clock, "a listener that fails waits before it goes on"},
-	{"remote/transport/tcp.go", choice, "a listener waits, or is closed"},
 	{"remote/transport/tlsconn.go", clock, "deadlines of sockets are in the machine's time"},
 	{"stream/operator_from.go", choice, "FromChan waits for a channel of the program or for its context; it isn't for simulations"},
 	{"testkit/memnet/conn.go", goroutine, "a connection in memory has a goroutine for each direction, as TCP has"},
