@@ -211,6 +211,7 @@ func (c *cell) handUnhandledToHost(last Actor) []envelope {
 	}
 	if c.x != nil {
 		end.Failure, end.Done = c.x.cause, c.x.done
+		end.CancelledWork = c.x.rare != nil && c.x.rare.cancelsWork
 		for _, env := range c.x.stash {
 			if _, own := env.msg.(*stashedOwn); !own {
 				stashed++

@@ -134,7 +134,7 @@ func (c *cell) unlistCall(k *continuation) {
 	if o.ending == nil {
 		return
 	}
-	c.background = false // or the calls that this callback starts might be begun
+	c.continues = requestWork // or the calls that this callback starts might be begun
 	if o.due == 0 {
 		c.signal(signal{kind: signalStop}) // leads to endCalls after the callback
 	}
@@ -146,7 +146,10 @@ func (c *cell) unlistCall(k *continuation) {
 func (c *cell) endCalls() (waits bool) {
 	o := c.openCalls()
 	switch {
-	case !o.dropsCallbacks() || c.x.cause != nil || !c.passesState():
+	case !o.dropsCallbacks():
+		return false
+	case c.x.cause != nil || !c.passesState():
+		c.x.rare.cancelsWork = true // a move may still begin before the actor has stopped
 		return false
 	case !c.active(): // no callback can run, for example just after a pause of the process
 	case o.ending == nil:

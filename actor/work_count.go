@@ -23,7 +23,7 @@ const (
 	// node.
 	readWork
 
-	// backgroundWork was started by PreStart, or by the callback of other work that isn't accepted.
+	// backgroundWork was started by PreStart, or by the callback of other background work.
 	backgroundWork
 	// ignoredWork would be accepted, but a stop doesn't wait for it: either the stop has the rule
 	// lifecycle.IgnoreTimerWork, or the counter of its kind is full.
@@ -63,9 +63,9 @@ func (w *acceptedWork) total() int { return int(w[requestWork]) + int(w[timerWor
 // must wait for it.
 func (c *cell) acceptWork(k *continuation) {
 	switch {
-	case c.hasOrigin() && c.timerRule() == lifecycle.IgnoreTimerWork:
+	case (c.hasOrigin() || c.continues == ignoredWork) && c.timerRule() == lifecycle.IgnoreTimerWork:
 		k.kind = ignoredWork
-	case c.background || c.phase != running:
+	case c.continues == backgroundWork || c.phase != running:
 		k.kind = backgroundWork
 	default:
 		c.countWork(k)
