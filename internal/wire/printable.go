@@ -18,3 +18,19 @@ func Printable(s string) string {
 	q := strconv.Quote(s)
 	return strings.ReplaceAll(q[1:len(q)-1], `\"`, `"`) + more
 }
+
+// Limits of [Excerpt], in bytes. No valid id of an entity or a journal is longer than excerptWhole.
+const (
+	excerptWhole = 256
+	excerptStart = 64
+)
+
+// Excerpt quotes s for an error or a log, like the verb %q. Of a long s, it returns only the start
+// and the length. Use it for an id, a name or a key whose length hasn't been checked: an error must
+// stay short, because a log that cuts long lines would lose the cause that follows.
+func Excerpt(s string) string {
+	if len(s) <= excerptWhole {
+		return strconv.Quote(s)
+	}
+	return strconv.Quote(s[:excerptStart]) + "… (" + strconv.Itoa(len(s)) + " bytes)"
+}
