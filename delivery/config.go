@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -96,7 +97,7 @@ func (d Durable) Validate() error {
 	case d.Store == nil && d.ID == "":
 		return nil
 	case d.Store == nil:
-		return fmt.Errorf("Durable %q has no Store", d.ID)
+		return fmt.Errorf("Durable %s has no Store", wire.Excerpt(d.ID))
 	}
 	return persistence.CheckID(d.ID)
 }

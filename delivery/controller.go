@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/messaging/outgoing"
 )
 
 // Register registers the messages of this package. [NewProducer], [NewEntityProducer],
@@ -55,7 +56,11 @@ type controller struct {
 	// encoderExited is set if the actor's current failure was caused by a message's encoder calling
 	// runtime.Goexit. The actor then resumes instead of stopping.
 	encoderExited atomic.Bool
-	entities      entities // resolves entity ids; nil unless this is an EntityProducer
+	entities      *entities // nil unless this is an EntityProducer
+	encoder       *outgoing.Encoder
+	// hasRemoteConsumer is set while a new message may be assigned to a consumer on another node. It
+	// is never set in an EntityProducer. It changes under mu, but senders read it without the lock.
+	hasRemoteConsumer atomic.Bool
 	// sendable checks, in tests, that a message for a local entity could also be sent to another
 	// node. It is nil outside tests, and for producers without entities.
 	sendable mistake.SendCheck
@@ -77,17 +82,23 @@ type controller struct {
 	closed       error // error with which new messages are refused; nil while open
 	closing      bool  // Close was called
 	closeDone    bool  // a call of Close has returned
-	skipped      int   // number of messages dropped because encoding failed
-	skipCause    error // encoding error of the last dropped message
 	ended        bool  // whether the producer's actor has stopped
+	dropped      dropped
 }
 
-// entities returns the ref of the entity with the given id, or an error if the id is invalid.
-type entities func(id string) (actor.PID, error)
+// entities gives a controller access to the entities to which it sends.
+type entities struct {
+	// ref returns the ref of the entity with the given id, or an error if the id is invalid.
+	ref func(id string) (actor.PID, error)
+	// hasOtherHost reports whether another member may host entities.
+	hasOtherHost func() bool
+	// isHostedHere reports whether the entity's shard is known to be on this node.
+	isHostedHere func(id string) bool
+}
 
 // newController creates a controller for messages of type M, and spawns its actor under parent. It
 // fills in the fields ID, Source and Type of settings.
-func newController[M any](parent actor.Spawner, name string, settings core.Settings, d Durable, entities entities) (*controller, error) {
+func newController[M any](parent actor.Spawner, name string, settings core.Settings, d Durable, entities *entities) (*controller, error) {
 	sys, err := systemOf(parent)
 	if err != nil {
 		return nil, err
@@ -104,6 +115,9 @@ func newController[M any](parent actor.Spawner, name string, settings core.Setti
 	c.resends, c.refs = resends{}, access.System(sys).Refs
 	c.bytes.account = access.System(sys).Account
 	if c.producers, err = producersOf(sys); err != nil {
+		return nil, err
+	}
+	if c.encoder, err = outgoing.Of(sys); err != nil {
 		return nil, err
 	}
 	if entities != nil {
@@ -160,6 +174,8 @@ type waiter struct {
 	outcome outcomeFunc
 	done    actor.Latch
 	err     error
+	// mustEncode is set if done was opened without a result; see controller.askToEncode.
+	mustEncode atomic.Bool
 }
 
 func (w *waiter) end(err error) {
@@ -167,37 +183,29 @@ func (w *waiter) end(err error) {
 	w.done.Open()
 }
 
-// check returns an error if msg is nil or entity isn't a valid entity id.
-func (c *controller) check(entity string, msg any) (err error) {
+// prepare fills in item with msg for entity, and with the trace and the metadata of ctx. It fails
+// if msg is nil, if entity isn't a valid entity id, or if msg must be encoded and that fails.
+func (c *controller) prepare(ctx context.Context, item *core.Item, entity string, msg any) error {
 	if msg == nil {
 		return errNil
 	}
 	if c.entities != nil {
-		_, err = c.entities(entity)
+		if _, err := c.entities.ref(entity); err != nil {
+			return err
+		}
 	}
-	return err
-}
-
-// item wraps msg in a protocol item for entity, with the trace and the metadata of ctx.
-func (c *controller) item(ctx context.Context, entity string, msg any) core.Item {
-	item := core.Item{Entity: entity, Msg: msg}
+	item.Entity, item.Msg = entity, msg
 	if carried := c.refs.Carried(ctx); !carried.IsZero() {
 		item.Carried = new(carried)
 	}
-	return item
+	return c.encodeIfNeeded(item)
 }
 
-// sender returns a waiter for sending item. n is the optional confirmation callback. For a durable
-// producer, sender also encodes the message, which may fail.
-func (c *controller) sender(item core.Item, n outcomeFunc) (w *waiter, err error) {
-	msg := item.Msg
+// sender returns a waiter for sending item, which was prepared from msg. n is the optional
+// confirmation callback.
+func (c *controller) sender(item core.Item, msg any, n outcomeFunc) *waiter {
 	item.Ack = n != nil
-	w = &waiter{item: item, msg: msg, outcome: n}
-	if c.queue != nil {
-		w.item.Msg, err = encode(c.sys, msg) // consumers receive exactly the bytes that are stored
-	}
-	w.size = c.bytes.sizeOf(w.item.Msg)
-	return w, err
+	return &waiter{item: item, msg: msg, size: c.bytes.sizeOf(item.Msg), outcome: n}
 }
 
 var errNil = errors.New("the message is nil")
@@ -246,17 +254,14 @@ func (c *controller) sendDirect(item core.Item) bool {
 }
 
 func (c *controller) send(ctx context.Context, entity string, msg any, n outcomeFunc) error {
-	if err := c.check(entity, msg); err != nil {
+	var item core.Item
+	if err := c.prepare(ctx, &item, entity, msg); err != nil {
 		return err
 	}
-	item := c.item(ctx, entity, msg)
 	if n == nil && c.sendDirect(item) {
 		return nil
 	}
-	w, err := c.sender(item, n)
-	if err != nil {
-		return err
-	}
+	w := c.sender(item, msg, n)
 	c.mu.Lock()
 	if c.closed != nil {
 		defer c.mu.Unlock()
@@ -268,7 +273,11 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n outcome
 		c.wake()
 	}
 	c.mu.Unlock()
-	err = c.sys.Wait(ctx, &w.done)
+	err := c.sys.Wait(ctx, &w.done)
+	if err == nil && w.mustEncode.Load() {
+		w = c.encodeBlocked(w)
+		err = c.sys.Wait(ctx, &w.done)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if at := slices.Index(c.senders, w); at >= 0 {
@@ -311,7 +320,7 @@ func (c *controller) acceptWaiting() {
 		if full[w.item.Entity] {
 			return false
 		}
-		if c.accept(w) {
+		if !c.askToEncode(w) && c.accept(w) {
 			return true
 		}
 		if full == nil {
@@ -323,13 +332,11 @@ func (c *controller) acceptWaiting() {
 }
 
 func (c *controller) trySend(ctx context.Context, entity string, msg any, n outcomeFunc) (id uint64, err error) {
-	if err := c.check(entity, msg); err != nil {
+	var item core.Item
+	if err := c.prepare(ctx, &item, entity, msg); err != nil {
 		return 0, err
 	}
-	w, err := c.sender(c.item(ctx, entity, msg), n)
-	if err != nil {
-		return 0, err
-	}
+	w := c.sender(item, msg, n)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed != nil {
@@ -407,12 +414,15 @@ func (c *controller) explain(entity string, err error) error {
 	return c.queue.explain(err)
 }
 
-// flushed wakes the callers of flush if all messages are confirmed, or fails them if the producer
+// flushed wakes the callers of flush if all messages are confirmed or dropped, or if the producer
 // has stopped. The caller must hold mu.
 func (c *controller) flushed() {
 	var err error
-	switch idle := c.core.Idle() && c.queue.idle() && len(c.senders) == 0; {
-	case idle:
+	switch {
+	case len(c.flushing) == 0:
+		return
+	case c.core.Idle() && c.queue.idle() && len(c.senders) == 0:
+		err = c.dropped.flushError(c.core.LastID())
 	case c.ended:
 		err = c.unconfirmed(c.closed)
 	default:
@@ -442,8 +452,8 @@ func (c *controller) close(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closeDone = true
-	if c.skipped > 0 {
-		err = errors.Join(err, fmt.Errorf("%d messages couldn't be encoded and became dead letters; the last one: %w", c.skipped, c.skipCause))
+	if lost := c.dropped.err; lost != nil && !errors.Is(err, lost) {
+		err = errors.Join(err, lost)
 	}
 	return err
 }

@@ -61,6 +61,7 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 		c.update(ctx, func() {
 			c.core.SetRegisteredType(c.typ.registeredName())
 			c.core.Join(ctx.Sender(), m)
+			c.consumersChanged()
 			if guard := crashloop.Of(c.sys); guard.Active() {
 				guard.Answered(invitationKey(c.core.Settings().ID, m.Flow))
 			}
@@ -124,6 +125,7 @@ func (c controllerActor) consumerEnded(ctx *actor.Context, consumer actor.PID) {
 		}
 		return delay != nil
 	})
+	c.consumersChanged()
 }
 
 func (c controllerActor) tick(ctx *actor.Context) {
@@ -243,7 +245,7 @@ func (c controllerActor) invite(ctx *actor.Context, i core.Invitation) {
 		ctx.Log().Warn().Str("entity", i.Entity).Str("messages", i.Invite.Type).
 			Msg("an entity doesn't take its messages; it needs delivery.Accept or AcceptAs for their type in the Options of its sharding.Config")
 	}
-	if to, err := c.entities(i.Entity); err == nil && c.mayInvite(ctx, i) { // the id was checked when the message was sent
+	if to, err := c.entities.ref(i.Entity); err == nil && c.mayInvite(ctx, i) { // the id was checked when the message was sent
 		ctx.Tell(to, i.Invite)
 	}
 }
@@ -297,10 +299,11 @@ func (c controllerActor) sendTo(ctx *actor.Context, s core.Send[actor.PID]) {
 // sent in a batch of its own.
 const batchMax = 128 << 10
 
-// sendRemote sends the messages in m to a consumer on another node. It encodes them one by one, so
-// that a message that can't be encoded is skipped instead of blocking the messages behind it.
+// sendRemote sends the messages in m to a consumer on another node. Those that were accepted for a
+// local consumer aren't encoded yet. If that fails, the message is dropped, because it would block
+// the messages behind it forever.
 func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Items) {
-	scope, first := c.sys.Scope(), 0
+	scope, limit, first := c.sys.Scope(), min(batchMax, c.encoder.SizeMax()), 0
 	var b []byte
 	send := func(before, end int) {
 		batch := core.Items{Stream: m.Stream, Seq: m.Seq + uint64(first), Encoded: b[:end], Count: before - first}
@@ -315,17 +318,18 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 		}
 	}()
 	for at := range m.Items {
-		i, start := &m.Items[at], len(b)
-		var err error
-		current = i
-		b, err = i.Append(scope, b)
-		current = nil
-		if err != nil {
-			c.skip(ctx, to, i, err)
-			skipped := i.Skipped()
-			b, _ = skipped.Append(scope, b) // can't fail: the placeholder has no payload
+		i, start := m.Items[at], len(b)
+		if !i.IsEncoded() {
+			current = &m.Items[at]
+			encoded, err := c.encodeForSending(i.Msg)
+			current, i.Msg = nil, encoded
+			if err != nil {
+				c.skip(ctx, to, &m.Items[at], err)
+				i = i.Skipped()
+			}
 		}
-		if at > first && (len(b) > batchMax || carriedAt(m.Items, at) != carriedAt(m.Items, first)) {
+		b, _ = i.Append(scope, b) // can't fail: it only copies bytes
+		if at > first && (len(b) > limit || carriedAt(m.Items, at) != carriedAt(m.Items, first)) {
 			send(at, start)
 		}
 	}
@@ -341,10 +345,8 @@ func carriedAt(items []core.Item, at int) wire.Carried {
 	return *items[at].Carried
 }
 
-var errEncoderExited = errors.New("the encoder of the message has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
-
 // skip drops the message i, whose encoding failed with err. It logs the error, reports a dead
-// letter, and fails the message's confirmation callback.
+// letter, and fails the message's confirmation callback and the next Flush.
 func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, err error) {
 	if !access.System(c.sys).Mistakes.ReportUnregistered(err) {
 		ctx.Log().Error().Err(err).Str("consumer", to.String()).Msg("a message can't be encoded, and is left out")
@@ -355,18 +357,21 @@ func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, er
 	n := c.outcomes[id]
 	delete(c.outcomes, id)
 	c.core.Skip(to, id)
-	c.skipped, c.skipCause = c.skipped+1, err
+	c.dropped.add(err)
 	c.mu.Unlock()
 	if n != nil {
 		n(id, err)
 	}
 }
 
-// decoded returns a copy of items for a local consumer, in which the stored messages are decoded. A
-// message that can't be decoded is replaced by a core.Problem with the error text.
+// decoded returns a copy of items for a local consumer, with the user's messages in place of their
+// encodings. A stored message that can't be decoded is replaced by a core.Problem with the error text.
 func (c controllerActor) decoded(items []core.Item) []core.Item {
 	items = slices.Clone(items)
-	if !slices.ContainsFunc(items, func(i core.Item) bool { _, stored := i.Msg.(core.Stored); return stored }) {
+	if c.queue == nil {
+		for at := range items {
+			items[at].Msg = items[at].Unwrapped()
+		}
 		return items
 	}
 	callback.Each(len(items), func(at int) {
@@ -407,7 +412,7 @@ func (c controllerActor) PostStop(ctx *actor.Context) {
 	} else {
 		for _, i := range left {
 			if !i.Skip {
-				lost = append(lost, i.Msg)
+				lost = append(lost, i.Unwrapped())
 			}
 		}
 	}

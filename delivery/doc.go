@@ -33,6 +33,9 @@
 //     sent. These aren't stored, so they are missing when the successor of a durable producer
 //     resends the message. Messages are batched on the network only if they have the same trace and
 //     metadata.
+//   - A message that is too large or can't be encoded is refused with an error if it may go to
+//     another node. Local consumers can receive any message. If a remote consumer takes over such a
+//     message from a local one, the message becomes a dead letter, and Flush and Close report it.
 //   - A stopping system waits for accepted messages to be confirmed or stored, as long as there is
 //     progress.
 //   - If a producer that isn't durable stops before all messages are confirmed, the remaining
@@ -43,8 +46,7 @@
 // # Duties
 //
 //   - Register the types of the messages with the system's registry if they are sent to other nodes
-//     or stored. A message that can't be encoded is skipped, with an error in the log. A message
-//     that can't be decoded stops the consumer.
+//     or stored. A message that can't be decoded stops the consumer.
 //   - Call [Consume] in PreStart, or configure entities with [AcceptAs] or [Accept], and confirm
 //     every [Delivery].
 //   - Make the handling of a message idempotent. An event-sourced actor only needs RememberCommands
@@ -57,8 +59,9 @@
 // # Limits
 //
 // If the node of one consumer accepts messages slowly, it also delays the producer's messages to
-// other consumers. A message may have up to 64 MiB, and remoting splits it into parts. A durable
-// producer accepts messages of up to 512 KiB.
+// other consumers. A message for another node may have the codec.MaxSize of its type, which is 1 MiB
+// by default, and at most 1 KiB less than 64 MiB or remote.Config.LargeMax. A durable producer accepts
+// messages of up to 512 KiB.
 package delivery
 
 // # Design
@@ -70,7 +73,7 @@ package delivery
 // Producer and EntityProducer are typed wrappers of a controller, which owns the sending state
 // machine. Senders add messages directly, under controller.mu, and wake the controllerActor. Only
 // that actor sends to consumers, which keeps the messages in order. It sends after releasing the
-// lock, because sending may block and runs users' encoders.
+// lock, because sending may block. Senders encode their own messages; see encoding.go.
 //
 // A durable producer also has a queue, which writes new messages and confirmations to an
 // event-sourced child actor, one batch at a time. A message is passed to a consumer only after it

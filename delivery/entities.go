@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -26,17 +27,27 @@ func NewEntityProducer[M, E any](parent actor.Spawner, name string, to *sharding
 	var c *controller
 	if err == nil {
 		settings := core.Settings{Max: cfg.max(), EntityMax: cfg.entityMax()}
-		c, err = newController[M](parent, name, settings, cfg.Durable, func(id string) (actor.PID, error) {
-			if to.ShardOf(id) < 0 {
-				return actor.PID{}, fmt.Errorf("%.40q is no id of an entity: it must have 1 to 170 bytes", id)
-			}
-			return to.Ref(id).PID(), nil
-		})
+		c, err = newController[M](parent, name, settings, cfg.Durable, entitiesOf(parent, to))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("start producer %q: %w", name, err)
 	}
 	return &EntityProducer[M]{c}, nil
+}
+
+func entitiesOf[E any](parent actor.Spawner, to *sharding.Sharding[E]) *entities {
+	sys, _ := systemOf(parent) // newController reports the error
+	role := to.Config().Role
+	return &entities{
+		ref: func(id string) (actor.PID, error) {
+			if to.ShardOf(id) < 0 {
+				return actor.PID{}, fmt.Errorf("%.40q is no id of an entity: it must have 1 to 170 bytes", id)
+			}
+			return to.Ref(id).PID(), nil
+		},
+		hasOtherHost: func() bool { return component.HasOtherMember(sys, role) },
+		isHostedHere: func(id string) bool { return to.Locate(id).Node.UID == sys.UID() },
+	}
 }
 
 // PID returns the ref to the producer's actor, for example to watch it.
@@ -74,7 +85,7 @@ func (p *EntityProducer[M]) TrySendConfirmed(id string, msg M, to actor.Addressa
 	return p.c.trySendConfirmed(id, msg, to)
 }
 
-// Flush waits until every message is confirmed.
+// Flush waits until every message is confirmed; see [Producer.Flush].
 func (p *EntityProducer[M]) Flush(ctx context.Context) error { return p.c.flush(ctx) }
 
 // Close refuses new messages, waits until all accepted messages are confirmed, and stops the

@@ -183,9 +183,19 @@ func TestAnEncoderThatEndsItsGoroutineLosesOnlyItsMessage(t *testing.T) {
 			require.NoError(t, codec.Register[exiting](n.System().Registry(), "exiting"))
 		}
 		p := testkit.Must(delivery.NewProducer[exiting](nodes[0].System(), "jobs", delivery.ProducerConfig{}))
+		// The message is accepted for a local consumer, so the producer's actor has to encode it later.
+		local := testkit.Must(nodes[0].System().Spawn("local", func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) {
+				if ctx.Message() == "start" {
+					testkit.Must(delivery.Consume[exiting](ctx, p.PID(), delivery.ConsumerConfig{}))
+				}
+			})
+		}))
+		local.Tell("start")
+		require.NoError(t, p.Send(inMinute(t), true))
 		testkit.Must(nodes[1].System().Spawn("w", func() actor.Actor { return &confirmer[exiting]{producer: from(nodes[1], p.PID())} }))
-		require.NoError(t, p.Send(inMinute(t), false))
-		require.ErrorContains(t, p.SendConfirmed(inMinute(t), true), "runtime.Goexit")
+		require.NoError(t, actor.GracefulStop(inMinute(t), local))
+		require.ErrorContains(t, p.Flush(inMinute(t)), "runtime.Goexit")
 		require.NoError(t, p.SendConfirmed(inMinute(t), false))
 		require.ErrorContains(t, p.Close(inMinute(t)), "1 messages couldn't be encoded")
 	})

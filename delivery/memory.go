@@ -17,8 +17,14 @@ type unconfirmed struct {
 // sizeOf estimates the size of msg in bytes, or returns 0 if the node has no memory limit. The
 // caller needn't hold controller.mu.
 func (u *unconfirmed) sizeOf(msg any) int64 {
-	if stored, ok := msg.(core.Stored); ok {
-		return u.account.SizeOf([]byte(stored))
+	switch m := msg.(type) {
+	case core.Stored:
+		return u.account.SizeOf([]byte(m))
+	case *core.Encoded:
+		if size := u.account.SizeOf(m.Msg); size > 0 {
+			return size + int64(cap(m.Body))
+		}
+		return 0
 	}
 	return u.account.SizeOf(msg)
 }

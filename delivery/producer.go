@@ -57,6 +57,10 @@ func (p *Producer[M]) PID() actor.PID { return p.c.pid }
 // If ctx is done before there is demand, the error wraps [ErrNoDemand], and the message was not
 // sent. If ctx is done while the message is being stored, the error doesn't wrap ErrNoDemand, and
 // the message may still be delivered.
+//
+// If the message may go to another node or must be stored, Send encodes it first. If that fails, Send
+// returns the error, and the message was not sent. For a message that exceeds the codec.MaxSize of its
+// type, the error wraps codec.ErrTooLarge. The other methods that send do the same.
 func (p *Producer[M]) Send(ctx context.Context, msg M) error { return p.c.send(ctx, "", msg, nil) }
 
 // SendConfirmed is like Send, but also waits until a consumer has confirmed the message. If ctx is
@@ -109,10 +113,14 @@ func (p *Producer[M]) Subscribe(who actor.Addressable) {
 }
 
 // Flush waits until every message is confirmed.
+//
+// It returns an error if a message was dropped, which happens if the message was accepted for a local
+// consumer, and can't be encoded for a remote consumer that takes it over. Later calls repeat that
+// error until the producer has accepted another message.
 func (p *Producer[M]) Flush(ctx context.Context) error { return p.c.flush(ctx) }
 
 // Close refuses new messages, waits until all accepted messages are confirmed, and stops the
 // producer. If ctx is done first, the error reports how many messages remain. These become dead
 // letters, or stay in the store if the producer is durable. Close also returns an error if any
-// message was dropped because it couldn't be encoded. Closing again has no effect.
+// message was dropped since the producer started; see [Producer.Flush]. Closing again has no effect.
 func (p *Producer[M]) Close(ctx context.Context) error { return p.c.close(ctx) }

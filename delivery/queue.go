@@ -77,6 +77,7 @@ const (
 	messageMax    = persistence.PayloadMax / 2 // maximum encoded size of a stored message, in bytes
 	maxWrite      = persistence.PayloadMax / 4 // size in bytes at which a batch for the store is full
 	maxConfirmed  = 10_000                     // maximum number of confirmations in one write
+	itemOverhead  = 16                         // bytes that a stored message needs at most for its ID and two lengths
 	answerTicks   = 5                          // ticks before an unanswered command is sent again
 )
 
@@ -148,7 +149,7 @@ func (q *queue) next() any {
 	for size, at := 0, 0; at < len(q.unstored) && size < maxWrite; at++ {
 		item := q.unstored[at].item
 		w.change.Sent = append(w.change.Sent, item)
-		size += len(item.Msg.(core.Stored))
+		size += len(item.Msg.(core.Stored)) + len(item.Entity) + itemOverhead
 	}
 	q.confirmed, q.pending, q.ticks = q.confirmed[n:], w, 0
 	return w
@@ -184,11 +185,12 @@ func (q *queue) stored(number uint64) (done []*waiter) {
 	return done
 }
 
-// encode encodes msg for the durable queue. It fails if the result exceeds messageMax.
-func encode(sys *actor.System, msg any) (core.Stored, error) {
+// encodeForStore encodes msg for the durable queue. It fails if the result exceeds messageMax, or
+// sendMax, the size of the largest message that this node can send to a remote consumer.
+func encodeForStore(sys *actor.System, msg any, sendMax int) (core.Stored, error) {
 	body, err := sys.Registry().Append(sys.Scope(), nil, msg)
-	if err == nil && len(body) > messageMax {
-		err = fmt.Errorf("%w: a message of %d bytes; a durable producer takes %d at most", codec.ErrTooLarge, len(body), messageMax)
+	if limit := min(messageMax, sendMax); err == nil && len(body) > limit {
+		err = fmt.Errorf("%w: a message of %d bytes; a durable producer takes %d at most", codec.ErrTooLarge, len(body), limit)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the message can't be stored: %w", err)

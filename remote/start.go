@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
+	"github.com/troupe-go/troupe/internal/messaging/outgoing"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/internal/tlslayer"
@@ -24,6 +25,7 @@ func Start(sys *actor.System, cfg Config) (*Remote, error) {
 	if err != nil {
 		return nil, err
 	}
+	outgoing.SetRemotingMax(sys, max(r.Config().LargeMax, r.Config().FrameMax))
 	return &Remote{endpoint: r}, nil
 }
 

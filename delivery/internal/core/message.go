@@ -110,8 +110,8 @@ type Item struct {
 	// message.
 	Ack  bool
 	Skip bool // marks a placeholder for a message that couldn't be encoded
-	// Msg is the message. It is a [Stored] if it was stored, and a [Problem] if it couldn't be
-	// decoded.
+	// Msg is the message. It is a [Stored] if it was stored, an [*Encoded] if it was encoded for
+	// another node, and a [Problem] if it couldn't be decoded.
 	Msg any
 	// Entity is the id of the receiving entity, if any. It isn't sent to the consumer.
 	Entity string
@@ -122,6 +122,30 @@ type Item struct {
 
 // Stored is a user's message, encoded for the durable queue.
 type Stored []byte
+
+// Encoded is a user's message together with its encoding. A local consumer receives Msg, and a
+// remote consumer Body.
+type Encoded struct {
+	Msg  any
+	Body []byte
+}
+
+// IsEncoded reports whether [Item.Append] only has to copy the message's bytes.
+func (i *Item) IsEncoded() bool {
+	switch i.Msg.(type) {
+	case Stored, *Encoded:
+		return true
+	}
+	return i.Skip
+}
+
+// Unwrapped returns the user's message if i.Msg is an [*Encoded], and otherwise i.Msg.
+func (i *Item) Unwrapped() any {
+	if e, ok := i.Msg.(*Encoded); ok {
+		return e.Msg
+	}
+	return i.Msg
+}
 
 // Problem replaces a message that couldn't be decoded. It holds the text of the error.
 type Problem string
@@ -284,8 +308,11 @@ func (i *Item) Append(s codec.Scope, b []byte) ([]byte, error) {
 	if i.Skip {
 		return b, nil
 	}
-	if body, ok := i.Msg.(Stored); ok {
-		return append(b, body...), nil
+	switch m := i.Msg.(type) {
+	case Stored:
+		return append(b, m...), nil
+	case *Encoded:
+		return append(b, m.Body...), nil
 	}
 	b, err := s.Registry.Append(s, b, i.Msg)
 	if err != nil {

@@ -237,6 +237,16 @@ func (p *Producer[P]) Obstacle(entity string) string {
 	return "no consumer has joined"
 }
 
+// Receivers reports whether any consumer would receive a new message for entity (joined), and
+// whether match is true for one of those consumers (matched). Consumers that stand by don't count.
+func (p *Producer[P]) Receivers(entity string, match func(P) bool) (joined, matched bool) {
+	f := p.byName[entity]
+	if f == nil {
+		return false, false
+	}
+	return len(f.streams) > 0, slices.ContainsFunc(f.active(p.cfg.WorkPulling), func(s *stream[P]) bool { return match(s.peer) })
+}
+
 func (p *Producer[P]) flowIndex(number uint64) (int, bool) {
 	return slices.BinarySearchFunc(p.flows, number, func(f *flow[P], n uint64) int { return cmp.Compare(f.number, n) })
 }

@@ -21,3 +21,22 @@ func IsOutsideCluster(sys *actor.System) bool {
 	isMember, ok := checks.Get("")
 	return ok && !isMember()
 }
+
+type otherMemberCheck func(role string) bool
+
+// SetOtherMemberCheck sets the function that [HasOtherMember] calls. It must not block.
+func SetOtherMemberCheck(sys *actor.System, check func(role string) bool) {
+	// Ignore the error, which occurs only if the wait for the registry's creation times out.
+	_ = Put(sys, "", otherMemberCheck(check))
+}
+
+// HasOtherMember reports whether another member of this node's zone has the role. Every member has
+// the empty role. It returns false for a system without a cluster.
+func HasOtherMember(sys *actor.System, role string) bool {
+	checks, err := RegistryOf[otherMemberCheck](sys)
+	if err != nil {
+		return false
+	}
+	check, ok := checks.Get("")
+	return ok && check(role)
+}

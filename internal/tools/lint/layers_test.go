@@ -99,7 +99,7 @@ var mechanisms = map[string][]string{
 	// These packages lie between actor and the packages in its folder.
 	"actor": {
 		"actors/access", "actors/await", "failure/contain", "messaging/forward", "messaging/ref",
-		"receptionist",
+		"messaging/outgoing", "receptionist",
 	},
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
