@@ -36,8 +36,8 @@ func Topic[M any](n *Node, name string) (*TopicRef[M], error) {
 func (t *TopicRef[M]) Topic() pubsub.Topic[M] { return t.topic }
 
 // Publish sends msg to the current subscribers on all nodes, at most once. It never waits for a
-// subscriber, but may block while the connection to another node is full; see
-// [pubsub.Topic.Publish].
+// subscriber, but may block while the connection to another node is full. It refuses a message that
+// is too large for a subscriber on another node; see [pubsub.Topic.Publish].
 func (t *TopicRef[M]) Publish(msg M) error { return t.topic.Publish(t.sys, msg) }
 
 // PublishContext is like Publish, but attaches the trace and the metadata of ctx to the message.

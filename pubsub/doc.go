@@ -19,6 +19,9 @@
 //   - A message reaches each subscriber at most once, and the messages of one publisher stay in
 //     order, with the exceptions that docs/concepts/delivery.md lists. In each subscriber group,
 //     one subscriber receives the message.
+//   - A message that is too large or can't be encoded is refused with an error if it may go to
+//     another process, and then reaches no subscriber. Local subscribers alone can receive any
+//     message.
 //   - A message without subscribers doesn't count as lost: it has its own metric, and isn't counted
 //     as a dead letter. The message is still published as an actor.DeadLetter event.
 //   - Topics are typed: a subscriber receives only messages of its own type. Between nodes, the
@@ -41,6 +44,14 @@
 //
 //   - On a node that has just started and knows no remote subscriber, up to 10,000 messages wait up
 //     to 10 s for the cluster's subscriptions.
+//   - If such a node publishes a message that can't be encoded, [Topic.Publish] waits up to 10 s for
+//     the subscriptions, and refuses the message if they don't arrive. A node whose only seed is
+//     itself doesn't wait.
+//   - A message counts as going to another process if a subscriber or any member of a group is there,
+//     or is a client of this node's gateway. In a cluster of several nodes, so does a message for an
+//     entity or a singleton that isn't running on this node. Publish doesn't know where other
+//     subscribers, such as routers, forward a message, nor that a client accepts at most 1 MiB.
+//     Those copies become dead letters.
 //   - A topic costs one small entry per node with subscribers, so a cluster can have many thousands
 //     of topics.
 //   - A topic whose name, including the group, exceeds 4,096 bytes works only locally.

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // CountTopics returns the number of topics that have subscribers on any node. Those whose only
@@ -47,12 +48,14 @@ func Topics(ctx context.Context, s *actor.System, after string, limit int) ([]re
 
 // PublishTo publishes msg to a topic that is given by name only, for operators. It publishes to
 // both Topic[T](topic), where T is the dynamic type of msg, and Topic[any](topic). heard reports
-// whether either of them has subscribers.
+// whether either of them has subscribers. If one topic refuses msg, it is published to neither.
 func PublishTo(ctx context.Context, s *actor.System, topic string, msg any) (heard bool, err error) {
 	pid, err := receptionist.Started(s)
 	if err != nil || pid.IsZero() {
 		return false, err
 	}
+	fail := func(err error) (bool, error) { return heard, fmt.Errorf("publish to %s: %w", wire.Excerpt(topic), err) }
+	var keys []directory.Key
 	for _, messages := range []reflect.Type{reflect.TypeOf(msg), reflect.TypeFor[any]()} {
 		if messages == nil {
 			continue // msg is nil, and has no type of its own
@@ -60,10 +63,16 @@ func PublishTo(ctx context.Context, s *actor.System, topic string, msg any) (hea
 		key := directory.NewKey(s.Registry(), directory.Topic, topic, messages)
 		counted, err := count(ctx, s, key)
 		if err == nil && counted.Nodes > 0 {
-			heard, err = true, publish(s, key, msg, carriedBy(ctx, s))
+			keys, err = append(keys, key), checkPublication(s, key, msg)
 		}
 		if err != nil {
-			return heard, fmt.Errorf("publish to %q: %w", topic, err)
+			return fail(err)
+		}
+	}
+	for _, key := range keys {
+		heard = true
+		if err := publish(s, key, msg, carriedBy(ctx, s)); err != nil {
+			return fail(err)
 		}
 	}
 	return heard, nil

@@ -26,6 +26,10 @@ func (t Topic[M]) key(s *actor.System) directory.Key {
 // subscribers, msg is discarded. Publish never waits for a subscriber: the copy for a full mailbox
 // becomes a dead letter. Like [actor.Ref.Tell], it waits for a full connection as long as the other
 // node keeps accepting messages.
+//
+// If a subscriber is in another process, msg must be encodable. Otherwise Publish returns an error,
+// and no subscriber receives msg. If msg exceeds the codec.MaxSize of its type, the error wraps
+// codec.ErrTooLarge.
 func (t Topic[M]) Publish(s *actor.System, msg M) error {
 	return publish(s, t.key(s), msg, wire.Carried{})
 }
@@ -85,7 +89,7 @@ type Count struct {
 func (t Topic[M]) Count(ctx context.Context, s *actor.System) (Count, error) {
 	counted, err := count(ctx, s, t.key(s))
 	if err != nil {
-		return Count{}, fmt.Errorf("count the subscribers of topic %q: %w", string(t), err)
+		return Count{}, fmt.Errorf("count the subscribers of topic %s: %w", wire.Excerpt(string(t)), err)
 	}
 	return Count(counted), nil
 }
@@ -101,8 +105,16 @@ func publish(s *actor.System, key directory.Key, msg any, carried wire.Carried) 
 	case d == nil:
 		return custom.TryTell(carried.On(directory.Publish{Key: key.Text(), Message: msg}))
 	}
-	d.Broadcast(key, carried.On(msg), actor.PID{})
-	return nil
+	return d.Publish(key, carried.On(msg))
+}
+
+// checkPublication returns the error with which publish would refuse msg.
+func checkPublication(s *actor.System, key directory.Key, msg any) error {
+	d, _, err := directory.Open(s, receptionist.Ref)
+	if d == nil {
+		return err
+	}
+	return d.CheckPublication(key, msg)
 }
 
 func subscribe(s *actor.System, key directory.Key, ref actor.PID) error {

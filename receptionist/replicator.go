@@ -315,7 +315,12 @@ func (l link) Announce(topic directory.Key, done *actor.Latch) {
 	l.replicator.Tell(announce{topic, done})
 }
 
-func (link) Relay(key string, msg any) any { return relay{key, msg} }
+func (link) Relay(key string, msg any, encoded []byte) any { return relay{key, msg, encoded} }
+
+func (l link) IsAlone() bool {
+	cfg := l.cluster.Config()
+	return cfg.Discovery == cluster.DiscoveryNone && slices.Equal(cfg.Seeds, []string{l.cluster.Self().Addr}) && len(l.cluster.Members()) < 2
+}
 
 var errNoCopy = errors.New("no other member has sent its copy of the distributed data")
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/messaging/outgoing"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -14,6 +15,8 @@ import (
 type relay struct {
 	Key string
 	Msg any
+	// encoded is the publisher's encoding of Msg, or nil if Msg has yet to be encoded.
+	encoded []byte
 }
 
 // registration asks the node of the actor Ref to register or deregister it. Key is in the form of
@@ -33,11 +36,9 @@ type pin struct {
 	Hold bool
 }
 
-const maxRelay = 64 << 20
-
 func registerTypes(reg *codec.Registry) error {
 	err := errors.Join(
-		codec.Register[relay](reg, "troupe.receptionist.Relay.v1", codec.PermissionMember, codec.MaxSize(maxRelay)),
+		codec.Register[relay](reg, "troupe.receptionist.Relay.v1", codec.PermissionMember, codec.MaxSize(outgoing.EnvelopeMax)),
 		codec.Register[registration](reg, "troupe.receptionist.Entering.v1", codec.PermissionMember),
 		codec.Register[pin](reg, "troupe.receptionist.Pin.v1", codec.PermissionMember),
 	)
@@ -48,7 +49,11 @@ func registerTypes(reg *codec.Registry) error {
 }
 
 func (m relay) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
-	return s.Registry.Append(s, wire.AppendString(b, m.Key), m.Msg)
+	b = wire.AppendString(b, m.Key)
+	if m.encoded != nil {
+		return append(b, m.encoded...), nil
+	}
+	return s.Registry.Append(s, b, m.Msg)
 }
 
 func (m *relay) DecodeWire(s codec.Scope, b []byte) (err error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/handle"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/sharding"
@@ -151,8 +152,19 @@ func Publish[M any](topic pubsub.Topic[M]) Target {
 // Subscribe lets clients subscribe to a topic.
 func Subscribe[M any](topic pubsub.Topic[M]) Target {
 	return Target{core.Target{Kind: core.Subscription, Name: string(topic)}, func(sys *actor.System) (route, error) {
-		return route{subscribe: func(who actor.PID) error { return topic.Subscribe(sys, actor.Narrow[M](who)) }}, nil
+		subscribe := func(who actor.PID) error { return topic.Subscribe(sys, actor.Narrow[M](who)) }
+		return subscriptionRoute(sys, subscribe)
 	}}
+}
+
+// subscriptionRoute returns the route that subscribes the proxies of clients to a topic. It marks
+// them as proxies, so that a publisher is told if its message can't be encoded for them.
+func subscriptionRoute(sys *actor.System, subscribe func(proxy actor.PID) error) (route, error) {
+	d, err := directory.Of(sys)
+	return route{subscribe: func(proxy actor.PID) error {
+		defer d.MarkProxy(proxy)
+		return subscribe(proxy)
+	}}, err
 }
 
 func routeTo[M any](ref actor.Ref[M]) route {

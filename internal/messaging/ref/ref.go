@@ -45,3 +45,22 @@ func (h handler[R]) Deliver(msg any, from actor.PID) error {
 func Explained(next actor.PID, cause error) Explanation {
 	return Explanation{Cause: cause, Hops: []actor.PID{next}}
 }
+
+// RunsLocally reports whether pid is the ref of an entity, a singleton or a daemon's worker whose
+// actor currently runs on this node.
+func RunsLocally(pid actor.PID) bool {
+	own, ok := actor.HandlerOf(pid).(handle.OwnRef[actor.PID, actor.Latch])
+	if !ok {
+		return false
+	}
+	traits := own.Contract().Traits()
+	if traits.Locator == nil || traits.ByMessage {
+		return false
+	}
+	// A worker's ref leads to the ref of its entity.
+	next := traits.Locator.LocalActor(nil)
+	if actor.HandlerOf(next) != nil {
+		return RunsLocally(next)
+	}
+	return !next.IsZero()
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/actors/mistake"
+	"github.com/troupe-go/troupe/internal/messaging/outgoing"
 )
 
 // Directory holds the service registrations and topic subscriptions that one actor system knows of.
@@ -21,7 +22,8 @@ type Directory struct {
 	// if the program uses a receptionist of its own.
 	receptionist atomic.Pointer[actor.PID]
 	// check verifies that a message could be sent to another node. It is nil outside tests.
-	check mistake.SendCheck
+	check   mistake.SendCheck
+	encoder *outgoing.Encoder
 
 	mu      sync.Mutex
 	types   matcher
@@ -50,6 +52,8 @@ type entry struct {
 	remote    []*remoteRefs  // actors on other nodes, sorted by node
 	durable   []*durableRefs // registered entities and singletons, sorted by zone
 	listeners set[actor.PID]
+	// external holds those actors in local that run in another process, or forward to one.
+	external map[actor.PID]struct{}
 	// listings holds, for each listener, the function that converts the list of registered actors
 	// into the message that the listener receives.
 	listings map[actor.PID]func(Found) any
@@ -63,8 +67,12 @@ func (e *entry) hasActors() bool { return e.local.size+len(e.remote)+len(e.durab
 func Of(sys *actor.System) (*Directory, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*Directory, error) {
 		check := access.System(sys).Sendable
+		encoder, err := outgoing.Of(sys)
+		if err != nil {
+			return nil, err
+		}
 		d := &Directory{
-			sys: sys, check: check, random: sys.Rand("receptionist"),
+			sys: sys, check: check, encoder: encoder, random: sys.Rand("receptionist"),
 			types:   matcher{sys.Registry(), map[goName]bool{}},
 			entries: map[Address][]*entry{}, groups: map[string]*set[Address]{}, byActor: map[actor.PID]*set[*entry]{},
 			proxies: proxies{

@@ -68,6 +68,9 @@ func (d *Directory) addLocal(key Key, ref actor.PID, watchable bool) {
 	}
 	e := d.ensure(key)
 	e.local.add(ref)
+	if !ref.IsLocal() {
+		e.markExternal(ref)
+	}
 	if watchable {
 		d.index(ref, e)
 	}
@@ -79,6 +82,7 @@ func (d *Directory) removeLocal(e *entry, ref actor.PID) {
 	if !e.local.remove(ref) {
 		return
 	}
+	delete(e.external, ref)
 	d.unindex(ref, e)
 	d.recordLocal(e, ref, false)
 	d.changed(e)

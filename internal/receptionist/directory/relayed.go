@@ -40,7 +40,7 @@ func (d *Directory) Relayed(key string, msg any) {
 		m.finish(actor.DropNoRecipient)
 		return
 	}
-	d.deliverAll(local, nil, msg, false)
+	d.deliverLocally(local, msg)
 	if mismatch && len(local) == 0 {
 		d.sys.Drop(*d.receptionist.Load(), msg, actor.PID{}, actor.DropNoRecipient)
 	}

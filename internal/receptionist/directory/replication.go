@@ -16,8 +16,11 @@ type Replicator interface {
 	// Forward asks the node of the remote actor ref to register it under key, or to deregister it
 	// if add is false.
 	Forward(key Key, ref actor.PID, add bool)
-	// Relay returns the message that carries a publication to another node.
-	Relay(key string, msg any) any
+	// Relay returns the message that carries a publication to another node. encoded is msg in the
+	// format of codec.Registry.Append, or nil if msg hasn't been encoded yet.
+	Relay(key string, msg any, encoded []byte) any
+	// IsAlone reports whether this node knows no other member, and isn't configured to look for one.
+	IsAlone() bool
 	// Announce opens done once all reachable members know that this node has subscribers of topic.
 	Announce(topic Key, done *actor.Latch)
 	// Waiting returns the reason why the registrations of other nodes haven't arrived yet.

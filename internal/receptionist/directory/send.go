@@ -29,7 +29,11 @@ type delivery struct {
 	key    Key
 	msg    any
 	sender actor.PID
-	toOne  bool
+	// encoded is the encoding of a publication for other nodes, or nil.
+	encoded []byte
+	// unchecked is set for a publication until it is known to be fit for all its recipients.
+	unchecked bool
+	toOne     bool
 	// served holds the topic's subscriber groups in which a local actor has already been sent the
 	// message. Each group must receive it only once.
 	served    set[Address]
@@ -46,29 +50,39 @@ func (m delivery) Parts() (any, actor.PID) { return m.msg, m.sender }
 // group. Only group members see sender as the sender. If there is no recipient, msg becomes a dead
 // letter, or is counted by [Directory.Unheard].
 func (d *Directory) Broadcast(key Key, msg any, sender actor.PID) {
-	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, mayBlock: true})
+	_ = d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, mayBlock: true}) // only Publish fails
 }
 
 // Send sends msg to one actor under key, preferring this node and then this zone. A suspected node
 // is the last choice. If there is no actor at all, msg becomes a dead letter.
 func (d *Directory) Send(key Key, msg any, sender actor.PID) {
-	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, mayBlock: true})
+	_ = d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, mayBlock: true}) // only Publish fails
 }
 
-func (d *Directory) dispatch(m delivery) {
+func (d *Directory) dispatch(m delivery) error {
 	d.reportUnreplicated(m.key)
 	if d.check != nil {
 		d.checkSendable(m)
 	}
-	if !d.mustHold(m.key) {
-		m.run(reach{local: true, others: true})
-		m.finish(actor.DropNoRecipient)
-		return
+	held := d.mustHold(m.key)
+	if held && m.unchecked {
+		if err := m.check(true); err != nil {
+			return err
+		}
+		held = d.mustHold(m.key) // check may have waited for the end of the start-up
 	}
-	m.run(reach{local: true})
+	if !held {
+		if err := m.run(reach{local: true, others: true}); err != nil {
+			return err
+		}
+		m.finish(actor.DropNoRecipient)
+		return nil
+	}
+	_ = m.run(reach{local: true}) // a held message has been checked
 	if !m.toOne || !m.delivered {
 		d.hold(m)
 	}
+	return nil
 }
 
 // finish reports the message as a dead letter if no recipient has received it.
@@ -78,18 +92,22 @@ func (m *delivery) finish(reason actor.DropReason) {
 	}
 }
 
-func (m *delivery) run(r reach) {
+// run sends the message to the recipients that r selects. It fails, without sending anything, only
+// if the message is an unchecked publication that can't be encoded.
+func (m *delivery) run(r reach) error {
 	if m.toOne {
 		m.sendToOne(m.key, r)
-		return
+		return nil
 	}
 	d := m.d
 	var localBuffer [2][]actor.PID
 	var targetBuffer [4]target
 	local, targets := localBuffer[:0], targetBuffer[:0]
 	var groups []Key
+	external := false
 	d.mu.Lock()
 	for e := range d.matching(m.key) {
+		external = external || len(e.external) > 0
 		if r.local && e.local.size > 0 {
 			local = append(local, e.local.all())
 		}
@@ -97,6 +115,7 @@ func (m *delivery) run(r reach) {
 			targets = d.appendRemote(targets, e)
 		}
 	}
+	external = external || len(targets) > 0
 	if r.others {
 		for _, durable := range d.durablesOf(m.key) {
 			targets = append(targets, target{durable: durable})
@@ -107,13 +126,23 @@ func (m *delivery) run(r reach) {
 	}
 	d.mu.Unlock()
 
+	// Only groups, entities and singletons need another look-up to tell whether the message leaves.
+	if m.unchecked && (external || len(targets)+len(groups) > 0 && d.mayLeave(m.key)) {
+		if err := m.encode(); err != nil {
+			return err
+		}
+	}
 	m.delivered = m.delivered || len(local)+len(targets) > 0
-	d.deliverAll(local, targets, m.msg, m.mayBlock)
+	d.deliverLocally(local, m.msg)
+	for _, t := range targets {
+		m.deliver(t)
+	}
 	for _, group := range groups {
 		if !m.served.has(group.Address) && m.sendToOne(group, r) && !r.others {
 			m.served.add(group.Address)
 		}
 	}
+	return nil
 }
 
 // appendRemote appends the actors of an entry on other nodes that can be reached.
@@ -128,14 +157,11 @@ func (d *Directory) appendRemote(targets []target, e *entry) []target {
 	return targets
 }
 
-func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, mayBlock bool) {
+func (d *Directory) deliverLocally(local [][]actor.PID, msg any) {
 	for _, refs := range local {
 		for len(refs) > 0 {
 			refs = refs[d.deliverLocal(refs, msg):]
 		}
-	}
-	for _, t := range others {
-		d.deliver(t, msg, mayBlock)
 	}
 }
 
@@ -161,13 +187,14 @@ func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
 
 // deliver sends a message to one of several recipients. Like Tell, it waits for a full connection as
 // long as the other node accepts messages.
-func (d *Directory) deliver(t target, msg any, mayBlock bool) {
-	defer d.contain(t.ref, msg)
-	switch ref, msg, ok := d.route(t, msg); {
+func (m *delivery) deliver(t target) {
+	d := m.d
+	defer d.contain(t.ref, m.msg)
+	switch ref, msg, ok := m.route(t); {
 	case !ok:
 		d.sys.Drop(ref, msg, actor.PID{}, actor.DropUnreachable)
 	case ref.IsLocal():
-		_ = d.offer(ref, msg, actor.PID{}, mayBlock) // a failed send is counted as a dead letter
+		_ = d.offer(ref, msg, actor.PID{}, m.mayBlock) // a failed send is counted as a dead letter
 	default:
 		ref.Tell(msg)
 	}
@@ -195,7 +222,7 @@ func (m *delivery) try(t target) (retry *actor.Latch, err error) {
 	if t.relayKey != "" {
 		sender = actor.PID{}
 	}
-	to, msg, ok := d.route(t, m.msg)
+	to, msg, ok := m.route(t)
 	if !ok {
 		return nil, err
 	}
@@ -211,15 +238,16 @@ func (m *delivery) offer(t target) (taken bool) {
 	return err == nil
 }
 
-// route returns the ref to which msg must be sent in order to reach t, and the message to send,
+// route returns the ref to which the message must be sent in order to reach t, and the message to send,
 // which is wrapped if another node relays it. It returns false if t is an entity or singleton that
 // can't be reached.
-func (d *Directory) route(t target, msg any) (actor.PID, any, bool) {
+func (m *delivery) route(t target) (actor.PID, any, bool) {
+	d, msg := m.d, m.msg
 	switch {
 	case t.relayKey != "":
 		plain, carried := wire.Split(msg)
 		// No lock needed: replicator is set before any relay is known.
-		return t.ref, carried.On(d.replication.replicator.Relay(t.relayKey, plain)), true
+		return t.ref, carried.On(d.replication.replicator.Relay(t.relayKey, plain, m.encoded)), true
 	case t.ref.IsZero():
 		ref, ok := d.resolve(t.durable)
 		return ref, msg, ok

@@ -1,6 +1,10 @@
 package directory
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/wire"
+)
 
 // Replicated reports whether the directory shares its entries with other nodes.
 func (d *Directory) Replicated() bool {
@@ -13,6 +17,6 @@ func (d *Directory) Replicated() bool {
 // all publications, and messages to services if the directory is replicated.
 func (d *Directory) checkSendable(m delivery) {
 	if m.key.IsSubscription() || d.Replicated() {
-		d.check(fmt.Sprintf("%s %q", m.key.Kind, m.key.Name), m.msg, m.sender)
+		d.check(fmt.Sprintf("%s %s", m.key.Kind, wire.Excerpt(m.key.Name)), m.msg, m.sender)
 	}
 }

@@ -181,7 +181,7 @@ func (d *Directory) release(synchronized bool) {
 		defer s.held.Hold()
 	}
 	s.held.Open(func(m delivery, _ bool) (*actor.Latch, error) {
-		m.run(reach{others: true})
+		_ = m.run(reach{others: true}) // a held message has been checked
 		m.finish(reason)
 		return nil, nil
 	})

@@ -1,0 +1,110 @@
+package directory
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// A publication that may leave the process is encoded before any subscriber receives it, so that the
+// publisher gets the error if that fails, and either all subscribers receive the message or none. The
+// same bytes are then sent to all nodes. A publication that stays in the process isn't encoded.
+
+// Publish is like [Directory.Broadcast] for a topic, but refuses a message that a subscriber in
+// another process couldn't receive, because it is too large or can't be encoded.
+func (d *Directory) Publish(topic Key, msg any) error {
+	return d.dispatch(delivery{d: d, key: topic, msg: msg, mayBlock: true, unchecked: true})
+}
+
+// CheckPublication returns the error with which [Directory.Publish] would refuse msg, or nil.
+func (d *Directory) CheckPublication(topic Key, msg any) error {
+	m := delivery{d: d, key: topic, msg: msg}
+	return m.check(d.mustHold(topic))
+}
+
+// MarkProxy declares that the local subscriber proxy forwards the publications of its current topics
+// to another process.
+func (d *Directory) MarkProxy(proxy actor.PID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if entries := d.byActor[proxy]; entries != nil {
+		for _, e := range entries.all() {
+			e.markExternal(proxy)
+		}
+	}
+}
+
+func (e *entry) markExternal(subscriber actor.PID) {
+	if e.external == nil {
+		e.external = map[actor.PID]struct{}{}
+	}
+	e.external[subscriber] = struct{}{}
+}
+
+// check encodes the publication if it may leave the process. held is set if the message has to wait
+// for the subscriptions of other nodes.
+func (m *delivery) check(held bool) error {
+	d := m.d
+	if !held && !d.mayLeave(m.key) {
+		return nil
+	}
+	err := m.encode()
+	if err == nil || !held || d.mayLeave(m.key) {
+		return err
+	}
+	// The outcome depends on subscriptions that this node doesn't know yet. It is rare that a message
+	// can't be encoded, so only such a message makes the publisher wait for them.
+	if d.starting() && !d.replication.replicator.IsAlone() {
+		if unknown := d.awaitSynchronized(context.Background()); unknown != nil {
+			return fmt.Errorf("%w; other nodes may have subscribers: %v", err, unknown)
+		}
+	}
+	if d.mayLeave(m.key) {
+		return err
+	}
+	return nil
+}
+
+func (m *delivery) encode() (err error) {
+	plain, _ := wire.Split(m.msg)
+	m.unchecked = false
+	m.encoded, err = m.d.encoder.Encode(plain, len(m.key.Name))
+	if err != nil {
+		return fmt.Errorf("publish to topic %s: %w", wire.Excerpt(m.key.Name), err)
+	}
+	return nil
+}
+
+// mayLeave reports whether a publication to topic may be sent to another process. In a subscriber
+// group, any member may be chosen.
+func (d *Directory) mayLeave(topic Key) bool {
+	d.mu.Lock()
+	leaves, durables := false, []Durable(nil)
+	visit := func(key Key) {
+		leaves = leaves || d.knownElsewhere(key)
+		for e := range d.matching(key) {
+			leaves = leaves || len(e.external) > 0
+		}
+		if !leaves {
+			durables = append(durables, d.durablesOf(key)...)
+		}
+	}
+	visit(topic)
+	for group := range d.groupsOf(topic) {
+		visit(group)
+	}
+	members := d.replication.members
+	d.mu.Unlock()
+	if leaves || len(members.Nodes) < 2 {
+		return leaves
+	}
+	// An entity or a singleton that doesn't run on this node may start on any node.
+	return slices.ContainsFunc(durables, func(r Durable) bool {
+		proxy, ok := d.localProxy(r.Path)
+		return r.Zone != members.zone() || !ok || !ref.RunsLocally(proxy)
+	})
+}
