@@ -197,7 +197,7 @@ func (d *Data) lookup(key string) (item core.Item, own uint64, ok bool) {
 }
 
 // read returns this node's item for key. Unlike lookup, it fails if the value is incomplete because
-// it was too large to copy when this node joined.
+// it was too large to copy from another node.
 func (d *Data) read(key string) (core.Item, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -428,7 +428,7 @@ func (d *Data) watch(key string) (l *actor.Latch, stop func()) {
 
 func checkName(name string) error {
 	if name == "" || len(name) > keyMax || strings.HasSuffix(name, "*") {
-		return fmt.Errorf("key %.300q: want 1 to %d bytes, and no * at the end, which stands for a prefix", name, keyMax)
+		return fmt.Errorf("the name of a key must have 1 to %d bytes, and no * at the end, which stands for a prefix", keyMax)
 	}
 	return nil
 }

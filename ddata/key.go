@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Key is a handle for reading and updating one named, replicated value of type T. Create it with
@@ -48,7 +49,7 @@ func Use[T Type[T]](d *Data, name string) (Key[T], error) {
 		err = errors.New("its keys expire, see Config.Expire; only an LWWRegister can")
 	}
 	if err != nil {
-		return Key[T]{}, fmt.Errorf("use %q: %w", name, err)
+		return Key[T]{}, fmt.Errorf("use %s: %w", wire.Excerpt(name), err)
 	}
 	single, ok := any(zero).(singleValue)
 	k := Key[T]{d, name, typ, d.nameSum ^ xxhash.Sum64String(name), zero.canonicalizer(d.sys.Scope()) != nil, ok && single.needsCheck()}
@@ -163,6 +164,10 @@ func (k Key[T]) result(item core.Item, err error) (T, error) {
 //     another type. With [Local], the change then wasn't made. With other levels, it may have been
 //     made on this node.
 //   - After any other error, the change wasn't made.
+//
+// Update fails with codec.ErrTooLarge if an element exceeds the codec.MaxSize of its type. If other
+// nodes have the data, it also does so if it would enlarge the value beyond what remoting can send,
+// which is nearly 64 MiB by default.
 //
 // Once the node has transferred its data in order to leave the cluster, or has stopped, the error
 // wraps [actor.ErrStopped] and gives the reason.

@@ -100,6 +100,8 @@ func newData(cl *cluster.Cluster, cfg Config, formerNodes int) *Data {
 		KeyBytes: cfg.keyBytes(), AllBytes: cfg.allBytes(), Random: sys.Rand("ddata " + cfg.name()),
 		SameType: func(a, b string) bool { return sameType(sys.Registry(), a, b) },
 	}
+	remoting := cl.Remote().Config()
+	coreConfig.ItemBytes = core.ItemBytesWithin(max(remoting.LargeMax, remoting.FrameMax))
 	if cfg.Store != nil {
 		coreConfig.Durable, coreConfig.FormerNodes = cfg.durable, formerNodes
 	}

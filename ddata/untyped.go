@@ -184,7 +184,7 @@ func encode[E any](v *untyped, element E) (string, bool) {
 		_, b, err = s.Registry.Encode(s, nil, element)
 	}
 	if err != nil && v.err == nil {
-		v.err = fmt.Errorf("element %v: %w", element, err)
+		v.err = fmt.Errorf("an element of type %T: %w", element, err)
 	}
 	return string(b), err == nil
 }

@@ -1,6 +1,10 @@
 package ddata
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/wire"
+)
 
 // addRenderer registers show as the function with which [Data.Value] converts values of the type
 // named typ.
@@ -25,23 +29,23 @@ func (d *Data) addRenderer(typ string, show renderer) {
 func (d *Data) Value(key string) (any, error) {
 	item, _, ok := d.lookup(key)
 	if !ok && !d.Ready() {
-		return nil, fmt.Errorf("key %q is unknown, but this node hasn't copied the data yet", key)
+		return nil, fmt.Errorf("key %s is unknown, but this node hasn't copied the data yet", wire.Excerpt(key))
 	}
 	if !ok {
-		return nil, fmt.Errorf("there is no key %q", key)
+		return nil, fmt.Errorf("there is no key %s", wire.Excerpt(key))
 	}
 	if item.Value == nil {
-		return nil, fmt.Errorf("key %q: %w", key, ErrDeleted)
+		return nil, fmt.Errorf("key %s: %w", wire.Excerpt(key), ErrDeleted)
 	}
 	d.mu.Lock()
 	show := d.renderers[item.Type]
 	d.mu.Unlock()
 	if show == nil {
-		return nil, fmt.Errorf("key %q is %s, which the program on this node doesn't use; ask a node that does", key, item.Type)
+		return nil, fmt.Errorf("key %s is %s, which the program on this node doesn't use; ask a node that does", wire.Excerpt(key), item.Type)
 	}
 	value, err := show(item)
 	if err != nil {
-		return nil, fmt.Errorf("key %q: %w", key, err)
+		return nil, fmt.Errorf("key %s: %w", wire.Excerpt(key), err)
 	}
 	return value, nil
 }

@@ -64,9 +64,8 @@ type Core struct {
 	slots     []slot              // all entries in a slice, for fast scans
 	deletions treap.Map[struct{}] // tombstones in order of deletion; see deletionKey
 	forgetAt  time.Time           // earliest time at which a tombstone may expire
-	// omitted holds the keys that were too large to transfer when this node joined and copied the
-	// existing data. It maps each key to the peer that left the key out.
-	omitted map[string]membership.Node
+	// omitted holds the keys whose values another node couldn't send, because they are too large.
+	omitted map[string]omission
 	deltas  deltaBuffer  // local deltas that haven't been broadcast yet
 	ops     []*operation // pending reads and writes, by ascending number
 	unsent  []*operation // operations whose requests the next Flush sends
@@ -133,7 +132,7 @@ func New(cfg Config) *Core {
 	c.store.removals = removals{orphans: map[string]bool{}, pause: cfg.PruneAfter}
 	c.restart.expected = cfg.FormerNodes
 	c.sizes.large, c.partSums.large = map[string]int{}, map[string]*entry{}
-	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, maxItem)
+	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, ItemBytesWithin(messageMax))
 	for _, e := range cfg.Expire {
 		c.limits = append(c.limits, &expiryState{Expiry: e})
 	}
@@ -255,6 +254,9 @@ func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Lev
 	case delta.Value == nil:
 		delta.Deleted = now.UnixNano()
 	}
+	if err := c.checkChange(e, delta); err != nil {
+		return 0, true, out, err
+	}
 	if err := c.mergeInto(now, e, delta, true, &out); err != nil {
 		return 0, true, out, err
 	}
@@ -294,6 +296,7 @@ func (c *Core) Tick(now time.Time) (out Output) {
 		c.scanReplicas(now, &out)
 		c.compare(now, &out)
 		c.compareZones(&out)
+		c.remindOfOmissions(&out)
 	}
 	return out
 }
@@ -356,9 +359,12 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Pull:
 		c.answerPull(now, from, m, out)
 	case Page:
-		if c.crossZone.has(from) {
+		switch {
+		case m.isOmissionReport():
+			c.noteOmissions(now, from, m.Omitted, out)
+		case c.crossZone.has(from):
 			c.mergeZonePage(now, from, m, out)
-		} else {
+		default:
 			c.mergePage(now, from, m, out)
 		}
 	case Count:

@@ -51,7 +51,7 @@ func (c *Core) answerSum(now time.Time, from membership.Node, m Digests, out *Ou
 	// mismatch counts of large values, and mark incomplete values as complete.
 	agree := func(key string) {
 		if e, ok := c.entries.Get(key); ok && c.slots[e.slot].in(m.Part, m.Parts) {
-			c.needsExchange(e, from, true)
+			c.needsExchange(now, e, from, true)
 		}
 	}
 	for key := range c.partSums.large { //det:ok each is changed by itself
@@ -114,7 +114,7 @@ func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out
 			continue
 		case !ok && c.advertises(now, e):
 			differ = append(differ, e.Key)
-		case ok && c.needsExchange(e, from, t.sum == e.digestFor(incremental)) && !c.beginReconciliation(from, e, out):
+		case ok && c.needsExchange(now, e, from, t.sum == e.digestFor(incremental)) && !c.beginReconciliation(from, e, out):
 			want, differ = append(want, e.Key), append(differ, e.Key)
 		}
 		if ok {
@@ -143,9 +143,9 @@ const maxMismatches = 3
 // whether the nodes must reconcile or exchange the value. equal is true if the digests matched. For
 // a large value that keeps changing, the first few mismatches are ignored, because their likely
 // cause is a delta that is still in flight.
-func (c *Core) needsExchange(e *entry, from membership.Node, equal bool) bool {
-	if source, ok := c.omitted[e.Key]; ok && equal && (source == from || !contains(c.members, source)) {
-		delete(c.omitted, e.Key)
+func (c *Core) needsExchange(now time.Time, e *entry, from membership.Node, equal bool) bool {
+	if equal {
+		c.endOmission(now, e.Key, from)
 	}
 	l := e.large
 	if l == nil {
@@ -163,18 +163,24 @@ func (c *Core) needsExchange(e *entry, from membership.Node, equal bool) bool {
 
 // sendValues sends the whole values of keys to the given node. It sends as many small values as fit
 // into one message, and one randomly chosen large value in a second message. Thus a large value
-// can't prevent the repair of other keys.
+// can't prevent the repair of other keys. It reports the values that fit into no message.
 func (c *Core) sendValues(to membership.Node, keys []string, out *Output) {
 	var small, large []Item
+	var omitted []string
 	size := 0
 	for _, key := range keys {
 		switch e, ok := c.entries.Get(key); {
-		case !ok || e.measure() > c.cfg.ItemBytes:
+		case !ok:
+		case e.measure() > c.cfg.ItemBytes:
+			omitted = append(omitted, key)
 		case e.size >= pageBytes:
 			large = append(large, e.Item)
 		case c.fits(size, e.size):
 			small, size = append(small, e.Item), size+e.size
 		}
+	}
+	if len(omitted) > 0 {
+		out.send(to, omissionReport(omitted))
 	}
 	if len(small) > 0 {
 		out.send(to, Changes{Items: small})

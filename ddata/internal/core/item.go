@@ -82,6 +82,7 @@ type entry struct {
 	digest  uint64 // cached hash of the item; valid if hashed == version
 	hashed  uint64
 	size    int         // encoded size in bytes, as last measured
+	grown   int         // upper bound for the bytes that merges have added since size was measured
 	counted int         // bytes that this entry contributes to sizes.total
 	large   *largeValue // comparison state of a large value; nil for other values
 	// small is set if the value, when last hashed, didn't qualify for incremental hashing, which is
@@ -131,7 +132,7 @@ func (e *entry) sum() uint64 {
 // the buffer for reuse.
 func (e *entry) rehash(buffer []byte) []byte {
 	b := Item{Key: e.Key, Type: e.Type, Value: e.Value}.append(slices.Grow(buffer[:0], e.size))
-	e.digest, e.hashed, e.size = xxhash.Sum64(b), e.version, len(b)
+	e.digest, e.hashed, e.size, e.grown = xxhash.Sum64(b), e.version, len(b), 0
 	e.small = !crdt.IsLarge(e.Value)
 	return b
 }
@@ -149,7 +150,7 @@ func (e *entry) fingerprint() uint64 {
 		e.large = &largeValue{}
 	}
 	e.large.digest, e.size = e.fingerprintWith(&e.large.fingerprint)
-	e.large.hashed = e.version
+	e.large.hashed, e.grown = e.version, 0
 	return e.large.digest
 }
 
@@ -193,6 +194,7 @@ func (e *entry) merge(i Item, retired *crdt.RetiredSets) (changed bool, err erro
 	changed = !crdt.Same(e.Value, merged)
 	if changed {
 		e.Value = merged
+		e.grown += crdt.SizeBound(i.Value)
 	}
 	return changed, nil
 }

@@ -87,7 +87,7 @@ func (c *Core) mergeInto(now time.Time, e *entry, i Item, own bool, out *Output)
 		} else {
 			e = c.insert(i.Key)
 		}
-		e.Item = i
+		e.Item, e.grown = i, crdt.SizeBound(i.Value)
 		c.changed(e, out)
 		if l != nil {
 			c.countLimited(now, l, nil, i.Value, out)

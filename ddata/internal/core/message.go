@@ -128,7 +128,8 @@ type (
 	// with their values.
 	Pull struct{ After string }
 	// Page answers a [Pull]. More is false on the last page. New is true if the sender hasn't
-	// finished its own initial copy; Items is then empty.
+	// finished its own initial copy; Items is then empty. A Page that has only More and Omitted
+	// answers no Pull; see omissionReport.
 	Page struct {
 		Items     []Item
 		More, New bool

@@ -24,13 +24,17 @@ type pair struct {
 	problems []error
 }
 
+func newCore(i, itemBytes int) *core.Core {
+	return core.New(core.Config{
+		Self: node(i), GossipEvery: 2 * time.Second, ResendEvery: 500 * time.Millisecond, DeletedFor: time.Hour, PruneAfter: time.Hour,
+		KeyBytes: 1 << 20, AllBytes: 1 << 30, ItemBytes: itemBytes, Random: rand.New(rand.NewPCG(1, uint64(i))),
+	})
+}
+
 func newPair(t *testing.T, itemBytes int) *pair {
 	p := &pair{t: t, now: time.Unix(1e6, 0), done: map[uint64]core.Result{}}
 	for i := range p.cores {
-		p.cores[i] = core.New(core.Config{
-			Self: node(i), GossipEvery: 2 * time.Second, ResendEvery: 500 * time.Millisecond, DeletedFor: time.Hour, PruneAfter: time.Hour,
-			KeyBytes: 1 << 20, AllBytes: 1 << 30, ItemBytes: itemBytes, Random: rand.New(rand.NewPCG(1, uint64(i))),
-		})
+		p.cores[i] = newCore(i, itemBytes)
 	}
 	p.cores[0].SetMembers(p.now, core.Members{Up: true})
 	return p
@@ -121,7 +125,14 @@ func TestAnOversizedKeyHarmsOnlyItself(t *testing.T) {
 	require.ErrorContains(t, p.read("m").Err, "divide the value", "the second node doesn't answer that there is no such key")
 
 	all := core.Level{All: true}
-	before, large, after := p.add(0, "a", all, "y"), p.add(0, "n", all, numbers(100)...), p.add(0, "z", all, "y")
+	// Each change of "n" fits, but their combined delta, which also lists the removed elements, doesn't.
+	before, large := p.add(0, "a", all, "y"), p.add(0, "n", all, "x")
+	for i := range 4 {
+		element := strings.Repeat(fmt.Sprint(i), 300)
+		p.add(0, "n", core.Level{}, element)
+		require.NoError(t, p.change(0, "n", func(set crdt.Keyed) crdt.Keyed { return without(set, element) }))
+	}
+	after := p.add(0, "z", all, "y")
 	p.deliver(0, p.cores[0].Flush(p.now))
 	for _, op := range []uint64{before, after} {
 		require.Contains(t, p.done, op)

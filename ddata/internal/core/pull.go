@@ -124,19 +124,6 @@ func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Outpu
 	out.send(from, Pull{c.after})
 }
 
-// omit marks the local value of key as incomplete, because the given node has reported it as too
-// large to copy.
-func (c *Core) omit(key string, from membership.Node, out *Output) {
-	if _, known := c.omitted[key]; known {
-		return
-	}
-	if c.omitted == nil {
-		c.omitted = map[string]membership.Node{}
-	}
-	c.omitted[key] = from
-	out.Problems = append(out.Problems, c.Incomplete(key))
-}
-
 // startEmptyZone marks the initial copy as complete, because no node of this zone has existing
 // data. The data may still be in other zones, or in the stores of nodes that haven't started yet.
 func (c *Core) startEmptyZone(now time.Time) {

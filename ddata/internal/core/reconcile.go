@@ -33,7 +33,9 @@ func (e *entry) maxChanges() int { return e.size / bytesPerChange }
 // returns false if that node hasn't sent its [Hello] yet, or if reconciliation is impossible, isn't
 // worthwhile or has repeatedly failed; the nodes must then exchange whole values.
 func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bool {
-	if !contains(c.greeted, to) || !crdt.Reconcilable(e.Value) {
+	// An oversized map can't be sent whole, so it is reconciled even if it has few entries.
+	_, keyed := e.Value.(crdt.Keyed)
+	if !contains(c.greeted, to) || !crdt.Reconcilable(e.Value) && (!keyed || c.checkFits(e) == nil) {
 		return false
 	}
 	if l := e.large; l != nil {

@@ -97,33 +97,3 @@ func (c *Core) largest() (keys []KeyInfo) {
 }
 
 func (e *entry) info() KeyInfo { return KeyInfo{e.Key, e.Type, e.size} }
-
-// maxItem is the size of the largest item that fits into a message and its envelope.
-const maxItem = messageMax - 64<<10
-
-// fits reports whether an item of next bytes may be added to a message that already holds size
-// bytes.
-func (c *Core) fits(size, next int) bool { return size < pageBytes && size+next <= c.cfg.ItemBytes }
-
-// oversized returns the error for a value or delta that is too large for a message.
-func (c *Core) oversized(key string, size int) error {
-	return fmt.Errorf("%.1f MiB of the key %.100q can't be sent to other nodes, because the limit is %.1f MiB; divide the value among several keys",
-		float64(size)/mib, key, float64(c.cfg.ItemBytes)/mib)
-}
-
-// checkFits returns an error if e is known to be too large for a message.
-func (c *Core) checkFits(e *entry) error {
-	if e.size > c.cfg.ItemBytes && e.measure() > c.cfg.ItemBytes {
-		return c.oversized(e.Key, e.size)
-	}
-	return nil
-}
-
-// Incomplete returns an error if this node lacks the value of a key because it was too large to copy.
-func (c *Core) Incomplete(key string) error {
-	if from, ok := c.omitted[key]; ok {
-		return fmt.Errorf("the value of the key %.100q is too large to be copied from %s, so this node has only later changes; "+
-			"shrink it there and divide it among several keys", key, from.Addr)
-	}
-	return nil
-}

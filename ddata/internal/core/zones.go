@@ -133,6 +133,11 @@ func (c *Core) answerSums(now time.Time, from membership.Node, m Sums, out *Outp
 			differ = append(differ, uint32(part))
 		}
 	}
+	for key := range c.omitted { //det:ok each is changed by itself
+		if e, ok := c.entries.Get(key); ok && !slices.Contains(differ, uint32(c.slots[e.slot].hash%uint64(parts))) {
+			c.endOmission(now, key, from)
+		}
+	}
 	c.cfg.Random.Shuffle(len(differ), func(i, j int) { differ[i], differ[j] = differ[j], differ[i] })
 	for _, part := range differ[:min(len(differ), maxParts)] {
 		out.send(from, c.digests(now, from, part, parts))
