@@ -105,6 +105,37 @@ func (c *cell) takePill() {
 	c.beginStop()
 }
 
+// briefStashMax limits how long a request to stop an actor waits for a brief stash, and for the
+// handling of its messages.
+const briefStashMax = 5 * time.Second
+
+// postponesStop is called when the actor is told to stop at once, for example with its parent. If the
+// actor has a brief stash, it starts a graceful stop instead, and returns true.
+//
+// Entities, singletons and their descendants don't wait. Their host has already tried a graceful stop,
+// or has lost the right to run them.
+func (c *cell) postponesStop() bool {
+	switch {
+	case c.x == nil || c.x.rare == nil || c.x.cause != nil:
+		return false
+	case c.x.rare.stopOverdue != nil:
+		return !c.x.rare.stopOverdue.IsOpen()
+	case !c.hasBriefStash() || c.isGuarded():
+		return false
+	}
+	for c.suspends > 0 { // a failed ancestor is being stopped or restarted, and will never resume
+		c.handle(signal{kind: signalRelease})
+	}
+	overdue := new(Latch)
+	c.x.rare.stopOverdue = overdue
+	// A stopping parent doesn't supervise, so an actor that fails meanwhile would never end by itself.
+	c.sys.clock.AfterFunc(briefStashMax, func() {
+		overdue.Open()
+		c.signal(signal{kind: signalStop})
+	})
+	return c.deliver(envelope{msg: lifecycle.Drain{StashWithin: stashExpired}}) == nil
+}
+
 // hasBriefStash reports whether the stash holds messages for which every orderly stop must wait; see
 // handle.Turn.SetStashIsBrief.
 func (c *cell) hasBriefStash() bool {

@@ -21,9 +21,10 @@
 //     new event without having found out about the loss, it has diverged: as soon as it hears from
 //     another replica, it logs an error and refuses further events with [ErrDiverged].
 //     [Config.CatchUpFirst] prevents divergence.
-//   - A PoisonPill or a hand-off waits for the commands that wait for those 2 s. The replica may
-//     therefore also handle commands that arrive after a PoisonPill. If it is stopped in another way,
-//     for example with its parent, the waiting commands become dead letters.
+//   - A replica that is stopped, for example by a PoisonPill, in a hand-off or with its parent, first
+//     handles the commands that wait for those 2 s. It may therefore also handle commands that arrive
+//     after the request to stop. Only a sharded entity, a singleton or one of their descendants can be
+//     stopped without that wait.
 //   - Idle replicas are passivated, even while another zone lacks their events. A replica that
 //     receives commands asks the others for events every 30 s.
 //

@@ -1,6 +1,7 @@
 package replicated_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/persistence/replicated"
+	"github.com/troupe-go/troupe/testkit"
 )
 
 func inPlaces(t *testing.T, title string, f func(t *testing.T, p *places)) {
@@ -298,6 +300,46 @@ func TestAPoisonPillWaitsForTheCommandsThatTheCatchUpHasStashed(t *testing.T) {
 				ref.Tell(Bid{Amount: 1})
 			}
 			require.NoError(t, actor.GracefulStop(t.Context(), ref))
+			stored, err := cfg.Store.Journal.HighestSeq(t.Context(), "new")
+			require.NoError(t, err)
+			require.EqualValues(t, c.stored, stored)
+		})
+	}
+}
+
+func TestTheStopOfItsParentWaitsForTheCommandsThatAReplicaHasStashed(t *testing.T) {
+	for title, c := range map[string]struct {
+		catchUpFirst, parentFails bool
+		stored                    int
+	}{"they are stored": {stored: 3}, "also if the parent fails": {parentFails: true, stored: 3}, "but not for ever": {catchUpFirst: true}} {
+		inPlaces(t, title, func(t *testing.T, p *places) {
+			silent, err := actor.SpawnTyped(p.sys, "", func() actor.Receiver[Command] { return listener(make(chan replicated.Message, 100)) })
+			require.NoError(t, err)
+			cfg := p.config("eu")
+			cfg.Others, cfg.Store.ID, cfg.Ref = []string{"mars"}, "new", func(string) actor.Ref[Command] { return silent }
+			cfg.CatchUpFirst = c.catchUpFirst
+			var replica actor.Ref[Command]
+			parent, err := p.sys.Spawn("", func() actor.Actor {
+				return actor.Func(func(ctx *actor.Context) {
+					if err, fails := ctx.Message().(error); fails {
+						ctx.Fail(err)
+						return
+					}
+					replica = testkit.Must(actor.SpawnTyped(ctx, "", func() actor.Receiver[Command] { return replicated.New(Auction{}, cfg) }))
+					for range 3 {
+						replica.Tell(Bid{Amount: 1})
+					}
+				})
+			})
+			require.NoError(t, err)
+			parent.Tell("start")
+			time.Sleep(time.Second)
+			if c.parentFails {
+				parent.Tell(errors.New("out of order"))
+			} else {
+				p.sys.StopActor(replica) // the parent's later request must not cut the wait short
+			}
+			require.NoError(t, actor.GracefulStop(t.Context(), parent))
 			stored, err := cfg.Store.Journal.HighestSeq(t.Context(), "new")
 			require.NoError(t, err)
 			require.EqualValues(t, c.stored, stored)

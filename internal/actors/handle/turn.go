@@ -19,8 +19,8 @@ type Turn[PID any] interface {
 	Gathering
 
 	// SetStashIsBrief declares that Troupe itself stashes the actor's messages for a moment. Their
-	// senders can't know that, so a PoisonPill and a hand-off wait for the stash, and the actor handles
-	// the messages that arrive meanwhile. The caller must end that state within a few seconds, by passing
+	// senders can't know that, so a PoisonPill, a hand-off and the parent's stop wait for the stash, and
+	// the actor handles the messages that arrive meanwhile. The caller must end that state within a few seconds, by passing
 	// false or by unstashing all messages. A restart ends it too.
 	SetStashIsBrief(brief bool)
 
