@@ -3,8 +3,6 @@ package codec
 import (
 	"bytes"
 	"encoding/json"
-	"encoding/json/jsontext"
-	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +16,9 @@ import (
 // times arrive in UTC. A field of type any arrives as nil, bool, float64, string, []any or
 // map[string]any. It can't contain errors, or numbers that a float64 can't hold exactly.
 // If a message has such a field, and such a number anywhere, the sender decodes it once as a check.
+//
+// If a MarshalJSON method passes invalid UTF-8 to json.Marshal, that is an error only if the method's
+// receiver holds that text, outside any struct with a lock. Text that the method computes isn't checked.
 type JSON struct{}
 
 // ID returns [IDJSON].
@@ -274,18 +275,6 @@ func checkJSONAny(v reflect.Value) error {
 	}
 	if lossy {
 		return fmt.Errorf("%v in a field of type any does not fit into a float64 without loss, and JSON has no other numbers; send it as text", v)
-	}
-	return nil
-}
-
-// checkJSONText returns an error if json.Marshal has replaced invalid UTF-8 in msg while it wrote body.
-// The replacement, U+FFFD, is a valid character too, so only a second, strict encoding can tell.
-func checkJSONText(msg any, body []byte) error {
-	if !bytes.Contains(body, []byte("\uFFFD")) {
-		return nil
-	}
-	if jsonv2.MarshalWrite(io.Discard, msg, json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false)) != nil {
-		return &json.UnsupportedValueError{Str: "text that is not UTF-8 can't be JSON; use []byte"}
 	}
 	return nil
 }
