@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/internal/base/assertion"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Actor handles messages, one at a time.
@@ -154,7 +155,7 @@ type Spawner interface {
 // factory is called when the actor starts and at each restart.
 func SpawnTyped[M any](parent Spawner, name string, factory func() Receiver[M], opts ...SpawnOption) (Ref[M], error) {
 	if isNil(parent) {
-		return Ref[M]{}, fmt.Errorf("spawn %q: there is no parent to spawn it on", name)
+		return Ref[M]{}, fmt.Errorf("spawn %s: there is no parent to spawn it on", wire.Excerpt(name))
 	}
 	var untyped func() Actor
 	if factory != nil {

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // family holds the children of a cell, by name and in the order they were spawned. It has
@@ -23,7 +25,7 @@ type family struct {
 // checkName returns an error if name isn't a valid name for a new actor.
 func checkName(name string) error {
 	if strings.HasPrefix(name, "$") {
-		return fmt.Errorf("%w %q: a leading $ is reserved for generated names", ErrBadName, name)
+		return fmt.Errorf("%w %s: a leading $ is reserved for generated names", ErrBadName, wire.Excerpt(name))
 	}
 	return checkElement(name)
 }

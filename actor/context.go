@@ -238,7 +238,7 @@ func (g *group) System() *System { return g.cell.sys }
 
 func (g *group) Spawn(name string, factory func() Actor, opts ...SpawnOption) (PID, error) {
 	if slices.ContainsFunc(opts, func(o SpawnOption) bool { _, own := o.(Supervise); return own }) {
-		return PID{}, fmt.Errorf("spawn %q below %s: all children of a group share its supervision: pass Supervise to Context.Group instead", name, g.cell.path())
+		return PID{}, fmt.Errorf("spawn %s below %s: all children of a group share its supervision: pass Supervise to Context.Group instead", wire.Excerpt(name), g.cell.path())
 	}
 	return g.cell.spawnChild(name, factory, append(slices.Clip(opts), inGroup{g}))
 }
@@ -356,7 +356,7 @@ func (c *cell) spawn(name string, factory func() Actor, opts []SpawnOption, w *w
 		err = c.sys.checkClass(s.dedicated)
 	}
 	if err != nil {
-		return PID{}, fmt.Errorf("spawn %q below %s: %w", name, c.path(), err)
+		return PID{}, fmt.Errorf("spawn %s below %s: %w", wire.Excerpt(name), c.path(), err)
 	}
 	child, err := c.ownFamily().add(name, s.unique, func() *cell { return newCell(c.sys, c, name, s) })
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 const (
@@ -30,7 +32,7 @@ func checkAddr(addr string) error {
 		return nil
 	}
 	if host == "" || strings.ContainsFunc(host, func(r rune) bool { return !hostRune(r) }) {
-		return fmt.Errorf("%w %.100q: %q is not a host", ErrBadAddress, addr, host)
+		return fmt.Errorf("%w %.100q: %s is not a host", ErrBadAddress, addr, wire.Excerpt(host))
 	}
 	return nil
 }

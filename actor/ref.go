@@ -160,7 +160,12 @@ func (p *process) text() string {
 	if p == nil {
 		return "troupe:nobody"
 	}
-	return p.t.location().String()
+	loc := p.t.location()
+	// No node accepts such a path, so nothing parses this text. It must not flood errors and logs.
+	if len(loc.Path) > maxSelection {
+		return wire.Excerpt(loc.String())
+	}
+	return loc.String()
 }
 
 func compareProcesses(a, b *process) int { return a.t.location().compare(b.t.location()) }

@@ -115,7 +115,7 @@ func Topic[M any](c *Client, topic pubsub.Topic[M]) actor.Ref[M] {
 // switches gateways.
 func Subscribe[M any](c *Client, topic pubsub.Topic[M], who actor.Ref[M]) error {
 	if who.IsZero() || !who.IsLocal() {
-		return fmt.Errorf("subscribe %v to topic %q: only an actor of this process can: %w", who, string(topic), actor.ErrNoRecipient)
+		return fmt.Errorf("subscribe %v to topic %s: only an actor of this process can: %w", who, wire.Excerpt(string(topic)), actor.ErrNoRecipient)
 	}
 	c.out.subscribe(true, subscription{topic: string(topic), who: who.PID()})
 	return c.connector.TryTell(subscriber{who.PID()})

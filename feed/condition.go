@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 func (p *partition) logRecord(e *zerolog.Event, r Rejection) *zerolog.Event {
@@ -43,13 +44,13 @@ func (p *partition) obstacle() error {
 	l := p.window.oldestLane()
 	switch {
 	case l != nil && errors.Is(l.cause, actor.ErrTimeout):
-		return fmt.Errorf("entity %q hasn't confirmed it with a reply: %w", l.id, l.cause)
+		return fmt.Errorf("entity %s hasn't confirmed it with a reply: %w", wire.Excerpt(l.id), l.cause)
 	case l != nil && l.cause != nil:
-		return fmt.Errorf("entity %q: %w", l.id, l.cause)
+		return fmt.Errorf("entity %s: %w", wire.Excerpt(l.id), l.cause)
 	case p.storing.cause != nil:
 		return p.storing.cause
 	case l != nil:
-		return fmt.Errorf("entity %q hasn't confirmed it", l.id)
+		return fmt.Errorf("entity %s hasn't confirmed it", wire.Excerpt(l.id))
 	case p.gate.Delay() != nil:
 		return p.gate.Delay()
 	case p.decoding.cause != nil:

@@ -337,15 +337,15 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 	case errors.Is(r.Err, persistence.ErrInvalid) && persistence.CheckID(l.id) != nil: // the entity can never start
 		w.rejectFirst(l, fmt.Errorf("%w %.40q: a persistent entity needs UTF-8 without zero bytes; Config.EntityID can derive another id", sharding.ErrInvalidID, l.id))
 	case r.Refused && !clusterclass.Of(r.Err).Blameless():
-		w.rejectFirst(l, fmt.Errorf("refused by entity %q: %w", l.id, r.Err))
+		w.rejectFirst(l, fmt.Errorf("refused by entity %s: %w", wire.Excerpt(l.id), r.Err))
 	case l.panics == p.panicsMax:
-		w.rejectFirst(l, fmt.Errorf("entity %q has failed on it %d times: %w", l.id, l.panics, r.Err))
+		w.rejectFirst(l, fmt.Errorf("entity %s has failed on it %d times: %w", wire.Excerpt(l.id), l.panics, r.Err))
 	case unsendable && sent > 1:
 		// Any record of the batch may be the unsendable one, so resend them one at a time.
 		l.singly = sent
 		w.proceed(l)
 	case unsendable:
-		w.rejectFirst(l, fmt.Errorf("can't be sent to entity %q: %w", l.id, r.Err))
+		w.rejectFirst(l, fmt.Errorf("can't be sent to entity %s: %w", wire.Excerpt(l.id), r.Err))
 	default:
 		if l.failures > 0 && errors.Is(r.Err, actor.ErrTimeout) { // a batch without an answer hides which record is unconfirmed
 			l.singly = max(l.singly, sent)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Behaviour defines an event-sourced actor by two pure functions over states S, commands C and
@@ -114,7 +115,7 @@ type Error struct {
 
 // Error names the step, the id and the cause.
 func (e *Error) Error() string {
-	return fmt.Sprintf("%s of %q at event %d: %v", e.Step, e.ID, e.Seq, e.Err)
+	return fmt.Sprintf("%s of %s at event %d: %v", e.Step, wire.Excerpt(e.ID), e.Seq, e.Err)
 }
 
 // Unwrap returns the cause.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Offset is a position in the order in which a journal committed its events. The zero Offset
@@ -52,7 +54,7 @@ func ParseOffset(text string) (o Offset, err error) {
 		}
 	}
 	if !ok || err != nil {
-		return Offset{}, fmt.Errorf("%w: offset %q: want two numbers with a dot between them, such as 12.3", ErrInvalid, text)
+		return Offset{}, fmt.Errorf("%w: offset %s: want two numbers with a dot between them, such as 12.3", ErrInvalid, wire.Excerpt(text))
 	}
 	return o, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
@@ -46,7 +47,7 @@ type storage struct {
 // types are registered where necessary.
 func (s *storage) check() error {
 	if s.hooks == nil {
-		return fmt.Errorf("%w: no behaviour for %q", ErrInvalid, s.cfg.ID)
+		return fmt.Errorf("%w: no behaviour for %s", ErrInvalid, wire.Excerpt(s.cfg.ID))
 	}
 	if err := s.cfg.validate(); err != nil {
 		return err

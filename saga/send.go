@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -62,7 +63,7 @@ func (t *Type) sendSignal(ctx context.Context, id, signal string, value any, key
 		}
 		_, err = t.ask(ctx, id, r)
 	}
-	return t.wrap(fmt.Sprintf("send %q to", signal), id, err)
+	return t.wrap(fmt.Sprintf("send %s to", wire.Excerpt(signal)), id, err)
 }
 
 // tokenFor returns the token by which a saga detects a duplicate signal. It is derived from signal

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // ParallelConfig limits the calls of [AskEach], [AskEachByKey], [Parallel] and [ParallelByKey].
@@ -261,7 +262,7 @@ func (k *keyedCalls[T, K, R]) accept(element T) error {
 	key := k.key(element)
 	// A key such as NaN could never be found in the map again.
 	if same := key; same != key {
-		return k.named(fmt.Errorf("the key %v isn't equal to itself", key))
+		return k.named(fmt.Errorf("the key %s isn't equal to itself", wire.Printable(fmt.Sprint(key))))
 	}
 	k.locked(func() {
 		k.held++

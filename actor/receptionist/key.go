@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // ServiceKey is a name under which actors that accept messages of type M can be found. Keys with
@@ -55,7 +56,7 @@ func (k ServiceKey[M]) key(s *actor.System) directory.Key {
 // the actor moves to another node or isn't running.
 func (k ServiceKey[M]) Register(s *actor.System, ref actor.Ref[M]) error {
 	if ref.IsZero() {
-		return fmt.Errorf("register under %q: %w", string(k), actor.ErrNoRecipient)
+		return fmt.Errorf("register under %s: %w", wire.Excerpt(string(k)), actor.ErrNoRecipient)
 	}
 	d, custom, err := directory.Open(s, Ref)
 	if d == nil {
@@ -91,7 +92,7 @@ func (k ServiceKey[M]) Find(ctx context.Context, s *actor.System) (Listing[M], e
 		found, err = actor.AskAs[Found](ctx, custom, any(FindService{Key: k.key(s).Text()}))
 	}
 	if err != nil {
-		return Listing[M]{}, fmt.Errorf("find %q: %w", string(k), err)
+		return Listing[M]{}, fmt.Errorf("find %s: %w", wire.Excerpt(string(k)), err)
 	}
 	return k.listing(found), nil
 }
@@ -103,7 +104,7 @@ func (k ServiceKey[M]) Find(ctx context.Context, s *actor.System) (Listing[M], e
 func (k ServiceKey[M]) Subscribe(s *actor.System, who actor.Addressable) error {
 	subscriber := pidOf(who)
 	if subscriber.IsZero() {
-		return fmt.Errorf("subscribe to %q: %w", string(k), actor.ErrNoRecipient)
+		return fmt.Errorf("subscribe to %s: %w", wire.Excerpt(string(k)), actor.ErrNoRecipient)
 	}
 	d, custom, err := directory.Open(s, Ref)
 	if d == nil {

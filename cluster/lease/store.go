@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Store keeps one [Record] for each lease name. Implementations must be safe for concurrent use. A
@@ -84,7 +85,7 @@ func ValidName(name string) error {
 		bad = bad || !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
 	}
 	if bad {
-		return fmt.Errorf("lease name %q: want 1 to %d letters, digits, dots, dashes or underscores, and no dot first", name, nameMax)
+		return fmt.Errorf("lease name %s: want 1 to %d letters, digits, dots, dashes or underscores, and no dot first", wire.Excerpt(name), nameMax)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/failure/contain"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -163,7 +164,7 @@ func (s *service) set(ctx context.Context, r Reminder) error {
 		})
 	}
 	if err != nil {
-		return fmt.Errorf("set reminder %q of %s %q: %w", r.Name, s.cfg.Name, r.Entity, err)
+		return fmt.Errorf("set reminder %s of %s %s: %w", wire.Excerpt(r.Name), s.cfg.Name, wire.Excerpt(r.Entity), err)
 	}
 	s.notify(r.Entity, next)
 	return nil
@@ -214,7 +215,7 @@ func (s *Service[M]) Cancel(ctx context.Context, entity, name string) error {
 func (s *service) cancel(ctx context.Context, entity, name string) error {
 	err := s.call(ctx, func(ctx context.Context) error { return s.table.cancel(ctx, Key{Entity: entity, Name: name}) })
 	if err != nil {
-		return fmt.Errorf("cancel reminder %q of %s %q: %w", name, s.cfg.Name, entity, err)
+		return fmt.Errorf("cancel reminder %s of %s %s: %w", wire.Excerpt(name), s.cfg.Name, wire.Excerpt(entity), err)
 	}
 	return nil
 }
@@ -229,7 +230,7 @@ func (s *Service[M]) List(ctx context.Context, entity string) ([]Reminder, error
 func (s *service) list(ctx context.Context, entity string) ([]Reminder, error) {
 	records, err := s.records(ctx, entity)
 	if err != nil {
-		return nil, fmt.Errorf("list the reminders of %s %q: %w", s.cfg.Name, entity, err)
+		return nil, fmt.Errorf("list the reminders of %s %s: %w", s.cfg.Name, wire.Excerpt(entity), err)
 	}
 	var all []Reminder
 	var errs []error

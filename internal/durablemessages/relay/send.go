@@ -25,7 +25,7 @@ func Send(sys *actor.System, entity actor.PID, batch any, timeout time.Duration,
 		if !ok || result.Confirmed > count {
 			result = Result{Err: err}
 			if err == nil {
-				result.Err = fmt.Errorf("the answer to %d records is %+v", count, answer)
+				result.Err = fmt.Errorf("the answer to %d records is a %T that doesn't confirm them", count, answer)
 			}
 		}
 		done(result)

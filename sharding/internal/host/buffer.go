@@ -153,18 +153,18 @@ func (b *buffer) Drop(m Message, reason actor.DropReason) error {
 		b.sys.Drop(b.recipient(m.ID), m.Msg, m.From, reason)
 	}
 	if reason == actor.DropOverBudget {
-		return fmt.Errorf("entity %s/%s: %w: %w", b.name, m.ID, actor.ErrMailboxFull, &actor.DeadLetterError{Reason: reason})
+		return fmt.Errorf("entity %s/%s: %w: %w", b.name, wire.Printable(m.ID), actor.ErrMailboxFull, &actor.DeadLetterError{Reason: reason})
 	}
 	if reason == actor.DropBufferFull {
-		return fmt.Errorf("entity %s/%s: %w: %d messages wait on this node for shards or entities", b.name, m.ID, actor.ErrMailboxFull, b.Waiting())
+		return fmt.Errorf("entity %s/%s: %w: %d messages wait on this node for shards or entities", b.name, wire.Printable(m.ID), actor.ErrMailboxFull, b.Waiting())
 	}
-	return fmt.Errorf("entity %s/%s: %w", b.name, m.ID, actor.ErrStopped)
+	return fmt.Errorf("entity %s/%s: %w", b.name, wire.Printable(m.ID), actor.ErrStopped)
 }
 
 // Refuse drops a message because its entity isn't available. If the message is an ask, the asker
 // receives the cause.
 func (b *buffer) Refuse(m Message, cause error) error {
-	err := fmt.Errorf("entity %s/%s: %w", b.name, m.ID, cause)
+	err := fmt.Errorf("entity %s/%s: %w", b.name, wire.Printable(m.ID), cause)
 	if !failStep(m.From, err) {
 		ref.Refuse(b.sys, b.recipient(m.ID), m.Msg, m.From, actor.DropStopped, err)
 	}
