@@ -10,6 +10,8 @@
 //     again for that purpose.
 //   - A replica stores and forwards an event in its original encoding, including fields that its
 //     release lacks.
+//   - A command is refused with codec.ErrTooLarge if its event would not fit into a [Message]. An
+//     event may have 4 KiB less than the codec.MaxSize of the command that carries the Message.
 //   - Delivery is causal: a replica sees an event only after all events that the event's originator
 //     had seen.
 //   - Evolve is told where an event comes from, and whether the replica has seen events that the

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/replicas"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
@@ -271,14 +270,14 @@ func (r *replica[S, C, E]) pull(l Log, from string) {
 
 // publish sends newly stored entries to all other replicas, which pull any that don't fit into the
 // message. Each event is included both as Entry.Event and as [Entry.Encoded], because a replica
-// in another cluster may run Troupe 0.3, which ignores the latter.
-func (r *replica[S, C, E]) publish(s codec.Scope, l Log, entries []Entry) {
+// in another cluster may run Troupe 0.3, which ignores the latter. payloads holds the encodings of entries.
+func (r *replica[S, C, E]) publish(l Log, entries []Entry, payloads [][]byte) {
 	var page []Entry
 	bytes := 0
 	for i, e := range entries[:min(len(entries), maxEntries)] {
-		_, payload, err := s.Registry.Encode(s, nil, e)
+		payload := payloads[i]
 		bytes += 2 * len(payload)
-		if err != nil || bytes > bytesMax {
+		if payload == nil || bytes > bytesMax {
 			break
 		}
 		e.From, e.Position, e.Encoded = r.cfg.Replica, l.Length-uint64(len(entries)-i-1), fields.Typed(payload, "Event")

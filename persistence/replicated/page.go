@@ -2,8 +2,10 @@ package replicated
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
@@ -14,6 +16,31 @@ const (
 	maxEntries = 100
 	bytesMax   = 256 << 10
 )
+
+// messageOverhead is the space, in bytes, that a message reserves for its fields other than one entry.
+const messageOverhead = 4 << 10
+
+// encodeEntries returns the encodings of new entries. The encoding is nil if it has failed, which the
+// journal's write then reports.
+//
+// It returns an error if an entry is too large for a message to other replicas. The journal may accept
+// such an entry, but it would block the replication of all later events.
+func (r *replica[S, C, E]) encodeEntries(s codec.Scope, entries []Entry) ([][]byte, error) {
+	payloads := make([][]byte, len(entries))
+	for i, e := range entries {
+		_, payloads[i], _ = s.Registry.Encode(s, nil, e)
+		if len(payloads[i]) <= bytesMax || len(r.cfg.Others) == 0 {
+			continue
+		}
+		// If the command that carries a Message isn't registered, all replicas run in this process.
+		carrier, err := s.Registry.Of(r.cfg.command(Message{}))
+		if err == nil && len(payloads[i]) > carrier.SizeMax()-messageOverhead {
+			return nil, fmt.Errorf("%w: an event of %d bytes can't be sent to other replicas, which accept at most %d; store less, or raise the codec.MaxSize of %v",
+				codec.ErrTooLarge, len(payloads[i]), carrier.SizeMax()-messageOverhead, carrier.GoType())
+		}
+	}
+	return payloads, nil
+}
 
 // answer replies to pull with the next page of local journal entries that its sender lacks. It
 // reads the journal in the background.

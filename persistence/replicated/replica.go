@@ -102,12 +102,7 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 	case decided.Deletes():
 		return r.Refuse(fmt.Errorf("%w: a replica can't delete its events; others may need them", persistence.ErrInvalid))
 	case r.diverged != nil && len(decided.Events()) > 0:
-		return r.Refuse(r.diverged).Then(func(ctx *actor.Context, _ State[S]) {
-			// No sender receives the refusal, so report the command as unhandled.
-			if ref.PeekSender(ctx).IsZero() {
-				ctx.Unhandled()
-			}
-		})
+		return r.refuse(r.diverged)
 	// Once one command is stashed, stash the later ones too, to preserve their order.
 	case r.stashed || r.behind(s.Log) && len(decided.Events()) > 0:
 		r.stash(s.Log)
@@ -126,10 +121,24 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 	if n == 0 {
 		return effect
 	}
+	payloads, err := r.encodeEntries(r.ctx.System().Scope(), effect.Events())
+	if err != nil {
+		return r.refuse(err)
+	}
 	return effect.Then(func(ctx *actor.Context, s State[S]) {
 		r.wrote, r.catchUp = true, catchUpOver
-		r.publish(ctx.System().Scope(), s.Log, effect.Events())
+		r.publish(s.Log, effect.Events(), payloads)
 		r.schedule(ctx, s.Log)
+	})
+}
+
+// refuse refuses a command that the user's behaviour has accepted.
+func (r *replica[S, C, E]) refuse(err error) persistence.Effect[State[S], Entry] {
+	return r.Refuse(err).Then(func(ctx *actor.Context, _ State[S]) {
+		// No sender receives the refusal, so report the command as unhandled.
+		if ref.PeekSender(ctx).IsZero() {
+			ctx.Unhandled()
+		}
 	})
 }
 

@@ -3,6 +3,7 @@ package replicated_test
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -264,4 +265,24 @@ func TestEveryReplicaPublishesAnEventWithTheSameTags(t *testing.T) {
 			}
 		}
 	}
+}
+
+// An event that fits into the journal, but not into a message, would block all later events.
+func TestAnEventThatNoMessageCanCarryIsRefused(t *testing.T) {
+	inPlaces(t, "every stored event arrives", func(t *testing.T, p *places) {
+		stored := 0
+		for _, spare := range []int{8 << 10, 2 << 10, 200} {
+			_, err := actor.Ask(t.Context(), p.ref("eu"), Bid{Bidder: strings.Repeat("x", persistence.PayloadMax-spare), Amount: 1})
+			if spare > 4<<10 {
+				require.NoError(t, err)
+				stored++
+			} else {
+				require.ErrorIs(t, err, codec.ErrTooLarge)
+			}
+		}
+		time.Sleep(time.Minute)
+		best, err := actor.Ask(t.Context(), p.ref("us"), Show{})
+		require.NoError(t, err)
+		require.Equal(t, stored, best.Bids)
+	})
 }
