@@ -34,12 +34,21 @@ func (runtimeOf) Enqueued(to PID) uint64 {
 	return 0
 }
 
+// Departed implements handle.Refs.
+func (runtimeOf) Departed(to PID) uint64 {
+	if l := progressOf(to); l != nil {
+		return l.Departed()
+	}
+	return 0
+}
+
 // progressLink is implemented by a [Link] that can report the progress of message transfer to and
 // from its node.
 type progressLink interface {
 	Receipt() *Latch
 	Arrivals() uint64
 	Enqueued() uint64
+	Departed() uint64
 }
 
 // progressOf returns the link to an actor if it is a progressLink, and otherwise nil.

@@ -18,7 +18,7 @@ func (r *Registry) Append(s Scope, b []byte, msg any) ([]byte, error) {
 	if s.depth() >= MaxDepth {
 		return b, fmt.Errorf("append %T: %w: %d levels", msg, ErrTooDeep, MaxDepth)
 	}
-	s.nesting++
+	s.enter()
 	t, err := r.Of(msg)
 	if err != nil {
 		return b, err
@@ -70,7 +70,7 @@ func (r *Registry) Read(s Scope, b []byte) (msg any, rest []byte, err error) {
 	if s.depth() >= MaxDepth {
 		return nil, rest, fmt.Errorf("read %q: %w: %d levels", name, ErrTooDeep, MaxDepth)
 	}
-	s.nesting++
+	s.enter()
 	t, ok := r.tables().byName[string(name)]
 	if !ok {
 		return nil, rest, &UnregisteredError{Name: string(name)}

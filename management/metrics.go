@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/sagas/permit"
 	"github.com/troupe-go/troupe/internal/streams/flow"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
@@ -41,6 +42,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofCluster(cl, len(state.checks.NotReady()) == 0)
 	all.ofOwners(cl)
 	all.ofSharding(cl.System())
+	all.ofWarmStates(cl.System())
 	all.ofAsks(askStatsOf(cl.System()))
 	all.ofLoadShedding(cl.System())
 	all.ofPersistence(cl.System())
@@ -260,6 +262,15 @@ func (m *metrics) ofSharding(sys *actor.System) {
 		each(func(s sharding.Stats) Sample { return Sample{Value: s.HandingOff.Seconds()} })...)
 	m.counter("shards_stuck_total", "Shards that could not be stopped to move.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStuck) })...)
+}
+
+// ofWarmStates adds the metric for the warm states of entities and singletons.
+func (m *metrics) ofWarmStates(sys *actor.System) {
+	var dropped []Sample
+	for r := range warm.Reasons {
+		dropped = append(dropped, Sample{float64(warm.Dropped(sys, r)), []string{"reason", r.String()}})
+	}
+	m.counter("warm_states_dropped_total", "Warm states of entities and singletons that were dropped instead of passed on.", dropped...)
 }
 
 func (m *metrics) ofPersistence(sys *actor.System) {

@@ -284,6 +284,9 @@ func (l *link) offerCause(notice any) {
 // messages arrives from the peer.
 func (l *link) Arrivals() uint64 { return l.peer.arrivals.Load() }
 
+// Departed returns a counter that grows while the peer reads user messages.
+func (l *link) Departed() uint64 { return l.peer.progress() }
+
 // Enqueued returns how many user messages were ever put into the queues for the peer.
 func (l *link) Enqueued() (n uint64) {
 	for k, lane := range l.peer.lanes {

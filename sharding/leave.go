@@ -53,7 +53,10 @@ func (e *engine) flushZones(context.Context) error {
 // from Receive, the node stays in the cluster until they do. Otherwise a second instance of them
 // would start elsewhere.
 func (e *engine) leave(context.Context) error {
-	handOver := owner.HandOver{Phase: actor.PhaseClusterShardingRegion, What: "the shards of " + e.name, Owner: e.region, Stuck: e.describeStuck}
+	handOver := owner.HandOver{
+		Phase: actor.PhaseClusterShardingRegion, What: "the shards of " + e.name, Owner: e.region, Stuck: e.describeStuck,
+		Progress: e.host.StatesProgress,
+	}
 	return handOver.Run(e.sys)
 }
 

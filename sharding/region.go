@@ -229,9 +229,12 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 }
 
 // awaitsFetch reports whether another host may still fetch the states of entities from this node.
-func (r *region) awaitsFetch() bool {
-	return r.host.OffersAny() && slices.ContainsFunc(r.cluster.State().Members(), func(m membership.Member) bool {
-		return m.Node != r.self && m.Status == membership.Up && m.HasRole(r.config.Role)
+func (r *region) awaitsFetch() bool { return r.host.OffersAny() && r.hasOtherHost() }
+
+// hasOtherHost reports whether another member that can host the shards is Up.
+func (n *node) hasOtherHost() bool {
+	return slices.ContainsFunc(n.cluster.State().Members(), func(m membership.Member) bool {
+		return m.Node != n.self && m.Status == membership.Up && m.HasRole(n.config.Role)
 	})
 }
 

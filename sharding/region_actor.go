@@ -111,6 +111,7 @@ func (r *region) Receive(ctx *actor.Context) {
 	case owner.Force:
 		r.leaves.Force()
 		r.host.StopHolding()
+		r.host.CancelDeliveries()
 		r.core.Force()
 	case scale, getScale, host.Halted:
 		r.toWorkers(ctx)
@@ -130,7 +131,7 @@ func (r *region) tick(ctx *actor.Context, now time.Time) {
 	r.core.Tick(now)
 	r.noteTransit(now)
 	r.reviewHeld(ctx, now)
-	r.host.ExpireOffers(now)
+	r.host.ReviewStates(now, tickEvery)
 	r.host.PassDependents(r.core.HandsOff)
 	r.host.Tick(now.Add(tickEvery + answerMargin))
 	r.maintainLeases(ctx)

@@ -2,9 +2,11 @@ package sharding
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/sharding/internal/core"
@@ -32,6 +34,17 @@ func (r regionRef) IsDead(former host.Former) bool {
 	at := r.nodeOf(former)
 	m, isMember := r.cluster.State().At(at.Addr)
 	return !isMember || m.Node != at || m.Status == membership.Down
+}
+
+func (r regionRef) IsReachable(pid actor.PID) bool {
+	former := host.Former{Region: pid}
+	at := r.nodeOf(former)
+	return !r.IsDead(former) && !slices.ContainsFunc(r.cluster.State().Unreachable(), func(m membership.Member) bool { return m.Node == at })
+}
+
+func (r regionRef) IsLastHost() bool {
+	// A node that has downed itself regards the other side of the partition as gone too.
+	return !r.hasOtherHost() && cluster.ExitCode(r.cluster.Err()) != cluster.ExitDowned
 }
 
 func (r regionRef) nodeOf(former host.Former) membership.Node {

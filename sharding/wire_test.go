@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/testing/wiretest"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -39,6 +40,15 @@ var golden = []wiretest.Message{
 		"0101" + "0105" + "01" + "01" + "0204" + "010165"},
 	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}},
 		"ac02" + "00000000000000030405" + "01"},
+	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, AcceptsParts: true},
+		"ac02" + "00000000000000030405" + "01" + "01"},
+	{"troupe.sharding.StatesPart.v1", host.StatesPart{
+		Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, Token: 6, Lingered: true,
+		Part: warm.Part{Parcel: warm.ParcelID{Node: 7, Number: 8}, States: 2, Index: 1, Pieces: []warm.Piece{{ID: "e", Data: []byte{9}, Rest: 300}}},
+	}, "ac02" + "00000000000000030405" + "06" + "01" + "000000000000000708" + "0201" + "01" + "0165" + "0109" + "ac02"},
+	{"troupe.handoff.Ack.v1", warm.Ack{Parts: 300, Refused: true}, "ac02" + "01"},
+	{"troupe.sharding.Collect.v1", host.Collect{Shard: 1, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, By: actor.Epoch{Cluster: 3, Node: 4, Count: 6}, AcceptsParts: true},
+		"01" + "00000000000000030405" + "00000000000000030406" + "00" + "01"},
 	{"troupe.sharding.States.v1", host.States{Token: 3, ByID: map[string][]byte{"f": {8}, "e": {7}}}, "03" + "02" + "01650107" + "01660108"},
 	{"troupe.sharding.Allocation.v1", allocation{
 		Coordinator: membership.Node{Addr: "a:1", UID: 2}, Accounts: []core.Account{{Shard: 300, Reason: core.HostLeft, Obstacle: core.Pinned, LingerGroups: 1, Load: 7}},

@@ -77,7 +77,7 @@ func (w *world) talliers(start func() error, addrs ...string) (nodes []*node) {
 		configure(c)
 		reg := c.System.Registry
 		require.NoError(w.t, errors.Join(
-			codec.Register[tally](reg, "test.Tally", codec.MaxSize(4*handoff.SizeMax)), codec.Register[getTally](reg, "test.GetTally"), codec.Register[grow](reg, "test.Grow"),
+			codec.Register[tally](reg, "test.Tally"), codec.Register[getTally](reg, "test.GetTally"), codec.Register[grow](reg, "test.Grow"),
 			codec.Register[slowOrder](reg, "test.SlowOrder"), codec.Register[stashedOrder](reg, "test.StashedOrder"),
 		))
 	}

@@ -222,6 +222,7 @@ func TestALateStateIsNeverUsed(t *testing.T) {
 		synctest.Wait()
 		require.EqualValues(t, 2, m.started.Load())
 		require.Empty(t, m.state)
+		require.EqualValues(t, 1, warm.Dropped(m.sys, warm.Outdated))
 	})
 }
 
@@ -274,5 +275,18 @@ func TestAManagerThatGivesUpItsSuccessorKeepsNoRequestOpen(t *testing.T) {
 		require.Equal(t, 1, m.sys.TempNames())
 		time.Sleep(warm.Timeout)
 		require.Zero(t, m.sys.TempNames())
+	})
+}
+
+func TestAStateIsDroppedIfAnotherOwnerHasHeldTheLease(t *testing.T) {
+	manage(t, lease.NewMemory(), func(t *testing.T, m *managed) {
+		former := "stale"
+		state, err := warm.Encode(m.sys, warm.Of(&former))
+		require.NoError(t, err)
+		m.manager.Tell(succession{Token: 7, State: state})
+		m.see()
+		m.requireLeased(t)
+		require.Empty(t, m.state)
+		require.EqualValues(t, 1, warm.Dropped(m.sys, warm.LeaseGap))
 	})
 }

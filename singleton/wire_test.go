@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/testing/wiretest"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
@@ -31,6 +32,10 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Flush.v1", flush{}, ""},
 	{"troupe.singleton.Unhandled.v1", unhandled{carried{"hi"}}, "06737472696e67026869"},
 	{"troupe.singleton.Succession.v1", succession{Token: 3, State: []byte{7}, From: wireNode, Need: 4}, "03010703613a310204"},
+	{"troupe.singleton.Succession.v1", succession{Token: 3, State: []byte{}, Parcel: warm.ParcelID{Node: 7, Number: 8}}, "0300" + "000000" + "01" + "000000000000000708"},
+	{"troupe.singleton.StatePart.v1", statePart{warm.Part{Parcel: warm.ParcelID{Node: 7, Number: 8}, States: 1, Index: 2, Pieces: []warm.Piece{{Data: []byte{9}, Rest: 300}}}},
+		"000000000000000708" + "0102" + "01" + "00" + "0109" + "ac02"},
+	{"troupe.handoff.Ack.v1", warm.Ack{Parts: 4}, "0400"},
 	{"troupe.singleton.Unfit.v1", core.Unfit{From: wireNode}, "03613a310000000000000002"},
 	{"troupe.singleton.Fitness.v1", core.Fitness{From: wireNode, Fit: true, Survey: true}, "03613a3100000000000000020101"},
 	{"troupe.singleton.Yielded.v1", core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}, For: wireNode}, "03613a310000000000000002030403613a310000000000000002"},

@@ -63,6 +63,9 @@ type Refs[PID any] interface {
 	// Enqueued returns a counter that changes whenever this node sends a user message to the node
 	// on which the actor to runs.
 	Enqueued(to PID) uint64
+	// Departed returns a counter that keeps changing while the node on which the actor to runs reads
+	// this node's user messages.
+	Departed(to PID) uint64
 	// Carried returns the trace and the metadata that a message would carry if it were sent with
 	// ctx.
 	Carried(ctx context.Context) wire.Carried

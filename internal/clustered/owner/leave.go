@@ -32,6 +32,9 @@ type HandOver struct {
 	Owner actor.PID
 	// Stuck describes the owned actors that don't return from Receive, or returns "" if there are none.
 	Stuck func() string
+	// Progress returns a counter of the progress that Owner doesn't report with [Leaves.Moved],
+	// because it happens outside Owner's turns. It may be nil.
+	Progress func() uint64
 }
 
 // forceDivisor sets the time allowed for stopping actors by force: the shutdown phase's timeout
@@ -50,17 +53,20 @@ func (h HandOver) Run(sys *actor.System) error {
 	timeout := sys.PhaseTimeout(h.Phase)
 	forceTime := timeout / forceDivisor
 	transfer := transit.Transfer{What: "the hand-over of " + h.What, Done: &l.complete, Progress: l.moves.Load, Stall: timeout - 2*forceTime}
+	if h.Progress != nil {
+		transfer.Progress = func() uint64 { return l.moves.Load() + h.Progress() }
+	}
 	outcome := transit.Await(context.Background(), sys, transfer)
 	if outcome == transit.Done {
 		return nil
 	}
-	movesBefore := l.moves.Load()
+	progressBefore := transfer.Progress()
 	h.Owner.Tell(Force{})
 	_ = transit.Within(sys, transfer.What, forceTime, func(ctx context.Context) error {
 		return sys.Wait(ctx, &l.complete)
 	}) // only a running actor keeps the node in the cluster
 	if l.idle.IsOpen() {
-		if outcome == transit.Stalled && l.moves.Load() != movesBefore {
+		if outcome == transit.Stalled && transfer.Progress() != progressBefore {
 			// An actor has only just stopped; wait while its messages are forwarded.
 			transit.Await(context.Background(), sys, transfer)
 		}

@@ -110,7 +110,11 @@ func Await(ctx context.Context, sys *actor.System, t Transfer) Outcome {
 			b.NoteCutOff(t.What)
 			return OutOfTime
 		}
-		_ = await.Wake(ctx, sys, pause, min(checkEvery, untilStalled)) // the next iteration checks ctx
+		sleep := min(checkEvery, untilStalled)
+		_ = await.Wake(ctx, sys, pause, sleep) // the next iteration checks ctx
+		// A process that doesn't run can make no progress, so that time is no evidence of a stall.
+		// It still counts against the budget.
+		movedAt = movedAt.Add(Overslept(sys.Clock().Now().Sub(now), sleep))
 	}
 }
 

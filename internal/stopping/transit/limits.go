@@ -20,6 +20,10 @@ func Limit(sys *actor.System) time.Duration {
 	return max(Max, sys.Config().StopBudget, budgetOf(sys).UntilDeadline(sys.Clock().Now()))
 }
 
+// Overslept returns for how long a process hasn't run, given that it planned to sleep for planned
+// and woke up after slept. A delay of up to planned is normal, and doesn't count.
+func Overslept(slept, planned time.Duration) time.Duration { return max(0, slept-2*planned) }
+
 // SetSilence records d, the time for which a node may be silent before the failure detector
 // declares it unreachable.
 func SetSilence(sys *actor.System, d time.Duration) { budgetOf(sys).SetSilence(d) }

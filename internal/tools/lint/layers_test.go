@@ -30,7 +30,6 @@ var layers = map[string]int{
 
 	nodeMechanisms:    2,
 	"internal/roster": 2,
-	"internal/warm":   2,
 	"handoff":         2,
 
 	clusterMechanisms:       3,
@@ -104,7 +103,7 @@ var mechanisms = map[string][]string{
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
 		"failure/errclass", "local/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
-		"stopping/transit", "storage/appends", "storage/retention", "streams", "workers",
+		"stopping/transit", "storage/appends", "storage/retention", "streams", "warm", "workers",
 	},
 	clusterMechanisms: {
 		"clustered/certificate", "clustered/confirmation", "clustered/courier", "clustered/failover", "clustered/owner",

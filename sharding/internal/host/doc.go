@@ -41,8 +41,8 @@ package host
 // actor, the region and the entities reach a set through guardedSet.with, which has the route take
 // the lock.
 //
-// The lock of relief is taken before a route's lock. Those of capacity, starts, states, checkedStore
-// and blockedSenders may be taken while a route's lock is held. Nothing locks two routes at once.
+// The lock of relief is taken before a route's lock. Those of capacity, starts, states, checkedStore,
+// blockedSenders and warm.Losses may be taken while a route's lock is held. Nothing locks two routes at once.
 //
 // A hand-off
 //
@@ -53,7 +53,8 @@ package host
 //  3. When all have stopped, the shard stops too. If some stay busy, the set instead leaves its
 //     route and continues as a linger group, which starts no more entities.
 //  4. The next host fetches the backlog and the warm states (the in-memory states that entities
-//     pass on), and asks which entities linger. Only then does it start entities.
+//     pass on; see host_states.go), and asks which entities linger. Only then does it start
+//     entities.
 //  5. It forwards or buffers the messages for each lingering entity, and starts that entity after
 //     the former host has reported its stop and returned its messages.
 //

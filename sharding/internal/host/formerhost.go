@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
+	"github.com/troupe-go/troupe/internal/warm"
 )
 
 // formerHost is a linger group as the shard's next host sees it. Only the shard's actor changes its
@@ -19,6 +20,8 @@ type formerHost struct {
 	ids     map[string]idState // the lingering entities; nil until the former host has answered
 	taken   []string           // ids of the entities whose state is idTaken
 	arrived bool               // set once the former host has received all messages forwarded to the taken entities
+
+	assembly warm.Assembly // receives the warm states of the taken entities, under the route's lock
 }
 
 // idState is the state of a lingering entity at the shard's next host. The request to take an entity

@@ -19,12 +19,15 @@ type Host struct {
 	refs    *refs
 	inbox   actor.PID
 	relief  relief
+	// statesWaiting is the number of warm states that have been requested, and wait for the
+	// connection outside a warm.Delivery: behind a backlog, or in an answer to release 0.10.
+	statesWaiting atomic.Int64
 
 	offers
 	shards    map[actor.PID]*hosted     // the hosted shards and linger groups, by their actors
 	transfers []*forward.Queue[Message] // queues outside the routes that may still hold messages
-	// answered has a latch for each shard whose backlog was fetched, which opens when the warm states
-	// have been sent too.
+	// answered has a latch for each shard whose offer was fetched, which opens when the answer has
+	// been sent.
 	answered     map[uint32]*actor.Latch
 	loggedFences bool // set once the log has explained why shards move as a whole
 }
@@ -89,9 +92,6 @@ func (h *Host) Tick(next time.Time) {
 		h.reclaimPermits()
 	}
 }
-
-// ExpireOffers drops the states and backlogs that haven't been fetched in time.
-func (h *Host) ExpireOffers(now time.Time) { h.discard(h.expireOffers(now)) }
 
 // tell sends a message to the actor of a shard or linger group, unless pid is zero or the actor has
 // stopped.

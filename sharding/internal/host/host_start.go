@@ -71,9 +71,9 @@ func (h *Host) newShard(g Grant) *shard {
 
 // newEntitySet returns an empty set, which needs no lock until it is attached to its route.
 func (t *Table) newEntitySet(g Grant, factory Factory) *entitySet {
-	guard, warmStates := crashloop.Of(t.sys), &states{sys: t.sys, name: t.name, logLimiter: &t.coldStarts}
+	guard, warmStates := crashloop.Of(t.sys), &states{sys: t.sys, losses: t.losses, outflow: &t.outflow}
 	s := &entitySet{
-		shared: t.shared, idle: idleClock{next: 2}, tookOver: guard.OnAlert(), inheriting: !g.Former.Region.IsZero(),
+		shared: t.shared, idle: idleClock{next: 2}, tookOver: guard.OnAlert(), inheriting: !g.Former.Region.IsZero(), previous: g.Former.Epoch,
 		home:  home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: factory, states: warmStates, gate: t.gate, reads: &t.reads, guard: guard},
 		drain: lifecycle.Drain{Within: t.deadlines.HandOff, StashWithin: t.deadlines.Stash()},
 	}

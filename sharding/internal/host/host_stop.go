@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
@@ -31,6 +32,7 @@ func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity, evacua
 // stopNow stops the shard's actor without a hand-off. The states of its entities aren't passed on,
 // because they may be incomplete.
 func (at *hosted) stopNow(ctx *actor.Context) {
+	at.states.forced.Store(true)
 	at.with(func(s *entitySet) { s.report(handoff.Abort, handoff.Facts{}) })
 	ctx.Stop(at.pid)
 }
@@ -70,6 +72,7 @@ func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (_ Stopped, ok
 		return Stopped{}, false
 	}
 	delete(h.shards, pid)
+	defer h.dropRemainingStates(at)
 	if at.lingers {
 		return Stopped{Grant: at.Grant, LingerGroup: true}, true
 	}
@@ -78,7 +81,7 @@ func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (_ Stopped, ok
 
 // giveUp ends a grant, and offers the shard's warm states and backlog to its next host.
 func (h *Host) giveUp(ctx *actor.Context, at *hosted) Stopped {
-	h.discard(h.offers.add(ctx, h.settings.Name, at.Shard, at.Epoch, at.states, at.takeBacklog()))
+	h.dropOffers(warm.Unclaimed, h.offers.add(ctx, at.Shard, at.Epoch, at.states.take(), at.takeBacklog()))
 	h.store.forget(at.Shard) // not earlier, because a call in progress could record another failure
 	stopped := Stopped{Grant: at.Grant}
 	if !at.stoppedAt.IsZero() {
@@ -113,10 +116,11 @@ func (h *Host) RegionStopped(ctx *actor.Context) {
 	for _, at := range slices.SortedFunc(maps.Values(h.shards), func(a, b *hosted) int { return cmp.Compare(a.Shard, b.Shard) }) {
 		h.store.forget(at.Shard)
 		h.discard(at.takeBacklog())
+		h.dropRemainingStates(at)
 	}
 	clear(h.shards)
 	if ctx.System().Stopping() {
-		h.ExpireOffers(ctx.Now().Add(offerKept))
+		h.abandonStates()
 		for _, queue := range h.transfers {
 			queue.Close(actor.DropStopped)
 		}

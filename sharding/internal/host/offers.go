@@ -11,7 +11,7 @@ import (
 )
 
 // offers holds the warm states and backlogs of shards that have left this node, until their next
-// hosts fetch them or offerKept has passed. Only the region's actor uses it.
+// hosts fetch them, or no state has moved for offerKept. Only the region's actor uses it.
 type offers struct{ byShard map[uint32]offer }
 
 // offerKept is how long a node that isn't leaving keeps an offer. A host that has just joined
@@ -33,23 +33,18 @@ type offer struct {
 	overdue bool          // set once a leaving node should no longer wait for the next host
 }
 
-// add offers the states and the backlog of a shard that has stopped. It returns the backlog of the
-// offer that it replaces.
-func (o *offers) add(ctx *actor.Context, name string, shard uint32, epoch actor.Epoch, s *states, backlog []Message) (lost []Message) {
-	all, skipped, cause := s.take()
-	if skipped > 0 {
-		ctx.Log().Warn().Str("sharding", name).Uint32("shard", shard).Int("entities", skipped).Err(cause).
-			Msg("the states of some entities can't be passed on; those entities start cold")
-	}
-	if len(all.ByID) == 0 && len(backlog) == 0 {
-		return nil
+// add offers the states and the backlog of a shard that has stopped. It returns the offer that it
+// replaces, which may be empty.
+func (o *offers) add(ctx *actor.Context, shard uint32, epoch actor.Epoch, states States, backlog []Message) (replaced offer) {
+	if len(states.ByID) == 0 && len(backlog) == 0 {
+		return offer{}
 	}
 	if o.byShard == nil {
 		o.byShard = map[uint32]offer{}
 	}
-	lost = o.byShard[shard].backlog
-	o.byShard[shard] = offer{epoch: epoch, states: all, backlog: backlog, since: ctx.Now(), timeout: fetchTimeout(ctx.System())}
-	return lost
+	replaced = o.byShard[shard]
+	o.byShard[shard] = offer{epoch: epoch, states: states, backlog: backlog, since: ctx.Now(), timeout: fetchTimeout(ctx.System())}
+	return replaced
 }
 
 // Offers reports whether this node has states of a shard that it has hosted under an epoch.
@@ -68,18 +63,23 @@ func (o *offers) OffersAny() bool {
 	return false
 }
 
-// expireOffers drops the states that haven't been fetched in time, and returns their backlogs.
-func (o *offers) expireOffers(now time.Time) (lost []Message) {
+// expireOffers removes and returns the offers that haven't been fetched in time. waited returns how
+// much of an offer's age counts.
+func (o *offers) expireOffers(now time.Time, waited func(age time.Duration) time.Duration) []offer {
+	for shard, found := range o.byShard { //det:ok each offer is updated by itself
+		found.overdue = waited(now.Sub(found.since)) >= found.timeout
+		o.byShard[shard] = found
+	}
+	return o.removeOffers(func(found offer) bool { return waited(now.Sub(found.since)) >= max(offerKept, 2*found.timeout) })
+}
+
+// removeOffers removes and returns the matching offers.
+func (o *offers) removeOffers(match func(offer) bool) (removed []offer) {
 	for _, shard := range slices.Sorted(maps.Keys(o.byShard)) {
-		found := o.byShard[shard]
-		switch age := now.Sub(found.since); {
-		case age >= max(offerKept, 2*found.timeout):
-			lost = append(lost, found.backlog...)
+		if found := o.byShard[shard]; match(found) {
+			removed = append(removed, found)
 			delete(o.byShard, shard)
-		case age >= found.timeout:
-			found.overdue = true
-			o.byShard[shard] = found
 		}
 	}
-	return lost
+	return removed
 }

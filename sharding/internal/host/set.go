@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
@@ -32,8 +33,10 @@ type entitySet struct {
 
 	// These fields are for taking over the shard from former hosts; see set_takeover.go.
 	formerHosts
-	inheriting bool      // set while the previous host may still send its backlog
-	inherited  []Message // the backlog that former hosts have sent so far
+	inheriting bool          // set while the previous host may still send its backlog
+	inherited  []Message     // the backlog that former hosts have sent so far
+	previous   actor.Epoch   // the epoch of the previous host's grant
+	assembly   warm.Assembly // receives the previous host's warm states
 
 	// These fields are for handing off the shard; see shard_handoff.go.
 	handOff     handoff.State

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/warm"
 )
 
 // The backlog of a shard consists of the messages that its entities hadn't handled when a hand-off
@@ -27,6 +28,26 @@ func (s *entitySet) inherit(m Message) (reason actor.DropReason, fits bool) {
 		s.inherited = append(s.inherited, m)
 	}
 	return reason, fits
+}
+
+// inheritPart accepts a part of a former host's warm states, and returns the answer. Like a backlog,
+// a state is accepted only until its entity may have started here; later it would be outdated.
+func (s *entitySet) inheritPart(m StatesPart) warm.Ack {
+	if !m.Lingered {
+		if !s.inheriting || m.Epoch != s.previous {
+			return warm.Ack{Refused: true}
+		}
+		return s.assembly.Add(m.Part, func(id string, state []byte) { s.states.inherit(id, state, m.Token) })
+	}
+	i := slices.IndexFunc(s.formerHosts, func(h *formerHost) bool { return h.Epoch == m.Epoch })
+	if i < 0 {
+		return warm.Ack{Refused: true}
+	}
+	h := s.formerHosts[i]
+	if slices.ContainsFunc(m.Part.Pieces, func(p warm.Piece) bool { return h.ids[p.ID] != idTaken }) {
+		return warm.Ack{Refused: true}
+	}
+	return h.assembly.Add(m.Part, func(id string, state []byte) { s.states.inherit(id, state, m.Token) })
 }
 
 // endInheriting distributes the whole backlog, and returns the entities that it has added for that.
@@ -73,6 +94,7 @@ func (s *entitySet) free(h *formerHost, remaining map[string]idState) (freed []s
 		s.retire(h)
 	}
 	if len(freed) > 0 {
+		s.losses.Add(warm.Incomplete, h.assembly.Close(), nil)
 		s.mergeInherited(func(id string) bool { return !s.isHeld(id) })
 	}
 	return freed

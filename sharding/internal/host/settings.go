@@ -81,6 +81,10 @@ type Region interface {
 	LingerGroupCollected(shard uint32, lingerGroup Former)
 	// IsDead reports whether the node of a former host has been declared dead.
 	IsDead(Former) bool
+	// IsReachable reports whether the node of an actor is a member that answers heartbeats.
+	IsReachable(actor.PID) bool
+	// IsLastHost reports whether no other member could take over the shards of this node.
+	IsLastHost() bool
 	// LeaseStoreFailed reports that this node may be unable to reach the lease store.
 	LeaseStoreFailed()
 }

@@ -38,7 +38,7 @@ func (sh *shard) askFormerHosts(ctx *actor.Context) {
 }
 
 func (sh *shard) askFormerHost(ctx *actor.Context, h *formerHost) {
-	m := Collect{Shard: sh.number, Epoch: h.Epoch, By: sh.epoch}
+	m := Collect{Shard: sh.number, Epoch: h.Epoch, By: sh.epoch, AcceptsParts: true}
 	if h.arrived {
 		m.Take = h.taken
 	}

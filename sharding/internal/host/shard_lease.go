@@ -50,5 +50,6 @@ func (sh *shard) logLeaseWait(ctx *actor.Context, why error) {
 func (sh *shard) leaseLost(ctx *actor.Context, why error) {
 	sh.log(ctx, zerolog.WarnLevel).Err(why).Msg("the shard has lost its lease, and stops")
 	sh.region.LeaseStoreFailed()
+	sh.states.forced.Store(true)
 	ctx.Stop(ctx.Self())
 }

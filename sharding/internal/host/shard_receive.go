@@ -69,14 +69,12 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case leaseLost:
 		sh.leaseLost(ctx, m.why)
-	case fetchExpired:
-		sh.fetchExpired(ctx, m)
+	case checkFetch:
+		sh.checkFetch(ctx, m)
 	case fetchEnded:
-		sh.fetched(ctx, m.states, m.err)
+		sh.fetchEnded(ctx, m)
 	case dropStates:
-		if sh.handOff().IsServing() {
-			_, _, _ = sh.states.take()
-		}
+		sh.dropUnusedStates()
 	case retryLoad:
 		sh.prepare(ctx)
 	case retryWrite:
@@ -91,6 +89,7 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 	case checkTrials:
 		sh.checkTrials(ctx)
 	case replaced:
+		sh.states.forced.Store(true)
 		ctx.Stop(ctx.Self())
 	case retryRelocate:
 		sh.relocate(ctx, m.failures)

@@ -21,6 +21,8 @@ type (
 		// Take lists entities that have stopped, and for which the sender's last forwarded message
 		// has arrived. The linger group returns their messages, and then answers without their ids.
 		Take []string
+		// AcceptsParts is set unless the sender runs release 0.10.
+		AcceptsParts bool
 	}
 	// Lingering lists the entities of a linger group. It answers a [Collect], and is also sent when
 	// an entity has stopped or begins to accept forwarded messages.
@@ -33,17 +35,17 @@ type (
 		Working, Answering, Ended []string
 		// Done lists those of the entities just taken that have passivated themselves.
 		Done []string
-		// States holds the warm states of the entities just taken.
+		// States holds the warm states of the entities just taken, unless they were sent in parts.
 		States States
 	}
 )
 
 func (m Lingering) isEmpty() bool { return len(m.Working)+len(m.Answering)+len(m.Ended) == 0 }
 
-// AppendWire appends the shard, the two epochs and the ids.
+// AppendWire appends the shard, the two epochs, the ids and AcceptsParts.
 func (m Collect) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = m.By.Append(m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))))
-	return appendIDs(b, m.Take), nil
+	return appendAcceptsParts(appendIDs(b, m.Take), m.AcceptsParts), nil
 }
 
 // DecodeWire reverses AppendWire.
@@ -52,7 +54,7 @@ func (m *Collect) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Shard = readShard(r)
 	r.Part(m.Epoch.Decode)
 	r.Part(m.By.Decode)
-	m.Take = readIDs(r)
+	m.Take, m.AcceptsParts = readIDs(r), readAcceptsParts(r)
 	return r.Err()
 }
 

@@ -79,6 +79,9 @@ type (
 	}
 	// Progressed reports that data of the transfer is flowing.
 	Progressed struct{}
+	// Suspended reports that this process hasn't run for some time, which doesn't count towards
+	// Transfer.Timeout.
+	Suspended struct{ For time.Duration }
 	// BacklogSent reports that the [SendBacklog] of the same round is complete.
 	BacklogSent struct{ Round uint64 }
 	// Answered passes on the answer to the [RequestConfirmation] of the same round.
@@ -91,6 +94,7 @@ type (
 
 func (Outlook) transferInput()     {}
 func (Progressed) transferInput()  {}
+func (Suspended) transferInput()   {}
 func (BacklogSent) transferInput() {}
 func (Answered) transferInput()    {}
 
@@ -141,6 +145,9 @@ func (t *Transfer) Step(now time.Time, in TransferInput) TransferEffect {
 	switch in := in.(type) {
 	case Outlook:
 		return t.review(now, in)
+	case Suspended:
+		// A part of that time may lie before the last progress.
+		t.deadline = now.Add(min(t.deadline.Sub(now)+in.For, t.Timeout))
 	case BacklogSent:
 		if in.Round == t.round {
 			t.enter(transferConfirming)

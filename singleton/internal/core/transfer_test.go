@@ -65,3 +65,12 @@ func TestAHostPassesOnAnAcceptedBacklogBeforeItPromises(t *testing.T) {
 	b.Stopped(now)
 	require.Contains(t, b.Take(), promise)
 }
+
+func TestTimeInWhichTheProcessDidNotRunDoesNotEndATransfer(t *testing.T) {
+	began, outlook := time.Unix(1, 0), Outlook{Next: membership.Node{Addr: "b:1", UID: 2}, Unread: true}
+	transfer := Transfer{Retry: time.Second, Timeout: 4 * time.Second}
+	transfer.Step(began, outlook)
+	transfer.Step(began.Add(time.Minute), Suspended{For: 59 * time.Second})
+	require.Nil(t, transfer.Step(began.Add(62*time.Second), outlook))
+	require.Equal(t, Abandoned{}, transfer.Step(began.Add(63*time.Second), outlook))
+}
