@@ -112,7 +112,7 @@ func (c *cell) handleSignals() {
 func (c *cell) active() bool { return c.phase == running && c.suspends == 0 }
 
 // receptive reports whether the actor may handle messages.
-func (c *cell) receptive() bool { return c.active() && c.awaits() == 0 }
+func (c *cell) receptive() bool { return c.active() && (c.x == nil || c.x.awaits == 0) }
 
 // endTurn marks the cell as idle, or schedules another turn. Run defers it once per turn, which
 // avoids a defer per message. If *batched is still positive, a handler has panicked or called
@@ -263,7 +263,7 @@ func (c *cell) handleAsk(a *askScope, env envelope) {
 	} else {
 		c.behave(ctx)
 	}
-	if a.slot.IsObserved() && c.awaits() == 0 {
+	if a.slot.IsObserved() && !c.awaits() {
 		c.noteWait(loadshed.InActor)
 	}
 	if !c.status.hasServed() {

@@ -108,10 +108,5 @@ func (c *cell) countWork(k *continuation) {
 	c.status.setWorking(true)
 }
 
-// awaits returns the number of unfinished calls of [Await]. Messages wait until it is 0.
-func (c *cell) awaits() int32 {
-	if c.x == nil {
-		return 0
-	}
-	return c.x.awaits
-}
+// awaits reports whether a call of [Await] is unfinished, so that messages must wait.
+func (c *cell) awaits() bool { return c.x != nil && c.x.awaits > 0 }
