@@ -145,7 +145,10 @@ func (w *World) Crash(n *Node) { w.crash(n, true) }
 
 // PowerOff turns the node's machine off. Its peers receive nothing from it, not even a TCP reset,
 // until [World.Restart].
-func (w *World) PowerOff(n *Node) { w.crash(n, false) }
+func (w *World) PowerOff(n *Node) {
+	n.poweredOff = true
+	w.crash(n, false)
+}
 
 func (w *World) crash(n *Node, told bool) {
 	if n.proc == nil {

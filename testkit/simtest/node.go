@@ -214,7 +214,7 @@ func (n *Node) exit(p *process, why string) {
 		if n.relaunch > 0 && !p.stopped {
 			number := n.incarnations
 			n.w.after(n.relaunch, kindFault, "relaunch "+n.name, uint64(number), func() {
-				if n.proc == nil && n.incarnations == number {
+				if n.proc == nil && n.incarnations == number && !n.poweredOff {
 					n.start()
 				}
 			})

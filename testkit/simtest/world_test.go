@@ -170,6 +170,16 @@ func TestAProcessThatExitsIsRelaunched(t *testing.T) {
 	})
 }
 
+func TestAMachineThatIsPoweredOffRelaunchesNoProcess(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		n := w.Node("a", simtest.Relaunch(time.Second), simtest.Boot(func(*simtest.Node) error { return fmt.Errorf("never") }))
+		w.Run(500 * time.Millisecond)
+		w.PowerOff(n)
+		w.Run(5 * time.Second)
+		require.Equal(w.T(), 1, n.Process())
+	})
+}
+
 func TestStoppedTimersDontFillTheHeap(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		n := w.Node("a")
