@@ -118,19 +118,19 @@ func (c *cell) postponesStop() bool {
 	switch {
 	case c.x == nil || c.x.rare == nil || c.x.cause != nil:
 		return false
-	case c.x.rare.stopOverdue != nil:
-		return !c.x.rare.stopOverdue.IsOpen()
+	case c.x.rare.stopPostponed:
+		return !c.x.rare.stopOverdue.Load()
 	case !c.hasBriefStash() || c.isGuarded():
 		return false
 	}
 	for c.suspends > 0 { // a failed ancestor is being stopped or restarted, and will never resume
 		c.handle(signal{kind: signalRelease})
 	}
-	overdue := new(Latch)
-	c.x.rare.stopOverdue = overdue
+	rare := c.x.rare
+	rare.stopPostponed = true
 	// A stopping parent doesn't supervise, so an actor that fails meanwhile would never end by itself.
 	c.sys.clock.AfterFunc(briefStashMax, func() {
-		overdue.Open()
+		rare.stopOverdue.Store(true)
 		c.signal(signal{kind: signalStop})
 	})
 	return c.deliver(envelope{msg: lifecycle.Drain{StashWithin: stashExpired}}) == nil

@@ -10,7 +10,9 @@ import (
 // The limits are size classes of Go's allocator, so exceeding one by a single word costs 16 or 32
 // bytes.
 func TestActorsAndAsksStaySmall(t *testing.T) {
-	for typ, most := range map[reflect.Type]uintptr{reflect.TypeFor[cell](): 288, reflect.TypeFor[extras](): 352, reflect.TypeFor[reply](): 208} {
+	for typ, most := range map[reflect.Type]uintptr{
+		reflect.TypeFor[cell](): 288, reflect.TypeFor[extras](): 352, reflect.TypeFor[rareExtras](): 112, reflect.TypeFor[reply](): 208,
+	} {
 		require.LessOrEqual(t, typ.Size(), most, "%v", typ)
 	}
 }
