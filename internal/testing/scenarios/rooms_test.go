@@ -1,9 +1,12 @@
 package scenarios_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,18 +34,32 @@ func (pathFinder) Receive(ctx *actor.Context, job findPath) {
 	workFor(ctx, job.Takes, func() { answer.Reply(true) })
 }
 
-// roomEvent is a player's input, or the tick of a room's timer.
-type roomEvent struct{ IsTick bool }
+// roomEvent is a player's input, or a message of one of the room's timers.
+type roomEvent struct {
+	actor.MessageOf[roomEvent]
+	actor.Returns[bool]
+	IsTick  bool
+	Resumes bool // starts the room's chains of calls
+	Polls   bool // the room answers at a later tick, or never
+}
 
 // roomState is the warm state of a room.
-type roomState struct{ Starts, Calls, Callbacks int }
+type roomState struct {
+	Starts, Calls, Callbacks int
+	Map                      string // empty, or too large for one message
+}
+
+func (s roomState) String() string {
+	return fmt.Sprintf("%d starts, %d calls, %d callbacks and a map of %d bytes", s.Starts, s.Calls, s.Callbacks, len(s.Map))
+}
 
 // tickingRoom is an actor whose ticks and inputs call workers.
 type tickingRoom struct {
-	state roomState
-	id    string
-	arena *arena
-	paths actor.Ref[findPath]
+	state   roomState
+	id      string
+	arena   *arena
+	paths   actor.Ref[findPath]
+	waiting []actor.Responder[bool]
 }
 
 func (r *tickingRoom) WarmState() handoff.State { return handoff.Of(&r.state) }
@@ -50,6 +67,12 @@ func (r *tickingRoom) WarmState() handoff.State { return handoff.Of(&r.state) }
 func (r *tickingRoom) PreStart(ctx *actor.Context) error {
 	r.arena.arrived(r.id, r.state)
 	r.state.Starts++
+	if r.state.Starts == 1 && slices.Contains(r.arena.large, r.id) {
+		r.state.Map = strings.Repeat(r.id, (1<<20+r.arena.r.IntN(1<<19))/len(r.id)+1)
+	}
+	if r.arena.r.IntN(4) < r.arena.chainShare {
+		ctx.After(0, roomEvent{Resumes: true})
+	}
 	period := r.arena.period
 	switch r.arena.timer {
 	case fixedRate:
@@ -63,7 +86,7 @@ func (r *tickingRoom) PreStart(ctx *actor.Context) error {
 }
 
 func (r *tickingRoom) PostStop(*actor.Context) {
-	r.arena.left[r.id] = append(r.arena.left[r.id], r.state)
+	r.arena.left[r.id] = r.state
 }
 
 func (r *tickingRoom) Receive(ctx *actor.Context, e roomEvent) {
@@ -72,11 +95,37 @@ func (r *tickingRoom) Receive(ctx *actor.Context, e roomEvent) {
 		ctx.After(a.period, e)
 	}
 	a.handled[r.id] = a.w.Elapsed()
-	if a.r.IntN(4) > 0 {
-		r.state.Calls++
-		job := findPath{Takes: time.Duration(1 + a.r.Int64N(int64(a.callMax)))}
-		actor.CallThen(ctx, r.paths, job, func(bool, error) { r.state.Callbacks++ })
+	switch {
+	case e.Resumes:
+		r.call(ctx, true)
+		r.call(ctx, true)
+	case e.Polls && a.r.IntN(4) == 0:
+		actor.ReplyLater(ctx, e) // a long poll for which no news arrives
+	case e.Polls:
+		r.waiting = append(r.waiting, actor.ReplyLater(ctx, e))
+	case e.IsTick && len(r.waiting) > 0:
+		r.waiting[0].Reply(true)
+		r.waiting = r.waiting[1:]
 	}
+	if a.r.IntN(4) > 0 {
+		r.call(ctx, false)
+	}
+}
+
+// call asks a worker. In a chain, each callback starts the next call, until the room moves.
+func (r *tickingRoom) call(ctx *actor.Context, inChain bool) {
+	a := r.arena
+	r.state.Calls++
+	job := findPath{Takes: time.Duration(1 + a.r.Int64N(int64(a.callMax)))}
+	actor.CallThen(ctx, r.paths, job, func(_ bool, err error) {
+		r.state.Callbacks++
+		switch {
+		case errors.Is(err, actor.ErrMoved):
+			a.cutCalls++
+		case inChain && err == nil:
+			r.call(ctx, true)
+		}
+	})
 }
 
 // timerStyle specifies how a room repeats its tick.
@@ -98,14 +147,19 @@ type arena struct {
 	timer           timerStyle
 	period, callMax time.Duration
 	sharding        sharding.Config[roomEvent]
+	chainShare      int      // how many of four instances have chains of calls
+	large           []string // the rooms with a large state
+	crashes         bool     // whether the seed has crashes
 
 	gateway       *simtest.Node
 	hosts, others []*simtest.Node
 	rooms         map[string]actor.Ref[roomEvent] // the gateway's refs
 	ids           []string
-	left          map[string][]roomState   // the states with which each room's instances have stopped
+	left          map[string]roomState     // the state with which each room's latest instance has stopped
 	handled       map[string]time.Duration // when each room last handled a message
-	warm, cold    int
+	hasCrashed    bool                     // whether a node has crashed, after which a room may start cold
+
+	warm, largeWarm, cold, cutCalls, failedPolls int
 }
 
 const (
@@ -117,12 +171,14 @@ func newArena(w *simtest.World) *arena {
 	r := w.Rand("arena")
 	a := &arena{
 		w: w, r: r, timer: timerStyle(r.IntN(int(timerStyles))), period: time.Duration(100+r.IntN(300)) * time.Millisecond,
-		rooms: map[string]actor.Ref[roomEvent]{}, left: map[string][]roomState{}, handled: map[string]time.Duration{},
+		rooms: map[string]actor.Ref[roomEvent]{}, left: map[string]roomState{}, handled: map[string]time.Duration{},
 		sharding: sharding.Config[roomEvent]{
 			Role: "world", Shards: 1 + r.IntN(6), WholeShards: r.IntN(3) == 0, LingerTimeout: time.Duration(r.IntN(3)) * 2 * time.Second,
 		},
 	}
 	a.callMax = a.period * time.Duration(1+r.IntN(12))
+	a.chainShare, a.crashes = r.IntN(3), r.IntN(2) == 0
+	a.large = []string{"lobby", "entity0", "entity1", "worker0"}[r.IntN(5):]
 	w.StaysBusy()
 	a.service = troupetest.Simulate(w, a.setup, troupetest.Config{Configure: func(s *troupe.Settings) error {
 		s.Cluster.ProofOfDeath = w.Rand("proof of death").IntN(2) == 0 // cover the slow failover too
@@ -133,6 +189,7 @@ func newArena(w *simtest.World) *arena {
 	a.addHost()
 	a.addHost()
 	a.gateway.Go(a.play)
+	a.gateway.Go(a.poll)
 	return a
 }
 
@@ -164,15 +221,34 @@ func (a *arena) setup(n *troupe.Node) error {
 
 // arrived checks the state with which an instance of a room starts.
 func (a *arena) arrived(id string, state roomState) {
-	switch left := a.left[id]; {
+	switch left, hasRun := a.left[id]; {
+	case state.Starts == 0 && !hasRun:
+	case state.Starts == 0 && a.hasCrashed:
+		a.cold++
 	case state.Starts == 0:
-		a.cold += min(len(left), 1)
+		a.w.Failf("%s starts cold although no node has crashed; its predecessor had %v", id, left)
 	case state.Calls != state.Callbacks:
 		a.w.Failf("%s starts warm, but has seen the callbacks of only %d of its %d calls", id, state.Callbacks, state.Calls)
-	case len(left) == 0 || left[len(left)-1] != state:
-		a.w.Failf("%s starts with %+v, but its instances have stopped with %+v", id, state, left)
+	case left != state:
+		a.w.Failf("%s starts with %v, but its predecessor has stopped with %v", id, state, left)
 	default:
 		a.warm++
+		a.largeWarm += min(len(state.Map), 1)
+	}
+}
+
+// poll sends asks that the rooms answer later, or never.
+func (a *arena) poll() {
+	const timeout = 3 * time.Minute
+	for {
+		sleep(a.gateway, 2*time.Second)
+		id := a.ids[a.r.IntN(len(a.ids))]
+		a.gateway.Go(func() {
+			ctx, began := actor.WithAskTimeout(context.Background(), timeout), a.w.Elapsed()
+			if _, err := actor.Call(ctx, a.rooms[id], roomEvent{Polls: true}); err != nil && a.w.Elapsed()-began < timeout {
+				a.failedPolls++
+			}
+		})
 	}
 }
 
@@ -199,14 +275,18 @@ func (a *arena) stop(n *simtest.Node) { a.w.Until(n.Name()+" has stopped", 2*tim
 // disturb causes one random event.
 func (a *arena) disturb() {
 	nodes := slices.Concat(a.hosts, a.others)
-	switch event := a.r.IntN(5); {
+	event := a.r.IntN(5)
+	if !a.crashes {
+		event %= 3
+	}
+	switch {
 	case event == 0 && len(a.hosts) < 4:
 		a.addHost()
 	case event == 1 && len(a.hosts) > 2:
 		i := a.r.IntN(len(a.hosts))
 		a.stop(a.hosts[i])
 		a.hosts = slices.Delete(a.hosts, i, i+1)
-	case event == 2: // a rolling update
+	case event == 2 || !a.crashes: // a rolling update
 		for _, n := range nodes {
 			a.stop(n)
 			a.w.Restart(n)
@@ -219,6 +299,7 @@ func (a *arena) disturb() {
 			stopped = a.w.Stop(leaving)
 			a.w.Run(time.Duration(a.r.Int64N(int64(a.callMax))))
 		}
+		a.hasCrashed = true
 		a.w.Crash(victim)
 		a.w.Until(leaving.Name()+" has stopped", 2*time.Minute, stopped)
 		a.w.Restart(victim)
@@ -227,9 +308,9 @@ func (a *arena) disturb() {
 	}
 }
 
-// Rooms tick and call workers, while nodes join, leave, are updated and crash. A room that starts warm
-// has its predecessor's final state, and that state has seen the callback of every call. Afterwards,
-// every room runs.
+// Rooms tick, call workers and owe answers, while nodes join, leave, are updated and crash. Until the
+// first crash, every room starts warm. A room that starts warm has its predecessor's final state, and
+// that state has seen the callback of every call. Afterwards, every room runs.
 func TestTickingRoomsKeepEveryCallbackThroughMoves(t *testing.T) {
 	short.Skip(t, "it is a campaign with random faults")
 	simtest.Run(t, 3, func(w *simtest.World) {
@@ -242,7 +323,10 @@ func TestTickingRoomsKeepEveryCallbackThroughMoves(t *testing.T) {
 			return !slices.ContainsFunc(a.ids, func(id string) bool { return a.handled[id] <= since })
 		}))
 		w.Sometimes("a room started warm", a.warm)
+		w.Sometimes("a large state moved", a.largeWarm)
 		w.Sometimes("a room started cold", a.cold)
+		w.Sometimes("a call ended with ErrMoved", a.cutCalls)
+		w.Sometimes("an owed answer failed before its deadline", a.failedPolls)
 		for _, n := range w.Nodes() {
 			w.Crash(n) // the rooms would tick forever
 		}
