@@ -107,6 +107,9 @@ func (l *Lane) fits(size int, mode Mode) bool {
 	if mode&Urgent != 0 {
 		limit += l.max/16 + min(l.pending.askBytes, l.max/4)
 	}
+	if mode&Ask != 0 { // askers can't wait for capacity, so a burst of asks alone gets the extra quarter too
+		limit = max(limit, l.max+l.max/4)
+	}
 	return l.pending.bytes+size <= limit || mode.fitsShareOfAsks(size, l.pending.askBytes, l.max)
 }
 

@@ -39,6 +39,20 @@ func TestALaneQueuesUpToItsLimitAndKeepsMessagesForTheNextStream(t *testing.T) {
 	require.True(t, l.Idle(), "something came meanwhile")
 }
 
+func TestAsksMayExceedTheLimitOfALaneByAQuarter(t *testing.T) {
+	frame := proto.EndFrame(proto.AppendMessage(nil, testSelf, proto.BareForm, actor.Location{Path: "/a"}, actor.Location{}, 0, "m"), 0)
+	for title, first := range map[string]Mode{"behind tells": 0, "behind other asks": Ask} {
+		l := NewLane(proto.LaneOrdinary, 100*len(frame), nil, nil)
+		for range 100 {
+			require.Equal(t, Queued, l.Put(frame, proto.BareForm, first).Status, title)
+		}
+		for range 25 {
+			require.Equal(t, Queued, l.Put(frame, proto.BareForm, Ask).Status, title)
+		}
+		require.Equal(t, Full, l.Put(frame, proto.BareForm, Ask).Status, title)
+	}
+}
+
 // Waiting messages were encoded with the indexes of one or more name tables. On the next stream they
 // must be sent with full names.
 func TestTablesEndWithTheirStream(t *testing.T) {
