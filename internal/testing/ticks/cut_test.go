@@ -126,6 +126,33 @@ func TestAStateDoesntMoveIfACallbackFailsTheActor(t *testing.T) {
 	}), func(t *testing.T, got moved) { require.Zero(t, got.books) })
 }
 
+// The failure doesn't reach the singleton's manager, because the supervisor only orders a restart.
+func TestAStateDoesntMoveIfACallbackFailsASingletonThatRestartsInPlace(t *testing.T) {
+	s := &stage{kind: asSingleton, options: []actor.SpawnOption{actor.Supervise{}}, newProgram: onRequest(func(s *subject, ctx *actor.Context) {
+		callers["Go"](ctx, s.callback(ctx.Fail))
+		callers["AwaitCall that ignores its context"](ctx, s.callback(func(error) {}))
+	})}
+	onStage(t, s, func(t *testing.T, first, second *host) {
+		first.subject(0).Tell(request{})
+		s.Stop(first.Cluster)
+		require.Zero(t, second.booksOf(0))
+	})
+}
+
+// slowToStop is a child that delays its parent's stop by two seconds.
+type slowToStop struct{}
+
+func (slowToStop) Receive(*actor.Context)  {}
+func (slowToStop) PostStop(*actor.Context) { time.Sleep(2 * time.Second) }
+
+func TestAStateDoesntMoveIfItsActorHasDroppedACallbackJustBeforeTheMove(t *testing.T) {
+	leave(t, map[string]func() program{"it stops itself": onRequest(func(s *subject, ctx *actor.Context) {
+		_, _ = ctx.Spawn("", func() actor.Actor { return slowToStop{} })
+		s.call(ctx, untilCancelled)
+		ctx.Stop(ctx.Self())
+	})}, func(t *testing.T, got moved) { require.Zero(t, got.books) })
+}
+
 func TestTheErrMovedOfAnotherActorDoesntLookLikeOnesOwn(t *testing.T) {
 	leave(t, map[string]func() program{"as an answer": onRequest(func(s *subject, ctx *actor.Context) {
 		moving, _ := ctx.Spawn("", func() actor.Actor {

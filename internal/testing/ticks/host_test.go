@@ -135,9 +135,10 @@ type stage struct {
 	t          *testing.T
 	kind       kind
 	newProgram func() program
-	linger     time.Duration // the LingerTimeout of the entities
-	workers    int           // the number of a daemon's workers; 0 means 1
-	stateless  bool          // whether the subjects hide their warm state
+	linger     time.Duration       // the LingerTimeout of the entities
+	workers    int                 // the number of a daemon's workers; 0 means 1
+	options    []actor.SpawnOption // for a singleton
+	stateless  bool                // whether the subjects hide their warm state
 	log        logbuffer.Buffer
 
 	mu   sync.Mutex
@@ -191,7 +192,7 @@ func (s *stage) newSubject() actor.Receiver[any] {
 func (s *stage) install(h *host, newSubject func() actor.Receiver[any]) (err error) {
 	switch s.kind {
 	case asSingleton:
-		ref, err := singleton.Start(h.Cluster, singleton.Config[any]{Name: "subject", New: newSubject})
+		ref, err := singleton.Start(h.Cluster, singleton.Config[any]{Name: "subject", New: newSubject, Options: s.options})
 		h.subject = func(int) actor.Ref[any] { return ref }
 		return err
 	case asWorker:
