@@ -292,6 +292,21 @@ func TestWaitingJobsSurviveALeave(t *testing.T) {
 	}
 }
 
+func TestAStoppingSenderPutsItsBacklogIntoNoBrokenConnection(t *testing.T) {
+	simtest.Run(t, 5, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, hosts := s.open("a", "b")
+		s.tell(front, 1, 100, 200*time.Millisecond)
+		w.Run(300 * time.Millisecond)
+		for _, host := range hosts {
+			w.Sever(front, host)
+		}
+		w.Stop(front)
+		w.Run(30 * time.Second)
+		require.Greater(w.T(), s.finished(), 90, "only jobs that were already on their way may be lost")
+	})
+}
+
 func TestACrashedHostLosesNoWaitingJobs(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 2})
