@@ -12,6 +12,11 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/sockets"
 )
 
+// goodbyeTime is how long a shutdown leaves the reads of hijacked connections alone. WebSocket libraries
+// drop a connection whose read has failed, so a handler that has just learned of the stop could no longer
+// send a close frame.
+const goodbyeTime = time.Second
+
 // hijacked tracks the connections that handlers have taken over, such as WebSockets, because
 // http.Server no longer tracks them.
 type hijacked struct {
@@ -148,7 +153,7 @@ func (h *hijacked) drain(ctx context.Context, grace time.Duration, finished <-ch
 	h.mu.Lock()
 	h.draining = true
 	h.mu.Unlock()
-	if (sockets.Drain{Grace: grace, Open: h.open, Cancel: h.cancel, Arriving: finished}).Run(ctx) {
+	if (sockets.Drain{Grace: grace, Notice: goodbyeTime, Open: h.open, Cancel: h.cancel, Arriving: finished}).Run(ctx) {
 		return 0
 	}
 	return h.close()

@@ -124,7 +124,7 @@ func TestShutdownCancelsTheContextOfAHijackedConnectionLongAfterItsReads(t *test
 				ctx, cancel := context.WithTimeout(t.Context(), c.left)
 				defer cancel()
 				require.NoError(t, s.Shutdown(ctx, 0, 10*time.Second))
-				require.Equal(t, [2]time.Duration{0, c.cancelled}, <-events)
+				require.Equal(t, [2]time.Duration{time.Second, c.cancelled}, <-events)
 			})
 		})
 	}
@@ -141,13 +141,13 @@ func TestAHijackedConnectionsContextEndsWhenItsClientDisconnects(t *testing.T) {
 
 func TestAProgramCanCancelAHijackedConnectionsContextDuringAShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		base, cancel := context.WithTimeout(t.Context(), time.Second)
+		base, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		events := make(chan [2]time.Duration, 1)
 		s, send := servePipes(t, &http.Server{Handler: timeline(events), BaseContext: func(net.Listener) context.Context { return base }})
 		send(upgradeRequest)
 		require.NoError(t, s.Shutdown(t.Context(), 0, 10*time.Second))
-		require.Equal(t, [2]time.Duration{0, time.Second}, <-events)
+		require.Equal(t, [2]time.Duration{time.Second, 2 * time.Second}, <-events)
 	})
 }
 

@@ -41,6 +41,9 @@ func Fit(ctx context.Context, accepting, grace time.Duration) (time.Duration, ti
 type Drain struct {
 	// Grace is the time that the handlers have to return.
 	Grace time.Duration
+	// Notice is how long the handlers may say goodbye before any read fails. It ends after a quarter of
+	// Grace at the latest.
+	Notice time.Duration
 	// Open returns the connections that are being served, and the number of running handlers.
 	Open func() (conns []net.Conn, handlers int)
 	// Cancel cancels the contexts of the handlers.
@@ -55,6 +58,7 @@ func (d Drain) Run(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, d.Grace)
 	defer cancel()
 	readsEnd := time.Now().Add(d.Grace / 4)
+	noticeEnds := time.Now().Add(min(d.Notice, d.Grace/4))
 	defer time.AfterFunc(d.Grace-d.Grace/4, d.Cancel).Stop()
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()
@@ -63,7 +67,9 @@ func (d Drain) Run(ctx context.Context) bool {
 		if len(conns)+handlers == 0 && d.Arriving == nil {
 			return true
 		}
-		interruptReads(conns, readsEnd)
+		if !time.Now().Before(noticeEnds) {
+			interruptReads(conns, readsEnd)
+		}
 		select {
 		case <-poll.C:
 		case <-d.Arriving:
