@@ -56,9 +56,10 @@
 //   - A value that this node can't decode is logged, and never passes for a missing one. It makes
 //     the read of a register or a Custom fail, and any update whose function reads it. Sets and
 //     maps keep their other elements readable, and report it with their method Err.
-//   - An update that would make a value too large to be sent to other nodes is refused, unless this
-//     node is the only one with the data. If a value is too large nevertheless, reads fail on the
-//     nodes that can't receive it, instead of returning an outdated value.
+//   - An update that is too large to be sent to other nodes, or would enlarge a value beyond nearly
+//     64 MiB, is refused, unless this node is the only one with the data. If a node needs a whole
+//     value that fits into no message, its reads fail instead of returning an outdated value. They
+//     keep failing if the nodes that have the value leave, until the key is deleted.
 //   - A node that missed the deletion of a key can't bring the key back, unless the node was cut
 //     off for half of [Config.DeletedFor].
 //   - The metadata about a removed node is eventually pruned to 8 bytes, while the node's changes

@@ -166,8 +166,8 @@ func (k Key[T]) result(item core.Item, err error) (T, error) {
 //   - After any other error, the change wasn't made.
 //
 // Update fails with codec.ErrTooLarge if an element exceeds the codec.MaxSize of its type. If other
-// nodes have the data, it also does so if it would enlarge the value beyond what remoting can send,
-// which is nearly 64 MiB by default.
+// nodes have the data, it also does so if it would enlarge the value beyond nearly 64 MiB, or if
+// neither the change nor the resulting value fits into a message; see remote.Config.LargeMax.
 //
 // Once the node has transferred its data in order to leave the cluster, or has stopped, the error
 // wraps [actor.ErrStopped] and gives the reason.

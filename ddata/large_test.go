@@ -67,24 +67,73 @@ func TestAnErrorRepeatsNeitherAnElementNorALongName(t *testing.T) {
 	})
 }
 
-func TestAnUpdateThatRemotingCantSendIsRefused(t *testing.T) {
+func TestWithoutLargeMessagesOnlyAChangeThatFitsNoFrameIsRefused(t *testing.T) {
+	type texts = ddata.LWWMap[int, string]
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
-		w.Configure = func(c *clustertest.Config) { c.Remote.LargeMax = 1 << 20 }
+		w.Configure = func(c *clustertest.Config) { c.Remote.LargeMax = -1 }
 		nodes := startWith(t, w, ddata.Config{}, "a:1", "b:1")
-		add := func(letter string) error {
-			_, err := use[ddata.GSet[string]](t, nodes[0], "k").Update(t.Context(), ddata.Local, func(s ddata.GSet[string]) ddata.GSet[string] {
-				return s.Add(strings.Repeat(letter, 600_000))
-			})
+		put := func(from, end, size int) (err error) {
+			for i := from; i < end && err == nil; i++ {
+				_, err = use[texts](t, nodes[0], "k").Update(t.Context(), ddata.Local, func(m texts) texts { return m.Put(i, strings.Repeat("x", size)) })
+			}
 			return err
 		}
-		require.NoError(t, add("a"))
-		err := add("b")
-		require.ErrorIs(t, err, codec.ErrTooLarge)
-		require.ErrorContains(t, err, "the limit is 983040 bytes")
-		for _, n := range nodes {
-			set, err := use[ddata.GSet[string]](t, n, "k").Get(t.Context(), ddata.Majority)
-			require.NoError(t, err)
-			require.Equal(t, 1, set.Len())
+		requireEntries := func(want int) {
+			time.Sleep(2 * time.Minute)
+			for _, n := range nodes {
+				m, err := use[texts](t, n, "k").Get(t.Context(), ddata.Local)
+				require.NoError(t, err)
+				require.Equal(t, want, m.Len())
+			}
 		}
+		require.NoError(t, put(0, 300, 2000))
+		err := put(300, 301, 300_000)
+		require.ErrorIs(t, err, codec.ErrTooLarge)
+		require.ErrorContains(t, err, "holds at most 196608")
+		requireEntries(300)
+
+		// A new node can't copy the value. The later changes that it collects outgrow a frame too.
+		late := startWith(t, w, ddata.Config{}, "c:1")[0]
+		require.NoError(t, put(300, 600, 2000))
+		requireEntries(600)
+		_, err = use[texts](t, late, "k").Get(t.Context(), ddata.Local)
+		require.ErrorIs(t, err, codec.ErrTooLarge)
 	})
+}
+
+func TestReadsKeepFailingAfterTheHolderOfAnOversizedValueHasLeft(t *testing.T) {
+	type texts = ddata.LWWMap[int, string]
+	for _, remaining := range [][]string{{"b:1"}, {"b:1", "c:1", "d:1"}} {
+		clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+			w.Configure = func(c *clustertest.Config) { c.Remote.LargeMax = -1 }
+			put := func(n *node, key, size int) {
+				_, err := use[texts](t, n, "k").Update(t.Context(), ddata.Local, func(m texts) texts { return m.Put(key, strings.Repeat("x", size)) })
+				require.NoError(t, err)
+			}
+			holder := startWith(t, w, ddata.Config{}, "a:1")[0]
+			put(holder, 0, 300_000)
+			var nodes []*node
+			for _, addr := range remaining {
+				nodes = append(nodes, startWith(t, w, ddata.Config{}, addr)...)
+			}
+			put(nodes[0], 1, 1) // the remaining nodes have equal, incomplete copies
+			time.Sleep(time.Minute)
+			w.Stop(holder.Cluster)
+			for range 120 {
+				time.Sleep(time.Second)
+				for _, n := range nodes {
+					_, err := use[texts](t, n, "k").Peek()
+					require.ErrorIs(t, err, codec.ErrTooLarge)
+				}
+			}
+			_, err := use[texts](t, nodes[0], "k").Peek()
+			require.ErrorContains(t, err, "the value is lost: delete the key")
+
+			require.NoError(t, use[texts](t, nodes[0], "k").Delete(t.Context(), ddata.All))
+			for _, n := range nodes {
+				_, err := use[texts](t, n, "k").Peek()
+				require.ErrorIs(t, err, ddata.ErrDeleted)
+			}
+		})
+	}
 }

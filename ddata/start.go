@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Start starts distributed data on this node. It blocks until the durable keys are read from the
@@ -25,7 +26,7 @@ import (
 func Start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	d, err := start(cl, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("start distributed data %q: %w", cfg.name(), err)
+		return nil, fmt.Errorf("start distributed data %s: %w", wire.Excerpt(cfg.name()), err)
 	}
 	return d, nil
 }
@@ -102,6 +103,7 @@ func newData(cl *cluster.Cluster, cfg Config, formerNodes int) *Data {
 	}
 	remoting := cl.Remote().Config()
 	coreConfig.ItemBytes = core.ItemBytesWithin(max(remoting.LargeMax, remoting.FrameMax))
+	coreConfig.ValueBytes = core.ValueBytesMax
 	if cfg.Store != nil {
 		coreConfig.Durable, coreConfig.FormerNodes = cfg.durable, formerNodes
 	}

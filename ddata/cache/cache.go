@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Config configures a cache. It must be the same on all nodes. The zero value is fit for
@@ -72,7 +73,7 @@ func Start[V any](cl *cluster.Cluster, cfg Config) (*Cache[V], error) {
 	name := cmp.Or(cfg.Name, "cache")
 	c, err := start[V](cl, name, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("start cache %q: %w", name, err)
+		return nil, fmt.Errorf("start cache %s: %w", wire.Excerpt(name), err)
 	}
 	return c, nil
 }

@@ -39,6 +39,9 @@ type Config struct {
 	// ItemBytes is the maximum encoded size of an item that is sent to other nodes. If it is 0, the
 	// limit is the capacity of a message.
 	ItemBytes int
+	// ValueBytes is the encoded size beyond which a local change must not enlarge a value that other
+	// nodes replicate. If it is 0, ItemBytes applies.
+	ValueBytes int
 	// SameType reports whether two different type names are aliases of one type. If it is nil,
 	// different names always mean different types.
 	SameType func(a, b string) bool
@@ -65,7 +68,8 @@ type Core struct {
 	deletions treap.Map[struct{}] // tombstones in order of deletion; see deletionKey
 	forgetAt  time.Time           // earliest time at which a tombstone may expire
 	// omitted holds the keys whose values another node couldn't send, because they are too large.
-	omitted map[string]omission
+	// It maps each key to the first node that has reported this.
+	omitted map[string]membership.Node
 	deltas  deltaBuffer  // local deltas that haven't been broadcast yet
 	ops     []*operation // pending reads and writes, by ascending number
 	unsent  []*operation // operations whose requests the next Flush sends
@@ -132,7 +136,9 @@ func New(cfg Config) *Core {
 	c.store.removals = removals{orphans: map[string]bool{}, pause: cfg.PruneAfter}
 	c.restart.expected = cfg.FormerNodes
 	c.sizes.large, c.partSums.large = map[string]int{}, map[string]*entry{}
-	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, ItemBytesWithin(messageMax))
+	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, ValueBytesMax)
+	c.cfg.ValueBytes = cmp.Or(cfg.ValueBytes, c.cfg.ItemBytes)
+	c.cfg.KeyBytes = min(cfg.KeyBytes, c.cfg.ItemBytes/2) // warn while the value can still be sent whole
 	for _, e := range cfg.Expire {
 		c.limits = append(c.limits, &expiryState{Expiry: e})
 	}
@@ -260,7 +266,8 @@ func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Lev
 	if err := c.mergeInto(now, e, delta, true, &out); err != nil {
 		return 0, true, out, err
 	}
-	c.forward(c.cfg.Self, delta)
+	c.forward(c.cfg.Self, delta, &out)
+	c.reserveDelta(now, delta, &out)
 	if !level.Local() || c.durable(delta.Key) {
 		op = c.begin(now, &operation{deadline: deadline, level: level, key: delta.Key, writing: true, version: c.version(delta.Key)}, &out)
 	}
@@ -329,9 +336,9 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Changes:
 		c.mergeAll(now, from, m.Items, out)
 	case Imports:
-		exports := c.crossZone.exports
+		exports, size := c.crossZone.exports, c.crossZone.exportBytes
 		c.mergeAll(now, from, m.Items, out)
-		c.crossZone.exports = exports // don't export changes that came from another zone
+		c.crossZone.exports, c.crossZone.exportBytes = exports, size // don't export changes that came from another zone
 	case Sums:
 		c.answerSums(now, from, m, out)
 	case Write:
@@ -352,7 +359,7 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 		}
 	case Want:
 		if !c.wantedByTransfer(now, from, m, out) {
-			c.sendValues(from, m.Keys, out)
+			c.answerWant(from, m, out)
 		}
 	case Reconcile:
 		c.reconcile(now, from, m, out)
@@ -361,7 +368,7 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Page:
 		switch {
 		case m.isOmissionReport():
-			c.noteOmissions(now, from, m.Omitted, out)
+			c.noteOmissions(from, m.Omitted, out)
 		case c.crossZone.has(from):
 			c.mergeZonePage(now, from, m, out)
 		default:

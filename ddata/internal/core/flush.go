@@ -14,6 +14,7 @@ import (
 type deltaBuffer struct {
 	items []Item
 	at    map[string]int // index of each key's delta in items
+	bytes int            // upper bound for the encoded size of items
 }
 
 func (n *deltaBuffer) add(i Item, retired *crdt.RetiredSets) {
@@ -31,7 +32,7 @@ func (n *deltaBuffer) add(i Item, retired *crdt.RetiredSets) {
 // take empties the buffer and returns its deltas, sorted by key.
 func (n *deltaBuffer) take() []Item {
 	all := n.items
-	n.items = nil
+	n.items, n.bytes = nil, 0
 	if len(all) > 1000 {
 		n.at = nil // a large map takes long to clear
 	}
@@ -45,6 +46,17 @@ func (n *deltaBuffer) take() []Item {
 func (c *Core) Unsent() (any, awaited bool) {
 	awaited = len(c.unsent) > 0
 	return awaited || len(c.deltas.items) > 0, awaited
+}
+
+// reserveDelta must be called before the operation that waits for delta begins. It sends the buffered
+// deltas if they might exceed a message together with delta, because the buffer merges the deltas of
+// a key, and the result can't be split.
+func (c *Core) reserveDelta(now time.Time, delta Item, out *Output) {
+	size := delta.sizeBound()
+	if len(c.deltas.items) > 0 && c.deltas.bytes+size > c.cfg.ItemBytes {
+		out.Add(c.Flush(now))
+	}
+	c.deltas.bytes += size
 }
 
 // buffer adds a delta to those that Flush sends.

@@ -29,7 +29,8 @@ func (c *Core) compare(now time.Time, out *Output) {
 		return
 	}
 	peer := c.peers[c.cfg.Random.IntN(len(c.peers))]
-	if c.entries.Len() >= minSummed && contains(c.greeted, peer) {
+	// A sum has no marks, so it would present incomplete values as complete; see copyMark.
+	if c.entries.Len() >= minSummed && contains(c.greeted, peer) && len(c.omitted) == 0 {
 		out.send(peer, Digests{Part: c.part, Parts: parts, Sum: c.sumOf(now, c.part, parts)})
 	} else {
 		out.send(peer, c.digests(now, peer, c.part, parts))
@@ -51,7 +52,8 @@ func (c *Core) answerSum(now time.Time, from membership.Node, m Digests, out *Ou
 	// mismatch counts of large values, and mark incomplete values as complete.
 	agree := func(key string) {
 		if e, ok := c.entries.Get(key); ok && c.slots[e.slot].in(m.Part, m.Parts) {
-			c.needsExchange(now, e, from, true)
+			c.endOmission(key, from)
+			e.needsExchange(true)
 		}
 	}
 	for key := range c.partSums.large { //det:ok each is changed by itself
@@ -81,7 +83,7 @@ func (c *Core) digests(now time.Time, to membership.Node, part, parts uint32) Di
 	m, incremental := Digests{Part: part, Parts: parts}, contains(c.greeted, to)
 	for e := range c.inPart(part, parts) {
 		if c.advertises(now, e) {
-			m.Keys = append(m.Keys, Digest{e.Key, e.digestFor(incremental)})
+			m.Keys = append(m.Keys, Digest{e.Key, e.digestFor(incremental) + uint64(c.markFor(e.Key, to))})
 		}
 	}
 	return m
@@ -114,7 +116,7 @@ func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out
 			continue
 		case !ok && c.advertises(now, e):
 			differ = append(differ, e.Key)
-		case ok && c.needsExchange(now, e, from, t.sum == e.digestFor(incremental)) && !c.beginReconciliation(from, e, out):
+		case ok && e.needsExchange(c.compareMarked(e, from, t.sum)) && !c.beginReconciliation(from, e, out):
 			want, differ = append(want, e.Key), append(differ, e.Key)
 		}
 		if ok {
@@ -143,10 +145,7 @@ const maxMismatches = 3
 // whether the nodes must reconcile or exchange the value. equal is true if the digests matched. For
 // a large value that keeps changing, the first few mismatches are ignored, because their likely
 // cause is a delta that is still in flight.
-func (c *Core) needsExchange(now time.Time, e *entry, from membership.Node, equal bool) bool {
-	if equal {
-		c.endOmission(now, e.Key, from)
-	}
+func (e *entry) needsExchange(equal bool) bool {
 	l := e.large
 	if l == nil {
 		return !equal

@@ -56,9 +56,9 @@ func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 	slices.SortFunc(c.peers, membership.Node.Compare)
 	c.absent, c.unreachable = sorted(m.Absent), sorted(m.Unreachable)
 	c.setGreeted(now, m)
-	exports := c.crossZone.exports
+	earlier := c.crossZone
 	c.crossZone = crossZoneOf(m)
-	c.crossZone.exports = exports
+	c.crossZone.exports, c.crossZone.exportBytes = earlier.exports, earlier.exportBytes
 	c.members = slices.Concat(m.Peers, m.Weak, m.Joining, []membership.Node{c.cfg.Self}, c.crossZone.nodes, m.Absent)
 	slices.SortFunc(c.members, membership.Node.Compare)
 	c.members = slices.Compact(c.members)

@@ -116,7 +116,7 @@ func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Out
 	changed := len(out.Changed)
 	err := c.merge(now, i, out)
 	if len(out.Changed) > changed {
-		c.forward(from, i)
+		c.forward(from, i, out)
 	}
 	return err
 }

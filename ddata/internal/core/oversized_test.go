@@ -149,3 +149,38 @@ func TestANodeThatCantReceiveAValueFailsItsReadsUntilTheValueShrinks(t *testing.
 		require.Equal(t, 8, item.Value.(crdt.Keyed).Len())
 	})
 }
+
+func TestDeltasThatExceedAMessageTogetherAreSentSeparately(t *testing.T) {
+	p := newPair(t, 1000)
+	p.cores = [2]*core.Core{newCoreWith(0, 1000, 1<<20), newCoreWith(1, 1000, 1<<20)}
+	p.cores[0].SetMembers(p.now, core.Members{Up: true})
+	p.join()
+	for n := range 50 {
+		require.NoError(t, p.put(0, n))
+	}
+	p.deliver(0, p.cores[0].Flush(p.now))
+	require.Equal(t, 50, p.count(1, "k"))
+	require.Empty(t, p.problems)
+}
+
+func TestNodesThatLackEachOthersChangesRecoverWhenTheValueShrinks(t *testing.T) {
+	p := newPair(t, 1000)
+	p.join()
+	for i, c := range p.cores {
+		c.SetMembers(p.now, core.Members{Up: true})
+		require.NoError(t, p.put(i, upTo(20*i, 20*i+12)...), "the node is alone")
+	}
+	p.join()
+	p.run(10 * time.Second)
+	for i, c := range p.cores {
+		require.ErrorIs(t, c.Incomplete("k"), codec.ErrTooLarge)
+		for _, n := range upTo(20*i, 20*i+10) {
+			require.NoError(t, p.change(i, "k", func(set crdt.Keyed) crdt.Keyed { return without(set, bulky(n)) }))
+		}
+	}
+	p.run(20 * time.Second)
+	for i, c := range p.cores {
+		require.NoError(t, c.Incomplete("k"))
+		require.Equal(t, 4, p.count(i, "k"))
+	}
+}

@@ -24,10 +24,12 @@ type pair struct {
 	problems []error
 }
 
-func newCore(i, itemBytes int) *core.Core {
+func newCore(i, itemBytes int) *core.Core { return newCoreWith(i, itemBytes, itemBytes) }
+
+func newCoreWith(i, itemBytes, valueBytes int) *core.Core {
 	return core.New(core.Config{
 		Self: node(i), GossipEvery: 2 * time.Second, ResendEvery: 500 * time.Millisecond, DeletedFor: time.Hour, PruneAfter: time.Hour,
-		KeyBytes: 1 << 20, AllBytes: 1 << 30, ItemBytes: itemBytes, Random: rand.New(rand.NewPCG(1, uint64(i))),
+		KeyBytes: 1 << 20, AllBytes: 1 << 30, ItemBytes: itemBytes, ValueBytes: valueBytes, Random: rand.New(rand.NewPCG(1, uint64(i))),
 	})
 }
 
@@ -125,7 +127,8 @@ func TestAnOversizedKeyHarmsOnlyItself(t *testing.T) {
 	require.ErrorContains(t, p.read("m").Err, "divide the value", "the second node doesn't answer that there is no such key")
 
 	all := core.Level{All: true}
-	// Each change of "n" fits, but their combined delta, which also lists the removed elements, doesn't.
+	// Each change of "n" fits, but their combined delta, which also lists the removed elements, wouldn't.
+	// So they are sent in several messages.
 	before, large := p.add(0, "a", all, "y"), p.add(0, "n", all, "x")
 	for i := range 4 {
 		element := strings.Repeat(fmt.Sprint(i), 300)
@@ -134,11 +137,11 @@ func TestAnOversizedKeyHarmsOnlyItself(t *testing.T) {
 	}
 	after := p.add(0, "z", all, "y")
 	p.deliver(0, p.cores[0].Flush(p.now))
-	for _, op := range []uint64{before, after} {
+	for _, op := range []uint64{before, large, after} {
 		require.Contains(t, p.done, op)
 		require.NoError(t, p.done[op].Err)
 	}
-	require.ErrorIs(t, p.done[large].Err, core.ErrNotEnough)
+	require.Equal(t, 1, p.count(1, "n"))
 
 	p.add(0, "z", core.Level{}, "lost")
 	p.cores[0].Flush(p.now)

@@ -33,12 +33,13 @@ func (e *entry) maxChanges() int { return e.size / bytesPerChange }
 // returns false if that node hasn't sent its [Hello] yet, or if reconciliation is impossible, isn't
 // worthwhile or has repeatedly failed; the nodes must then exchange whole values.
 func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bool {
-	// An oversized map can't be sent whole, so it is reconciled even if it has few entries.
-	_, keyed := e.Value.(crdt.Keyed)
-	if !contains(c.greeted, to) || !crdt.Reconcilable(e.Value) && (!keyed || c.checkFits(e) == nil) {
+	// An oversized value can't be sent whole, so it is reconciled even if it has few entries, or if
+	// that has failed before.
+	oversized := c.canOnlyReconcile(e)
+	if !contains(c.greeted, to) || !oversized && !crdt.Reconcilable(e.Value) {
 		return false
 	}
-	if l := e.large; l != nil {
+	if l := e.large; l != nil && !oversized {
 		if l.reconciled != e.version {
 			l.reconciled, l.fruitless = e.version, 0
 		}

@@ -22,6 +22,8 @@ type Large struct {
 	Keys []KeyInfo
 	// All is true if the warning is about the total size of all keys.
 	All bool
+	// Limit is the size in bytes of the largest value that can be sent whole.
+	Limit int
 }
 
 // String returns the text of the warning for the log.
@@ -34,7 +36,7 @@ func (l Large) String() string {
 	if l.All {
 		return fmt.Sprintf("the distributed data takes %.1f MiB on every node, and more in memory; of the largest keys, %s", float64(l.Bytes)/mib, text)
 	}
-	return fmt.Sprintf("the key %s; more than %d MiB can't reach other nodes as a whole, so divide it among several keys", text, messageMax/mib)
+	return fmt.Sprintf("the key %s; more than %.1f MiB can't reach other nodes as a whole, so divide it among several keys", text, float64(l.Limit)/mib)
 }
 
 // sizes tracks the encoded size of the data as of the last gossip, and which size warnings have
@@ -71,7 +73,7 @@ func (c *Core) checkSizes(out *Output) {
 	for _, key := range slices.Sorted(maps.Keys(s.large)) {
 		e, _ := c.entries.Get(key)
 		if e.size >= max(2*s.large[key], c.cfg.KeyBytes) && len(out.Large) < largeMax { // the others follow in the next round
-			out.Large = append(out.Large, Large{Bytes: e.size, Keys: []KeyInfo{e.info()}})
+			out.Large = append(out.Large, Large{Bytes: e.size, Keys: []KeyInfo{e.info()}, Limit: c.cfg.ItemBytes})
 			s.large[key] = e.size
 		}
 	}

@@ -34,8 +34,8 @@ func TestLargeDataIsReported(t *testing.T) {
 	grow("cart", 11)
 	grow("room", 12)
 	require.Equal(t, []string{
-		`the key "cart" (set) takes 1.1 MiB; more than 64 MiB can't reach other nodes as a whole, so divide it among several keys`,
-		`the key "room" (set) takes 1.2 MiB; more than 64 MiB can't reach other nodes as a whole, so divide it among several keys`,
+		`the key "cart" (set) takes 1.1 MiB; more than 63.9 MiB can't reach other nodes as a whole, so divide it among several keys`,
+		`the key "room" (set) takes 1.2 MiB; more than 63.9 MiB can't reach other nodes as a whole, so divide it among several keys`,
 	}, reports())
 	grow("cart", 19)
 	require.Empty(t, reports(), "it hasn't doubled")

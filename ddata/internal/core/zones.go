@@ -1,8 +1,11 @@
 package core
 
 import (
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/ddata/internal/treap"
@@ -24,7 +27,9 @@ type crossZone struct {
 	zones   []Zone
 	nodes   []membership.Node // members of all other zones, sorted
 	exports treap.Map[Item]   // local zone's changes waiting to be sent to other zones
-	imports []Item            // other zones' changes waiting to be sent to local peers
+	// exportBytes is an upper bound for the encoded size of exports.
+	exportBytes int
+	imports     []Item // other zones' changes waiting to be sent to local peers
 }
 
 func crossZoneOf(m Members) crossZone {
@@ -51,13 +56,17 @@ func (a *crossZone) reachable() (zones []Zone) {
 // change came from another zone, it is queued for the local peers. Otherwise it is queued for the
 // other zones, but only if this node is the oldest of those that exchange data with other zones.
 // Gossip repairs any forwarded changes that are lost.
-func (c *Core) forward(from membership.Node, i Item) {
+func (c *Core) forward(from membership.Node, i Item, out *Output) {
 	a := &c.crossZone
 	switch {
 	case a.has(from):
 		a.imports = append(a.imports, i)
 	case len(a.bridges) > 0 && a.bridges[0] == c.cfg.Self && len(a.reachable()) > 0:
-		a.exports = c.coalesce(a.exports, i)
+		size := i.sizeBound()
+		if a.exportBytes+size > c.cfg.ItemBytes {
+			c.export(out) // the merged deltas of a key might not fit into a message
+		}
+		a.exports, a.exportBytes = c.coalesce(a.exports, i), a.exportBytes+size
 	}
 }
 
@@ -81,7 +90,7 @@ func (c *Core) export(out *Output) {
 		return
 	}
 	items := values(c.crossZone.exports)
-	c.crossZone.exports = treap.Map[Item]{}
+	c.crossZone.exports, c.crossZone.exportBytes = treap.Map[Item]{}, 0
 	for batch := range c.batches(items, out) {
 		for _, z := range c.crossZone.reachable() {
 			out.send(z.Bridges[0], Changes{Items: batch})
@@ -113,7 +122,7 @@ func (c *Core) sums(to membership.Node, parts uint32) []uint64 {
 	sums, incremental := make([]uint64, parts), contains(c.greeted, to)
 	for _, s := range c.slots {
 		if s.Value != nil {
-			sums[s.hash%uint64(parts)] += s.digestFor(incremental)
+			sums[s.hash%uint64(parts)] += s.digestFor(incremental) + uint64(c.markFor(s.Key, to))
 		}
 	}
 	return sums
@@ -133,9 +142,10 @@ func (c *Core) answerSums(now time.Time, from membership.Node, m Sums, out *Outp
 			differ = append(differ, uint32(part))
 		}
 	}
-	for key := range c.omitted { //det:ok each is changed by itself
-		if e, ok := c.entries.Get(key); ok && !slices.Contains(differ, uint32(c.slots[e.slot].hash%uint64(parts))) {
-			c.endOmission(now, key, from)
+	// Only the digests of single keys can end an omission, and equal marks cancel out in the sums.
+	for _, key := range slices.Sorted(maps.Keys(c.omitted)) {
+		if part := uint32(xxhash.Sum64String(key) % uint64(parts)); !slices.Contains(differ, part) {
+			differ = append(differ, part)
 		}
 	}
 	c.cfg.Random.Shuffle(len(differ), func(i, j int) { differ[i], differ[j] = differ[j], differ[i] })
