@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -57,6 +58,9 @@ func (c *Cluster) Declare(d Declaration) error {
 	d.Must = append([]membership.Setting{{Key: "Role", Value: d.Role}}, d.Must...)
 	if err := d.check(); err != nil {
 		return fmt.Errorf("declare %s: %w", d.title(), err)
+	}
+	if !d.Proxy && (d.Role == "" || slices.Contains(c.Config().Roles, d.Role)) {
+		component.SetHostRole(c.System(), d.Kind, d.Name, d.Role)
 	}
 	c.daemon.Tell(declared{d})
 	return nil

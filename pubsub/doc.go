@@ -46,12 +46,14 @@
 //     to 10 s for the cluster's subscriptions.
 //   - If such a node publishes a message that can't be encoded, [Topic.Publish] waits up to 10 s for
 //     the subscriptions, and refuses the message if they don't arrive. A node whose only seed is
-//     itself doesn't wait.
+//     itself doesn't wait. A node that hasn't joined 10 s after its start counts as cut off: it stops
+//     waiting, and delivers the message to its local subscribers, or refuses it if there are none.
+//     Should it join within the next 10 s, the copies for other nodes become dead letters.
 //   - A message counts as going to another process if a subscriber or any member of a group is there,
 //     or is a client of this node's gateway. In a cluster of several nodes, so does a message for an
-//     entity or a singleton that isn't running on this node. Publish doesn't know where other
-//     subscribers, such as routers, forward a message, nor that a client accepts at most 1 MiB.
-//     Those copies become dead letters.
+//     entity or a singleton that isn't running on this node, unless no other node has its role.
+//     Publish doesn't know where other subscribers, such as routers, forward a message, nor that a
+//     client or another node accepts less than this node. Those copies become dead letters.
 //   - A topic costs one small entry per node with subscribers, so a cluster can have many thousands
 //     of topics.
 //   - A topic whose name, including the group, exceeds 4,096 bytes works only locally.

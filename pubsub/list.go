@@ -63,7 +63,7 @@ func PublishTo(ctx context.Context, s *actor.System, topic string, msg any) (hea
 		key := directory.NewKey(s.Registry(), directory.Topic, topic, messages)
 		counted, err := count(ctx, s, key)
 		if err == nil && counted.Nodes > 0 {
-			keys, err = append(keys, key), checkPublication(s, key, msg)
+			keys, err = append(keys, key), checkPublication(ctx, s, key, msg)
 		}
 		if err != nil {
 			return fail(err)
@@ -71,7 +71,7 @@ func PublishTo(ctx context.Context, s *actor.System, topic string, msg any) (hea
 	}
 	for _, key := range keys {
 		heard = true
-		if err := publish(s, key, msg, carriedBy(ctx, s)); err != nil {
+		if err := publish(ctx, s, key, msg, carriedBy(ctx, s)); err != nil {
 			return fail(err)
 		}
 	}

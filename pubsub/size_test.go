@@ -1,6 +1,7 @@
 package pubsub_test
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -143,5 +144,55 @@ func TestALargePublicationReachesAnEntityOnlyFromItsHost(t *testing.T) {
 		}
 		settled()
 		require.EqualValues(t, 2, received.Load())
+	})
+}
+
+func TestALocalTopicTakesAnyMessageOnANodeThatFindsNoCluster(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		n := w.Open("n0:1", func(c *clustertest.Config) { c.Seeds = []string{"down:1"} })
+		require.NoError(t, receptionist.Start(n))
+		sys, began := n.System(), time.Now()
+		local, heard := listener(t, sys)
+		require.NoError(t, news.Subscribe(sys, local))
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		err := news.PublishContext(ctx, sys, longNews)
+		requireTooLarge(t, err)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, time.Second, time.Since(began))
+
+		for range 3 {
+			require.NoError(t, news.Publish(sys, longNews))
+		}
+		requireTooLarge(t, sport.Publish(sys, longNews)) // it has no local subscriber
+		require.Equal(t, 10*time.Second, time.Since(began), "only the node's first seconds are spent waiting")
+		settled()
+		require.Equal(t, 3, heard())
+	})
+}
+
+func TestALargePublicationStartsAnEntityOnTheOnlyNodeWithItsRole(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		var received atomic.Int32
+		open := func(addr, role string) (*actor.System, *sharding.Sharding[string]) {
+			n := w.Open(addr, func(c *clustertest.Config) { c.Roles = []string{role} })
+			require.NoError(t, receptionist.Start(n))
+			defer time.Sleep(10 * time.Second)
+			return n.System(), testkit.Must(sharding.Start(n, sharding.Config[string]{
+				Name: "archive", Role: "back", Shards: 1, New: func(*sharding.Entity) actor.Receiver[string] { return archive{&received} },
+			}))
+		}
+		back, archives := open("n0:1", "back")
+		web, _ := open("n1:1", "web")
+		require.NoError(t, news.Subscribe(back, archives.Ref("news")))
+		require.NoError(t, sport.Subscribe(back, archives.Ref("sport")))
+		time.Sleep(10 * time.Second)
+		requireTooLarge(t, news.Publish(web, longNews))
+		require.NoError(t, news.Publish(back, longNews))
+
+		open("n2:1", "back")
+		requireTooLarge(t, sport.Publish(back, longNews))
+		require.EqualValues(t, 1, received.Load())
 	})
 }

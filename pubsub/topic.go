@@ -31,13 +31,14 @@ func (t Topic[M]) key(s *actor.System) directory.Key {
 // and no subscriber receives msg. If msg exceeds the codec.MaxSize of its type, the error wraps
 // codec.ErrTooLarge.
 func (t Topic[M]) Publish(s *actor.System, msg M) error {
-	return publish(s, t.key(s), msg, wire.Carried{})
+	return publish(context.Background(), s, t.key(s), msg, wire.Carried{})
 }
 
 // PublishContext is like [Topic.Publish], but attaches the trace and the metadata of ctx to the
-// message; see [actor.Ref.TellContext].
+// message; see [actor.Ref.TellContext]. On a node that is starting, a message that can't be encoded
+// waits for the subscriptions of other nodes. If ctx is done first, no subscriber receives it.
 func (t Topic[M]) PublishContext(ctx context.Context, s *actor.System, msg M) error {
-	return publish(s, t.key(s), msg, carriedBy(ctx, s))
+	return publish(ctx, s, t.key(s), msg, carriedBy(ctx, s))
 }
 
 // Subscribe makes ref receive the published messages until it unsubscribes or stops. It returns
@@ -97,7 +98,7 @@ func (t Topic[M]) Count(ctx context.Context, s *actor.System) (Count, error) {
 // The functions below call the system's directory. If the program has installed its own
 // receptionist, they send that actor a message instead.
 
-func publish(s *actor.System, key directory.Key, msg any, carried wire.Carried) error {
+func publish(ctx context.Context, s *actor.System, key directory.Key, msg any, carried wire.Carried) error {
 	d, custom, err := directory.Open(s, receptionist.Ref)
 	switch {
 	case err != nil:
@@ -105,16 +106,16 @@ func publish(s *actor.System, key directory.Key, msg any, carried wire.Carried) 
 	case d == nil:
 		return custom.TryTell(carried.On(directory.Publish{Key: key.Text(), Message: msg}))
 	}
-	return d.Publish(key, carried.On(msg))
+	return d.Publish(ctx, key, carried.On(msg))
 }
 
 // checkPublication returns the error with which publish would refuse msg.
-func checkPublication(s *actor.System, key directory.Key, msg any) error {
+func checkPublication(ctx context.Context, s *actor.System, key directory.Key, msg any) error {
 	d, _, err := directory.Open(s, receptionist.Ref)
 	if d == nil {
 		return err
 	}
-	return d.CheckPublication(key, msg)
+	return d.CheckPublication(ctx, key, msg)
 }
 
 func subscribe(s *actor.System, key directory.Key, ref actor.PID) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
@@ -320,6 +321,12 @@ func (link) Relay(key string, msg any, encoded []byte) any { return relay{key, m
 func (l link) IsAlone() bool {
 	cfg := l.cluster.Config()
 	return cfg.Discovery == cluster.DiscoveryNone && slices.Equal(cfg.Seeds, []string{l.cluster.Self().Addr}) && len(l.cluster.Members()) < 2
+}
+
+func (l link) HasJoined() bool { return !component.IsOutsideCluster(l.cluster.System()) }
+
+func (l link) IsOnlyHost(kind, name string) bool {
+	return component.IsOnlyHost(l.cluster.System(), kind, name)
 }
 
 var errNoCopy = errors.New("no other member has sent its copy of the distributed data")

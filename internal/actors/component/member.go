@@ -40,3 +40,24 @@ func HasOtherMember(sys *actor.System, role string) bool {
 	check, ok := checks.Get("")
 	return ok && check(role)
 }
+
+// hostRole is the role of the nodes that may host a component that this node may host too.
+type hostRole string
+
+// SetHostRole records that this node, and other members with the role, may host the component of the
+// given kind and name. Both are those of its cluster.Declaration.
+func SetHostRole(sys *actor.System, kind, name, role string) {
+	// Ignore the error, which occurs only if the wait for the registry's creation times out.
+	_ = Put(sys, kind+" "+name, hostRole(role))
+}
+
+// IsOnlyHost reports whether this node is the only member of its zone that may host the component of
+// the given kind and name.
+func IsOnlyHost(sys *actor.System, kind, name string) bool {
+	roles, err := RegistryOf[hostRole](sys)
+	if err != nil {
+		return false
+	}
+	role, ok := roles.Get(kind + " " + name)
+	return ok && !HasOtherMember(sys, string(role))
+}

@@ -61,6 +61,15 @@ func (r Durable) Family() string {
 	return r.Path
 }
 
+// declared returns the kind and the name of the cluster.Declaration of r's entity type or singleton.
+func (r Durable) declared() (kind, name string) {
+	if rest, ok := strings.CutPrefix(r.Path, entityRoot); ok {
+		name, _, _ = strings.Cut(rest, "/")
+		return "sharding", name
+	}
+	return "singleton", strings.TrimPrefix(r.Path, singletonRoot)
+}
+
 func isSingletonName(name string) bool { return strings.HasPrefix(name, "singleton-") }
 
 // durableAt returns the entity or singleton that the location at refers to, or false if it refers

@@ -15,15 +15,16 @@ import (
 // same bytes are then sent to all nodes. A publication that stays in the process isn't encoded.
 
 // Publish is like [Directory.Broadcast] for a topic, but refuses a message that a subscriber in
-// another process couldn't receive, because it is too large or can't be encoded.
-func (d *Directory) Publish(topic Key, msg any) error {
-	return d.dispatch(delivery{d: d, key: topic, msg: msg, mayBlock: true, unchecked: true})
+// another process couldn't receive, because it is too large or can't be encoded. ctx limits
+// only the wait of such a message for the subscriptions of other nodes.
+func (d *Directory) Publish(ctx context.Context, topic Key, msg any) error {
+	return d.dispatch(ctx, delivery{d: d, key: topic, msg: msg, mayBlock: true, unchecked: true})
 }
 
 // CheckPublication returns the error with which [Directory.Publish] would refuse msg, or nil.
-func (d *Directory) CheckPublication(topic Key, msg any) error {
+func (d *Directory) CheckPublication(ctx context.Context, topic Key, msg any) error {
 	m := delivery{d: d, key: topic, msg: msg}
-	return m.check(d.mustHold(topic))
+	return m.check(ctx, d.mustHold(topic))
 }
 
 // MarkProxy declares that the local subscriber proxy forwards the publications of its current topics
@@ -47,7 +48,7 @@ func (e *entry) markExternal(subscriber actor.PID) {
 
 // check encodes the publication if it may leave the process. held is set if the message has to wait
 // for the subscriptions of other nodes.
-func (m *delivery) check(held bool) error {
+func (m *delivery) check(ctx context.Context, held bool) error {
 	d := m.d
 	if !held && !d.mayLeave(m.key) {
 		return nil
@@ -59,14 +60,39 @@ func (m *delivery) check(held bool) error {
 	// The outcome depends on subscriptions that this node doesn't know yet. It is rare that a message
 	// can't be encoded, so only such a message makes the publisher wait for them.
 	if d.starting() && !d.replication.replicator.IsAlone() {
-		if unknown := d.awaitSynchronized(context.Background()); unknown != nil {
-			return fmt.Errorf("%w; other nodes may have subscribers: %v", err, unknown)
+		if unknown := d.awaitSubscriptions(ctx, m.key); unknown != nil {
+			return fmt.Errorf("%w; other nodes may have subscribers: %w", err, unknown)
 		}
 	}
 	if d.mayLeave(m.key) {
 		return err
 	}
 	return nil
+}
+
+// awaitSubscriptions waits until this starting node can tell whether a publication to topic is for
+// local subscribers only, and returns an error if it can't.
+//
+// A node that hasn't joined a cluster within startupWait of its start counts as cut off. Remote
+// subscribers then miss its publications of any size, so local subscribers needn't wait for them.
+func (d *Directory) awaitSubscriptions(ctx context.Context, topic Key) error {
+	if d.replication.replicator.HasJoined() {
+		return d.awaitSynchronizedFor(ctx, startupWait)
+	}
+	// No lock needed: began is set before the start-up phase begins.
+	err := d.WhyStarting()
+	if left := d.startup.began.Add(startupWait).Sub(d.sys.Clock().Now()); left > 0 {
+		if err = d.awaitSynchronizedFor(ctx, left); err == nil || ctx.Err() != nil {
+			return err
+		}
+	}
+	switch {
+	case d.replication.replicator.HasJoined():
+		return d.awaitSynchronizedFor(ctx, startupWait)
+	case d.hasSubscribers(topic):
+		return nil
+	}
+	return err // the publication can only be meant for other nodes
 }
 
 func (m *delivery) encode() (err error) {
@@ -102,9 +128,9 @@ func (d *Directory) mayLeave(topic Key) bool {
 	if leaves || len(members.Nodes) < 2 {
 		return leaves
 	}
-	// An entity or a singleton that doesn't run on this node may start on any node.
+	// An entity or a singleton that doesn't run on this node may start on any node with its role.
 	return slices.ContainsFunc(durables, func(r Durable) bool {
 		proxy, ok := d.localProxy(r.Path)
-		return r.Zone != members.zone() || !ok || !ref.RunsLocally(proxy)
+		return r.Zone != members.zone() || !ok || !ref.RunsLocally(proxy) && !d.replication.replicator.IsOnlyHost(r.declared())
 	})
 }

@@ -21,6 +21,11 @@ type Replicator interface {
 	Relay(key string, msg any, encoded []byte) any
 	// IsAlone reports whether this node knows no other member, and isn't configured to look for one.
 	IsAlone() bool
+	// HasJoined reports whether this node is a member of a cluster.
+	HasJoined() bool
+	// IsOnlyHost reports whether no other member of this zone may host the entity type or the
+	// singleton with the given kind and name in its cluster.Declaration, while this node may.
+	IsOnlyHost(kind, name string) bool
 	// Announce opens done once all reachable members know that this node has subscribers of topic.
 	Announce(topic Key, done *actor.Latch)
 	// Waiting returns the reason why the registrations of other nodes haven't arrived yet.
@@ -126,7 +131,7 @@ func (d *Directory) Replicate(r Replicator, members Members) error {
 		return fmt.Errorf("%w: the directory is in use", actor.ErrNameTaken)
 	}
 	d.replication = replication{replicator: r, members: members}
-	d.startup.active = true
+	d.startup.active, d.startup.began = true, d.sys.Clock().Now()
 	d.unreplicated.settled.Store(true)
 	return nil
 }

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,23 +51,23 @@ func (m delivery) Parts() (any, actor.PID) { return m.msg, m.sender }
 // group. Only group members see sender as the sender. If there is no recipient, msg becomes a dead
 // letter, or is counted by [Directory.Unheard].
 func (d *Directory) Broadcast(key Key, msg any, sender actor.PID) {
-	_ = d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, mayBlock: true}) // only Publish fails
+	_ = d.dispatch(context.Background(), delivery{d: d, key: key, msg: msg, sender: sender, mayBlock: true}) // only Publish fails
 }
 
 // Send sends msg to one actor under key, preferring this node and then this zone. A suspected node
 // is the last choice. If there is no actor at all, msg becomes a dead letter.
 func (d *Directory) Send(key Key, msg any, sender actor.PID) {
-	_ = d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, mayBlock: true}) // only Publish fails
+	_ = d.dispatch(context.Background(), delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, mayBlock: true}) // only Publish fails
 }
 
-func (d *Directory) dispatch(m delivery) error {
+func (d *Directory) dispatch(ctx context.Context, m delivery) error {
 	d.reportUnreplicated(m.key)
 	if d.check != nil {
 		d.checkSendable(m)
 	}
 	held := d.mustHold(m.key)
 	if held && m.unchecked {
-		if err := m.check(true); err != nil {
+		if err := m.check(ctx, true); err != nil {
 			return err
 		}
 		held = d.mustHold(m.key) // check may have waited for the end of the start-up

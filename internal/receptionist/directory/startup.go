@@ -21,6 +21,7 @@ const (
 // startup is the state of a replicated directory that doesn't know the entries of other nodes yet.
 type startup struct {
 	active bool
+	began  time.Time
 	ended  error                    // reason why this node's membership has ended, or nil
 	held   *forward.Queue[delivery] // messages that wait for the registrations of other nodes
 	// timed is set while a timer limits how long messages wait for the registrations of other
@@ -190,6 +191,15 @@ func (d *Directory) release(synchronized bool) {
 // awaitSynchronized waits for the entries of other nodes, until the deadline of ctx, or for
 // startupWait without one.
 func (d *Directory) awaitSynchronized(ctx context.Context) error {
+	limit := startupWait
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = deadline.Sub(d.sys.Clock().Now())
+	}
+	return d.awaitSynchronizedFor(ctx, limit)
+}
+
+// awaitSynchronizedFor waits for the entries of other nodes, for at most limit or until ctx is done.
+func (d *Directory) awaitSynchronizedFor(ctx context.Context, limit time.Duration) error {
 	var woken actor.Latch
 	s := &d.startup
 	d.mu.Lock()
@@ -198,10 +208,6 @@ func (d *Directory) awaitSynchronized(ctx context.Context) error {
 		woken.Open()
 	}
 	d.mu.Unlock()
-	limit := startupWait
-	if deadline, ok := ctx.Deadline(); ok {
-		limit = deadline.Sub(d.sys.Clock().Now())
-	}
 	err := await.Wake(ctx, d.sys, &woken, limit)
 	d.mu.Lock()
 	s.waiters.remove(&woken)
