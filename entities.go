@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/storage/erasures"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -110,7 +111,7 @@ func (n *Node) checkTypes() error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(n.types)) {
 		if t := n.types[name]; t.reminders != nil && !t.started {
-			errs = append(errs, fmt.Errorf("reminders %q: setup has started no entities of that name", name))
+			errs = append(errs, fmt.Errorf("reminders %s: setup has started no entities of that name", wire.Excerpt(name)))
 		}
 	}
 	return errors.Join(errs...)
@@ -138,7 +139,9 @@ func Sharded[M any](n *Node, name string, newEntity func(e *Entity) actor.Receiv
 // callers would otherwise copy the code into each user's package.
 //
 //go:noinline
-func entitiesError(name string, err error) error { return fmt.Errorf("entities %q: %w", name, err) }
+func entitiesError(name string, err error) error {
+	return fmt.Errorf("entities %s: %w", wire.Excerpt(name), err)
+}
 
 // nameSharding stores the entity type's name in *nameInConfig. It returns an error if the user's
 // sharding config has a factory or a different name, or if the type has already started.
@@ -492,7 +495,7 @@ func Reminders[M any](n *Node, name string, message func(d reminder.Delivery) M,
 		err = checkName(name, c.Name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reminders %q: %w", name, err)
+		return nil, fmt.Errorf("reminders %s: %w", wire.Excerpt(name), err)
 	}
 	c.Name = name
 	if message != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Feed delivers the records of a message broker to entities, in order for each key; see package
@@ -21,7 +22,7 @@ func Feed[M any](n *Node, name string, source feed.Source, to *Entities[M], deco
 		err = errors.New("the config has a Source or a Decode: leave both fields empty")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("feed %q: %w", name, err)
+		return nil, fmt.Errorf("feed %s: %w", wire.Excerpt(name), err)
 	}
 	c.Name, c.Source, c.Decode = name, source, decode
 	return feed.Start(n.cluster, to, c)

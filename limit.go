@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/sagas/permit"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding/remember"
 )
@@ -31,7 +32,7 @@ func Limit(n *Node, name string, cfg saga.LimitConfig) (*saga.Limit, error) {
 		return nil, fmt.Errorf("limit %.100q: want a name of 1 to %d letters, digits, - and _", name, nameMax)
 	}
 	if err := cmp.Or(n.checkComponentCall(1), cfg.Validate()); err != nil {
-		return nil, fmt.Errorf("limit %q: %w", name, err)
+		return nil, fmt.Errorf("limit %s: %w", wire.Excerpt(name), err)
 	}
 	rules := permit.Rules{Total: cfg.Total, PerKey: cfg.PerKey, Starts: cfg.Starts}
 	if cfg.Starts > 0 {
@@ -41,7 +42,7 @@ func Limit(n *Node, name string, cfg saga.LimitConfig) (*saga.Limit, error) {
 		return startLimitEntity(n, l, cfg.Role)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("limit %q: %w", name, err)
+		return nil, fmt.Errorf("limit %s: %w", wire.Excerpt(name), err)
 	}
 	return (*saga.Limit)(limit), nil
 }

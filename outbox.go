@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/durablemessages/outbox"
 	"github.com/troupe-go/troupe/internal/messaging/courier"
 	"github.com/troupe-go/troupe/internal/storage/journals"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding"
@@ -124,7 +125,7 @@ func (n *Node) startCouriers() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(bySender)) {
 		if err := n.startCourier(name, bySender[name]); err != nil {
-			return fmt.Errorf("outbox of %q: %w", name, err)
+			return fmt.Errorf("outbox of %s: %w", wire.Excerpt(name), err)
 		}
 	}
 	return courier.WatchJournals(n.life, n.cluster, n.journalsWithMessages())

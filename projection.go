@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
@@ -88,7 +89,7 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 		err = projection.Register(n.System().Registry())
 	}
 	if err != nil {
-		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", name, err)
+		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %s: %w", wire.Excerpt(name), err)
 	}
 	singletonName := "projection-" + name
 	component.TallyOf(n.System()).Add(singletonName)

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/readers/states"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -73,7 +74,7 @@ func (p stateProjection) start(n *Node, optional []ProjectionConfig) (actor.Ref[
 		skips, err = reading.WatchSkips(n.System(), p.name)
 	}
 	if err != nil {
-		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", p.name, err)
+		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %s: %w", wire.Excerpt(p.name), err)
 	}
 	ownAdapters := cfg.Projection.Adapters != nil && cfg.Projection.Adapters != t.stored.config.Adapters
 	projector := reading.ProjectorConfig{

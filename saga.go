@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
@@ -28,7 +29,7 @@ func Saga[S any](n *Node, name string, steps []saga.Step[S], cfg ...saga.Config[
 		err = n.completeSaga(name, &c.Journal, &c.Reminders, &c.Sharding)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("sagas %q: %w", name, err)
+		return nil, fmt.Errorf("sagas %s: %w", wire.Excerpt(name), err)
 	}
 	c.Name = name
 	if len(steps) > 0 {

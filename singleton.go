@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/readers/reading"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -37,7 +38,9 @@ func Singleton[M any](n *Node, name string, newActor func() actor.Receiver[M], c
 // singletonError adds the singleton's name to err; see entitiesError.
 //
 //go:noinline
-func singletonError(name string, err error) error { return fmt.Errorf("singleton %q: %w", name, err) }
+func singletonError(name string, err error) error {
+	return fmt.Errorf("singleton %s: %w", wire.Excerpt(name), err)
+}
 
 // SingletonConfig configures a persistent singleton with the state type S and the command type C.
 // The zero value is suitable for production.

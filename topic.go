@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/pubsub"
 )
 
@@ -26,7 +27,7 @@ func Topic[M any](n *Node, name string) (*TopicRef[M], error) {
 	}
 	if t := reflect.TypeFor[M](); t.Kind() != reflect.Interface {
 		if _, err := n.System().Registry().OfType(t); err != nil {
-			return nil, fmt.Errorf("topic %q: %w; call Node.Register first", name, err)
+			return nil, fmt.Errorf("topic %s: %w; call Node.Register first", wire.Excerpt(name), err)
 		}
 	}
 	return &TopicRef[M]{pubsub.Topic[M](name), n.System()}, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/internal/workers/workpool"
 	"github.com/troupe-go/troupe/router"
 )
@@ -119,7 +120,7 @@ type WorkersConfig struct {
 func Workers[M any](n *Node, name, role string, newWorker func() actor.Receiver[M], cfg ...WorkersConfig) (actor.Ref[M], error) {
 	workers, err := startWorkers(n, name, role, newWorker, cfg)
 	if err != nil {
-		return actor.Ref[M]{}, fmt.Errorf("workers %q: %w", name, err)
+		return actor.Ref[M]{}, fmt.Errorf("workers %s: %w", wire.Excerpt(name), err)
 	}
 	return workers, nil
 }

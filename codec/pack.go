@@ -137,9 +137,16 @@ func (w *packWriter) leave(n int) error {
 // its type.
 func (w *packWriter) fits(n int) error {
 	if n > w.sizeMax-(len(w.buf)-w.start) {
-		return fmt.Errorf("%w: more than %d bytes (raise it with codec.MaxSize at registration, or send less)", ErrTooLarge, w.sizeMax)
+		return w.tooLarge(n)
 	}
 	return nil
+}
+
+// tooLarge returns the error for a message that exceeds its limit with the next n bytes. The size in
+// it is a lower bound, because encoding the rest of the message could take arbitrarily long.
+func (w *packWriter) tooLarge(n int) error {
+	return fmt.Errorf("%w: %d bytes or more, at most %d (raise it with codec.MaxSize at registration, or send less)",
+		ErrTooLarge, len(w.buf)-w.start+n, w.sizeMax)
 }
 
 func packBool(w *packWriter, v reflect.Value) error {

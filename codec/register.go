@@ -7,6 +7,8 @@ import (
 	"sync"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 const (
@@ -120,7 +122,7 @@ func take[T any](slot any) any {
 
 func register(reg *Registry, typ reflect.Type, take func(slot any) any, name string, opts []Option) error {
 	if reg == nil {
-		return fmt.Errorf("register %v as %q: the registry is nil", typ, name)
+		return fmt.Errorf("register %v as %s: the registry is nil", typ, wire.Excerpt(name))
 	}
 	if err := checkName(name); err != nil {
 		return fmt.Errorf("register %v: %w", typ, err)
@@ -128,7 +130,7 @@ func register(reg *Registry, typ reflect.Type, take func(slot any) any, name str
 	t := &Type{name: name, goType: typ, take: take, sizeMax: sizeMaxDefault}
 	for _, o := range opts {
 		if err := o.apply(t); err != nil {
-			return fmt.Errorf("register %v as %q: %w", typ, name, err)
+			return fmt.Errorf("register %v as %s: %w", typ, wire.Excerpt(name), err)
 		}
 	}
 	if old, ok := reg.tables().byType[typ]; ok {
@@ -140,7 +142,7 @@ func register(reg *Registry, typ reflect.Type, take func(slot any) any, name str
 		return reg.add(t) // a repetition, or a clash that add explains
 	}
 	if err := chooseDialects(reg, t); err != nil {
-		return fmt.Errorf("register %v as %q: %w", typ, name, err)
+		return fmt.Errorf("register %v as %s: %w", typ, wire.Excerpt(name), err)
 	}
 	return reg.add(t)
 }

@@ -397,7 +397,7 @@ func (c *controller) flush(ctx context.Context) error {
 // work is outstanding. The caller must hold mu.
 func (c *controller) unconfirmed(cause error) error {
 	if left := c.core.Unconfirmed(); len(left) > 0 {
-		return fmt.Errorf("%d messages are not confirmed: %w", len(left), c.explain(left[0].Entity, cause))
+		return fmt.Errorf("%d messages are not confirmed: %w", len(left), explainSize(&left[0], c.explain(left[0].Entity, cause)))
 	}
 	if c.queue == nil {
 		return fmt.Errorf("%d senders wait for demand: %w", len(c.senders), c.explain("", cause))

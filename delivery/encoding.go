@@ -102,6 +102,24 @@ func (c *controller) encodeBlocked(w *waiter) *waiter {
 	return next
 }
 
+// explainSize adds a possible cause to err, the error of a wait for the confirmation of item. The
+// producer knows only the limit of its own node, and remoting drops a message that exceeds the limit
+// of the consumer's node each time that it is sent.
+func explainSize(item *core.Item, err error) error {
+	const defaultFrameMax = 256 << 10 // nodes rarely accept less
+	var size int
+	switch m := item.Msg.(type) {
+	case core.Stored:
+		size = len(m)
+	case *core.Encoded:
+		size = len(m.Body)
+	}
+	if size <= defaultFrameMax {
+		return err
+	}
+	return fmt.Errorf("%w; the oldest has %d bytes, and blocks the others if that exceeds remote.Config.LargeMax on the consumer's node", err, size)
+}
+
 // dropped records the messages that were accepted for a local consumer, but couldn't be encoded for
 // the remote consumer that took them over. It is guarded by controller.mu.
 type dropped struct {

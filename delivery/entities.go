@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -30,7 +31,7 @@ func NewEntityProducer[M, E any](parent actor.Spawner, name string, to *sharding
 		c, err = newController[M](parent, name, settings, cfg.Durable, entitiesOf(parent, to))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("start producer %q: %w", name, err)
+		return nil, fmt.Errorf("start producer %s: %w", wire.Excerpt(name), err)
 	}
 	return &EntityProducer[M]{c}, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Producer reliably sends messages of type M to the consumers that have joined it. Create it with
@@ -42,7 +43,7 @@ func NewProducer[M any](parent actor.Spawner, name string, cfg ProducerConfig) (
 	settings := core.Settings{WorkPulling: cfg.WorkPulling}
 	c, err := newController[M](parent, name, settings, cfg.Durable, nil)
 	if err != nil {
-		return nil, fmt.Errorf("start producer %q: %w", name, err)
+		return nil, fmt.Errorf("start producer %s: %w", wire.Excerpt(name), err)
 	}
 	return &Producer[M]{c}, nil
 }

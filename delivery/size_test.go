@@ -1,6 +1,7 @@
 package delivery_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"sync/atomic"
@@ -217,4 +218,25 @@ func TestALargeMessageReachesOnlyTheEntitiesOfThisNode(t *testing.T) {
 		require.NoError(t, errors.Join(here.Close(ctx), there.Close(ctx)))
 		require.Equal(t, []int{5, 5, 5}, o.received.by("there"))
 	}, roles)
+}
+
+func TestFlushNamesAMessageThatTheConsumersNodeMayRefuse(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		here := w.Open("n0:1").System()
+		there := w.Open("n1:1", func(c *clustertest.Config) { c.Remote.LargeMax = -1 }).System()
+		require.NoError(t, delivery.Register(there.Registry()))
+		w.AwaitUp(time.Minute)
+		p := testkit.Must(delivery.NewProducer[string](here, "texts", delivery.ProducerConfig{}))
+		testkit.Must(there.Spawn("reader", func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) {
+				if ctx.Message() == "start" {
+					testkit.Must(delivery.Consume[string](ctx, there.RefOf(p.PID().Location()), delivery.ConsumerConfig{}))
+				}
+			})
+		})).Tell("start")
+		require.NoError(t, p.Send(t.Context(), strings.Repeat("x", 600_000)))
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		require.Regexp(t, `the oldest has 6000\d\d bytes, .* remote.Config.LargeMax on the consumer's node`, p.Flush(ctx).Error())
+	})
 }

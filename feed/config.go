@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/failure/errclass"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 var (
@@ -150,7 +151,7 @@ func (c Config[M]) Validate() error {
 	const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 	switch {
 	case c.Name == "" || len(c.Name) > 64 || strings.Trim(c.Name, nameCharacters) != "":
-		return fmt.Errorf("Config.Name is %q: want 1 to 64 letters, digits, - and _", c.Name)
+		return fmt.Errorf("Config.Name is %s: want 1 to 64 letters, digits, - and _", wire.Excerpt(c.Name))
 	case c.Source == nil:
 		return errors.New("Config.Source is nil: pass a source, such as that of kafka.NewSource")
 	case c.Decode == nil:

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -35,7 +36,7 @@ type Feed struct {
 func Start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Config[M]) (*Feed, error) {
 	f, err := start(cl, entities, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("start feed %q: %w", cfg.Name, err)
+		return nil, fmt.Errorf("start feed %s: %w", wire.Excerpt(cfg.Name), err)
 	}
 	return f, nil
 }

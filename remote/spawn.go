@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Offer implements [Remote.Offer].
@@ -38,11 +39,11 @@ func (r *endpoint) Spawn(ctx context.Context, addr string, req SpawnRequest) (ac
 	pid, err := actor.AskAs[actor.PID](ctx, r.sys.RefAt(addr, spawnedPath), any(req))
 	switch {
 	case errors.Is(err, actor.ErrTimeout) || errors.Is(err, context.DeadlineExceeded):
-		return actor.PID{}, fmt.Errorf("spawn %q at %s: %w; that node must offer something and have this one's class in its Access.Spawn", req.Kind, addr, err)
+		return actor.PID{}, fmt.Errorf("spawn %s at %s: %w; that node must offer something and have this one's class in its Access.Spawn", wire.Excerpt(req.Kind), addr, err)
 	case nothingOffered(err):
-		return actor.PID{}, fmt.Errorf("spawn %q at %s: %w: nothing is offered there; see Remote.Offer", req.Kind, addr, err)
+		return actor.PID{}, fmt.Errorf("spawn %s at %s: %w: nothing is offered there; see Remote.Offer", wire.Excerpt(req.Kind), addr, err)
 	case err != nil:
-		return actor.PID{}, fmt.Errorf("spawn %q at %s: %w", req.Kind, addr, err)
+		return actor.PID{}, fmt.Errorf("spawn %s at %s: %w", wire.Excerpt(req.Kind), addr, err)
 	}
 	return pid, nil
 }

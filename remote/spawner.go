@@ -92,7 +92,7 @@ func (s *spawner) Receive(ctx *actor.Context) {
 	case SpawnRequest:
 		pid, err := s.spawn(ctx, m)
 		if err != nil {
-			ctx.Tell(ctx.Sender(), actor.Failure{Err: fmt.Errorf("spawn %q: %w", m.Kind, err)})
+			ctx.Tell(ctx.Sender(), actor.Failure{Err: fmt.Errorf("spawn %s: %w", wire.Excerpt(m.Kind), err)})
 			return
 		}
 		ctx.Tell(ctx.Sender(), pid)

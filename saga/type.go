@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/storage/erasures"
 	"github.com/troupe-go/troupe/internal/storage/sagalist"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -79,7 +80,7 @@ const (
 func Start[S any](cl *cluster.Cluster, cfg Config[S]) (*Sagas[S], error) {
 	t, err := start(cl, cfg.settings())
 	if err != nil {
-		return nil, fmt.Errorf("start sagas %q: %w", cfg.Name, err)
+		return nil, fmt.Errorf("start sagas %s: %w", wire.Excerpt(cfg.Name), err)
 	}
 	return &Sagas[S]{t}, nil
 }

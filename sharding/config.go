@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/actors/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
@@ -292,7 +293,7 @@ func (c settings) validate(hasFactory bool) error {
 	if c.Name == "" || len(c.Name) > nameMax || strings.ContainsFunc(c.Name, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '_'
 	}) {
-		errs = append(errs, fmt.Errorf("Name %q: want 1 to %d letters, digits, - and _", c.Name, nameMax))
+		errs = append(errs, fmt.Errorf("Name %s: want 1 to %d letters, digits, - and _", wire.Excerpt(c.Name), nameMax))
 	}
 	if c.Shards < 0 || c.Shards > maxShards {
 		errs = append(errs, fmt.Errorf("Shards %d: want 1 to %d, or 0 for the default", c.Shards, maxShards))

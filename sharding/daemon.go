@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -93,7 +94,7 @@ func workerOf(e *Entity) Worker {
 // replaces cfg.New, and is nil if the user's config has none.
 func startDaemon(cl *cluster.Cluster, cfg DaemonConfig[any], messages reflect.Type, accepts func(msg any) bool, factory host.Factory) (daemonOperations, error) {
 	fail := func(err error) (daemonOperations, error) {
-		return nil, fmt.Errorf("start daemon %q: %w", cfg.Name, err)
+		return nil, fmt.Errorf("start daemon %s: %w", wire.Excerpt(cfg.Name), err)
 	}
 	switch {
 	case cfg.Count < 1 || cfg.Count > maxWorkers:

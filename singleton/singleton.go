@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
@@ -119,7 +120,7 @@ func (c settings) validate(hasOneFactory bool) error {
 	if c.Name == "" || len(c.Name) > nameMax || strings.ContainsFunc(c.Name, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '_'
 	}) {
-		errs = append(errs, fmt.Errorf("Name %q: want 1 to %d letters, digits, - and _", c.Name, nameMax))
+		errs = append(errs, fmt.Errorf("Name %s: want 1 to %d letters, digits, - and _", wire.Excerpt(c.Name), nameMax))
 	}
 	if !hasOneFactory {
 		errs = append(errs, errors.New("New, NewWithEpoch: want one of them"))
@@ -154,7 +155,7 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 // start is the part of [Start] that doesn't depend on the type of the messages.
 func start(cl *cluster.Cluster, cfg settings, hasOneFactory bool, messages reflect.Type, factory func(actor.Epoch) incarnation) (actor.PID, error) {
 	fail := func(err error) (actor.PID, error) {
-		return actor.PID{}, fmt.Errorf("start singleton %q: %w", cfg.Name, err)
+		return actor.PID{}, fmt.Errorf("start singleton %s: %w", wire.Excerpt(cfg.Name), err)
 	}
 	if err := cfg.validate(hasOneFactory); err != nil {
 		return fail(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/internal/zones/crossing"
 )
 
@@ -42,7 +43,7 @@ func newZoneProxy(cl *cluster.Cluster, cfg ProxyConfig) (actor.PID, error) {
 		return actor.PID{}, errors.New("singleton proxy: Name is empty: want the name of the singleton")
 	}
 	if err := Register(cl.System().Registry()); err != nil {
-		return actor.PID{}, fmt.Errorf("singleton proxy %q: %w", cfg.Name, err)
+		return actor.PID{}, fmt.Errorf("singleton proxy %s: %w", wire.Excerpt(cfg.Name), err)
 	}
 	p := &zoneProxy{cluster: cl, cfg: cfg}
 	p.self = ref.New(cl.System(), "/singleton-proxy/"+cfg.Zone+"/"+cfg.Name, p)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -54,7 +55,7 @@ func (c GroupConfig) Validate() error {
 // receives no messages as long as the group has another routee.
 func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logic, opts ...router.Option) (actor.PID, error) {
 	if err := cfg.Validate(); err != nil {
-		return actor.PID{}, fmt.Errorf("spawn router %q: GroupConfig: %w", name, err)
+		return actor.PID{}, fmt.Errorf("spawn router %s: GroupConfig: %w", wire.Excerpt(name), err)
 	}
 	cfg.Total = cmp.Or(cfg.Total, totalDefault)
 	return router.Group(parent, name, source{cluster: cfg.Cluster, roles: cfg.Roles, actor: func(publish func([]actor.PID)) actor.Actor {

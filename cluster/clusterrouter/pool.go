@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -61,7 +62,7 @@ func (c PoolConfig) Validate() error {
 // router.Broadcast stops the pool.
 func Pool(parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic, opts ...router.Option) (actor.PID, error) {
 	if err := cfg.Validate(); err != nil {
-		return actor.PID{}, fmt.Errorf("spawn router %q: PoolConfig: %w", name, err)
+		return actor.PID{}, fmt.Errorf("spawn router %s: PoolConfig: %w", wire.Excerpt(name), err)
 	}
 	cfg.Total = cmp.Or(cfg.Total, totalDefault)
 	cfg.PerNode = cmp.Or(cfg.PerNode, 1)
