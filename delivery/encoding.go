@@ -29,11 +29,17 @@ func (c *controller) encodeIfNeeded(item *core.Item) (err error) {
 }
 
 func (c *controller) encodeForSending(msg any) (*core.Encoded, error) {
-	body, err := c.encoder.Encode(msg, 0)
+	// One allocation of 128 bytes holds both the wrapper and the encoding of a small message.
+	e := new(struct {
+		core.Encoded
+		buffer [88]byte
+	})
+	body, err := c.encoder.EncodeInto(e.buffer[:], msg, 0)
 	if err != nil {
 		return nil, err
 	}
-	return &core.Encoded{Msg: msg, Body: body}, nil
+	e.Msg, e.Body = msg, body
+	return &e.Encoded, nil
 }
 
 // encodeForEntity encodes msg if the entity runs on another node, or may start there. Otherwise it

@@ -49,7 +49,12 @@ func (e *Encoder) SizeMax() int {
 // the caller adds to the envelope, beyond a few numbers. If msg exceeds the limit of its type or of
 // remoting, the error wraps codec.ErrTooLarge, and names the size and the limit.
 func (e *Encoder) Encode(msg any, reserved int) ([]byte, error) {
-	body, err := e.sys.Registry().Append(e.sys.Scope(), make([]byte, 0, initialCapacity), msg)
+	return e.EncodeInto(make([]byte, 0, initialCapacity), msg, reserved)
+}
+
+// EncodeInto is like [Encoder.Encode], but uses the capacity of buffer if that is sufficient.
+func (e *Encoder) EncodeInto(buffer []byte, msg any, reserved int) ([]byte, error) {
+	body, err := e.sys.Registry().Append(e.sys.Scope(), buffer[:0], msg)
 	if limit := e.SizeMax() - reserved; err == nil && len(body) > limit {
 		err = fmt.Errorf("encode %T: %w: %d bytes, at most %d (send less, or raise remote.Config.LargeMax on all nodes, up to %d MiB)",
 			msg, codec.ErrTooLarge, len(body), limit, EnvelopeMax>>20)
