@@ -73,7 +73,8 @@ func TestAChainThatAMoveHasIgnoredStillEndsWithErrMoved(t *testing.T) {
 		var chain func(*actor.Context)
 		chain = func(ctx *actor.Context) {
 			callFor(ctx, time.Second, func(err error) {
-				if last = err; err == nil {
+				last = err
+				if err == nil {
 					chain(ctx)
 				}
 			})
