@@ -1,5 +1,7 @@
 package actor
 
+import "math"
+
 // Receipt returns a latch that opens once all user messages sent so far to the node of the actor to
 // have arrived there or are lost. Protocols wait for the latch before they resend a message. For a
 // local actor, the latch is already open.
@@ -42,6 +44,14 @@ func (runtimeOf) Departed(to PID) uint64 {
 	return 0
 }
 
+// SizeLimits implements handle.Refs.
+func (runtimeOf) SizeLimits(to PID) (frame, message int) {
+	if l := progressOf(to); l != nil {
+		return l.SizeLimits()
+	}
+	return math.MaxInt, math.MaxInt
+}
+
 // progressLink is implemented by a [Link] that can report the progress of message transfer to and
 // from its node.
 type progressLink interface {
@@ -49,6 +59,7 @@ type progressLink interface {
 	Arrivals() uint64
 	Enqueued() uint64
 	Departed() uint64
+	SizeLimits() (frame, message int)
 }
 
 // progressOf returns the link to an actor if it is a progressLink, and otherwise nil.

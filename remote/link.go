@@ -287,6 +287,13 @@ func (l *link) Arrivals() uint64 { return l.peer.arrivals.Load() }
 // Departed returns a counter that grows while the peer reads user messages.
 func (l *link) Departed() uint64 { return l.peer.progress() }
 
+// SizeLimits returns the size of the largest frame, and of the largest message, for the peer.
+func (l *link) SizeLimits() (frame, message int) {
+	known := l.peer.known.Load()
+	frame = l.peer.frameMaxOf(known)
+	return frame, max(frame, l.peer.largeMaxOf(known))
+}
+
 // Enqueued returns how many user messages were ever put into the queues for the peer.
 func (l *link) Enqueued() (n uint64) {
 	for k, lane := range l.peer.lanes {

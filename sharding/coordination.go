@@ -21,6 +21,9 @@ type view struct {
 type coordination struct {
 	view        atomic.Pointer[view]
 	coordinator atomic.Pointer[actor.PID] // the coordinator if it runs on this node, otherwise nil
+	// lastMembers is the latest membership that included this node. The cluster's own view is empty
+	// once the node has left.
+	lastMembers atomic.Pointer[membership.View]
 	// lastGrant is the serial number (Epoch.Count) of the latest shard grant that a coordinator on
 	// this node has made. The next coordinator on this node continues from it, so that epochs keep
 	// increasing.

@@ -19,6 +19,7 @@ type engine struct {
 	host         *host.Host
 	zones        *zoneRouter
 	registration registration
+	coordination coordination
 	workers      *workers             // the daemon's state on this node; nil for ordinary entities
 	need         *owner.ReadinessNeed // detects whether this node's readiness depends on hosting shards
 	ended        actor.Latch          // opens when the region stops because the actor system stops
@@ -50,7 +51,7 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 		e.workers = &workers{node: n}
 		s.Store, factory = e.workers, e.workers.guard(factory)
 	}
-	e.host = host.New(n.sys, s, factory, regionRef{n, &e.registration})
+	e.host = host.New(n.sys, s, factory, regionRef{n, &e.registration, &e.coordination})
 	e.zones = newZoneRouter(n, e.host)
 	if daemon {
 		e.workers.attach(e.host)
@@ -61,7 +62,7 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 func (e *engine) newRegion() *region {
 	c := e.config
 	r := &region{
-		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, workers: e.workers, ended: &e.ended,
+		node: e.node, coordination: &e.coordination, host: e.host, registration: &e.registration, workers: e.workers, ended: &e.ended,
 		need: e.need,
 	}
 	switch {

@@ -47,6 +47,11 @@ func (n *node) regionAt(at membership.Node) actor.PID {
 	return n.sys.RefOf(actor.Location{System: n.sys.Name(), Addr: at.Addr, UID: at.UID, Path: "/system/" + actorName(n.name)})
 }
 
+// isOtherHost reports whether m is another member that is Up and can host the shards.
+func (n *node) isOtherHost(m membership.Member) bool {
+	return m.Node != n.self && m.Status == membership.Up && m.HasRole(n.config.Role)
+}
+
 // send sends the protocol message msg to the region on node to. Messages for the coordinator take
 // the same route, and the region on its node forwards them.
 func (n *node) send(ctx *actor.Context, to membership.Node, msg any) {

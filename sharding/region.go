@@ -88,6 +88,7 @@ type marker struct {
 type regionRef struct {
 	*node
 	registration *registration
+	coordination *coordination
 }
 
 func (r regionRef) Ref() actor.PID { return r.region }
@@ -172,13 +173,10 @@ func (r *region) endDrains(err error) {
 func (r *region) apply(ctx *actor.Context, e core.Effect) {
 	switch e := e.(type) {
 	case core.Send:
+		e.Msg = r.withOffers(e.Msg)
 		if m, ok := e.Msg.(core.Register); ok && e.To != r.self && !r.knows(e.To) {
 			r.introduce(ctx, e.To, m)
 			return
-		}
-		if m, ok := e.Msg.(core.Stopped); ok {
-			m.Warm = r.host.Offers(m.Grant.Shard, m.Grant.Epoch)
-			e.Msg = m
 		}
 		if m, ok := e.Msg.(core.LastSent); ok { // the core never sends LastSent to its own node
 			r.addMarker(marker{e.To, m})
@@ -228,14 +226,24 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 	}
 }
 
-// awaitsFetch reports whether another host may still fetch the states of entities from this node.
-func (r *region) awaitsFetch() bool { return r.host.OffersAny() && r.hasOtherHost() }
+// withOffers adds this node's offers to a message for the coordinator, if it reports them.
+func (r *region) withOffers(msg any) any {
+	switch m := msg.(type) {
+	case core.Stopped:
+		m.Warm = r.host.Offers(m.Grant.Shard, m.Grant.Epoch)
+		return m
+	case core.Register:
+		for shard, epoch := range r.host.OpenOffers() {
+			m.Offers = append(m.Offers, core.Grant{Shard: shard, Epoch: epoch})
+		}
+		return m
+	}
+	return msg
+}
 
-// hasOtherHost reports whether another member that can host the shards is Up.
-func (n *node) hasOtherHost() bool {
-	return slices.ContainsFunc(n.cluster.State().Members(), func(m membership.Member) bool {
-		return m.Node != n.self && m.Status == membership.Up && m.HasRole(n.config.Role)
-	})
+// awaitsFetch reports whether another host may still fetch the states of entities from this node.
+func (r *region) awaitsFetch() bool {
+	return r.host.OffersAny() && slices.ContainsFunc(r.cluster.State().Members(), r.isOtherHost)
 }
 
 // knows reports whether n is the node on which the region believes the coordinator to

@@ -189,7 +189,11 @@ func (r *region) members(ctx *actor.Context, now membership.View) {
 		v.unreachable = append(v.unreachable, m.Node)
 	}
 	r.view.Store(v)
+	if now.SelfMember().Status != membership.Removed {
+		r.lastMembers.Store(&now)
+	}
 	r.noteMembers(now)
+	r.reviewOffers(ctx.Now(), now)
 	r.core.Members(ctx.Now(), next)
 	r.membersAt, r.busyAt = ctx.Now(), time.Time{}
 	// On an Exiting node, the coordinator is about to stop.

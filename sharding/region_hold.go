@@ -35,6 +35,7 @@ func (r *region) learnHomes(now time.Time, m core.Homes) {
 	for _, h := range m.Homes {
 		if h.Shard < r.core.Shards {
 			r.host.NoteGrant(h.Shard, h.Node, h.Epoch)
+			r.host.NoteHost(h.Shard, h.Epoch)
 		}
 	}
 }

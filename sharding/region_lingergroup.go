@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/sharding/internal/core"
@@ -42,11 +41,6 @@ func (r regionRef) IsReachable(pid actor.PID) bool {
 	return !r.IsDead(former) && !slices.ContainsFunc(r.cluster.State().Unreachable(), func(m membership.Member) bool { return m.Node == at })
 }
 
-func (r regionRef) IsLastHost() bool {
-	// A node that has downed itself regards the other side of the partition as gone too.
-	return !r.hasOtherHost() && cluster.ExitCode(r.cluster.Err()) != cluster.ExitDowned
-}
-
 func (r regionRef) nodeOf(former host.Former) membership.Node {
 	if former.Region.IsLocal() {
 		return r.self
@@ -80,7 +74,7 @@ func (r *region) receiveAboutShards(ctx *actor.Context) {
 	case host.GetStates:
 		r.host.AnswerFetch(ctx, m)
 	case host.Collect:
-		if len(m.Take) > 0 {
+		if len(m.Take) > 0 || m.IsFetching {
 			r.leaves.Moved()
 		}
 		r.host.AnswerCollect(ctx, m)

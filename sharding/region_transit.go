@@ -37,6 +37,9 @@ func (r *region) noteTransit(now time.Time) {
 	if r.departures.Changed(forward.DeparturesOf(r.sys).Load()) && r.host.IsPacing() {
 		r.leaves.Moved()
 	}
+	if r.leaves.Waiting() && r.host.ReceivesStates() { // that wait has its own timeout
+		r.leaves.Moved()
+	}
 	if !r.core.AwaitsMarkers(now) || !r.leaves.Waiting() {
 		return
 	}

@@ -49,6 +49,8 @@ var golden = []wiretest.Message{
 	{"troupe.handoff.Ack.v1", warm.Ack{Parts: 300, Refused: true}, "ac02" + "01"},
 	{"troupe.sharding.Collect.v1", host.Collect{Shard: 1, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, By: actor.Epoch{Cluster: 3, Node: 4, Count: 6}, AcceptsParts: true},
 		"01" + "00000000000000030405" + "00000000000000030406" + "00" + "01"},
+	{"troupe.sharding.Collect.v1", host.Collect{Shard: 1, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, By: actor.Epoch{Cluster: 3, Node: 4, Count: 6}, AcceptsParts: true, IsFetching: true},
+		"01" + "00000000000000030405" + "00000000000000030406" + "00" + "01" + "01"},
 	{"troupe.sharding.States.v1", host.States{Token: 3, ByID: map[string][]byte{"f": {8}, "e": {7}}}, "03" + "02" + "01650107" + "01660108"},
 	{"troupe.sharding.Allocation.v1", allocation{
 		Coordinator: membership.Node{Addr: "a:1", UID: 2}, Accounts: []core.Account{{Shard: 300, Reason: core.HostLeft, Obstacle: core.Pinned, LingerGroups: 1, Load: 7}},

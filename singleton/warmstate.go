@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
-// A warm state of up to warm.InlineMax bytes travels inside the succession, which is repeated until
+// A warm state that fits into one message travels inside the succession, which is repeated until
 // the next host answers. A larger one is delivered in parts first, and the succession names it. The
 // types in this file are used only during the manager's turn.
 
@@ -36,9 +36,10 @@ type deliveryAttempt struct {
 // isBeingDelivered reports whether the succession must still wait for the parts of the state.
 func (s *outgoingState) isBeingDelivered() bool { return s.delivery != nil && !s.delivery.ended }
 
-// needsDelivery reports whether the state is large, and its delivery hasn't begun.
-func (s *outgoingState) needsDelivery() bool {
-	return len(s.encoded) > warm.InlineMax && s.delivery == nil
+// needsDelivery reports whether the state is too large for a message to the manager to, and its
+// delivery hasn't begun.
+func (s *outgoingState) needsDelivery(sys *actor.System, to actor.PID) bool {
+	return s.delivery == nil && !warm.FitsInline(sys, to, s.encoded)
 }
 
 // deliver begins to send the state ahead of the request r. way specifies the receiver and the timeouts.

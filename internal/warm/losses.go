@@ -26,6 +26,7 @@ const (
 	Incomplete
 	Forced
 	NoSuccessor
+	Unused
 	// Reasons is the number of reasons.
 	Reasons
 )
@@ -42,6 +43,7 @@ var reasons = [Reasons]struct{ label, explanation string }{
 	Incomplete:   {"incomplete", "they haven't arrived from the former host"},
 	Forced:       {"forced stop", "their actors had to stop at once; if a graceful stop ran out of time, raise its budget"},
 	NoSuccessor:  {"no successor", "no other host can take over"},
+	Unused:       {"unused", "their entities have received no message within PassivateAfter"},
 }
 
 // String returns the reason's label in metrics and logs.
@@ -116,8 +118,11 @@ func (l *Losses) log(pause time.Duration) {
 			continue
 		}
 		line, text := l.sys.Log().Warn, "warm states are dropped, and each of their actors starts cold: %s"
-		if Reason(r) == NoSuccessor { // this is normal when a whole service stops
+		switch Reason(r) {
+		case NoSuccessor: // this is normal when a whole service stops
 			line, text = l.sys.Log().Info, "warm states end with this node: %s"
+		case Unused: // the entities would have been passivated without the move too
+			line, text = l.sys.Log().Info, "warm states have expired: %s"
 		}
 		line().Str(l.kind, l.name).Int("states", sum.states).Stringer("reason", Reason(r)).Err(sum.cause).
 			Msg(fmt.Sprintf(text, reasons[r].explanation))

@@ -27,7 +27,7 @@ type Outflow struct {
 
 // Deliver begins to send states. It doesn't block.
 func (o *Outflow) Deliver(sys *actor.System, s Shipment) *Delivery {
-	parts, done := cut(s.States), s.Done
+	parts, done := cut(s.States, partSizeFor(sys, s.To)), s.Done
 	d := &Delivery{
 		sys: sys, to: s.To, wrap: s.Wrap, reachable: s.Reachable,
 		parcel: ParcelID{Node: sys.UID(), Number: nodeOf(sys).parcels.Add(1)}, states: len(s.States),

@@ -5,13 +5,15 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
 const (
-	// partSize is the size of a part in bytes. A part fits into a frame of the default size.
-	partSize = 128 << 10
+	// partSizeMax is the size of a part in bytes, unless the connection has small frames.
+	partSizeMax = 128 << 10
 	// pieceOverhead is an upper bound for the bytes that the numbers of a piece take on the wire.
 	pieceOverhead = 12
 )
@@ -52,8 +54,15 @@ func Register(reg *codec.Registry) error {
 	return codec.Register[Ack](reg, "troupe.handoff.Ack.v1", codec.PermissionMember, codec.HighPriority)
 }
 
+// partSizeFor returns the size of the parts for a receiver. A part must fit into a frame together with
+// its headers, because the connection for larger messages may be switched off.
+func partSizeFor(sys *actor.System, to actor.PID) int {
+	frame, _ := access.System(sys).Refs.SizeLimits(to)
+	return min(partSizeMax, frame/2)
+}
+
 // cut divides states into the pieces of each part. The pieces share memory with the states.
-func cut(states map[string][]byte) (parts [][]Piece) {
+func cut(states map[string][]byte, partSize int) (parts [][]Piece) {
 	free := 0
 	for _, id := range slices.Sorted(maps.Keys(states)) {
 		for rest, first := states[id], true; first || len(rest) > 0; first = false {

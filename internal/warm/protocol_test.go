@@ -17,7 +17,7 @@ var parcel = ParcelID{Node: 1, Number: 2}
 func randomStates(r *rand.Rand) map[string][]byte {
 	states := map[string][]byte{}
 	for id := range 1 + r.IntN(8) {
-		state := make([]byte, []int{0, 1, partSize - pieceOverhead - 1, partSize, r.IntN(5 * partSize)}[r.IntN(5)])
+		state := make([]byte, []int{0, 1, partSizeMax - pieceOverhead - 1, partSizeMax, r.IntN(5 * partSizeMax)}[r.IntN(5)])
 		for i := 0; i < len(state); i += 997 {
 			state[i] = byte(r.Uint32())
 		}
@@ -30,7 +30,7 @@ func TestStatesArriveOnceAndUnchangedAlthoughPartsAndAnswersAreLost(t *testing.T
 	for seed := range uint64(50) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		states, arrived := randomStates(r), map[string][]byte{}
-		parts := cut(states)
+		parts := cut(states, partSizeMax)
 		s, a := sender{parts: uint64(len(parts)), patience: time.Minute}, Assembly{}
 		complete := func(id string, state []byte) {
 			require.NotContains(t, arrived, id)
@@ -49,7 +49,7 @@ func TestStatesArriveOnceAndUnchangedAlthoughPartsAndAnswersAreLost(t *testing.T
 					part.Pieces = parts[i]
 				}
 				encoded := part.Append(nil)
-				require.Less(t, len(encoded), partSize+100)
+				require.Less(t, len(encoded), partSizeMax+100)
 				answered = !isLost()
 				if answered {
 					ack = a.Add(ReadPart(wire.NewReader(encoded)), complete)

@@ -66,6 +66,9 @@ type Refs[PID any] interface {
 	// Departed returns a counter that keeps changing while the node on which the actor to runs reads
 	// this node's user messages.
 	Departed(to PID) uint64
+	// SizeLimits returns the size of the largest message that reaches the actor to in one frame, and
+	// of the largest that reaches it at all.
+	SizeLimits(to PID) (frame, message int)
 	// Carried returns the trace and the metadata that a message would carry if it were sent with
 	// ctx.
 	Carried(ctx context.Context) wire.Carried

@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-go/troupe/handoff"
 	"github.com/troupe-go/troupe/internal/testing/logbuffer"
 	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -111,6 +112,7 @@ type depots struct {
 	depotKind
 	stateName  string // wire name of the state's type on the nodes that are added
 	budget     time.Duration
+	remote     remote.Config // connection settings of the nodes that are added
 	leases     lease.Store
 	log        logbuffer.Buffer
 	systems    map[*simtest.Node]*actor.System
@@ -153,6 +155,7 @@ func (d *depots) add(name, role string) *simtest.Node {
 		}
 		d.systems[n] = sys
 		members := cluster.Config{Listen: n.Addr(), Advertise: n.Addr(), Seeds: []string{d.Nodes()[0].Addr()}, Roles: []string{role}}
+		members.Remote = d.remote
 		members.Remote.Transport = n.Transport()
 		if err := errors.Join(codec.Register[stock](sys.Registry(), "test.Stock"), codec.Register[goods](sys.Registry(), d.stateName)); err != nil {
 			return err
@@ -196,9 +199,7 @@ func (d *depots) askAll(m stock) (checksums []int64) {
 // replace starts another host, limits the network to rate bytes per second, and stops the old host.
 // It calls meanwhile, and returns how long the stop took.
 func (d *depots) replace(rate int, meanwhile func()) time.Duration {
-	network := d.Swarm()
-	network.Rate = rate
-	d.SetSwarm(network)
+	d.limitRate(rate)
 	d.next = d.add("next", "back")
 	d.Run(time.Second)
 	if d.work > 0 {
@@ -207,9 +208,15 @@ func (d *depots) replace(rate int, meanwhile func()) time.Duration {
 	return d.stopOld(meanwhile)
 }
 
+func (d *depots) limitRate(bytesPerSecond int) {
+	network := d.Swarm()
+	network.Rate = bytesPerSecond
+	d.SetSwarm(network)
+}
+
 func (d *depots) stopOld(meanwhile func()) time.Duration {
 	began := d.Elapsed()
-	stopped := d.spawn(d.old, func() { _ = d.systems[d.old].Stop(context.Background()) }) // some tests exceed the budget
+	stopped := d.stop(d.old)
 	meanwhile()
 	d.Until("the old host has stopped", 15*time.Minute, stopped)
 	return d.Elapsed() - began
@@ -313,9 +320,7 @@ func TestADeadNextHostDoesNotHoldTheFormerHost(t *testing.T) {
 
 func TestTheNextHostCountsTheWarmStatesThatADeadHostHasOnlyBegunToSend(t *testing.T) {
 	withDepots(t, 16<<20, 0, func(d *depots) {
-		network := d.Swarm()
-		network.Rate = 1 << 20
-		d.SetSwarm(network)
+		d.limitRate(1 << 20)
 		d.next = d.add("next", "back")
 		d.spawn(d.old, func() { _ = d.systems[d.old].Stop(context.Background()) })
 		d.Run(3 * time.Second)

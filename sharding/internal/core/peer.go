@@ -38,6 +38,7 @@ type peer struct {
 	// been ready. It is the latest time at which that wasn't the case.
 	fitAt        time.Time
 	lingerGroups []Grant
+	offers       []Grant // Register.Offers of the latest registration
 	load         float64 // total measured load of the region's shards
 
 	host   int // index in Coordinator.hosts, or -1 if not a candidate for shards
@@ -112,7 +113,9 @@ func (c *Coordinator) register(now time.Time, m Register) {
 		if epoch, ok := reported[id]; s.owner == p && s.started && (!ok || epoch != s.epoch) {
 			// The region had the shard and has lost it since. That only holds for
 			// confirmed grants: an unconfirmed one may still be on its way.
-			c.stopped(now, p, Grant{Shard: id, Epoch: s.epoch})
+			lost := Grant{Shard: id, Epoch: s.epoch}
+			c.offered(p, Stopped{Grant: lost, Warm: slices.Contains(p.offers, lost)})
+			c.stopped(now, p, lost)
 		}
 	}
 	c.staleGrants = slices.DeleteFunc(c.staleGrants, func(l staleGrant) bool { return l.node == m.From && reported[l.grant.Shard] != l.grant.Epoch })
@@ -121,6 +124,7 @@ func (c *Coordinator) register(now time.Time, m Register) {
 		return
 	}
 	c.declareOver(p, m.Awaits)
+	c.placeOffered(now, p)
 	c.placeOrphans(now, p)
 	if fresh || now.Before(c.retellUntil) {
 		c.tellAll(p, c.allHomes())
@@ -140,7 +144,7 @@ func (p *peer) update(m Register) (changed bool) {
 	p.registered, p.seq, p.weight = true, m.Seq, m.Weight
 	p.proxy, p.leaving, p.draining = m.Proxy, m.Leaving, m.Draining
 	p.neverReady, p.warming, p.recovers = m.NeverReady, m.Warming, m.Recovers
-	p.entities, p.journal, p.busy = m.Entities, m.Journal, m.Busy
+	p.entities, p.journal, p.busy, p.offers = m.Entities, m.Journal, m.Busy, m.Offers
 	return changed
 }
 
@@ -201,10 +205,7 @@ func (c *Coordinator) renumber(shards uint32) {
 // regions report the same shard, the newer grant wins.
 func (c *Coordinator) reconcile(now time.Time, p *peer, hosted Hosted) {
 	e := hosted.Epoch
-	// New grants will differ from this epoch only in Count, so they must continue above it.
-	if e.Cluster == c.Term.Cluster && e.Node == c.Term.Node {
-		c.Count = max(c.Count, e.Count)
-	}
+	c.countAbove(e)
 	id := hosted.Shard
 	s := &c.shards[id]
 	take := func() {

@@ -355,6 +355,9 @@ func (r *Region) register(now time.Time) {
 	}
 }
 
+// RegisterSoon makes the next tick repeat the registration, because its content has changed.
+func (r *Region) RegisterSoon(now time.Time) { r.registerAt = now }
+
 // seekSuccessor sends this region's registration to the nodes on which a new coordinator may have
 // started. A new coordinator doesn't contact a region that has already handed off its shards. Such
 // a region may still have buffered messages, so it must find the coordinator itself to learn where

@@ -7,8 +7,8 @@ import (
 )
 
 // CoordinatesHandOffs reports whether the coordinator runs on this node while another node is
-// handing off a shard. This node should then delay leaving, because the next coordinator wouldn't
-// learn that the former host has entity states and unhandled messages for the shard's next host.
+// handing off a shard. This node should then delay leaving, because a coordinator of release 0.10
+// wouldn't learn that the former host has entity states and unhandled messages for the next host.
 func (r *Region) CoordinatesHandOffs() bool {
 	if at, _ := r.Coordinator(); at != r.Self {
 		return false

@@ -153,6 +153,38 @@ func (c *Coordinator) offered(p *peer, m Stopped) {
 	}
 }
 
+// placeOffered assigns a host to each shard that has no owner, and whose states one of the regions
+// offers. The previous coordinator may have stopped before it could send the next host there. An
+// offer counts only if no later grant of its shard is known, because its states would be outdated.
+func (c *Coordinator) placeOffered(now time.Time, regions ...*peer) {
+	var offered []uint32
+	for _, p := range regions {
+		for _, g := range p.offers {
+			if !p.registered || g.Shard >= c.Shards {
+				continue
+			}
+			if s := &c.shards[g.Shard]; s.owner == nil && !g.Epoch.Older(s.epoch) {
+				s.warm, s.epoch = homeOf(p.node, g), g.Epoch
+				offered = append(offered, g.Shard)
+				c.countAbove(g.Epoch)
+			}
+		}
+	}
+	for _, id := range offered {
+		if c.shards[id].owner == nil {
+			c.place(now, id)
+		}
+	}
+}
+
+// countAbove makes sure that new grants are newer than e. If they differ from e only in Count, they
+// must continue above it.
+func (c *Coordinator) countAbove(e actor.Epoch) {
+	if e.Cluster == c.Term.Cluster && e.Node == c.Term.Node {
+		c.Count = max(c.Count, e.Count)
+	}
+}
+
 func (c *Coordinator) placePending(now time.Time) {
 	if len(c.unplaced) == 0 || len(c.candidates()) == 0 {
 		return

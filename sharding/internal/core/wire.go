@@ -41,7 +41,8 @@ func RegisterTypes(reg *codec.Registry) error {
 // Minimum size of a list element in bytes. A count that can't fit into the remaining
 // bytes is refused before anything is allocated.
 const (
-	minHostedBytes = 1 + 10 + 1
+	minGrantBytes  = 1 + 10
+	minHostedBytes = minGrantBytes + 1
 	minHomeBytes   = 1 + 9 + 10
 )
 
@@ -107,15 +108,23 @@ func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(b, uint64(len(m.LingerGroups)))
 	b = appendShards(appendHomes(b, m.Awaits), m.Loads)
 	b = wire.AppendUvarint(b, uint64(m.Entities))
-	if m.Journal != "" || len(m.Busy) > 0 || m.Failover {
+	hasMore := m.Failover || len(m.Offers) > 0 // an optional field is omitted only if no other follows
+	if m.Journal != "" || len(m.Busy) > 0 || hasMore {
 		b = wire.AppendString(b, m.Journal)
 	}
 	if len(m.Busy) > 0 {
 		b = appendShards(append(b, 1), m.Busy)
-	} else if m.Failover {
+	} else if hasMore {
 		b = append(b, 0)
 	}
-	return appendFlag(b, m.Failover), nil
+	if len(m.Offers) == 0 {
+		return appendFlag(b, m.Failover), nil
+	}
+	b = wire.AppendUvarint(append(wire.AppendBool(b, m.Failover), 1), uint64(len(m.Offers)))
+	for _, g := range m.Offers {
+		b = appendGrant(b, g)
+	}
+	return b, nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -143,6 +152,11 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 		m.Busy = readShards(r)
 	}
 	m.Failover = readOptional(r) == 1
+	if readOptional(r) == 1 {
+		for range r.Count(minGrantBytes) {
+			m.Offers = append(m.Offers, readGrant(r))
+		}
+	}
 	if lingerGroups > uint64(len(claims)) {
 		r.Fail("%d linger groups among %d shards", lingerGroups, len(claims))
 		return r.Err()

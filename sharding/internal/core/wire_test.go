@@ -66,6 +66,8 @@ var golden = []struct {
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "00" + "01"},
 	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Busy: []uint32{3}, Failover: true},
 		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "01" + "0103" + "01"},
+	{"troupe.sharding.Register.v1", Register{Header: wireHead(), Shards: 128, Offers: []Grant{wireGrant()}},
+		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "00" + "00" + "00" + "01" + "01" + grantBytes},
 	{"troupe.sharding.LastSent.v1", LastSent{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Retired.v1", Retired{Node{Addr: "a:1", UID: 2}}, "03613a310000000000000002"},
 }

@@ -64,11 +64,14 @@ func (s *State) stepDeadline(e Event, f *Facts) Effects {
 	case e == Expire && f.Entities > 0:
 		s.phase = expired
 		return ForgetFinished | CutEntities
+	case e == StuckDue && f.Entities > 0:
+		return ReportStuck
+	// The former host can't send its states to anyone else, so they would be lost if the shard stopped.
+	case (e == Expire || e == StuckDue) && f.Receiving:
+		return SetDeadline
 	case e == Expire: // only the store or a former host was still awaited
 		s.phase = expired
 		return StopShard
-	case e == StuckDue && f.Entities > 0:
-		return ReportStuck
 	case e == StuckDue:
 		return StopShard
 	}

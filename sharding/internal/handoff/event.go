@@ -24,6 +24,7 @@ const (
 	Cancel            // the region cancels the hand-off, after Reopen
 	Progress          // something may have ended that the hand-off waits for
 	FormerHostFlushed // a former host has received all messages from before the hand-off
+	Fetched           // the wait for the previous host's warm states and backlog has ended
 	Hurry             // the entities of a linger group must get a deadline
 
 	// These events come from timers; see [Deadlines.Delay].
@@ -49,9 +50,13 @@ type Facts struct {
 	Ready   bool // the shard has completed its own start
 	Flushed bool // the store of remembered entities has written all changes
 	Taking  bool // the shard is collecting entities from a former host
+	// Receiving is set while a former host is sending warm states, or is about to. The host limits
+	// that time, so the hand-off's deadline doesn't.
+	Receiving bool
+
+	Now time.Time // only the events Begin and Fetched read it
 
 	// Only the event Begin reads these facts.
-	Now         time.Time
 	ByEntity    bool // the shard may move while its busy entities keep running on this node
 	Evacuates   bool // the node is leaving or being drained
 	FormerHosts int  // number of nodes on which entities of the shard still linger

@@ -28,6 +28,12 @@ func (s *State) step(e Event, f *Facts) Outcome {
 	case e == FormerHostFlushed:
 		s.unflushed--
 		return Outcome{Next: Progress}
+	// No entity could start so far, so the time for their buffered messages begins only now.
+	case e == Fetched && s.awaitsWork():
+		s.began = f.Now
+		return Outcome{Effects: SetDeadline, Next: Progress}
+	case e == Fetched:
+		return Outcome{Next: Progress}
 	case (e == Progress || e == Restarted && s.awaitsWork()) && s.isDrained(f):
 		return s.advance(e, f)
 	case e == DependentsDue && s.awaitsWork():
@@ -62,7 +68,7 @@ func (s *State) begin(f *Facts) Outcome {
 
 // isDrained reports whether a hand-off waits neither for an entity nor for a former host.
 func (s *State) isDrained(f *Facts) bool {
-	return s.isUnderWay() && s.closed && f.Watched+s.counted == 0 && (s.phase == expired || s.isSettled(f))
+	return s.isUnderWay() && s.closed && f.Watched+s.counted == 0 && !f.Receiving && (s.phase == expired || s.isSettled(f))
 }
 
 // isSettled reports whether no message is in transit between the shard and a former host.

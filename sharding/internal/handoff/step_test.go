@@ -43,6 +43,8 @@ func TestEventsInEveryPhaseFollowTheTransitionTable(t *testing.T) {
 		outcome Outcome
 	}{
 		{Begin, []phase{serving}, draining, Outcome{beginEffects, Progress}},
+		{Fetched, awaitsWork, unchanged, Outcome{SetDeadline, Progress}},
+		{Fetched, []phase{serving, flushing, expired, lingering}, unchanged, Outcome{0, Progress}},
 		{Progress, awaitsWork, unchanged, Outcome{RestartServedLate, Restarted}},
 		{Restarted, []phase{draining}, finishing, Outcome{RestartBuffered, Restarted}},
 		{Restarted, []phase{finishing}, flushing, Outcome{KeepUnstarted | ForgetFinished, Progress}},
@@ -109,6 +111,10 @@ func TestTransitionsThatDependOnFactsOrHistory(t *testing.T) {
 		"the shard waits for a counted entity":      {State{phase: flushing, closed: true, counted: 1}, Progress, idle, State{phase: flushing, closed: true, counted: 1}, Outcome{}},
 		"the shard waits for a former host's flush": {State{phase: flushing, closed: true, unflushed: 1}, Progress, idle, State{phase: flushing, closed: true, unflushed: 1}, Outcome{}},
 		"the shard waits for the store":             {State{phase: flushing, closed: true}, Progress, Facts{}, State{phase: flushing, closed: true}, Outcome{}},
+		"the shard waits for warm states":           {whole, Progress, Facts{Receiving: true}, whole, Outcome{}},
+		"warm states extend the deadline":           {whole, Expire, Facts{Receiving: true}, whole, Outcome{SetDeadline, None}},
+		"the time begins anew after the warm states": {
+			whole, Fetched, Facts{Now: now}, State{phase: draining, closed: true, began: now}, Outcome{SetDeadline, Progress}},
 		"an expired hand-off doesn't wait for former hosts": {
 			State{phase: expired, closed: true, unflushed: 1}, Progress, Facts{Flushed: true, Taking: true}, State{phase: expired, closed: true, unflushed: 1}, Outcome{StopShard, None}},
 		"a shard that never became ready has no backlog": {
@@ -167,11 +173,11 @@ func TestTheTimersFollowFromHandOffTimeout(t *testing.T) {
 
 // allFacts returns every combination of facts in which each number is 0 or 1.
 func allFacts() (all []Facts) {
-	for bits := range 1 << 8 {
+	for bits := range 1 << 9 {
 		bit := func(i int) int { return bits >> i & 1 }
 		all = append(all, Facts{
 			Watched: bit(0), Ready: bit(1) == 1, Flushed: bit(2) == 1, Taking: bit(3) == 1,
-			ByEntity: bit(4) == 1, FormerHosts: bit(5), Entities: bit(6), FitsLingerGroup: bit(7) == 1,
+			ByEntity: bit(4) == 1, FormerHosts: bit(5), Entities: bit(6), FitsLingerGroup: bit(7) == 1, Receiving: bit(8) == 1,
 		})
 	}
 	return all
@@ -186,6 +192,8 @@ func (t transition) brokenGuarantee() string {
 		return "the host performs no effects for this event"
 	case has(StopShard) && !isLate && (f.Watched+t.from.counted > 0 || !f.Flushed || f.Taking || t.from.unflushed > 0):
 		return "the shard stops too early"
+	case has(StopShard) && f.Receiving:
+		return "the shard stops while warm states arrive"
 	case has(LeaveRoute) != (t.from.phase != lingering && t.to.phase == lingering), t.from.phase == lingering && t.to.phase != lingering:
 		return "the phase doesn't match the route"
 	case has(ReportBusy) && t.to.maySplit():

@@ -71,6 +71,11 @@ func (all formerHosts) awaitsIDs() bool {
 	return slices.ContainsFunc(all, func(h *formerHost) bool { return h.ids == nil })
 }
 
+// isTaking reports whether entities are being collected from a former host.
+func (all formerHosts) isTaking() bool {
+	return slices.ContainsFunc(all, func(h *formerHost) bool { return len(h.taken) > 0 })
+}
+
 // take stops forwarding the messages for entities that have stopped on the former host.
 func (h *formerHost) take(ended []string) {
 	for _, id := range ended {

@@ -20,6 +20,7 @@ func (h *Host) StartShard(ctx *actor.Context, g Grant) error {
 		return err
 	}
 	sh.pid = pid
+	h.NoteHost(g.Shard, g.Epoch)
 	h.shards[pid] = &hosted{Grant: g, guardedSet: sh.guardedSet, ended: &sh.ended}
 	ctx.Watch(pid)
 	sh.route.attach(sh.set)

@@ -122,6 +122,12 @@ func (h *Host) ReviewStates(now time.Time, every time.Duration) {
 // safe for concurrent use.
 func (h *Host) StatesProgress() uint64 { return h.outflow.Progress() }
 
+// ReceivesStates reports whether a hosted shard is waiting for the warm states of a former host.
+func (h *Host) ReceivesStates() (receives bool) {
+	h.eachHosted(func(s *entitySet) { receives = receives || s.receivesStates() })
+	return receives
+}
+
 // CancelDeliveries gives up the warm states that are on their way. A node whose time for the hand-off
 // is over needs the network for the rest of its shutdown.
 func (h *Host) CancelDeliveries() { h.outflow.Cancel() }

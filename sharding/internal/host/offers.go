@@ -1,6 +1,7 @@
 package host
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -31,6 +32,9 @@ type offer struct {
 	since   time.Time
 	timeout time.Duration // how long to wait for the next host while nothing arrives from it
 	overdue bool          // set once a leaving node should no longer wait for the next host
+	// doubted is set if another host may have run the shard since. Only a host that the coordinator
+	// has already sent here may then fetch the offer, because the states might be outdated for others.
+	doubted bool
 }
 
 // add offers the states and the backlog of a shard that has stopped. It returns the offer that it
@@ -61,6 +65,37 @@ func (o *offers) OffersAny() bool {
 		}
 	}
 	return false
+}
+
+// OpenOffers returns, in the order of the shards, the offers whose shards have had no later host as
+// far as this node knows.
+func (o *offers) OpenOffers() iter.Seq2[uint32, actor.Epoch] {
+	return func(yield func(uint32, actor.Epoch) bool) {
+		for _, shard := range slices.Sorted(maps.Keys(o.byShard)) {
+			if found := o.byShard[shard]; !found.doubted && !yield(shard, found.epoch) {
+				return
+			}
+		}
+	}
+}
+
+// NoteHost records that a shard has started under an epoch, on any node.
+func (o *offers) NoteHost(shard uint32, epoch actor.Epoch) {
+	if found, ok := o.byShard[shard]; ok && found.epoch.Older(epoch) {
+		found.doubted = true
+		o.byShard[shard] = found
+	}
+}
+
+// DoubtOffers records that any shard may have run on a node that can no longer report it. It reports
+// whether that has closed an open offer.
+func (o *offers) DoubtOffers() (changed bool) {
+	for shard, found := range o.byShard { //det:ok each offer is updated by itself
+		changed = changed || !found.doubted
+		found.doubted = true
+		o.byShard[shard] = found
+	}
+	return changed
 }
 
 // expireOffers removes and returns the offers that haven't been fetched in time. waited returns how

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -25,4 +26,15 @@ func TestStatesOutlastARepeatedGrantWithoutDelayingALeave(t *testing.T) {
 
 	o.expireOffers(since.Add(offerKept), whole)
 	require.False(t, o.Offers(0, epoch))
+}
+
+func TestAnOfferIsReportedOnlyUntilAnotherHostMayHaveRunItsShard(t *testing.T) {
+	epoch := actor.Epoch{Count: 2}
+	o := offers{byShard: map[uint32]offer{1: {epoch: epoch}, 2: {epoch: epoch}}}
+	o.NoteHost(1, epoch)
+	o.NoteHost(2, actor.Epoch{Count: 3})
+	require.Equal(t, map[uint32]actor.Epoch{1: epoch}, maps.Collect(o.OpenOffers()))
+	require.True(t, o.DoubtOffers())
+	require.Empty(t, maps.Collect(o.OpenOffers()))
+	require.True(t, o.Offers(2, epoch), "the host that the coordinator has sent can still fetch the states")
 }

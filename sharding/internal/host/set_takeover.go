@@ -50,6 +50,17 @@ func (s *entitySet) inheritPart(m StatesPart) warm.Ack {
 	return h.assembly.Add(m.Part, func(id string, state []byte) { s.states.inherit(id, state, m.Token) })
 }
 
+// receivesStates reports whether the shard waits for warm states that would be lost if it stopped now.
+func (s *entitySet) receivesStates() bool {
+	if s.inheriting { // shard.checkFetch ends this wait, but only once the shard has its lease
+		return s.leaseErr == nil
+	}
+	// The states of lingering entities may wait behind those of other shards, so any arrival counts.
+	return slices.ContainsFunc(s.formerHosts, func(h *formerHost) bool {
+		return len(h.taken) > 0 && s.now().Sub(warm.LastArrival(s.sys)) < warm.ReachablePatience && s.region.IsReachable(h.Region)
+	})
+}
+
 // endInheriting distributes the whole backlog, and returns the entities that it has added for that.
 func (s *entitySet) endInheriting() (added []*record) {
 	s.inheriting = false

@@ -60,6 +60,9 @@ const (
 // turns maps the ids of entities to the number of messages that they have handled.
 type turns map[string]uint64
 
+// isFetching reports whether the shard still lacks the answer of the previous host.
+func (sh *shard) isFetching() bool { return !sh.former.Region.IsZero() }
+
 // log begins a log entry about the shard.
 func (sh *shard) log(ctx *actor.Context, level zerolog.Level) *zerolog.Event {
 	return ctx.Log().WithLevel(level).Str("sharding", sh.settings.Name).Uint32("shard", sh.number)

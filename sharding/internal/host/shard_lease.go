@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 )
 
 // leaseLost reports that another node may soon obtain the shard's lease.
@@ -30,6 +31,7 @@ func (sh *shard) acquire(ctx *actor.Context) {
 			if !errors.Is(err, lease.ErrHeld) {
 				sh.region.LeaseStoreFailed()
 			}
+			sh.stepHandOff(ctx, handoff.Progress) // a hand-off no longer waits for the warm states
 		},
 	})
 }

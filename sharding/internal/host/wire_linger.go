@@ -23,6 +23,9 @@ type (
 		Take []string
 		// AcceptsParts is set unless the sender runs release 0.10.
 		AcceptsParts bool
+		// IsFetching is set while the sender waits for the states of the shard's previous host. It
+		// takes no entity until then, so a linger group whose node is leaving should wait.
+		IsFetching bool
 	}
 	// Lingering lists the entities of a linger group. It answers a [Collect], and is also sent when
 	// an entity has stopped or begins to accept forwarded messages.
@@ -42,10 +45,14 @@ type (
 
 func (m Lingering) isEmpty() bool { return len(m.Working)+len(m.Answering)+len(m.Ended) == 0 }
 
-// AppendWire appends the shard, the two epochs, the ids and AcceptsParts.
+// AppendWire appends the shard, the two epochs, the ids and the flags.
 func (m Collect) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = m.By.Append(m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))))
-	return appendAcceptsParts(appendIDs(b, m.Take), m.AcceptsParts), nil
+	b = appendIDs(b, m.Take)
+	if m.IsFetching {
+		return wire.AppendBool(wire.AppendBool(b, m.AcceptsParts), true), nil
+	}
+	return appendAcceptsParts(b, m.AcceptsParts), nil
 }
 
 // DecodeWire reverses AppendWire.
@@ -55,6 +62,7 @@ func (m *Collect) DecodeWire(_ codec.Scope, b []byte) error {
 	r.Part(m.Epoch.Decode)
 	r.Part(m.By.Decode)
 	m.Take, m.AcceptsParts = readIDs(r), readAcceptsParts(r)
+	m.IsFetching = r.Len() > 0 && r.Byte() == 1
 	return r.Err()
 }
 
