@@ -2,10 +2,12 @@ package directory
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -18,7 +20,20 @@ import (
 // another process couldn't receive, because it is too large or can't be encoded. ctx limits
 // only the wait of such a message for the subscriptions of other nodes.
 func (d *Directory) Publish(ctx context.Context, topic Key, msg any) error {
-	return d.dispatch(ctx, delivery{d: d, key: topic, msg: msg, mayBlock: true, unchecked: true})
+	err := d.dispatch(ctx, delivery{d: d, key: topic, msg: msg, mayBlock: true, unchecked: true})
+	if err != nil { // not every publisher sees the error: a Tell to a topic's ref has no result
+		d.countRefused(msg, err)
+	}
+	return err
+}
+
+// countRefused reports a publication that was refused with err as a dead letter.
+func (d *Directory) countRefused(msg any, err error) {
+	reason := actor.DropEncode
+	if errors.Is(err, codec.ErrTooLarge) {
+		reason = actor.DropTooLarge
+	}
+	d.sys.Drop(*d.receptionist.Load(), msg, actor.PID{}, reason)
 }
 
 // CheckPublication returns the error with which [Directory.Publish] would refuse msg, or nil.
