@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/internal/testing/short"
@@ -82,7 +83,7 @@ func TestAWriteThatFitsIntoNoMessageFails(t *testing.T) {
 			}
 			return s
 		})
-		require.ErrorIs(t, err, ddata.ErrNotEnough)
+		require.ErrorIs(t, err, codec.ErrTooLarge)
 		require.NoError(t, limited.Err(), "the write fails at once")
 	})
 }
