@@ -62,6 +62,25 @@ func TestARebalanceKeepsTheWarmStatesThatAreStillArriving(t *testing.T) {
 	}
 }
 
+// The entities start only for their buffered messages, whose work makes the shard stay after all.
+func TestARebalanceThatIsCalledOffKeepsTheWarmStatesThatHaveJustArrived(t *testing.T) {
+	kind := depotKind{"entities", 8, 0, shardedDepots(func(c *sharding.Config[stock], _ lease.Store) { c.RebalanceEvery, c.WholeShards = 0, true })}
+	kind.run(t, 4<<20, 0, func(d *depots) {
+		d.limitRate(500 << 10)
+		d.next = d.add("next", "back")
+		d.stopOld(func() {
+			d.Run(time.Second)
+			for i := range d.count {
+				d.front.Go(func() { d.ref(i).Tell(stock{Work: 4 * time.Second}) })
+			}
+			d.add("third", "back")
+		})
+		d.Run(10 * time.Second)
+		require.Contains(d.T(), d.log.String(), "the shard stays where it is")
+		d.requireWarm()
+	})
+}
+
 func TestWarmStatesThatExpireOnTheNextHostAreReported(t *testing.T) {
 	kind := depotKind{"entities", 4, 0, shardedDepots(func(c *sharding.Config[stock], _ lease.Store) { c.PassivateAfter = time.Minute })}
 	kind.run(t, 1000, 0, func(d *depots) {

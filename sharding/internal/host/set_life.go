@@ -184,6 +184,8 @@ func (s *entitySet) askToStop(r *record) {
 	}
 	if !s.handOff.IsClosed() {
 		s.counters.passivated.Add(1)
+	} else if !r.isHalted() {
+		s.states.markLeaving(r.id)
 	}
 	r.pid.Tell(s.drain)
 }
