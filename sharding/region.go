@@ -233,7 +233,7 @@ func (r *region) withOffers(msg any) any {
 		m.Warm = r.host.Offers(m.Grant.Shard, m.Grant.Epoch)
 		return m
 	case core.Register:
-		for shard, epoch := range r.host.OpenOffers() {
+		for shard, epoch := range r.host.OpenOffers(r.sys.Clock().Now()) {
 			m.Offers = append(m.Offers, core.Grant{Shard: shard, Epoch: epoch})
 		}
 		return m

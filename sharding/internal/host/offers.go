@@ -67,12 +67,15 @@ func (o *offers) OffersAny() bool {
 	return false
 }
 
-// OpenOffers returns, in the order of the shards, the offers whose shards have had no later host as
-// far as this node knows.
-func (o *offers) OpenOffers() iter.Seq2[uint32, actor.Epoch] {
+// OpenOffers returns, in the order of the shards, the offers whose shards can't have had a later host.
+//
+// A next host gives up on a silent node after fetchTimeout, and starts the entities cold. This node
+// may never hear of that, for example if it was paused. So all of an offer's age counts here.
+func (o *offers) OpenOffers(now time.Time) iter.Seq2[uint32, actor.Epoch] {
 	return func(yield func(uint32, actor.Epoch) bool) {
 		for _, shard := range slices.Sorted(maps.Keys(o.byShard)) {
-			if found := o.byShard[shard]; !found.doubted && !yield(shard, found.epoch) {
+			found := o.byShard[shard]
+			if !found.doubted && now.Sub(found.since) < found.timeout && !yield(shard, found.epoch) {
 				return
 			}
 		}

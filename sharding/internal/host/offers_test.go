@@ -30,11 +30,14 @@ func TestStatesOutlastARepeatedGrantWithoutDelayingALeave(t *testing.T) {
 
 func TestAnOfferIsReportedOnlyUntilAnotherHostMayHaveRunItsShard(t *testing.T) {
 	epoch := actor.Epoch{Count: 2}
-	o := offers{byShard: map[uint32]offer{1: {epoch: epoch}, 2: {epoch: epoch}}}
+	now := time.Unix(0, 0)
+	fresh := offer{epoch: epoch, since: now, timeout: warm.Timeout}
+	o := offers{byShard: map[uint32]offer{1: fresh, 2: fresh}}
+	require.Empty(t, maps.Collect(o.OpenOffers(now.Add(warm.Timeout))), "the next host may have given up unnoticed")
 	o.NoteHost(1, epoch)
 	o.NoteHost(2, actor.Epoch{Count: 3})
-	require.Equal(t, map[uint32]actor.Epoch{1: epoch}, maps.Collect(o.OpenOffers()))
+	require.Equal(t, map[uint32]actor.Epoch{1: epoch}, maps.Collect(o.OpenOffers(now)))
 	require.True(t, o.DoubtOffers())
-	require.Empty(t, maps.Collect(o.OpenOffers()))
+	require.Empty(t, maps.Collect(o.OpenOffers(now)))
 	require.True(t, o.Offers(2, epoch), "the host that the coordinator has sent can still fetch the states")
 }
