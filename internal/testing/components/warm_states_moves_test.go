@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/remote"
@@ -44,6 +45,32 @@ func TestAHostThatLeavesPassesOnTheWarmStatesThatItIsStillReceiving(t *testing.T
 			})
 		})
 	}
+}
+
+// The transfer takes longer than the budget of the host that receives it.
+func TestAHostThatRunsOutOfTimeForWarmStatesStillHandlesTheirMessages(t *testing.T) {
+	depotKinds[0].run(t, 2<<20, 0, func(d *depots) {
+		d.limitRate(40 << 10)
+		d.budget = 20 * time.Second
+		d.next = d.add("next", "back")
+		d.budget = 0
+		d.Run(5 * time.Second) // the next host registers with the coordinator
+		d.stopOld(func() {
+			d.Run(2 * time.Second)
+			answered := 0
+			for i := range d.count {
+				d.front.Go(func() {
+					if _, err := actor.Call(actor.WithAskTimeout(context.Background(), time.Minute), d.ref(i), stock{}); err == nil {
+						answered++
+					}
+				})
+			}
+			d.add("third", "back")
+			d.Until("the next host has stopped", time.Minute, d.stop(d.next))
+			require.Positive(d.T(), d.dropped(d.next)[warm.Incomplete], "the states were still arriving")
+			require.Equal(d.T(), d.count, answered)
+		})
+	})
 }
 
 // The coordinator runs on the old host, so it also changes while the rebalance is under way.

@@ -33,6 +33,13 @@ type shard struct {
 	leaseWanted   time.Time      // when the shard began to wait for that lease
 	leaseWarnings int            // how often that wait has been logged
 
+	// waitIsLimited is set once a stopping node has limited the wait for warm states, and outOfTime
+	// when that limit has passed.
+	waitIsLimited, outOfTime bool
+	// startsLate is set while a shard that got its states during its own hand-off isn't ready yet. The
+	// hand-off waits for that, because later messages could otherwise overtake the buffered ones.
+	startsLate bool
+
 	earlyCheckAt time.Time   // when an early idle check would be due; zero once that check is scheduled
 	sweepsIdle   atomic.Bool // set while a sweep of idle entities is in progress
 

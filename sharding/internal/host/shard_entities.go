@@ -2,6 +2,7 @@ package host
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/handoff"
 	"github.com/troupe-go/troupe/sharding/internal/life"
 )
 
@@ -18,6 +19,10 @@ func (sh *shard) becomeReady(ctx *actor.Context) {
 	sh.readiness, sh.deferred = ready, nil
 	for _, r := range deferred {
 		sh.start(ctx, r)
+	}
+	if sh.startsLate {
+		sh.startsLate = false
+		ctx.AfterKey(handoff.Progress, 0, handoff.Progress) // the caller may still start entities on this turn
 	}
 }
 

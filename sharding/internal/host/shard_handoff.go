@@ -56,7 +56,7 @@ func (sh *shard) stepHandOffWith(ctx *actor.Context, event handoff.Event, facts 
 // entity may see the new state together with the old records.
 func (sh *shard) changeHandOff(ctx *actor.Context, s *entitySet, step *handOffStep, facts handoff.Facts) {
 	facts.FormerHosts = len(s.formerHosts)
-	facts.Taking, facts.Receiving = s.isTaking(), s.receivesStates()
+	facts.Taking, facts.Receiving = s.isTaking() || sh.startsLate, s.receivesStates() && !sh.outOfTime
 	facts.FitsLingerGroup = step.event == handoff.Split && s.fitsLingerGroup()
 	hadExpired := s.handOff.HasExpired()
 	s.handOff, step.Outcome = s.handOff.Step(step.event, facts)

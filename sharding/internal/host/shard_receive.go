@@ -47,7 +47,14 @@ func (sh *shard) Receive(ctx *actor.Context) {
 		sh.step(ctx, m.r, life.PermitGranted)
 		sh.start(ctx, m.r)
 	case stopShard:
+		var receives bool
+		sh.with(func(s *entitySet) { receives = s.receivesStates() })
+		if receives {
+			sh.limitWaitForStates(ctx)
+		}
 		sh.stepHandOffWith(ctx, handoff.Begin, handoff.Facts{Now: ctx.Now(), ByEntity: m.byEntity, Evacuates: m.evacuates})
+	case statesOverdue:
+		sh.stopWaitingForStates(ctx)
 	case handoff.Event:
 		sh.stepHandOff(ctx, m)
 	default:
