@@ -103,6 +103,12 @@ func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) (done Result) {
 }
 
 func (l *Lane) fits(size int, mode Mode) bool {
+	return l.pending.bytes+size <= l.max || l.fitsBeyondLimit(size, mode)
+}
+
+// fitsBeyondLimit reports whether an urgent message or an ask may exceed the capacity. It is a
+// separate function so that the compiler inlines fits, which every message passes.
+func (l *Lane) fitsBeyondLimit(size int, mode Mode) bool {
 	limit := l.max
 	if mode&Urgent != 0 {
 		limit += l.max/16 + min(l.pending.askBytes, l.max/4)
