@@ -81,7 +81,7 @@ func (s *outgoingState) drop(losses *warm.Losses, reason warm.Reason) {
 		reason, cause = warm.ReasonOf(s.delivery.err), s.delivery.err
 	}
 	if reason == warm.OldRelease {
-		cause = nil // that release advises to register the unknown type of the parts
+		cause = nil // the error from 0.10 would wrongly advise the user to register one of Troupe's types
 	}
 	if s.encoded != nil {
 		losses.Add(reason, 1, cause)

@@ -23,7 +23,7 @@ var (
 	errSilent  = errors.New("the client is silent")
 )
 
-// presence is what a gateway concludes from the time for which a client has sent nothing.
+// presence specifies whether a client still counts as connected, given how long it has been silent.
 type presence int
 
 const (
