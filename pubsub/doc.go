@@ -30,15 +30,23 @@
 //     subscribed until it is unsubscribed, and a publication starts the entity on its host.
 //   - A slow subscriber delays neither the publisher nor other subscribers. If its mailbox is full,
 //     its copy becomes a dead letter.
-//   - When [Topic.Stream] returns, all reachable nodes know of the subscription. If its reader is
-//     too slow, or after a network partition, a [Stream] fails with [ErrGap] instead of skipping
-//     messages.
+//   - When [Topic.Stream] returns, all reachable nodes know of the subscription. From then on, the
+//     [Stream] yields every publication of its topic, or ends with [ErrGap] instead of skipping
+//     one. That covers a slow reader, and every loss between two nodes, such as a broken connection,
+//     a full buffer or a message that can't be decoded. If no publication follows the lost one, the
+//     stream ends about a second after the two nodes can communicate again. Streams of other topics
+//     stay open. The exceptions are listed below.
+//   - A publication is also sent to a node that is reported as unreachable, and arrives if that node
+//     returns within remote.Config.DeliverBy. The publisher never waits for such a node.
+//   - What actors publish while their node stops is delivered until 2.5 s after the node has left
+//     its cluster. Later, and on a node that was downed, the copies for other nodes become dead
+//     letters. If one of them is for a stream, Publish returns actor.ErrStopped.
 //   - In a cluster, other nodes learn of a subscription within milliseconds, or within seconds if a
 //     message was lost. A publication is sent once to each node with subscribers, however many
 //     subscribers the node has, and once for each group.
 //
 // A topic retains no messages: a subscriber misses those that are published before it subscribes,
-// or while its node is cut off. If no message may be lost, use package delivery.
+// or while its node is cut off for long. If no message may be lost, use package delivery.
 //
 // # Limits
 //
@@ -59,10 +67,25 @@
 //   - A topic whose name, including the group, exceeds 4,096 bytes works only locally.
 //   - A group prefers its subscribers in the publisher's zone. A node of that zone whose connection
 //     has broken, or that has been silent for about a second, is chosen only if no other subscriber
-//     accepts the message.
-//   - A [Stream] doesn't detect messages that are lost in a crash or a brief disconnection.
+//     accepts the message. A node that is reported as unreachable is the last choice.
 //   - In the simulator, end a stream with [Stream.Close], because cancelling a standard context
 //     starts a goroutine outside the simulation.
+//
+// # What a stream can't know
+//
+//   - A node that crashes or is downed can't report its last publications. About 6 s after its
+//     removal, the streams of the topics to which it is known to have published end with [ErrGap].
+//     If all its publications to a topic were lost, the topic's streams stay open. So do streams of
+//     which it has never learned, for example because it stopped before it had joined.
+//   - While a publishing node is cut off, a stream stays open and receives nothing from it.
+//   - A node that was unreachable or starting when a stream opened learns of the stream late. If it
+//     has published to the topic before that, the stream ends, even if it has missed nothing. A node
+//     remembers its topics in a table of fixed size, so after thousands of topics it may also take
+//     others for them.
+//   - A node of release 0.10 doesn't count its publications, so their loss can go unnoticed. While
+//     such a node is a member, all streams end whenever an unreachable member returns.
+//   - A client's message becomes a publication when the gateway receives it. Streams don't notice
+//     a loss before that. Clients themselves subscribe actors, and have no streams.
 //
 // # Entities and singletons as subscribers
 //
@@ -98,6 +121,7 @@ package pubsub
 // This package is a typed layer over package internal/receptionist/directory, which stores the
 // subscriptions and sends the messages. Only Stream has state of its own. It subscribes a virtual
 // ref that appends to a bounded queue, guarded by Stream.mu. Once a stream has ended it queues
-// nothing more, so a reader never sees a message that follows an overflow.
+// nothing more, so a reader never sees a message that follows an overflow. The directory detects
+// the losses between nodes, and ends the stream before it delivers a later message.
 //
 // Start reading with topic.go, then stream.go.

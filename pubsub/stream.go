@@ -20,8 +20,8 @@ import (
 // Errors of a [Stream]. Test for them with errors.Is.
 var (
 	// ErrGap means that the stream has ended because it would otherwise skip messages: its buffer
-	// was full, or a member of the cluster was unreachable for a while. Open a new stream, and then
-	// reload any state that you derive from the messages.
+	// was full, or a publication may have been lost on the way from another node. Open a new stream,
+	// and then reload any state that you derive from the messages.
 	ErrGap = codec.NewError("troupe.pubsub.Gap", "publications were missed")
 	// ErrClosed means that [Stream.Close] was called.
 	ErrClosed = errors.New("the stream is closed")
@@ -47,7 +47,10 @@ type Stream[M any] struct {
 	// abandoned.
 	ready actor.Latch
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// opened is set just before [Topic.Stream] returns. Until then, the stream ignores publications
+	// and losses alike, because other nodes may not be sending all publications yet.
+	opened  bool
 	queue   []M
 	readers []*actor.Latch // one latch for each reader that is waiting for a message
 	ended   error
@@ -59,7 +62,7 @@ type Stream[M any] struct {
 type streamDirectory interface {
 	OpenStream(topic directory.Key, ref actor.PID, s directory.Stream) error
 	CloseStream(topic directory.Key, ref actor.PID, s directory.Stream)
-	Announce(ctx context.Context, topic directory.Key, woken *actor.Latch) error
+	Announce(ctx context.Context, s directory.Stream, woken *actor.Latch) error
 }
 
 func openStreamDirectory(sys *actor.System) (streamDirectory, error) {
@@ -73,7 +76,8 @@ func openStreamDirectory(sys *actor.System) (streamDirectory, error) {
 // Stream subscribes to the topic until ctx is done or the stream is closed. It returns once all
 // reachable nodes that have joined the cluster know of the subscription, and fails if that takes
 // more than 10 s. The caller can therefore open a stream and then read the current state, without
-// missing an update in between.
+// missing an update in between. The stream yields every later publication, or ends with [ErrGap];
+// the package documentation lists the exceptions.
 func (t Topic[M]) Stream(ctx context.Context, s *actor.System, cfg StreamConfig) (*Stream[M], error) {
 	stream := &Stream[M]{sys: s, key: t.key(s), ctx: ctx, limit: cmp.Or(cfg.Buffer, 1024)}
 	if err := stream.open(); err != nil {
@@ -96,13 +100,13 @@ func (s *Stream[M]) open() (err error) {
 	if err := s.dir.OpenStream(s.key, s.ref, streamInput[M]{s}); err != nil {
 		return err
 	}
-	if err := s.dir.Announce(s.ctx, s.key, &s.ready); err != nil {
+	if err := s.dir.Announce(s.ctx, streamInput[M]{s}, &s.ready); err != nil {
 		s.Close()
 		return err
 	}
 	unwatch := ending.AfterFuncOn(s.ctx, s.sys.Executor(), func() { s.end(context.Cause(s.ctx), true) })
 	s.mu.Lock()
-	s.unwatch, err = unwatch, s.ended
+	s.opened, s.unwatch, err = true, unwatch, s.ended
 	s.mu.Unlock()
 	if err != nil {
 		unwatch()
@@ -224,7 +228,7 @@ func (s *Stream[M]) accept(published any, from actor.PID) error {
 	var readers []*actor.Latch
 	var overflow error
 	switch {
-	case s.ended != nil:
+	case s.ended != nil || !s.opened:
 	case len(s.queue) < s.limit:
 		s.queue, readers, s.readers = append(s.queue, msg), s.readers, nil
 	default: // end the stream under the lock, so that no message follows the lost one
@@ -242,6 +246,11 @@ func (s *Stream[M]) accept(published any, from actor.PID) error {
 
 func (in streamInput[M]) End(cause error) { in.s.end(cause, false) }
 
-func (in streamInput[M]) Interrupt(member string) {
-	in.s.end(fmt.Errorf("%w: member %s was unreachable", ErrGap, member), false)
+func (in streamInput[M]) Interrupt(why string) {
+	in.s.mu.Lock()
+	opened := in.s.opened
+	in.s.mu.Unlock()
+	if opened {
+		in.s.end(fmt.Errorf("%w: %s", ErrGap, why), false)
+	}
 }

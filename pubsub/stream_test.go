@@ -148,12 +148,10 @@ func TestStreamsAmongMembersThatAreMissingOrCutOff(t *testing.T) {
 		w.Cut(b)
 		w.Until("b is unreachable", time.Minute, func() bool { return len(a.State().Unreachable()) > 0 && len(b.State().Unreachable()) > 0 })
 		settled()
-		require.NoError(t, news.Publish(a.System(), "lost"))
-		require.EqualValues(t, 1, a.System().Dropped(actor.DropNoRecipient), "the topic has a subscriber")
+		require.NoError(t, news.Publish(a.System(), "delayed"))
+		require.Zero(t, testkit.Must(directory.Of(a.System())).Unheard(), "the topic has a subscriber")
 		w.Heal(b)
-		got, err := readAll(s)
-		require.Equal(t, []string{"before"}, got)
-		require.ErrorIs(t, err, pubsub.ErrGap)
+		requireOpenAfter(t, s, "before", "delayed")
 	})
 }
 

@@ -25,11 +25,14 @@ func (t Topic[M]) key(s *actor.System) directory.Key {
 // Publish sends msg to all subscribers, and to one member of each subscriber group. If there are no
 // subscribers, msg is discarded. Publish never waits for a subscriber: the copy for a full mailbox
 // becomes a dead letter. Like [actor.Ref.Tell], it waits for a full connection as long as the other
-// node keeps accepting messages.
+// node keeps accepting messages and isn't reported as unreachable.
 //
 // If a subscriber is in another process, msg must be encodable. Otherwise Publish returns an error,
 // and no subscriber receives msg. If msg exceeds the codec.MaxSize of its type, the error wraps
 // codec.ErrTooLarge.
+//
+// A node that was downed, or left its cluster more than 2.5 s ago, serves only its local
+// subscribers. If another node has a [Stream] of the topic, Publish then returns [actor.ErrStopped].
 func (t Topic[M]) Publish(s *actor.System, msg M) error {
 	return publish(context.Background(), s, t.key(s), msg, wire.Carried{})
 }

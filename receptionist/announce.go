@@ -15,7 +15,7 @@ import (
 // distributed data can't show that, because a node that lists the subscription may still receive an
 // earlier removal of it. So the subscribing node asks each member to pin the subscription: to
 // honour it regardless of the distributed data. A pin expires after pinLasts, which gives the data
-// time to converge, or ends when the last local subscriber has gone.
+// time to converge, or ends when the topic's last local stream has ended.
 const (
 	pinLasts = 30 * time.Second
 	// pinRetry is the delay before a member that hasn't confirmed a stream's subscription is asked
@@ -30,8 +30,9 @@ const (
 // announcement tracks which members have confirmed this node's subscription to a topic, for the
 // streams that wait for it.
 type announcement struct {
-	key     directory.Key
-	waiters []*actor.Latch
+	key          directory.Key
+	subscription uint64 // number of the topic's streams; see directory.Change
+	waiters      []*actor.Latch
 	// confirmed has an entry, by UID, for each member that was asked to confirm the subscription.
 	// The value is true once it has done so.
 	confirmed map[uint64]bool
@@ -40,8 +41,9 @@ type announcement struct {
 // Messages to the replicator from its own node.
 type (
 	announce struct {
-		key  directory.Key
-		done *actor.Latch
+		key          directory.Key
+		subscription uint64
+		done         *actor.Latch
 	}
 	// pinResult reports whether a member has confirmed a subscription. If it hasn't, it must be
 	// asked again.
@@ -56,14 +58,14 @@ type (
 // topic m.key.
 func (r *replicator) announce(ctx *actor.Context, m announce) {
 	r.sync(ctx)
-	element := subscribersElement(m.key)
+	element := streamsElement(m.key, m.subscription)
 	if r.own.places[element] == nil { // the stream has ended, or its topic isn't replicated
 		m.done.Open()
 		return
 	}
 	a := r.announced[element]
 	if a == nil {
-		a = &announcement{key: m.key, confirmed: map[uint64]bool{}}
+		a = &announcement{key: m.key, subscription: m.subscription, confirmed: map[uint64]bool{}}
 		r.announced[element] = a
 	}
 	a.waiters = append(a.waiters, m.done)
@@ -81,7 +83,7 @@ func (r *replicator) advanceAll(ctx *actor.Context) {
 // advance asks the members that haven't been asked yet to confirm the subscription a. Once all
 // reachable members have confirmed it, it wakes the waiting streams.
 func (r *replicator) advance(ctx *actor.Context, a *announcement) {
-	maps.DeleteFunc(a.confirmed, func(uid uint64, _ bool) bool { return !r.members.all[uid].Reachable })
+	maps.DeleteFunc(a.confirmed, func(uid uint64, _ bool) bool { return !r.mayPublish(uid) })
 	a.waiters = slices.DeleteFunc(a.waiters, (*actor.Latch).IsOpen)
 	if len(a.waiters) == 0 || !r.synchronized {
 		return
@@ -89,7 +91,7 @@ func (r *replicator) advance(ctx *actor.Context, a *announcement) {
 	complete := true
 	for _, uid := range slices.Sorted(maps.Keys(r.members.all)) {
 		member := r.members.all[uid]
-		if uid == r.self.UID || !member.Reachable || member.NoReceptionist || r.isJoining(member.Node) {
+		if uid == r.self.UID || !r.mayPublish(uid) || member.NoReceptionist || r.isJoining(member.Node) {
 			continue
 		}
 		confirmed, asked := a.confirmed[uid]
@@ -107,6 +109,11 @@ func (r *replicator) advance(ctx *actor.Context, a *announcement) {
 	}
 }
 
+// mayPublish reports whether the member uid can be reached, and its actors are still running.
+func (r *replicator) mayPublish(uid uint64) bool {
+	return r.members.all[uid].Reachable || r.members.exiting[uid]
+}
+
 // isJoining reports whether node is a member of this zone with the status Joining. Such a member
 // receives no distributed data, possibly for a long time, so streams don't wait for it.
 func (r *replicator) isJoining(node directory.Node) bool {
@@ -115,10 +122,12 @@ func (r *replicator) isJoining(node directory.Node) bool {
 }
 
 func (r *replicator) askToPin(ctx *actor.Context, a *announcement, node directory.Node) {
-	actor.AskAsThen(ctx, r.replicatorAt(node), pin{r.self.UID, a.key.Encode(), true}, func(pinned bool, err error) {
+	actor.AskAsThen(ctx, r.replicatorAt(node), pin{r.self.UID, a.key.Encode(), true, a.subscription}, func(answer any, err error) {
+		_, checked := answer.(talliesChecked)
+		pinned, _ := answer.(bool) // release 0.10 confirms with true
 		letter, dropped := errors.AsType[*actor.DeadLetterError](err)
 		switch {
-		case pinned:
+		case checked || pinned:
 			r.pinned(ctx, pinResult{a, node.UID, true})
 		case dropped && letter.Reason == actor.DropDecode:
 			ctx.After(unpinnedGrace, pinResult{a, node.UID, true})
@@ -129,7 +138,11 @@ func (r *replicator) askToPin(ctx *actor.Context, a *announcement, node director
 }
 
 func (r *replicator) replicatorAt(node directory.Node) actor.PID {
-	return r.sys.RefOf(actor.Location{System: r.sys.Name(), Addr: node.Addr, UID: node.UID, Path: replicatorPath})
+	return r.actorAt(node, replicatorPath)
+}
+
+func (r *replicator) actorAt(node directory.Node, path string) actor.PID {
+	return r.sys.RefOf(actor.Location{System: r.sys.Name(), Addr: node.Addr, UID: node.UID, Path: path})
 }
 
 func (r *replicator) pinned(ctx *actor.Context, m pinResult) {
@@ -152,7 +165,7 @@ func (r *replicator) withdraw(ctx *actor.Context, element string) {
 	a.waiters = nil // their streams have ended
 	for _, uid := range slices.Sorted(maps.Keys(a.confirmed)) {
 		if member := r.members.all[uid]; member.Reachable && r.peers[uid] != nil && !r.sys.Stopping() {
-			ctx.Tell(r.replicatorAt(member.Node), pin{r.self.UID, a.key.Encode(), false})
+			ctx.Tell(r.replicatorAt(member.Node), pin{r.self.UID, a.key.Encode(), false, a.subscription})
 		}
 	}
 }
@@ -166,6 +179,9 @@ func (r *replicator) withdraw(ctx *actor.Context, element string) {
 func (r *replicator) pin(ctx *actor.Context, m pin) {
 	key, valid := directory.Decode(m.Key)
 	p, element := r.peers[m.UID], subscribersElement(key)
+	if m.Subscription != 0 {
+		element = streamsElement(key, m.Subscription)
+	}
 	if !m.Hold {
 		if p != nil {
 			r.unpin(p, element)
@@ -179,7 +195,17 @@ func (r *replicator) pin(ctx *actor.Context, m pin) {
 		}
 		p.pins[element] = ctx.Now().Add(pinLasts)
 	}
-	ctx.Reply(accepted)
+	if !accepted || m.Subscription == 0 {
+		ctx.Reply(accepted)
+		return
+	}
+	// Let the other node's relay answer. It has then handled this node's earlier publications and
+	// losses, which the opening stream ignores, so the stream begins without a gap.
+	tally, ok := r.dir.TallyFor(key, p.node)
+	report := tallies{Publisher: r.self.UID, Tallies: []directory.Tally{tally}}
+	if !ok || !sendUnlessFull(r.actorAt(p.node, relayPath), report, ctx.Sender()) {
+		ctx.Reply(false)
+	}
 }
 
 func (r *replicator) unpin(p *peer, element string) {

@@ -28,6 +28,8 @@ const (
 	kindPresence    = "presence"    // the node runs the receptionist
 	kindActor       = "actor"       // an actor of a service, with path and id
 	kindSubscribers = "subscribers" // the node has subscribers of a topic or a group
+	kindStreams     = "streams"     // the node has streams of a topic, with their number as the id
+	kindCounts      = "counts"      // the node counts its publications for streams; 0.10 doesn't
 	kindProxy       = "proxy"       // the node has a proxy for an entity type or a singleton
 )
 
@@ -45,10 +47,15 @@ func parseChunkName(name string) (zone string, node directory.Node, ok bool) {
 }
 
 func presenceElement() string           { return directory.Quote(kindPresence, "", "") }
+func countsElement() string             { return directory.Quote(kindCounts, "", "") }
 func proxyElement(family string) string { return directory.Quote(kindProxy, family, "") }
 
 func subscribersElement(key directory.Key) string {
 	return directory.Quote(kindSubscribers, "", "") + " " + key.Encode()
+}
+
+func streamsElement(key directory.Key, subscription uint64) string {
+	return directory.Quote(kindStreams, "", strconv.FormatUint(subscription, 10)) + " " + key.Encode()
 }
 
 func actorElement(key directory.Key, at actor.Location) string {
@@ -191,11 +198,15 @@ func (r *replicator) share(ctx *actor.Context, c directory.Change) {
 		return
 	}
 	if size := len(c.Key.Name) + len(c.Key.Group); size > directory.KeyMax {
-		r.logUnshared(ctx, c.Key.Text(), fmt.Errorf("the name has %d bytes, so only this node knows the entry; choose one of at most %d", size, directory.KeyMax))
+		if c.Subscription == 0 { // a stream is also a subscriber, and is logged as that
+			r.logUnshared(ctx, c.Key.Text(), fmt.Errorf("the name has %d bytes, so only this node knows the entry; choose one of at most %d", size, directory.KeyMax))
+		}
 		return
 	}
 	element := ""
-	if c.Ref.IsZero() {
+	if c.Subscription != 0 {
+		element = streamsElement(*c.Key, c.Subscription)
+	} else if c.Ref.IsZero() {
 		element = subscribersElement(*c.Key)
 	} else if at := c.Ref.Location(); at.Addr == r.self.Addr {
 		element = actorElement(*c.Key, at)

@@ -25,8 +25,10 @@
 //     look-ups and messages wait for up to 10 s.
 //   - Members that don't call Start, such as lighthouses, don't affect other members.
 //   - If the cluster has zones, a listing contains the actors of the local zone, or the actors of
-//     the other zones if the local zone has none. A publication reaches the subscribers in all
-//     reachable zones.
+//     the other zones if the local zone has none. A publication is sent to the subscribers in
+//     all zones.
+//   - Publications, and messages to services, still reach other nodes for 2.5 s after this node has
+//     left the cluster, while its actors stop. Later ones are counted as dead letters.
 //
 // # Duties
 //
@@ -56,6 +58,7 @@ package receptionist
 //
 // Replication is eventually consistent, but a pubsub.Stream must know when its subscription is in
 // effect. Its node therefore also asks each member directly to pin the subscription for a while
-// (announce.go).
+// (announce.go). A stream must also know when it has missed a publication. A node therefore
+// advertises its streams, and the other nodes count what they publish for them (tallies.go).
 //
 // Start reading with replicator.go, then chunks.go and peers.go.

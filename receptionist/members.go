@@ -16,18 +16,31 @@ type members struct {
 	joined       bool
 	all          map[uint64]directory.Member // members of all zones, even unreachable zones, by UID
 	forDirectory directory.Members
+	// exiting holds the UIDs of this zone's members that are exiting, and not unreachable. They
+	// receive no more messages, but their actors may still publish.
+	exiting map[uint64]bool
+	// ended is set once this node is no member any more. The other fields then keep their last
+	// values.
+	ended bool
 }
 
 func (r *replicator) membersOf(v membership.View) members {
 	monitoredBy := r.cluster.Config().Heartbeat.MonitoredBy
-	m := members{view: v, all: map[uint64]directory.Member{}, forDirectory: directory.Members{
-		Zoned: v.Zone() != "" || len(v.Zones()) > 0, Nodes: map[uint64]directory.Member{},
+	m := members{view: v, all: map[uint64]directory.Member{}, exiting: map[uint64]bool{}, forDirectory: directory.Members{
+		Zoned: v.Zone() != "" || len(v.Zones()) > 0, Nodes: map[uint64]directory.Member{}, Doubted: map[uint64]bool{},
 	}}
 	add := func(zone string, view membership.View, reachable bool, avoided suspicion.Set) {
 		for _, n := range view.Members() {
+			stays, answers := n.Status != membership.Exiting && n.Status != membership.Down, reachable && !avoided.Has(n.Node)
+			if stays && !answers {
+				m.forDirectory.Doubted[n.UID] = true
+			}
+			if n.Status == membership.Exiting && answers && zone == v.Zone() {
+				m.exiting[n.UID] = true
+			}
 			member := directory.Member{
 				Node: directory.Node{Addr: n.Addr, UID: n.UID}, Zone: zone, NoReceptionist: r.lacksReceptionist(n.UID),
-				Reachable: reachable && n.Status != membership.Exiting && n.Status != membership.Down && !avoided.Has(n.Node),
+				Reachable: stays && answers,
 			}
 			m.all[n.UID] = member
 			if reachable {
@@ -50,15 +63,26 @@ func (r *replicator) membersOf(v membership.View) members {
 // membership changes, and when a probe has found out whether a member runs the receptionist.
 func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	before := r.members
-	r.members = r.membersOf(v)
-	if was, now := before.forDirectory, r.members.forDirectory; was.Zoned != now.Zoned ||
-		!slices.Equal(was.Zones, now.Zones) || !maps.Equal(was.Nodes, now.Nodes) {
-		r.dir.SetMembers(now)
-		r.advanceAll(ctx)
+	if before.ended {
+		return
 	}
+	r.members = r.membersOf(v)
+	if before.joined && !r.members.joined {
+		// The view is empty now, but the program's actors have yet to stop. The directory needs the
+		// last members to deliver what those actors still send, or to count it as lost.
+		r.members = before
+		r.members.joined, r.members.ended = false, true
+		ctx.After(sealAfter, sealDue{})
+		return
+	}
+	if was, now := before.forDirectory, r.members.forDirectory; was.Zoned != now.Zoned ||
+		!slices.Equal(was.Zones, now.Zones) || !maps.Equal(was.Nodes, now.Nodes) || !maps.Equal(was.Doubted, now.Doubted) {
+		r.dir.SetMembers(now)
+	}
+	r.advanceAll(ctx)
 	for _, uid := range slices.Sorted(maps.Keys(before.all)) {
-		if !before.all[uid].Reachable && r.members.all[uid].Reachable {
-			r.dir.Interrupt(before.all[uid].Addr)
+		if !before.all[uid].Reachable && r.members.all[uid].Reachable && r.hasUncountingMember() {
+			r.dir.InterruptAll("member " + before.all[uid].Addr + " was unreachable")
 		}
 	}
 	r.planProbes(ctx)
@@ -71,6 +95,18 @@ func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	if removed {
 		r.cleanUp(ctx)
 	}
+}
+
+// hasUncountingMember reports whether a member runs release 0.10, which doesn't count its
+// publications. The only sign of a loss is then that some member was unreachable.
+func (r *replicator) hasUncountingMember() bool {
+	counts, presence := countsElement(), presenceElement()
+	for uid, p := range r.peers { //det:ok only whether there is one counts
+		if _, member := r.members.all[uid]; member && p.counts[presence] > 0 && p.counts[counts] == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // setSuspects makes subscriber groups and services avoid the nodes that don't answer, seconds before

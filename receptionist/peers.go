@@ -93,10 +93,26 @@ func (r *replicator) applyElement(p *peer, element string, present bool) {
 	case kind == kindSubscribers && hasKey:
 		at.Path = relayPath
 		r.dir.SetRemote(key, directory.Remote{Node: p.node, Ref: r.sys.RefOf(at), RelayKey: encoded}, present)
+	case kind == kindStreams && hasKey:
+		if subscription, err := strconv.ParseUint(id, 10, 64); err == nil {
+			r.applyStreams(p, key, subscription, present)
+		}
 	case kind == kindActor && hasKey:
 		var err error
 		if at.ID, err = strconv.ParseUint(id, 10, 64); err == nil {
 			r.dir.SetRemote(key, directory.Remote{Node: p.node, Ref: r.sys.RefOf(at)}, present)
 		}
+	}
+}
+
+// applyStreams records whether p has streams of the topic key. That also makes p a subscriber,
+// because its element for that may be in a chunk that arrives later, and a pin has no such element.
+func (r *replicator) applyStreams(p *peer, key directory.Key, subscription uint64, present bool) {
+	if present {
+		r.count(p, subscribersElement(key), +1)
+	}
+	r.dir.SetRemoteStreams(key, p.node, subscription, present)
+	if !present {
+		r.count(p, subscribersElement(key), -1)
 	}
 }

@@ -6,15 +6,23 @@ import (
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
 )
 
-// relayActor passes the publications of other nodes to the subscribers on this node. It does nothing
-// else, so publications never wait for registrations or look-ups.
+// relayActor passes the publications of other nodes to the subscribers on this node, and checks
+// that the streams among them have missed none. It does nothing else, so publications never wait for
+// registrations or look-ups.
 type relayActor struct{ dir *directory.Directory }
 
 func (a relayActor) Receive(ctx *actor.Context) {
-	m, ok := ctx.Message().(relay)
-	if !ok {
+	switch m := ctx.Message().(type) {
+	case relay:
+		a.dir.Relayed(m.Key, access.Turn(ctx).Carry(m.Msg))
+	case countedRelay:
+		a.dir.RelayedCounted(m.Key, access.Turn(ctx).Carry(m.Msg), &m.Stamp)
+	case tallies:
+		a.dir.CheckTallies(m.Publisher, m.Tallies)
+		if sender := ctx.Sender(); !sender.IsZero() {
+			sendUnlessFull(sender, talliesChecked{m.Tallies}, actor.PID{})
+		}
+	default:
 		ctx.Unhandled()
-		return
 	}
-	a.dir.Relayed(m.Key, access.Turn(ctx).Carry(m.Msg))
 }

@@ -21,8 +21,8 @@ import (
 type elements = ddata.ORSet[string]
 
 const (
-	// maintainEvery is how often the replicator cleans up after former members, and checks for
-	// newly started proxies of entities and singletons.
+	// maintainEvery is how often the replicator cleans up after former members, checks for
+	// newly started proxies of entities and singletons, and reports tallies.
 	maintainEvery = time.Second
 	// minReadyCheck and maxReadyCheck bound the backoff with which a new member polls whether it
 	// has received the cluster's distributed data.
@@ -97,6 +97,7 @@ func newReplicator(cl *cluster.Cluster, data *ddata.Data, dir *directory.Directo
 	r.members = r.membersOf(cl.State())
 	r.own = newOwnChunks(r.zone, r.self)
 	r.own.add(presenceElement())
+	r.own.add(countsElement())
 	return r
 }
 
@@ -149,6 +150,12 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		for _, uid := range slices.Sorted(maps.Keys(r.peers)) {
 			r.expirePins(r.peers[uid], ctx.Now())
 		}
+		r.maintainTallies(ctx)
+	case talliesChecked:
+		r.dir.ConfirmTallies(m.Tallies)
+	case sealDue:
+		r.dir.Seal()
+		r.maintainTallies(ctx)
 	case announce:
 		r.announce(ctx, m)
 	case pinResult:
@@ -312,11 +319,15 @@ func (l link) Forward(key directory.Key, ref actor.PID, add bool) {
 	l.replicator.Tell(forward{key, ref, add})
 }
 
-func (l link) Announce(topic directory.Key, done *actor.Latch) {
-	l.replicator.Tell(announce{topic, done})
+func (l link) Announce(topic directory.Key, subscription uint64, done *actor.Latch) {
+	l.replicator.Tell(announce{topic, subscription, done})
 }
 
 func (link) Relay(key string, msg any, encoded []byte) any { return relay{key, msg, encoded} }
+
+func (link) CountedRelay(key string, msg any, encoded []byte, stamp directory.Stamp) any {
+	return countedRelay{key, msg, stamp, encoded}
+}
 
 func (l link) IsAlone() bool {
 	cfg := l.cluster.Config()

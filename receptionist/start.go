@@ -3,6 +3,7 @@ package receptionist
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
@@ -62,7 +63,12 @@ func start(cl *cluster.Cluster) error {
 	if _, err := sys.Internal().Spawn(replicatorName, func() actor.Actor { return r }); err != nil {
 		return err
 	}
-	cl.Ended().Notify(func() { dir.Ended(cmp.Or(cl.Err(), actor.ErrStopped)) })
+	cl.Ended().Notify(func() {
+		if !hasLeft(cl) {
+			dir.Seal() // only a node that has left may still send to the members
+		}
+		dir.Ended(cmp.Or(cl.Err(), actor.ErrStopped))
+	})
 	// Entries of entities and singletons outlive the node, so they must be written before it leaves.
 	return sys.OnStop(actor.PhaseClusterLeave, "replicate the last registrations", func(ctx context.Context) error {
 		var written actor.Latch
@@ -70,3 +76,6 @@ func start(cl *cluster.Cluster) error {
 		return sys.Wait(ctx, &written)
 	})
 }
+
+// hasLeft reports whether the node's membership has ended gracefully.
+func hasLeft(cl *cluster.Cluster) bool { return errors.Is(cl.Err(), cluster.ErrLeft) }

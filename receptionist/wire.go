@@ -6,7 +6,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/load/overload"
 	"github.com/troupe-go/troupe/internal/messaging/outgoing"
+	"github.com/troupe-go/troupe/internal/receptionist/directory"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -19,6 +21,27 @@ type relay struct {
 	encoded []byte
 }
 
+// countedRelay is like relay, for a node that has streams of the topic. The stamp lets that node
+// detect that an earlier publication is missing. Release 0.10 never asks for it.
+type countedRelay struct {
+	Key     string
+	Msg     any
+	Stamp   directory.Stamp
+	encoded []byte
+}
+
+// tallies tells a relay how many publications the node with the UID Publisher has had for some of
+// the streams on the relay's node. If the message has a sender, the reply is a talliesChecked.
+type tallies struct {
+	// Paced lets a stream open on a node that is low on memory, which refuses other asks.
+	overload.Paced
+	Publisher uint64
+	Tallies   []directory.Tally
+}
+
+// talliesChecked repeats tallies that a relay has compared with the publications that have arrived.
+type talliesChecked struct{ Tallies []directory.Tally }
+
 // registration asks the node of the actor Ref to register or deregister it. Key is in the form of
 // directory.Key.Encode; releases 0.6 and 0.7 may also send that of Key.Text.
 type registration struct {
@@ -30,15 +53,22 @@ type registration struct {
 // pin, with Hold set, asks the receiver to treat the node UID as a subscriber of the encoded Key,
 // regardless of the distributed data. The reply is a bool that reports whether it does. With Hold
 // false, the message cancels that request, and has no reply.
+//
+// Subscription is the number of that node's streams of the topic. Release 0.10 neither sends nor
+// reads it. If both nodes do, an accepted request is answered with a talliesChecked instead.
 type pin struct {
-	UID  uint64
-	Key  string
-	Hold bool
+	UID          uint64
+	Key          string
+	Hold         bool
+	Subscription uint64 `msgpack:",omitempty"`
 }
 
 func registerTypes(reg *codec.Registry) error {
 	err := errors.Join(
 		codec.Register[relay](reg, "troupe.receptionist.Relay.v1", codec.PermissionMember, codec.MaxSize(outgoing.EnvelopeMax)),
+		codec.Register[countedRelay](reg, "troupe.receptionist.CountedRelay.v1", codec.PermissionMember, codec.MaxSize(outgoing.EnvelopeMax)),
+		codec.Register[tallies](reg, "troupe.receptionist.Tallies.v1", codec.PermissionMember),
+		codec.Register[talliesChecked](reg, "troupe.receptionist.TalliesChecked.v1", codec.PermissionMember),
 		codec.Register[registration](reg, "troupe.receptionist.Entering.v1", codec.PermissionMember),
 		codec.Register[pin](reg, "troupe.receptionist.Pin.v1", codec.PermissionMember),
 	)
@@ -67,6 +97,97 @@ func (m *relay) DecodeWire(s codec.Scope, b []byte) (err error) {
 		err = fmt.Errorf("%w: %d bytes after a published message", codec.ErrMalformed, len(rest))
 	}
 	return err
+}
+
+func (m countedRelay) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
+	b = append(wire.AppendUint64(b, m.Stamp.Publisher), m.Stamp.Slot)
+	return relay{m.Key, m.Msg, m.encoded}.AppendWire(s, appendTally(b, &m.Stamp.Tally))
+}
+
+func (m *countedRelay) DecodeWire(s codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Stamp.Publisher, m.Stamp.Slot = r.Uint64(), r.Byte()
+	if m.Stamp.Slot >= directory.Slots {
+		r.Fail("slot %d of %d", m.Stamp.Slot, directory.Slots)
+	}
+	readTally(r, &m.Stamp.Tally)
+	if r.Err() != nil {
+		return r.Err()
+	}
+	var publication relay
+	err := publication.DecodeWire(s, r.Rest())
+	m.Key, m.Msg = publication.Key, publication.Msg
+	return err
+}
+
+func (m tallies) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendTallies(wire.AppendUint64(b, m.Publisher), m.Tallies), nil
+}
+
+func (m *tallies) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Publisher, m.Tallies = r.Uint64(), readTallies(r)
+	return r.Done()
+}
+
+func (m talliesChecked) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendTallies(b, m.Tallies), nil
+}
+
+func (m *talliesChecked) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Tallies = readTallies(r)
+	return r.Done()
+}
+
+// minTallyBytes is the size of an encoded tally without counts.
+const minTallyBytes = 4
+
+func appendTallies(b []byte, all []directory.Tally) []byte {
+	b = wire.AppendUvarint(b, uint64(len(all)))
+	for i := range all {
+		b = appendTally(b, &all[i])
+	}
+	return b
+}
+
+func readTallies(r *wire.Reader) []directory.Tally {
+	n := r.Count(minTallyBytes)
+	if n > maxTallies {
+		r.Fail("%d tallies, at most %d", n, maxTallies)
+		return nil
+	}
+	all := make([]directory.Tally, n)
+	for i := range all {
+		readTally(r, &all[i])
+	}
+	return all
+}
+
+// appendTally omits the trailing counts that are zero, because only concurrent publishers use them.
+func appendTally(b []byte, t *directory.Tally) []byte {
+	used := len(t.Counts)
+	for used > 0 && t.Counts[used-1] == 0 {
+		used--
+	}
+	b = wire.AppendUvarint(wire.AppendUvarint(b, t.Subscription), t.Series)
+	b = append(wire.AppendBool(b, t.Final), byte(used))
+	for _, count := range t.Counts[:used] {
+		b = wire.AppendUvarint(b, count)
+	}
+	return b
+}
+
+func readTally(r *wire.Reader, t *directory.Tally) {
+	t.Subscription, t.Series, t.Final = r.Uvarint(), r.Uvarint(), r.Bool()
+	used := r.Byte()
+	if used > directory.Slots {
+		r.Fail("%d counts, at most %d", used, directory.Slots)
+		return
+	}
+	for i := range used {
+		t.Counts[i] = r.Uvarint()
+	}
 }
 
 func (m registration) AppendWire(s codec.Scope, b []byte) ([]byte, error) {

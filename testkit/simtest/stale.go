@@ -107,7 +107,7 @@ func (r *repeater) protocol(msg any) bool {
 // tolerate duplicates.
 var neverRepeated = map[string]bool{
 	"troupe.sharding.Envelope.v1": true, "troupe.singleton.Carried.v1": true,
-	"troupe.receptionist.Relay.v1": true, "troupe.receptionist.Entering.v1": true,
+	"troupe.receptionist.Relay.v1": true, "troupe.receptionist.CountedRelay.v1": true, "troupe.receptionist.Entering.v1": true,
 	"troupe.cluster.DownMember.v1": true, "troupe.cluster.LeaveMember.v1": true, "troupe.cluster.PrepareShutdown.v1": true,
 	"troupe.cluster.ForgetZone.v1": true, "troupe.cluster.Accepted.v1": true,
 	"troupe.actor.Failure.v1": true, "troupe.actor.PoisonPill.v1": true, "troupe.actor.Kill.v1": true, "troupe.actor.Identify.v1": true,

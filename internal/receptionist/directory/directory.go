@@ -40,6 +40,7 @@ type Directory struct {
 	startup      startup
 	unreplicated unreplicated
 	streams      streams
+	outlets      outlets
 	unheard      unheard
 }
 
@@ -59,6 +60,9 @@ type entry struct {
 	listings map[actor.PID]func(Found) any
 	// listed is set once the list of the actors under this key has been sent to any listener.
 	listed bool
+	// published is set once the name of this topic has been added to outlets.published, so that
+	// further publications needn't hash it.
+	published bool
 }
 
 func (e *entry) hasActors() bool { return e.local.size+len(e.remote)+len(e.durable) > 0 }
@@ -79,6 +83,11 @@ func Of(sys *actor.System) (*Directory, error) {
 				families: map[string]*set[string]{}, uses: map[string]int{},
 				singletons: map[string]actor.PID{}, nodes: map[string][]Node{},
 			},
+			streams: streams{
+				topicOf: map[Stream]*topicStreams{}, byKey: map[Key]*topicStreams{},
+				bySubscription: map[uint64]*topicStreams{}, publishers: map[uint64]*publisher{},
+			},
+			outlets:     outlets{bySeries: map[uint64]*outlet{}},
 			unheard:     unheard{to: sys.NewRef("/system/receptionist", nil)},
 			replication: replication{members: Members{Zones: []string{""}}},
 		}

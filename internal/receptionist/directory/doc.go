@@ -30,6 +30,10 @@ package directory
 // topic, other nodes learn only that this node has subscribers. They send each publication once to
 // an actor here, the relay, which distributes it locally.
 //
+// If the node has streams of the topic, each publication carries a count of the earlier ones, by
+// which the relay detects a loss. tally.go holds that protocol, outlets.go the publisher's state, and
+// streams.go the receiver's.
+//
 // A node that has just joined doesn't know the other nodes' entries yet, so an empty result proves
 // nothing. Until those entries arrive, look-ups that find nothing wait, and messages for other
 // nodes are held back (startup.go).

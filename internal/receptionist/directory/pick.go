@@ -17,6 +17,7 @@ type pool struct {
 	refs     *set[actor.PID]
 	relayKey string
 	durable  *durableRefs
+	doubted  bool // the node is reported as unreachable
 }
 
 // sendToOne sends the message to one random recipient under key, and reports whether any accepted
@@ -93,11 +94,12 @@ func (m *delivery) spill(full *actor.Latch, chosen target, key Key, r reach) (re
 // tiers returns the recipients under key, grouped in order of preference and without empty tiers.
 // For a service, the order is this node, this zone, and the other zones. For a subscriber group,
 // this node ranks with the rest of its zone, and all nodes have the same weight. Suspected nodes
-// come last, because a message to them is lost if they have crashed.
+// come next, because a message to them is lost if they have crashed. For a group, nodes that are
+// reported as unreachable come last.
 func (d *Directory) tiers(key Key, r reach) [][]pool {
 	const node, zone, otherZones, lastResort = 0, 1, 2, 3
 	members, tiers := d.replication.members, make([][]pool, 3)
-	var suspected []pool
+	var suspected, doubted []pool
 	add := func(tier int, p pool) {
 		if key.Kind == Group {
 			tier = max(tier, zone)
@@ -125,12 +127,17 @@ func (d *Directory) tiers(key Key, r reach) [][]pool {
 			continue
 		}
 		for _, in := range e.remote {
-			if member := members.Nodes[in.node.UID]; member.Reachable {
+			d.outlets.sentLate = d.startup.ended != nil
+			switch member := members.Nodes[in.node.UID]; {
+			case d.outlets.sealed:
+			case member.Reachable:
 				tier := tierOf(member.Zone)
 				if slices.Contains(d.replication.suspects, member.Node) {
 					tier = lastResort
 				}
 				add(tier, pool{weight: in.refs.size, refs: &in.refs, relayKey: in.relayKey})
+			case key.Kind == Group && members.Doubted[in.node.UID]:
+				doubted = append(doubted, pool{weight: 1, refs: &in.refs, relayKey: in.relayKey, doubted: true})
 			}
 		}
 		for _, in := range e.durable {
@@ -139,8 +146,8 @@ func (d *Directory) tiers(key Key, r reach) [][]pool {
 			}
 		}
 	}
-	if len(suspected) > 0 { // this tier is rare, so other messages don't pay for its allocation
-		tiers = append(tiers, suspected)
+	if len(suspected)+len(doubted) > 0 { // these tiers are rare, so other messages don't pay for their allocation
+		tiers = append(tiers, suspected, doubted)
 	}
 	return slices.DeleteFunc(tiers, func(tier []pool) bool { return len(tier) == 0 })
 }
@@ -158,7 +165,7 @@ func pick(pools []pool, random *rand.Rand) target {
 	if p.durable != nil {
 		return target{durable: Durable{p.durable.zone, p.durable.paths.pick(random)}}
 	}
-	return target{ref: p.refs.pick(random), relayKey: p.relayKey}
+	return target{ref: p.refs.pick(random), relayKey: p.relayKey, doubted: p.doubted}
 }
 
 func shuffled(pools []pool, random *rand.Rand) (all []target) {
@@ -170,7 +177,7 @@ func shuffled(pools []pool, random *rand.Rand) (all []target) {
 			continue
 		}
 		for _, ref := range p.refs.all() {
-			all = append(all, target{ref: ref, relayKey: p.relayKey})
+			all = append(all, target{ref: ref, relayKey: p.relayKey, doubted: p.doubted})
 		}
 	}
 	random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })

@@ -18,10 +18,13 @@ import (
 
 // Publish is like [Directory.Broadcast] for a topic, but refuses a message that a subscriber in
 // another process couldn't receive, because it is too large or can't be encoded. ctx limits
-// only the wait of such a message for the subscriptions of other nodes.
+// only the wait of such a message for the subscriptions of other nodes. After [Directory.Seal],
+// Publish also fails if another node has streams of the topic, but serves the local subscribers.
 func (d *Directory) Publish(ctx context.Context, topic Key, msg any) error {
 	err := d.dispatch(ctx, delivery{d: d, key: topic, msg: msg, mayBlock: true, unchecked: true})
-	if err != nil { // not every publisher sees the error: a Tell to a topic's ref has no result
+	// Not every publisher sees the error: a Tell to a topic's ref has no result. With errSealed, the
+	// missing copies have already been counted.
+	if err != nil && !errors.Is(err, errSealed) {
 		d.countRefused(msg, err)
 	}
 	return err

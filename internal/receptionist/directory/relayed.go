@@ -9,9 +9,24 @@ import (
 // result of [Key.Encode]. The publisher itself sends to subscribed entities and singletons.
 func (d *Directory) Relayed(key string, msg any) {
 	k, _ := Decode(key) // a malformed key matches no subscription
+	d.relayed(k, msg)
+}
+
+// RelayedCounted is like [Directory.Relayed] for a publication with a stamp. If the stamp shows that
+// an earlier publication is missing, it first ends the topic's streams.
+func (d *Directory) RelayedCounted(key string, msg any, stamp *Stamp) {
+	if k, known := d.checkStamp(stamp); known {
+		d.relayed(k, msg) // the key is known from the stamp, which saves parsing it
+		return
+	}
+	d.Relayed(key, msg)
+}
+
+func (d *Directory) relayed(k Key, msg any) {
 	plain, _ := wire.Split(msg)
 	var candidates []actor.PID // for a group, one local subscriber of each matching entry
 	var local [][]actor.PID
+	var missing []Stream // streams whose message type doesn't fit msg
 	mismatch := false
 	d.mu.Lock()
 	for _, e := range d.entries[k.Address] {
@@ -28,6 +43,9 @@ func (d *Directory) Relayed(key string, msg any) {
 			local = append(local, e.local.all())
 		}
 	}
+	if mismatch && len(local) == 0 && d.streams.byKey[k] != nil {
+		missing = d.streams.byKey[k].open.all()
+	}
 	var chosen target
 	if len(candidates) > 0 {
 		chosen.ref = candidates[d.random.IntN(len(candidates))]
@@ -40,6 +58,7 @@ func (d *Directory) Relayed(key string, msg any) {
 		m.finish(actor.DropNoRecipient)
 		return
 	}
+	interrupt(missing, "another node has published a message that isn't of the topic's type on this node")
 	d.deliverLocally(local, msg)
 	if mismatch && len(local) == 0 {
 		d.sys.Drop(*d.receptionist.Load(), msg, actor.PID{}, actor.DropNoRecipient)

@@ -19,6 +19,8 @@ type Replicator interface {
 	// Relay returns the message that carries a publication to another node. encoded is msg in the
 	// format of codec.Registry.Append, or nil if msg hasn't been encoded yet.
 	Relay(key string, msg any, encoded []byte) any
+	// CountedRelay is like Relay, for a node that has streams of the topic.
+	CountedRelay(key string, msg any, encoded []byte, stamp Stamp) any
 	// IsAlone reports whether this node knows no other member, and isn't configured to look for one.
 	IsAlone() bool
 	// HasJoined reports whether this node is a member of a cluster.
@@ -26,8 +28,9 @@ type Replicator interface {
 	// IsOnlyHost reports whether no other member of this zone may host the entity type or the
 	// singleton with the given kind and name in its cluster.Declaration, while this node may.
 	IsOnlyHost(kind, name string) bool
-	// Announce opens done once all reachable members know that this node has subscribers of topic.
-	Announce(topic Key, done *actor.Latch)
+	// Announce opens done once all reachable members know that this node has streams of topic, under
+	// the number subscription.
+	Announce(topic Key, subscription uint64, done *actor.Latch)
 	// Waiting returns the reason why the registrations of other nodes haven't arrived yet.
 	Waiting() error
 }
@@ -61,6 +64,9 @@ type Members struct {
 	Zones []string
 	// Nodes holds the members of the reachable zones, by UID.
 	Nodes map[uint64]Member
+	// Doubted holds the UIDs of the members of all zones that are neither exiting nor down, but are
+	// reported as unreachable. They may well be alive, so publications are still sent to them.
+	Doubted map[uint64]bool
 }
 
 func (m Members) zone() string { return m.Zones[0] }
@@ -77,6 +83,10 @@ type Change struct {
 	// Durable identifies the entity or singleton that was added or removed. It is zero for an
 	// ordinary actor.
 	Durable Durable
+	// Subscription, unless it is 0, means that the topic has got its first stream on this node, or
+	// has lost its last. Each such period has a higher number, so that the counts of publications
+	// from an earlier one aren't mistaken for losses.
+	Subscription uint64
 }
 
 // Remote describes one registration on another node.
@@ -94,6 +104,11 @@ type remoteRefs struct {
 	node     Node
 	relayKey string
 	refs     set[actor.PID]
+	outlet   *outlet // nil unless the node has streams of the topic
+}
+
+func (e *entry) remoteOn(node Node) (at int, known bool) {
+	return slices.BinarySearchFunc(e.remote, node, func(r *remoteRefs, n Node) int { return r.node.Compare(n) })
 }
 
 type durableEntry struct {
@@ -120,6 +135,17 @@ func (r *replication) wake() bool {
 	}
 	r.woken = true
 	return true
+}
+
+// reaches reports whether messages for the registrations in in are sent to their node. doubted is
+// set if that node is reported as unreachable. It then receives only publications, and no sender
+// waits for it.
+func (r *replication) reaches(in *remoteRefs) (sent, doubted bool) {
+	if r.members.Nodes[in.node.UID].Reachable {
+		return true, false
+	}
+	doubted = in.relayKey != "" && r.members.Doubted[in.node.UID]
+	return doubted, doubted
 }
 
 // Replicate attaches r to the directory, which must still be empty. Until [Directory.Synchronized]
@@ -194,7 +220,7 @@ func (d *Directory) SetRemote(key Key, r Remote, present bool) {
 	d.mu.Lock()
 	defer d.unlock()
 	e := d.ensure(key)
-	at, known := slices.BinarySearchFunc(e.remote, r.Node, func(o *remoteRefs, n Node) int { return o.node.Compare(n) })
+	at, known := e.remoteOn(r.Node)
 	if present && !known {
 		e.remote = slices.Insert(e.remote, at, &remoteRefs{node: r.Node, relayKey: r.RelayKey})
 	}
@@ -202,6 +228,7 @@ func (d *Directory) SetRemote(key Key, r Remote, present bool) {
 	case present && e.remote[at].refs.add(r.Ref):
 	case !present && known && e.remote[at].refs.remove(r.Ref):
 		if e.remote[at].refs.size == 0 {
+			d.outlets.remove(e.remote[at])
 			e.remote = slices.Delete(e.remote, at, at+1)
 		}
 	default:

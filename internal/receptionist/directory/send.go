@@ -22,6 +22,9 @@ type target struct {
 	ref      actor.PID
 	relayKey string  // topic key, set if ref relays to another node's subscribers
 	durable  Durable // entity or singleton to send to; used if ref is zero
+	outlet   *outlet // set if the relay's node has streams of the topic
+	doubted  bool    // the node is reported as unreachable, so the sender doesn't wait for it
+	sealed   bool    // this node no longer sends to other nodes; see [Directory.Seal]
 }
 
 // delivery tracks one message while it is sent to the recipients under a key.
@@ -42,6 +45,8 @@ type delivery struct {
 	// mayBlock specifies whether the sender waits for a full connection. dropped is set once the
 	// message has been reported as a dead letter for some recipient.
 	mayBlock, dropped bool
+	// missed is the error for the publisher if streams on other nodes can't be told of a loss.
+	missed error
 }
 
 // Parts implements forward.Message.
@@ -77,7 +82,7 @@ func (d *Directory) dispatch(ctx context.Context, m delivery) error {
 			return err
 		}
 		m.finish(actor.DropNoRecipient)
-		return nil
+		return m.missed
 	}
 	_ = m.run(reach{local: true}) // a held message has been checked
 	if !m.toOne || !m.delivered {
@@ -105,7 +110,7 @@ func (m *delivery) run(r reach) error {
 	var targetBuffer [4]target
 	local, targets := localBuffer[:0], targetBuffer[:0]
 	var groups []Key
-	external := false
+	external, noted := false, false
 	d.mu.Lock()
 	for e := range d.matching(m.key) {
 		external = external || len(e.external) > 0
@@ -114,7 +119,11 @@ func (m *delivery) run(r reach) error {
 		}
 		if r.others {
 			targets = d.appendRemote(targets, e)
+			noted, e.published = noted || e.published, true
 		}
+	}
+	if r.others && !noted && m.key.Kind == Topic && d.replication.replicator != nil {
+		d.outlets.published.add(m.key.Name)
 	}
 	external = external || len(targets) > 0
 	if r.others {
@@ -139,20 +148,43 @@ func (m *delivery) run(r reach) error {
 		m.deliver(t)
 	}
 	for _, group := range groups {
-		if !m.served.has(group.Address) && m.sendToOne(group, r) && !r.others {
-			m.served.add(group.Address)
+		if !m.served.has(group.Address) {
+			m.sendToGroup(group, r)
 		}
 	}
 	return nil
 }
 
-// appendRemote appends the actors of an entry on other nodes that can be reached.
+// sendToGroup sends the publication to one member of a subscriber group.
+func (m *delivery) sendToGroup(group Key, r reach) {
+	switch sent := m.sendToOne(group, r); {
+	case sent && !r.others:
+		m.served.add(group.Address)
+	case !sent && r.others && m.d.isSealedFrom(group):
+		m.dropped = true
+		m.d.sys.Drop(*m.d.receptionist.Load(), m.msg, m.sender, actor.DropUnreachable)
+	}
+}
+
+// isSealedFrom reports whether key has recipients on other nodes, to which this node no longer sends.
+func (d *Directory) isSealedFrom(key Key) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.outlets.sealed && d.knownElsewhere(key)
+}
+
+// appendRemote appends the actors of an entry on other nodes that may be reached. For the streams
+// on the remaining nodes, it counts the publication as lost.
 func (d *Directory) appendRemote(targets []target, e *entry) []target {
 	for _, r := range e.remote {
-		if d.replication.members.Nodes[r.node.UID].Reachable {
-			for _, ref := range r.refs.all() {
-				targets = append(targets, target{ref: ref, relayKey: r.relayKey})
-			}
+		sent, doubted := d.replication.reaches(r)
+		if !sent {
+			d.outlets.skip(r.outlet)
+			continue
+		}
+		d.outlets.sentLate = d.startup.ended != nil
+		for _, ref := range r.refs.all() {
+			targets = append(targets, target{ref: ref, relayKey: r.relayKey, outlet: r.outlet, doubted: doubted, sealed: d.outlets.sealed})
 		}
 	}
 	return targets
@@ -191,11 +223,19 @@ func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
 func (m *delivery) deliver(t target) {
 	d := m.d
 	defer d.contain(t.ref, m.msg)
+	if t.outlet != nil {
+		m.sendCounted(t)
+		return
+	}
+	if t.sealed {
+		d.sys.Drop(t.ref, m.msg, actor.PID{}, actor.DropUnreachable)
+		return
+	}
 	switch ref, msg, ok := m.route(t); {
 	case !ok:
 		d.sys.Drop(ref, msg, actor.PID{}, actor.DropUnreachable)
-	case ref.IsLocal():
-		_ = d.offer(ref, msg, actor.PID{}, m.mayBlock) // a failed send is counted as a dead letter
+	case ref.IsLocal() || t.doubted:
+		_ = d.offer(ref, msg, actor.PID{}, m.mayBlock && !t.doubted) // a failed send is counted as a dead letter
 	default:
 		ref.Tell(msg)
 	}
@@ -227,7 +267,7 @@ func (m *delivery) try(t target) (retry *actor.Latch, err error) {
 	if !ok {
 		return nil, err
 	}
-	retry, err = ref.Pass(to, ref.Envelope{Msg: msg, From: sender, MayBlock: m.mayBlock, AtOnce: true})
+	retry, err = ref.Pass(to, ref.Envelope{Msg: msg, From: sender, MayBlock: m.mayBlock && !t.doubted, AtOnce: true})
 	m.dropped = m.dropped || retry == nil && errors.Is(err, actor.ErrBackpressure)
 	return retry, err
 }

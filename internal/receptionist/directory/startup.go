@@ -41,6 +41,7 @@ func (d *Directory) newHeld() *forward.Queue[delivery] {
 	return forward.New(forward.Config[delivery]{
 		System: d.sys, Max: maxHeld,
 		Drop: func(m delivery, reason actor.DropReason) error {
+			d.skipRemote(m.key)
 			m.finish(reason)
 			return &actor.DeadLetterError{Reason: reason}
 		},
@@ -73,7 +74,8 @@ func (d *Directory) starting() bool {
 func (d *Directory) Synchronized() { d.receptionist.Load().Tell(releaseDue{synchronized: true}) }
 
 // Ended notifies the directory that this node's membership has ended. Streams are closed, and calls
-// that are waiting for other nodes return cause.
+// that are waiting for other nodes return cause. Messages are still sent to the last known members,
+// until [Directory.Seal].
 func (d *Directory) Ended(cause error) {
 	d.mu.Lock()
 	d.startup.ended = cause
@@ -83,6 +85,9 @@ func (d *Directory) Ended(cause error) {
 		w.Open()
 	}
 	d.endStreams(cause)
+	if d.startup.held.Len() > 0 { // no more registrations will arrive
+		d.receptionist.Load().Tell(releaseDue{})
+	}
 }
 
 // mustHold reports whether a message for key must be held back until the registrations of other
@@ -91,13 +96,10 @@ func (d *Directory) Ended(cause error) {
 func (d *Directory) mustHold(key Key) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.startup.ended != nil {
-		return false
-	}
 	if d.startup.held.Len() > 0 {
 		return true
 	}
-	if !d.startup.active {
+	if !d.startup.active || d.startup.ended != nil {
 		return false
 	}
 	known := d.knownElsewhere(key)
@@ -112,7 +114,7 @@ func (d *Directory) mustHold(key Key) bool {
 func (d *Directory) knownElsewhere(key Key) bool {
 	for e := range d.matching(key) {
 		for _, r := range e.remote {
-			if d.replication.members.Nodes[r.node.UID].Reachable {
+			if sent, _ := d.replication.reaches(r); sent {
 				return true
 			}
 		}

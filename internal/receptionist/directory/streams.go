@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -14,13 +17,34 @@ import (
 type Stream interface {
 	// End notifies the stream that no more publications will arrive, because of cause.
 	End(cause error)
-	// Interrupt notifies the stream that publications from member may have been lost.
-	Interrupt(member string)
+	// Interrupt notifies the stream that publications may have been lost, for the reason why.
+	Interrupt(why string)
 }
 
+// streams holds this node's streams, and what they have received from other nodes; see tally.go.
 type streams struct {
-	open  set[Stream]
-	ended error // reason why the node has stopped; nil while it runs
+	open    set[Stream]
+	topicOf map[Stream]*topicStreams
+	// byKey and bySubscription hold the topics that have streams.
+	byKey            map[Key]*topicStreams
+	bySubscription   map[uint64]*topicStreams
+	lastSubscription uint64
+	publishers       map[uint64]*publisher // by UID
+	ended            error                 // reason why the node has stopped; nil while it runs
+}
+
+// topicStreams holds the streams of one topic.
+type topicStreams struct {
+	key          Key // in the form that other nodes see
+	subscription uint64
+	open         set[Stream]
+}
+
+// publisher is another node that has sent stamps for this node's streams.
+type publisher struct {
+	arrived map[uint64]*arrivals // by the number of the subscription
+	// absentSince is when the node was first found not to be a member. It is zero for a member.
+	absentSince time.Time
 }
 
 // OpenStream subscribes the stream s to topic. ref is the ref through which s receives
@@ -29,19 +53,129 @@ func (d *Directory) OpenStream(topic Key, ref actor.PID, s Stream) error {
 	d.reportUnreplicated(topic)
 	d.mu.Lock()
 	defer d.unlock()
-	if d.streams.ended == nil {
-		d.streams.open.add(s)
-		d.addLocal(topic, ref, false)
+	all := &d.streams
+	if all.ended != nil {
+		return all.ended
 	}
-	return d.streams.ended
+	d.addLocal(topic, ref, false)
+	// The entry's key is the one that other nodes know, even if the type has got a wire name since.
+	key := d.find(topic).key
+	key.Type = key.Type.portable()
+	t := all.byKey[key]
+	if t == nil {
+		all.lastSubscription++
+		t = &topicStreams{key: key, subscription: all.lastSubscription}
+		all.byKey[key], all.bySubscription[t.subscription] = t, t
+		d.recordStreams(t, true)
+	}
+	t.open.add(s)
+	all.open.add(s)
+	all.topicOf[s] = t
+	return nil
 }
 
 // CloseStream undoes [Directory.OpenStream].
 func (d *Directory) CloseStream(topic Key, ref actor.PID, s Stream) {
 	d.mu.Lock()
 	defer d.unlock()
-	if e := d.find(topic); d.streams.open.remove(s) && e != nil {
+	all := &d.streams
+	if !all.open.remove(s) {
+		return
+	}
+	t := all.topicOf[s]
+	delete(all.topicOf, s)
+	t.open.remove(s)
+	if t.open.size == 0 {
+		delete(all.byKey, t.key)
+		delete(all.bySubscription, t.subscription)
+		for _, p := range all.publishers { //det:ok each is changed alone
+			delete(p.arrived, t.subscription)
+		}
+		d.recordStreams(t, false)
+	}
+	if e := d.find(topic); e != nil {
 		d.removeLocal(e, ref)
+	}
+}
+
+func (d *Directory) recordStreams(t *topicStreams, add bool) {
+	if r := &d.replication; r.replicator != nil {
+		r.changes = append(r.changes, Change{Key: &t.key, Add: add, Subscription: t.subscription})
+	}
+}
+
+// CheckTallies ends the streams that have missed some of the publications which the node with the
+// UID publisher has counted.
+func (d *Directory) CheckTallies(publisher uint64, tallies []Tally) {
+	for _, t := range tallies {
+		d.checkStamp(&Stamp{Publisher: publisher, Tally: t})
+	}
+}
+
+// checkStamp ends the streams to which s refers if it reveals a loss, and returns their topic. known
+// is false if those streams had already ended.
+func (d *Directory) checkStamp(s *Stamp) (topic Key, known bool) {
+	d.mu.Lock()
+	t := d.streams.bySubscription[s.Subscription]
+	if t == nil {
+		d.mu.Unlock()
+		return topic, false
+	}
+	arrived, missed := d.streams.arrivalsOf(s), false
+	*arrived, missed = arrived.step(s)
+	if !missed {
+		d.mu.Unlock()
+		return t.key, true
+	}
+	missing, from := t.open.all(), d.replication.members.Nodes[s.Publisher].Addr
+	d.mu.Unlock()
+	interrupt(missing, "a publication from "+cmp.Or(from, "another node")+" hasn't arrived")
+	return t.key, true
+}
+
+func (all *streams) arrivalsOf(s *Stamp) *arrivals {
+	p := all.publishers[s.Publisher]
+	if p == nil {
+		p = &publisher{arrived: map[uint64]*arrivals{}}
+		all.publishers[s.Publisher] = p
+	}
+	a := p.arrived[s.Subscription]
+	if a == nil {
+		a = &arrivals{}
+		p.arrived[s.Subscription] = a
+	}
+	return a
+}
+
+// ForgetPublishers forgets the publishing nodes that haven't been members for the time grace. It
+// ends the streams of the topics for which such a node hasn't sent its final tally. isMember is
+// called with the directory's lock held.
+func (d *Directory) ForgetPublishers(grace time.Duration, isMember func(uid uint64) bool) {
+	var missing []Stream
+	now := d.sys.Clock().Now()
+	d.mu.Lock()
+	for _, uid := range slices.Sorted(maps.Keys(d.streams.publishers)) {
+		switch p := d.streams.publishers[uid]; {
+		case isMember(uid):
+			p.absentSince = time.Time{}
+		case p.absentSince.IsZero():
+			p.absentSince = now
+		case now.Sub(p.absentSince) >= grace:
+			delete(d.streams.publishers, uid)
+			for _, subscription := range slices.Sorted(maps.Keys(p.arrived)) {
+				if p.arrived[subscription].mayLackMore() {
+					missing = append(missing, d.streams.bySubscription[subscription].open.all()...)
+				}
+			}
+		}
+	}
+	d.mu.Unlock()
+	interrupt(missing, "a publishing node has crashed or was downed, so its last publications may be lost")
+}
+
+func interrupt(streams []Stream, why string) {
+	for _, s := range streams {
+		s.Interrupt(why)
 	}
 }
 
@@ -59,26 +193,23 @@ func (d *Directory) endStreams(cause error) {
 	}
 }
 
-// Interrupt notifies all streams that member was cut off and is reachable again, so that some of
-// its publications may have been lost.
-func (d *Directory) Interrupt(member string) {
+// InterruptAll notifies all streams that publications may have been lost, for the reason why.
+func (d *Directory) InterruptAll(why string) {
 	d.mu.Lock()
 	all := d.streams.open.all()
 	d.mu.Unlock()
-	for _, s := range all {
-		s.Interrupt(member)
-	}
+	interrupt(all, why)
 }
 
 var errUnconfirmed = errors.New("a reachable member hasn't confirmed the subscription")
 
-// Announce waits until all reachable members know that this node subscribes to topic, for at most
+// Announce waits until all reachable members know of the stream s, for at most
 // startupWait. It opens woken when it is done; the caller may open woken earlier to end the wait.
-func (d *Directory) Announce(ctx context.Context, topic Key, woken *actor.Latch) error {
+func (d *Directory) Announce(ctx context.Context, s Stream, woken *actor.Latch) error {
 	d.mu.Lock()
-	replicator, e := d.replication.replicator, d.find(topic)
+	replicator, t := d.replication.replicator, d.streams.topicOf[s]
 	d.mu.Unlock()
-	if replicator == nil || e == nil {
+	if replicator == nil || t == nil {
 		return nil
 	}
 	defer woken.Open() // lets the replicator discard this waiter
@@ -88,7 +219,7 @@ func (d *Directory) Announce(ctx context.Context, topic Key, woken *actor.Latch)
 		woken.Open()
 	})
 	defer timer.Stop()
-	replicator.Announce(e.key, woken)
+	replicator.Announce(t.key, t.subscription, woken)
 	err := d.sys.Wait(ctx, woken)
 	if err == nil && !expired.IsOpen() {
 		return nil
