@@ -21,17 +21,15 @@ import (
 // runs after the singletons have made their last changes. The node stays a member until the second
 // has finished, because other nodes ignore messages from former members.
 func (d *Data) planLeave() error {
-	var transferred actor.Latch
 	var last atomic.Bool
 	title := "distributed data " + d.Name()
-	err := errors.Join(
+	return errors.Join(
 		d.sys.OnStop(actor.PhaseClusterLeave, "hand over "+title, func(ctx context.Context) error {
 			// The second transfer reports failures.
 			_ = d.transferData(ctx, transit.DefaultStall(d.sys, actor.PhaseClusterLeave))
 			return nil
 		}),
-		d.sys.OnStop(actor.PhaseClusterExitingDone, "hand over the last changes of "+title, func(ctx context.Context) error {
-			defer transferred.Open()
+		component.BeforeExit(d.sys, "hand over the last changes of "+title, func(ctx context.Context) error {
 			last.Store(d.seal())
 			return d.transferData(ctx, transit.DefaultStall(d.sys, actor.PhaseClusterExitingDone))
 		}),
@@ -39,10 +37,6 @@ func (d *Data) planLeave() error {
 			return d.finishStoring(ctx, last.Load())
 		}),
 	)
-	if err != nil {
-		return err
-	}
-	return component.Put(d.sys, title, component.ExitHold{Over: &transferred})
 }
 
 // seal makes this leaving node refuse further changes, before it transfers its data to another node
