@@ -24,7 +24,8 @@ import (
 // A phase may exceed its timeout while messages are still being transferred between this node and
 // others. Config.StopBudget cuts such a transfer short, early enough for the node to leave its
 // cluster. Without a StopBudget, the transfer may take about two minutes, or until the deadline of
-// ctx if that is later. If work was cut off, Stop returns an [ErrTimeout] that names it.
+// ctx if that is later. If work was cut off, Stop returns an [ErrTimeout] that names it. That includes
+// messages of reliable delivery that are neither confirmed nor stored.
 func (s *System) Stop(ctx context.Context) error {
 	d := s.shutdown
 	deadline, limited := ctx.Deadline()

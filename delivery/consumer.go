@@ -72,17 +72,18 @@ type consumer struct {
 	wrap       wrapFunc
 	// entity is set if the consumer's parent actor is a sharded entity, which the producer has
 	// asked to start consuming because there are messages for it.
-	entity bool
-	pid    actor.PID
-	parent actor.PID
+	entity   bool
+	pid      actor.PID
+	parent   actor.PID
+	reporter *reporter
 
 	mu        sync.Mutex // guards the fields below
 	core      *core.Consumer
 	delivered uint64 // number of deliveries so far; identifies the current one
 	stream    core.Stream
 	seq       uint64 // current delivery's sequence number in its stream
-	// waiting is a delivery that is held back by the crash-loop gate or by the parent's full
-	// mailbox. It is nil if there is none.
+	// waiting is a delivery that is held back by the crash-loop gate, by the parent's full mailbox,
+	// or because the node is leaving. It is nil if there is none.
 	waiting any
 	replay  replay
 	// gate protects against crash loops. It holds back a message that may have crashed another
@@ -92,10 +93,15 @@ type consumer struct {
 	failure error // error with which the consumer actor must fail, or nil
 	ending  bool  // whether the producer has stopped or dismissed this consumer
 	stopped bool
+	// reportDue is set while the reporter has this consumer on its list.
+	reportDue bool
 }
 
-func (c *consumer) PreStart(ctx *actor.Context) error {
+func (c *consumer) PreStart(ctx *actor.Context) (err error) {
 	c.pid, c.parent = ctx.Self(), ctx.Parent()
+	if c.reporter, err = reporterOf(ctx.System()); err != nil {
+		return err
+	}
 	c.replay = replay{guard: crashloop.Of(ctx.System()), clock: ctx.System().Clock()}
 	c.gate = c.replay.guard.NewGate(c.describeWaiting, func() { _ = c.pid.Offer(overload.Notice{Msg: gateOpen{}}, nil) })
 	if c.producer.Location().ID != 0 {
@@ -123,7 +129,10 @@ func (c *consumer) Receive(ctx *actor.Context) {
 			c.take(c.core.Tick())
 		})
 	case actor.Terminated:
-		c.update(ctx, func() { c.ending = true })
+		c.update(ctx, func() {
+			c.ending = true
+			c.core.ProducerStopped()
+		})
 	default:
 		ctx.Unhandled()
 	}
@@ -185,6 +194,35 @@ func (c *consumer) confirm(number uint64) bool {
 	}
 	c.gate.Done()
 	c.take(c.core.Confirm(c.stream, c.seq))
+	switch {
+	case c.isLeaving():
+		c.take(c.core.Report())
+	case c.core.HasUnreported() && !c.reportDue:
+		c.reportDue = true
+		c.reporter.add(c)
+	}
+	return c.offerReports()
+}
+
+// reportNow sends the producer the confirmations that it doesn't know of. The reporter calls it.
+func (c *consumer) reportNow() {
+	c.mu.Lock()
+	c.reportDue = false
+	c.take(c.core.Report())
+	remains := !c.stopped && c.offerReports()
+	c.mu.Unlock()
+	if remains {
+		c.pid.Tell(afterConfirm{})
+	}
+}
+
+// isLeaving reports whether this node is about to lose its connection to the producer. The consumer
+// then begins no further message, because the producer might not learn of its confirmation.
+func (c *consumer) isLeaving() bool { return c.reporter.leaving.Load() && !c.producer.IsLocal() }
+
+// offerReports sends the pending protocol messages if that is possible without waiting. It returns
+// true if work remains for the consumer actor. The caller must hold mu.
+func (c *consumer) offerReports() bool {
 	if !c.ending {
 		c.reports = slices.DeleteFunc(c.reports, func(msg any) bool { return c.producer.Offer(msg, c.pid) == nil })
 	}
@@ -264,12 +302,12 @@ func (c *consumer) describeWaiting() (_ crashloop.Batch, repeated bool) {
 	}, repeated
 }
 
-// deliver sends delivery to the parent, unless it is nil. If the crash-loop gate is closed or the
-// parent's mailbox is full, the delivery is kept in c.waiting, and retried at the next tick at the
-// latest. The caller must hold mu.
+// deliver sends delivery to the parent, unless it is nil. If the node is leaving, the crash-loop gate
+// is closed or the parent's mailbox is full, the delivery is kept in c.waiting, and retried at the next
+// tick at the latest. The caller must hold mu.
 func (c *consumer) deliver(delivery any) {
 	c.waiting = nil
-	if delivery != nil && (!c.gate.Pass() || c.parent.Offer(delivery, c.pid) != nil) {
+	if delivery != nil && (c.isLeaving() || !c.gate.Pass() || c.parent.Offer(delivery, c.pid) != nil) {
 		c.waiting = delivery
 	}
 }
@@ -279,6 +317,6 @@ func (c *consumer) PostStop(ctx *actor.Context) {
 	c.report(ctx, func() {
 		c.stopped = true
 		c.gate.Reset()
-		c.take(c.core.Report())
+		c.take(c.core.FinalReport())
 	})
 }

@@ -66,6 +66,9 @@ type controller struct {
 	sendable mistake.SendCheck
 	stall    stall
 	resends  resends
+	// recalled opens when a durable producer has recalled its messages from all consumers and has
+	// stored their confirmations, or when it has stopped.
+	recalled actor.Latch
 
 	mu          sync.Mutex // guards the fields below
 	core        *core.Producer[actor.PID]
@@ -174,6 +177,8 @@ type waiter struct {
 	outcome outcomeFunc
 	done    actor.Latch
 	err     error
+	// returned is set for TrySend, which reports success before the message is stored.
+	returned bool
 	// mustEncode is set if done was opened without a result; see controller.askToEncode.
 	mustEncode atomic.Bool
 }
@@ -337,6 +342,7 @@ func (c *controller) trySend(ctx context.Context, entity string, msg any, n outc
 		return 0, err
 	}
 	w := c.sender(item, msg, n)
+	w.returned = true
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed != nil {
@@ -406,10 +412,14 @@ func (c *controller) unconfirmed(cause error) error {
 }
 
 // explain adds diagnostic details to err, the error of an unsuccessful wait: that no consumer has
-// joined for entity, or that the store is failing. The caller must hold mu.
+// joined for entity, that consumers keep stopping at a message, or that the store is failing.
+// The caller must hold mu.
 func (c *controller) explain(entity string, err error) error {
 	if obstacle := c.core.Obstacle(entity); obstacle != "" && !c.ended {
 		err = fmt.Errorf("%w; %s", err, obstacle)
+	}
+	if failing := c.core.Failing(namedStops); failing.Messages > 0 {
+		err = fmt.Errorf("%w; %s", err, describeFailing(failing))
 	}
 	return c.queue.explain(err)
 }

@@ -19,7 +19,7 @@ import (
 type (
 	wakeUp       struct{} // asks the actor to send the protocol core's pending output
 	producerTick struct{}
-	delayOver    struct{ id uint64 } // the crash-loop delay of message id has passed
+	delayOver    struct{ id uint64 } // the delay of the postponed message id has passed
 )
 
 // tickEvery is the time between the ticks of a producer that sends to entities or is durable.
@@ -111,19 +111,19 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 }
 
 // consumerEnded reassigns the unconfirmed messages of a stopped consumer. With work pulling, a
-// message that is suspected of causing crashes is delayed in the producer, because at a consumer it
-// would block the messages behind it. The caller must hold mu.
+// message that is suspected of crashing processes is delayed in the producer, because at a consumer
+// it would block the messages behind it. The caller must hold mu.
 func (c controllerActor) consumerEnded(ctx *actor.Context, consumer actor.PID) {
 	guard, settings := crashloop.Of(c.sys), c.core.Settings()
-	c.core.EndedPostponing(consumer, func(id uint64) bool {
+	c.core.Ended(consumer, func(id uint64) time.Duration {
 		if !guard.Active() {
-			return false
+			return 0
 		}
 		delay := guard.Check(sharedItem(producerKey(settings.Source, settings.ID), id))
-		if delay != nil {
-			ctx.After(max(0, delay.Until.Sub(ctx.Now())), delayOver{id})
+		if delay == nil {
+			return 0
 		}
-		return delay != nil
+		return delay.Until.Sub(ctx.Now())
 	})
 	c.consumersChanged()
 }
@@ -180,7 +180,7 @@ func (c controllerActor) queueFailed(ctx *actor.Context, cause error) {
 
 // update calls change under the lock, and accepts the messages of blocked senders if there is new
 // demand. After releasing the lock, it performs the resulting actions: the write to the durable
-// queue, invitations, confirmation callbacks, the [Demand] notification, and the messages to
+// queue, invitations, timers, confirmation callbacks, the [Demand] notification, and the messages to
 // consumers.
 func (c controllerActor) update(ctx *actor.Context, change func()) {
 	c.mu.Lock()
@@ -200,6 +200,9 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 		command = c.queue.next()
 	}
 	c.flushed()
+	if c.core.IsRecalled() && c.queue.idle() {
+		c.recalled.Open()
+	}
 	subscriber, demand := c.subscriber, 0
 	if c.demandWanted && len(c.senders) == 0 && c.closed == nil && !subscriber.IsZero() {
 		demand = c.core.Demand("")
@@ -212,6 +215,9 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 	}
 	for _, i := range out.Invitations {
 		c.invite(ctx, i)
+	}
+	for _, p := range out.Postponements {
+		ctx.After(p.Delay, delayOver{p.ID})
 	}
 	for at, n := range outcomes {
 		if n != nil {
@@ -402,25 +408,27 @@ func (c controllerActor) PostStop(ctx *actor.Context) {
 		ids = append(ids, i.ID)
 	}
 	outcomes := c.takeOutcomes(ids)
-	var lost []any
-	if c.queue != nil {
-		for _, w := range c.queue.unstored {
-			lost = append(lost, w.msg)
-			w.end(c.closed)
-		}
-		c.queue.unstored = nil
-	} else {
-		for _, i := range left {
-			if !i.Skip {
-				lost = append(lost, i.Unwrapped())
-			}
-		}
+	lost, accepted := c.takeLost(left)
+	if c.closing {
+		accepted = 0 // Close reports them to the program
+	}
+	var recalls []core.Send[actor.PID]
+	if c.queue != nil && !c.core.IsRecalled() { // the producer stops with its parent, or has been closed
+		c.core.Recall()
+		recalls = c.core.Take().Sends
 	}
 	why := c.closed
 	c.ended = true
 	c.producers.remove(c.controller)
 	c.flushed()
 	c.mu.Unlock()
+	c.recalled.Open()
+	for _, s := range recalls {
+		if gone, ok := s.Msg.(core.Gone); ok {
+			_ = s.To.Offer(gone, ctx.Self()) // if that fails, the consumer only repeats more messages
+		}
+	}
+	c.producers.noteLost(ctx.Self().Path(), accepted)
 	for _, msg := range lost {
 		ctx.System().Drop(ctx.Self(), msg, actor.PID{}, actor.DropStopped)
 	}
@@ -429,4 +437,27 @@ func (c controllerActor) PostStop(ctx *actor.Context) {
 			n(ids[at], why)
 		}
 	}
+}
+
+// takeLost returns the messages that are lost when the producer stops with the unconfirmed messages
+// left, and fails the senders that wait for the store. accepted counts the lost messages whose senders
+// were told that the producer had accepted them. The caller must hold mu.
+func (c *controller) takeLost(left []core.Item) (lost []any, accepted int) {
+	if c.queue == nil {
+		for _, i := range left {
+			if !i.Skip {
+				lost = append(lost, i.Unwrapped())
+			}
+		}
+		return lost, len(lost)
+	}
+	for _, w := range c.queue.unstored {
+		lost = append(lost, w.msg)
+		w.end(c.closed)
+		if w.returned {
+			accepted++
+		}
+	}
+	c.queue.unstored = nil
+	return lost, accepted
 }

@@ -16,9 +16,14 @@
 //     order, even if connections break.
 //   - If a consumer stops or its node is gone, another consumer receives the unconfirmed messages.
 //     A message is therefore delivered twice if its consumer stopped between handling and
-//     confirming it.
+//     confirming it. A consumer reports its confirmations within about 5 ms, so a crash also repeats
+//     the messages that were confirmed in that time.
+//   - If the node of a consumer or of a durable producer stops gracefully, only the messages that are
+//     being handled are repeated.
 //   - With [ProducerConfig].WorkPulling all consumers share the messages. The order is then kept
-//     only until a consumer stops and other consumers take over its messages.
+//     only until a consumer stops and other consumers take over its messages. A message at which
+//     consumers stop repeatedly waits for 100 ms to 30 s between its attempts, while the other
+//     messages continue. It is never given up.
 //   - Each entity receives the messages of an [EntityProducer] in order, even if its shard has
 //     moved, its node has crashed, or it was passivated. A slow or failing entity doesn't delay
 //     other entities.
@@ -36,8 +41,9 @@
 //   - A message that is too large or can't be encoded is refused with an error if it may go to
 //     another node. Local consumers can receive any message. If a remote consumer takes over such a
 //     message from a local one, the message becomes a dead letter, and Flush and Close report it.
-//   - A stopping system waits for accepted messages to be confirmed or stored, as long as there is
-//     progress.
+//   - A stopping system waits for accepted messages to be confirmed or stored while there is progress:
+//     for up to 10 s, or half of its stop budget. If messages remain, [actor.System.Stop] returns an
+//     error that counts them.
 //   - If a producer that isn't durable stops before all messages are confirmed, the remaining
 //     messages become dead letters. Senders that wait for a confirmation receive an error.
 //   - In a cluster, a message that crashes two hosts in a row is retried with a growing delay, and
@@ -84,5 +90,9 @@ package delivery
 // and delivers the next message itself, without a detour through the consumer's mailbox. An entity
 // can't know which producers have messages for it, so the producer sends it an invitation, and the
 // interceptor that Accept installs then spawns a consumer.
+//
+// Three parts serve a whole actor system: reporter.go sends the consumers' batched confirmations,
+// drain.go waits for the producers' messages during a stop, and shutdown.go has the other shutdown
+// tasks of producers.
 //
 // Start reading with controller.go, then controller_actor.go and consumer.go.

@@ -11,19 +11,19 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
+	"github.com/troupe-go/troupe/internal/actors/await"
+	"github.com/troupe-go/troupe/internal/actors/component"
 	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 const (
-	// maxStall is the minimum time that a stopping system waits for producers that make no
-	// progress. It allows for a busy consumer, which reports its confirmations after two ticks at
-	// the latest.
-	maxStall = 2500 * time.Millisecond
+	// recallWait is how long a leaving node waits for the answers to the recalls of its durable
+	// producers. A consumer answers when it has confirmed its current message.
+	recallWait = time.Second
 	// releaseAfter is how long after the start of the last shutdown phase the remaining producers
 	// are stopped directly.
 	releaseAfter = time.Second
-	// progressEvery is how often a stopping system counts the producers' outstanding messages.
-	progressEvery = 10 * time.Millisecond
 )
 
 // producers tracks the running producers of an actor system, so that one set of shutdown tasks can
@@ -34,13 +34,24 @@ type producers struct {
 	mu      sync.Mutex
 	running map[*controller]uint64 // running producers, each with its rank in start order
 	started uint64
+	lost    loss
+}
+
+// loss counts the accepted messages that producers have lost since the system began to stop.
+type loss struct {
+	messages, producers int
+	first               string // path of the first of those producers
 }
 
 func producersOf(sys *actor.System) (*producers, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*producers, error) {
 		p := &producers{sys: sys, running: map[*controller]uint64{}}
+		d := &drain{sys: sys, producers: p}
+		_, errBegin := transit.AddStopTask(sys, actor.PhaseBeforeClusterShutdown, "finish reliable deliveries", d.begin)
+		_, errExtend := transit.AddStopTask(sys, actor.PhaseClusterShardingRegion, "finish slow reliable deliveries", d.extend)
 		err := errors.Join(
-			sys.OnStop(actor.PhaseBeforeClusterShutdown, "finish reliable deliveries", p.finish),
+			errBegin, errExtend,
+			component.BeforeExit(sys, "recall the messages of durable producers", p.recall),
 			sys.OnStop(actor.PhaseActorSystemTerminate, "release the senders of producers", p.releaseSenders),
 		)
 		if errors.Is(err, actor.ErrStopped) {
@@ -69,31 +80,53 @@ func (p *producers) all() []*controller {
 	return slices.SortedFunc(maps.Keys(p.running), func(a, b *controller) int { return cmp.Compare(p.running[a], p.running[b]) })
 }
 
-// finish is the shutdown task that waits until the messages accepted so far are confirmed or
-// stored. It gives up if their number stops falling. Messages that are accepted later don't prolong
-// the wait.
-func (p *producers) finish(ctx context.Context) error {
-	all := p.all()
-	lastIDs := make([]uint64, len(all))
-	for i, c := range all {
-		c.mu.Lock()
-		lastIDs[i] = c.core.LastID()
-		c.mu.Unlock()
+// recall is the shutdown task in which durable producers take back the messages that their consumers
+// haven't begun, and store the last confirmations. Otherwise the consumers would handle those messages
+// both now and after the restart. It runs as late as possible, because singletons and workers may wait
+// for confirmations until they have stopped.
+func (p *producers) recall(ctx context.Context) error {
+	durable := slices.DeleteFunc(p.all(), func(c *controller) bool { return c.queue == nil })
+	for _, c := range durable {
+		c.recall()
 	}
-	remaining := func() (n uint64) {
-		for i, c := range all {
-			n += uint64(c.volatile(lastIDs[i]))
+	// The wait only avoids duplicates, so it leaves time for the node's removal in the same phase.
+	clock, budget := p.sys.Clock(), access.System(p.sys).Budget
+	began := clock.Now()
+	wait := budget.Allow(began, p.sys.PhaseTimeout(actor.PhaseClusterExitingDone)) / 4
+	end := began.Add(budget.AllowBeforeDeadline(began, began, min(wait, recallWait)))
+	for _, c := range durable {
+		if !await.Within(ctx, p.sys, &c.recalled, end.Sub(clock.Now())) {
+			break
 		}
-		return n
 	}
-	outcome := transit.Await(ctx, p.sys, transit.Transfer{
-		What: "the messages of producers", IsDone: func() bool { return remaining() == 0 },
-		Progress: remaining, Stall: maxStall, CheckEvery: progressEvery,
-	})
-	if outcome == transit.OutOfTime {
-		return fmt.Errorf("%d messages aren't confirmed: %w", remaining(), actor.ErrTimeout)
+	return nil
+}
+
+// recall makes the consumers drop the messages that they haven't begun; see controller.recalled.
+func (c *controller) recall() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.ended {
+		c.core.Recall()
+		c.wake()
 	}
-	return nil // the producers report what remains when they stop
+}
+
+// noteLost makes the error of [actor.System.Stop] count n accepted messages that the producer at path
+// has lost. It does nothing if the system isn't stopping.
+func (p *producers) noteLost(path string, n int) {
+	if n == 0 || !p.sys.Stopping() {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.lost = loss{messages: p.lost.messages + n, producers: p.lost.producers + 1, first: cmp.Or(p.lost.first, path)}
+	whose := "producer " + p.lost.first
+	if p.lost.producers > 1 {
+		whose = fmt.Sprintf("%d producers, such as %s,", p.lost.producers, p.lost.first)
+	}
+	access.System(p.sys).Budget.SetCutOff("reliable delivery", fmt.Sprintf(
+		"%d messages of %s that are neither confirmed nor stored (a Durable producer keeps its messages for the next start)", p.lost.messages, whose))
 }
 
 // releaseSenders is the shutdown task that stops any producers that are still running after
@@ -107,20 +140,4 @@ func (p *producers) releaseSenders(context.Context) error {
 	})
 	p.sys.Stopped().Notify(func() { timer.Stop() })
 	return nil
-}
-
-// volatile returns how many messages with IDs up to lastID are neither confirmed nor stored, and
-// would be lost if the producer stopped now.
-func (c *controller) volatile(lastID uint64) (n int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.ended {
-		return 0
-	}
-	for _, i := range c.core.Unconfirmed() {
-		if i.ID <= lastID && (c.queue == nil || i.ID > c.queue.last) {
-			n++
-		}
-	}
-	return n
 }

@@ -238,5 +238,6 @@ func TestFlushNamesAMessageThatTheConsumersNodeMayRefuse(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		require.Regexp(t, `the oldest has 6000\d\d bytes, .* remote.Config.LargeMax on the consumer's node`, p.Flush(ctx).Error())
+		require.ErrorContains(t, p.Close(ctx), "1 messages are not confirmed")
 	})
 }

@@ -1,10 +1,12 @@
 package delivery
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/internal/actors/component"
 )
 
@@ -14,6 +16,10 @@ const (
 	stallCheckEvery = 15 * time.Second
 	stalledAfter    = time.Minute
 )
+
+// namedStops is how many consumers must have stopped at a message before the log, the doctor and the
+// errors of waiting callers name it.
+const namedStops = 5
 
 type stallCheck struct{}
 
@@ -50,7 +56,7 @@ func (c *controller) oldestObstacle() obstacle {
 
 func (c controllerActor) checkStall(ctx *actor.Context) {
 	c.mu.Lock()
-	oldest := c.oldestObstacle()
+	oldest, failing := c.oldestObstacle(), c.core.Failing(namedStops)
 	c.mu.Unlock()
 	if oldest != c.stall.obstacle {
 		c.stall = stall{oldest, ctx.Now()}
@@ -59,7 +65,20 @@ func (c controllerActor) checkStall(ctx *actor.Context) {
 	if waited := ctx.Now().Sub(c.stall.since); oldest != (obstacle{}) && waited >= stalledAfter {
 		fault = fmt.Errorf("%s for %v", oldest.what, waited.Round(time.Second))
 	}
+	if failing.Messages > 0 {
+		fault = errors.New(describeFailing(failing))
+		ctx.Log().Warn().Uint64("id", failing.ID).Str("type", c.typ.goName()).Err(fault).
+			Msg("consumers keep stopping at a message; fix the cause, or let them log and confirm what they can't handle")
+	}
 	reportStall(ctx, fault)
+}
+
+func describeFailing(f core.Failing) string {
+	text := fmt.Sprintf("%d consumers have stopped at message %d", f.Stops, f.ID)
+	if f.Messages > 1 {
+		text += fmt.Sprintf(", and %d more messages keep failing", f.Messages-1)
+	}
+	return text
 }
 
 func reportStall(ctx *actor.Context, fault error) {

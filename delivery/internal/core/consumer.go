@@ -20,6 +20,7 @@ type Consumer struct {
 	contiguous uint64          // sequence number up to which all messages have arrived
 	last       uint64          // highest sequence number received
 	confirmed  uint64
+	reported   uint64 // value of confirmed in the last Pull
 	asked      uint64 // first sequence number of the last retransmission request
 	quiet      bool   // nothing has arrived since the last tick
 
@@ -90,7 +91,7 @@ func (c *Consumer) reset(s Stream) {
 		c.attempt++
 	}
 	c.ready, c.outOfOrder = nil, map[uint64]Item{}
-	c.contiguous, c.last, c.confirmed, c.asked, c.quiet = 0, 0, 0, 0, false
+	c.contiguous, c.last, c.confirmed, c.reported, c.asked, c.quiet = 0, 0, 0, 0, 0, false
 	c.current, c.granted, c.before, c.size = c.window, c.window, c.window, 0
 }
 
@@ -155,13 +156,26 @@ func (c *Consumer) Step(msg any) (out Result) {
 		}
 	case Gone:
 		if m.Stream == c.stream && c.stream != (Stream{}) {
+			out = c.Report() // a producer that recalls its messages still records confirmations
 			c.reset(Stream{})
-			c.join(&out)
+			// Such a producer takes the Join as the sign that all confirmations have been sent. A busy
+			// consumer therefore joins when it confirms its delivery, or at the next tick.
+			if !c.busy {
+				c.join(&out)
+			}
 		}
 	case Items:
 		c.take(m, &out)
 	}
 	return out
+}
+
+// ProducerStopped drops the undelivered messages of a durable producer, because its successor sends
+// them again. The messages of any other producer stay, because they exist nowhere else.
+func (c *Consumer) ProducerStopped() {
+	if c.source != "" {
+		c.reset(Stream{})
+	}
 }
 
 func (c *Consumer) take(m Items, out *Result) {
@@ -205,19 +219,35 @@ func (c *Consumer) Confirm(s Stream, seq uint64) (out Result) {
 	c.busy = false
 	// The stream may have been replaced while the user was handling the message. The confirmation
 	// must not count for the new stream.
-	if s == c.stream {
+	switch c.stream {
+	case s:
 		c.advance(c.delivered.Ack, &out)
+	case Stream{}:
+		out.Sends = append(out.Sends, Pull{Stream: s, Confirmed: seq})
+		c.join(&out)
 	}
 	c.deliver(&out)
 	return out
 }
 
-// Report returns a final [Pull] with the latest confirmations, to be sent when the consumer stops.
+// HasUnreported reports whether the producer hasn't been sent the latest confirmation.
+func (c *Consumer) HasUnreported() bool { return c.reported < c.confirmed }
+
+// Report returns a [Pull] with the confirmations that the producer hasn't been sent, if there are
+// any. It doesn't advance the window, because [Consumer.grow] relies on large steps.
 func (c *Consumer) Report() (out Result) {
-	if c.stream != (Stream{}) {
-		c.pull(&out, 0, 0)
+	if c.HasUnreported() {
+		c.reported = c.confirmed
+		out.Sends = []any{Pull{Stream: c.stream, Confirmed: c.confirmed, UpTo: c.granted}}
 	}
 	return out
+}
+
+// FinalReport is like [Consumer.Report], but also repeats the confirmations that were already sent,
+// because a consumer that stops can't repair a lost [Pull] later.
+func (c *Consumer) FinalReport() Result {
+	c.reported = 0
+	return c.Report()
 }
 
 // deliver puts the next message into out.Next, unless the previous delivery is still unconfirmed.
@@ -239,7 +269,7 @@ func (c *Consumer) deliver(out *Result) {
 
 // advance counts the current message as confirmed. It tells the producer immediately if ack is set
 // or no further message is ready. Otherwise confirmations are batched, and sent after every half
-// window.
+// window, or when the caller asks for them with [Consumer.Report].
 func (c *Consumer) advance(ack bool, out *Result) {
 	c.confirmed++
 	idle := c.contiguous == c.confirmed
@@ -290,6 +320,7 @@ func (c *Consumer) pull(out *Result, from, before uint64) {
 	if upTo := c.confirmed + c.current; upTo > c.granted {
 		c.before, c.granted = c.granted, upTo
 	}
+	c.reported = c.confirmed
 	out.Sends = append(out.Sends, Pull{Stream: c.stream, Confirmed: c.confirmed, UpTo: c.granted, From: from, Before: before})
 }
 

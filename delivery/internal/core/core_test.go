@@ -27,6 +27,7 @@ type mesh struct {
 
 	sent      []uint64 // messages that the current producer has sent
 	confirmed map[uint64]bool
+	postponed []core.Postponement
 }
 
 // worker is a consumer together with the application code that uses it.
@@ -65,7 +66,7 @@ func (m *mesh) join(number int) *worker {
 // end stops a consumer. Its messages that are in flight still arrive.
 func (m *mesh) end(number int) {
 	delete(m.workers, number)
-	m.producer.Ended(number)
+	m.producer.Ended(number, nil)
 	m.collect()
 }
 
@@ -98,6 +99,7 @@ func (m *mesh) collect() {
 		}
 		m.wire = append(m.wire, flight{s.To, true, s.Msg})
 	}
+	m.postponed = append(m.postponed, out.Postponements...)
 	for _, id := range out.Confirmed {
 		require.False(m.t, m.confirmed[id], "confirmed once")
 		m.confirmed[id] = true
@@ -136,7 +138,13 @@ func (m *mesh) step() {
 	}
 	if len(m.wire) == 0 || m.random.IntN(40) == 0 {
 		for _, n := range numbers {
+			m.take(n, m.workers[n].core.Report())
 			m.take(n, m.workers[n].core.Tick())
+		}
+		if len(m.postponed) > 0 {
+			m.producer.Resume(m.postponed[0].ID)
+			m.postponed = m.postponed[1:]
+			m.collect()
 		}
 		return
 	}
@@ -153,7 +161,7 @@ func (m *mesh) step() {
 			m.producer.Pull(f.consumer, msg)
 		}
 		if w == nil {
-			m.producer.Ended(f.consumer) // as when a dead actor is watched
+			m.producer.Ended(f.consumer, nil) // as when a dead actor is watched
 		}
 		m.collect()
 	}
@@ -394,7 +402,7 @@ func TestAStandbyConsumerTakesOverTheUnconfirmedMessages(t *testing.T) {
 	p.Send(core.Item{Msg: "a"})
 	p.Send(core.Item{Msg: "b"})
 	p.Take()
-	p.Ended(0)
+	p.Ended(0, nil)
 	sends := p.Take().Sends
 	require.Len(t, sends, 1)
 	require.Equal(t, 1, sends[0].To)

@@ -6,7 +6,8 @@
 // The consumer buffers messages that arrive out of order, delivers them one at a time in order, and
 // allows the producer to send a window of messages beyond the last confirmed one. The producer
 // keeps messages until they are confirmed. If a consumer stops, the producer reassigns its
-// unconfirmed messages.
+// unconfirmed messages. With work pulling, it first postpones a message at which several consumers
+// have stopped (retry.go).
 //
 // Only the consumer initiates retransmissions: when it notices a gap, and at a tick after silence.
 // So the producer needs no retransmission timers, and an idle pair exchanges one small message per
@@ -26,7 +27,7 @@ package core
 // A message has two numbers. Item.ID is assigned once by the producer, and survives redelivery. The
 // sequence number is the message's position in one stream; confirmations, which are cumulative, and
 // windows refer to it. In the producer, each unconfirmed message is in exactly one place: the queue
-// of its flow, the items of one stream, or the list of postponed messages. The caller must
+// of its flow, the items of one stream, or the set of postponed messages. The caller must
 // serialise all calls.
 //
 // Start reading with message.go, then producer.go and consumer.go.

@@ -84,7 +84,7 @@ type Invitation struct {
 func inviteBackoff(tries int) int { return 1 << min(tries, maxTry) }
 
 func (p *Producer[P]) invite(f *flow[P]) {
-	if !p.forEntities() {
+	if !p.forEntities() || p.recalling != nil {
 		return
 	}
 	f.wait = keepAlive

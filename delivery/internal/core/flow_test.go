@@ -54,14 +54,14 @@ func TestInvitationsToAnEntityBackOffUntilItConfirmsAMessage(t *testing.T) {
 	join := core.Join{Attempt: 1, Type: "job", Window: 5, Flow: 1}
 	p.Join(0, join)
 	p.Take()
-	p.Ended(0)
+	p.Ended(0, nil)
 	require.Empty(t, invited(p), "it has confirmed nothing")
 	p.Join(1, join)
 	p.Take()
 	p.Pull(1, core.Pull{Stream: core.Stream{Producer: 7, Attempt: 1}, Confirmed: 1, UpTo: 6})
 	p.Take()
 	p.Send(core.Item{Entity: "a", Msg: "job"})
-	p.Ended(1)
+	p.Ended(1, nil)
 	require.Equal(t, []string{"a"}, invited(p), "it works")
 }
 

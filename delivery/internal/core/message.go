@@ -61,8 +61,8 @@ type (
 		Attempt uint64
 		Problem string
 	}
-	// Gone answers a [Pull] for a stream that the producer doesn't know. The consumer then joins
-	// again.
+	// Gone ends a stream: the consumer drops the messages that it hasn't begun, and joins again. The
+	// producer sends it for a [Pull] of a stream that it doesn't know, and in [Producer.Recall].
 	Gone struct{ Stream Stream }
 	// Items is a batch of consecutive messages of a stream. Seq is the sequence number of the
 	// batch's first message; a stream starts at 1.

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 )
@@ -49,7 +50,11 @@ type Producer[P comparable] struct {
 	// due lists the consumers that have new messages, which the next call of [Producer.Take]
 	// returns for sending.
 	due       []*stream[P]
-	postponed []Item // messages withheld from all consumers until Resume
+	postponed map[uint64]Item // messages withheld from all consumers until Resume, by ID
+	// stops counts, by message ID, the consumers that have stopped while it was their current message.
+	stops map[uint64]int
+	// recalling holds the consumers that haven't answered [Producer.Recall]. It is nil before that call.
+	recalling map[P]bool
 	out       Output[P]
 }
 
@@ -60,6 +65,8 @@ type Output[P comparable] struct {
 	Confirmed []uint64
 	// Invitations must be sent to their entities, to make them join as consumers.
 	Invitations []Invitation
+	// Postponements must each be followed by a call of [Producer.Resume].
+	Postponements []Postponement
 }
 
 // Send is a message to a consumer.
@@ -72,6 +79,7 @@ type Send[P comparable] struct {
 func NewProducer[P comparable](cfg Settings) *Producer[P] {
 	p := &Producer[P]{
 		cfg: cfg, byName: map[string]*flow[P]{}, peers: map[P]*flow[P]{}, stored: math.MaxUint64, ready: cfg.Source == "",
+		postponed: map[uint64]Item{}, stops: map[uint64]int{},
 	}
 	if cfg.Source != "" {
 		p.stored = 0
@@ -151,7 +159,7 @@ func (p *Producer[P]) UnconfirmedCount() int { return p.open }
 func (p *Producer[P]) demand(entity string) int {
 	f := p.byName[entity]
 	switch {
-	case !p.ready:
+	case !p.ready || len(p.postponed) >= postponedMax:
 		return 0
 	case !p.forEntities():
 		return f.demand(p.cfg.WorkPulling)
@@ -169,7 +177,7 @@ func (p *Producer[P]) Full() bool {
 
 // Unconfirmed returns all unconfirmed messages, sorted by ID.
 func (p *Producer[P]) Unconfirmed() []Item {
-	all := slices.Clone(p.postponed)
+	all := slices.Collect(maps.Values(p.postponed)) //det:ok sorted below
 	for _, f := range p.flows {
 		all = append(all, f.queue...)
 		for _, s := range f.streams {
@@ -178,6 +186,30 @@ func (p *Producer[P]) Unconfirmed() []Item {
 	}
 	slices.SortFunc(all, byID)
 	return all
+}
+
+// UnconfirmedBetween counts the unconfirmed messages with IDs from first to last. held reports
+// whether one of them has been assigned to a consumer.
+func (p *Producer[P]) UnconfirmedBetween(first, last uint64) (n int, held bool) {
+	count := func(items ...Item) (n int) {
+		for _, i := range items {
+			if first <= i.ID && i.ID <= last {
+				n++
+			}
+		}
+		return n
+	}
+	assigned := 0
+	for _, f := range p.flows {
+		n += count(f.queue...)
+		for _, s := range f.streams {
+			assigned += count(s.items...)
+		}
+	}
+	for _, i := range p.postponed { //det:ok only counts
+		n += count(i)
+	}
+	return n + assigned, assigned > 0
 }
 
 func byID(a, b Item) int { return cmp.Compare(a.ID, b.ID) }
@@ -257,6 +289,9 @@ func (p *Producer[P]) Join(from P, m Join) {
 	at, found := p.flowIndex(m.Flow)
 	id := Stream{p.cfg.ID, m.Attempt}
 	switch {
+	case p.recalling != nil: // the old stream stays, because its last Pull may arrive after this Join
+		delete(p.recalling, from)
+		return
 	case m.Type != p.cfg.Type && (m.Type != p.registered || p.registered == ""):
 		p.refusal = fmt.Sprintf("the producer has messages of type %s, and the consumer takes %s", p.cfg.Type, m.Type)
 		if p.registered != "" {
@@ -276,7 +311,7 @@ func (p *Producer[P]) Join(from P, m Join) {
 		return // a delayed Join from an earlier attempt
 	}
 	if s == nil || s.id != id {
-		p.Ended(from)
+		p.remove(from)
 		f.streams = append(f.streams, &stream[P]{peer: from, id: id, upTo: min(m.Window, WindowMax)})
 		f.wait = keepAlive
 		p.peers[from] = f
@@ -302,6 +337,11 @@ func (p *Producer[P]) Pull(from P, m Pull) {
 		for _, i := range s.items[:n] {
 			p.out.Confirmed = append(p.out.Confirmed, i.ID)
 		}
+		if len(p.stops) > 0 {
+			for _, i := range s.items[:n] {
+				delete(p.stops, i.ID)
+			}
+		}
 		s.items = slices.Delete(s.items, 0, n)
 		f.open, p.open, f.tries, open = f.open-n, p.open-n, 0, m.Confirmed
 	}
@@ -316,9 +356,9 @@ func (p *Producer[P]) Pull(from P, m Pull) {
 	p.assign(f)
 }
 
-// Ended removes the stopped consumer peer, and requeues its unconfirmed messages for other
+// remove closes the stream of the consumer peer, and requeues its unconfirmed messages for other
 // consumers.
-func (p *Producer[P]) Ended(peer P) {
+func (p *Producer[P]) remove(peer P) {
 	f := p.peers[peer]
 	if f == nil {
 		return
@@ -329,6 +369,7 @@ func (p *Producer[P]) Ended(peer P) {
 	slices.SortFunc(f.queue, byID)
 	f.streams = slices.Delete(f.streams, at, at+1)
 	delete(p.peers, peer)
+	delete(p.recalling, peer)
 	if f.open > 0 && len(f.streams) == 0 {
 		if f.tries == 0 {
 			p.invite(f)
@@ -339,34 +380,23 @@ func (p *Producer[P]) Ended(peer P) {
 	p.assign(f)
 }
 
-// EndedPostponing is like [Producer.Ended], but withholds each message for which postpones returns
-// true until [Producer.Resume] is called. Without work pulling it postpones nothing, because the
-// order must be kept.
-func (p *Producer[P]) EndedPostponing(peer P, postpones func(id uint64) bool) {
-	if s := p.find(peer); s != nil && p.cfg.WorkPulling {
-		s.items = slices.DeleteFunc(s.items, func(i Item) bool {
-			if !postpones(i.ID) {
-				return false
+// Recall makes the consumers drop the messages that they haven't begun, and assigns no further ones.
+// A durable producer calls it before it stops, because its successor sends those messages again.
+// Confirmations are still recorded afterwards.
+func (p *Producer[P]) Recall() {
+	p.recalling = map[P]bool{}
+	for _, f := range p.flows {
+		for _, s := range f.streams {
+			if len(s.items) > 0 {
+				p.recalling[s.peer] = true
+				p.send(s.peer, Gone{s.id})
 			}
-			p.postponed = append(p.postponed, i)
-			return true
-		})
+		}
 	}
-	p.Ended(peer)
 }
 
-// Resume requeues the message id, which [Producer.EndedPostponing] has withheld.
-func (p *Producer[P]) Resume(id uint64) {
-	at := slices.IndexFunc(p.postponed, func(i Item) bool { return i.ID == id })
-	if at < 0 {
-		return
-	}
-	f := p.byName[""]
-	f.queue = append(f.queue, p.postponed[at])
-	slices.SortFunc(f.queue, byID)
-	p.postponed = slices.Delete(p.postponed, at, at+1)
-	p.assign(f)
-}
+// IsRecalled reports whether all consumers have answered [Producer.Recall].
+func (p *Producer[P]) IsRecalled() bool { return p.recalling != nil && len(p.recalling) == 0 }
 
 // Settings returns the settings with which the producer was created.
 func (p *Producer[P]) Settings() Settings { return p.cfg }
@@ -398,7 +428,7 @@ func (p *Producer[P]) find(peer P) *stream[P] {
 // capacity. It stops when all windows are full, or at the first message that isn't stored yet.
 func (p *Producer[P]) assign(f *flow[P]) {
 	done := 0
-	for done < len(f.queue) && f.queue[done].ID <= p.stored {
+	for p.recalling == nil && done < len(f.queue) && f.queue[done].ID <= p.stored {
 		var to *stream[P]
 		for _, s := range f.active(p.cfg.WorkPulling) {
 			if s.freeSlots() > 0 && (to == nil || s.freeSlots() > to.freeSlots()) {

@@ -1,6 +1,7 @@
 package shutdown
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -35,8 +36,8 @@ type Budget struct {
 	reserves  time.Duration // sum of the times reserved for the individual stages
 	deadlines []*time.Time  // deadlines of the callers that wait for the shutdown
 	stage     Stage
-	waits     int // number of unfinished waits registered with BeginWait
-	cutOff    []string
+	waits     int               // number of unfinished waits registered with BeginWait
+	cutOff    map[string]string // descriptions of the work that was aborted, by key
 }
 
 // SetSilence records d as the time for which the failure detector tolerates missing heartbeats.
@@ -225,12 +226,17 @@ func (b *Budget) IsWaiting() bool {
 
 // NoteCutOff records the description of some work that was aborted because the stop budget ran out.
 // Duplicates are ignored.
-func (b *Budget) NoteCutOff(work string) {
+func (b *Budget) NoteCutOff(work string) { b.SetCutOff(work, work) }
+
+// SetCutOff is like [Budget.NoteCutOff], but replaces the description that has the same key. Use it
+// for a count that grows during the shutdown.
+func (b *Budget) SetCutOff(key, work string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !slices.Contains(b.cutOff, work) {
-		b.cutOff = append(b.cutOff, work)
+	if b.cutOff == nil {
+		b.cutOff = map[string]string{}
 	}
+	b.cutOff[key] = work
 }
 
 // CutOff returns the sorted descriptions of the work that was aborted because the stop budget ran
@@ -238,7 +244,7 @@ func (b *Budget) NoteCutOff(work string) {
 func (b *Budget) CutOff() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.Sorted(slices.Values(b.cutOff))
+	return slices.Sorted(maps.Values(b.cutOff))
 }
 
 // minimum returns the time that each wait in the current stage is granted even if the budget has

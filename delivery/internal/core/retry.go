@@ -1,0 +1,98 @@
+package core
+
+import (
+	"slices"
+	"time"
+)
+
+// With work pulling, a message at which consumers stop repeatedly is postponed. The delay doubles
+// from delayMin to delayMax. The message is never given up, because the cause may be an outage.
+const (
+	delayMin = 100 * time.Millisecond
+	delayMax = 30 * time.Second
+	// postponedMax is the number of postponed messages at which the producer accepts no new ones.
+	// They take no place in any window, so nothing else would limit them.
+	postponedMax = 1000
+)
+
+// Postponement asks the caller of a [Producer] to call [Producer.Resume] with ID after Delay.
+type Postponement struct {
+	ID    uint64
+	Delay time.Duration
+}
+
+// retryDelay returns how long a message waits after the given number of consumers have stopped at it.
+// The first stop causes no delay, because it usually has another reason, such as an update.
+func retryDelay(stops int) time.Duration {
+	if stops < 2 {
+		return 0
+	}
+	return min(delayMin<<min(stops-2, 16), delayMax)
+}
+
+// Ended handles the stop of the consumer peer, and requeues its unconfirmed messages for other
+// consumers. The stop counts against the first of them, which the consumer was handling.
+//
+// With work pulling, messages may be postponed instead. minDelay, unless it is nil, returns a delay that
+// the caller requires for a message, or 0. Without work pulling nothing is postponed, because the order
+// must be kept.
+func (p *Producer[P]) Ended(peer P, minDelay func(id uint64) time.Duration) {
+	s := p.find(peer)
+	if s == nil || len(s.items) == 0 {
+		p.remove(peer)
+		return
+	}
+	current := s.items[0].ID
+	p.stops[current]++
+	if p.cfg.WorkPulling {
+		s.items = slices.DeleteFunc(s.items, func(i Item) bool {
+			var delay time.Duration
+			if minDelay != nil {
+				delay = minDelay(i.ID)
+			}
+			if i.ID == current {
+				delay = max(delay, retryDelay(p.stops[current]))
+			}
+			if delay > 0 {
+				p.postponed[i.ID] = i
+				p.out.Postponements = append(p.out.Postponements, Postponement{i.ID, delay})
+			}
+			return delay > 0
+		})
+	}
+	p.remove(peer)
+}
+
+// Resume requeues the postponed message id.
+func (p *Producer[P]) Resume(id uint64) {
+	i, ok := p.postponed[id]
+	if !ok {
+		return
+	}
+	delete(p.postponed, id)
+	f := p.byName[""]
+	at, _ := slices.BinarySearchFunc(f.queue, i, byID)
+	f.queue = slices.Insert(f.queue, at, i)
+	p.assign(f)
+}
+
+// Failing describes the unconfirmed messages at which consumers stop repeatedly.
+type Failing struct {
+	Messages int    // number of such messages
+	ID       uint64 // the message at which the most consumers have stopped; the oldest if several tie
+	Stops    int    // how many consumers have stopped at that message
+}
+
+// Failing returns the messages at which at least minStops consumers have stopped.
+func (p *Producer[P]) Failing(minStops int) (f Failing) {
+	for id, stops := range p.stops { //det:ok the result doesn't depend on the order
+		if stops < minStops {
+			continue
+		}
+		f.Messages++
+		if stops > f.Stops || stops == f.Stops && id < f.ID {
+			f.ID, f.Stops = id, stops
+		}
+	}
+	return f
+}

@@ -1,0 +1,49 @@
+package delivery_test
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/delivery"
+	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+func TestAFailingJobIsDelayedAndNamedWhileTheOthersAreDone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		logs := testkit.NewLogs(t)
+		sys := testkit.Must(actor.NewSystem("test", actor.Config{Logger: logs.Logger()}))
+		defer func() { require.NoError(t, sys.Stop(context.Background())) }()
+		p, r := newProducer(t, sys, delivery.ProducerConfig{WorkPulling: true}), &record{}
+		var failures atomic.Int64
+		var repaired atomic.Bool
+		(&worker{name: "w", producer: p.PID(), cfg: delivery.ConsumerConfig{Window: 1}, record: r, fails: func(n int) bool {
+			// The limit ends the test if the job is repeated without a delay.
+			return n == 3 && !repaired.Load() && failures.Add(1) < 100
+		}}).spawn(t, sys)
+		require.NoError(t, p.SendAll(t.Context(), slices.Values(numbers(10))))
+		synctest.Wait()
+		require.Equal(t, slices.Delete(numbers(10), 3, 4), r.by("w"))
+
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
+		defer cancel()
+		require.ErrorContains(t, p.Flush(ctx), "10 consumers have stopped at message 4")
+		faults := component.FaultsOf(sys).Faults(component.DeliveryStalled)
+		require.Len(t, faults, 1)
+		require.Contains(t, faults[0].Reason, "at message 4")
+		require.Equal(t, 3, logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: "consumers keep stopping at a message"}), "one line in 15 s")
+
+		repaired.Store(true)
+		time.Sleep(45 * time.Second)
+		require.Equal(t, numbers(10), r.handled("w"))
+		require.Empty(t, component.FaultsOf(sys).Faults(component.DeliveryStalled))
+	})
+}
