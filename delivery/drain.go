@@ -49,6 +49,10 @@ func (d *drain) begin(ctx context.Context) error {
 	for _, c := range d.producers.all() {
 		c.mu.Lock()
 		d.backlogs = append(d.backlogs, backlog{c, c.core.LastID()})
+		if c.entities != nil && !c.ended {
+			c.core.InviteWaiting()
+			c.wake()
+		}
 		c.mu.Unlock()
 	}
 	d.stalled = d.await(ctx, func() bool { return false }, func() bool { return false }) == transit.Stalled

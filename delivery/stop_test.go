@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
+	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -118,6 +120,31 @@ func TestADownedNodeDoesNotWaitForLongJobs(t *testing.T) {
 		require.NoError(t, p.Send(t.Context(), 1))
 		w.Cut(nodes[2])
 		w.Until("the node has stopped", 2*time.Minute, sys.Stopped().IsOpen)
+	})
+}
+
+// After a long outage, the producer invites an entity only every 32 s.
+func TestAStopInvitesAnEntityThatWasFailing(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		cl := w.Start("a:1")[0]
+		var repaired atomic.Bool
+		accept := testkit.Must(delivery.Accept[int](cl.System(), delivery.ConsumerConfig{}))
+		outage := actor.Intercept(func(_ *actor.Context, msg any, next func(any)) {
+			if d, ok := msg.(delivery.Delivery[int]); ok {
+				d.Confirm()
+			} else if repaired.Load() {
+				next(msg)
+			}
+		})
+		entities := testkit.Must(sharding.Start(cl, sharding.Config[any]{
+			Name: "account", Options: []actor.SpawnOption{outage, accept},
+			New: func(*sharding.Entity) actor.Receiver[any] { return lastWords(func() {}) },
+		}))
+		p := testkit.Must(delivery.NewEntityProducer[int](cl.System(), "numbers", entities, delivery.EntityConfig{}))
+		require.NoError(t, p.Send(t.Context(), "a", 1))
+		time.Sleep(70 * time.Second)
+		repaired.Store(true)
+		require.NoError(t, cl.System().Stop(t.Context()))
 	})
 }
 

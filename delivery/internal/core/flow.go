@@ -95,6 +95,17 @@ func (p *Producer[P]) invite(f *flow[P]) {
 	p.out.Invitations = append(p.out.Invitations, Invitation{f.entity, Invite{p.cfg.ID, f.number, p.cfg.Type}, f.tries})
 }
 
+// InviteWaiting invites the entities that have messages but no consumer, and shortens their backoff. A
+// stopping node calls it, because it can't wait for a long backoff to pass.
+func (p *Producer[P]) InviteWaiting() {
+	for _, f := range p.flows {
+		if f.open > 0 && len(f.streams) == 0 {
+			f.tries = min(f.tries, 1) // the invitation still counts as a repeated one
+			p.invite(f)
+		}
+	}
+}
+
 // InviteRefused handles an entity's reply that it doesn't know the Go type name in the invitation
 // for flow. It invites the entity again with the type's wire name.
 func (p *Producer[P]) InviteRefused(flow uint64) {
