@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/readers/reading"
 	"github.com/troupe-go/troupe/internal/storage/erasures"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -398,7 +399,11 @@ func hasCommandID(msg any, declared bool) bool {
 	}
 	_, isDelivery := msg.(interface{ Confirm() })
 	command, ok := msg.(persistence.Identified)
-	return ok && (declared || !isDelivery) && command.CommandID().Key != ""
+	if !ok {
+		return false
+	}
+	key, origin := journals.SplitKey(command.CommandID().Key)
+	return key != "" && (declared || !isDelivery && !origin.IsDelivery())
 }
 
 // fillEntityStores is like fillStores, but first rejects the fields that differ between entities.

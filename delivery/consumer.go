@@ -82,6 +82,7 @@ type consumer struct {
 	delivered uint64 // number of deliveries so far; identifies the current one
 	stream    core.Stream
 	seq       uint64 // current delivery's sequence number in its stream
+	attempts  attemptSource
 	// waiting is a delivery that is held back by the crash-loop gate, by the parent's full mailbox,
 	// or because the node is leaving. It is nil if there is none.
 	waiting any

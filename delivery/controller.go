@@ -41,7 +41,9 @@ func newID(sys *actor.System) (uint64, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.number() | 1, nil // a producer's ID must not be 0
+	// With a fixed seed, a restarted process draws the same numbers. Without its UID, entities would take
+	// the messages of its producers for duplicates.
+	return (r.number() ^ sys.UID()) | 1, nil // a producer's ID must not be 0
 }
 
 // controller is the untyped implementation of [Producer] and [EntityProducer]. Its methods run on

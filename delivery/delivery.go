@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/storage/deliveries"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -20,30 +21,30 @@ type Delivery[M any] struct {
 	// producer.
 	Source string
 
-	consumer *consumer
-	number   uint64 // consumer's delivery count, to detect stale confirmations
+	attempt *deliveries.Attempt // nil if the program has made the Delivery itself
 }
 
 // Confirm acknowledges that the message has been processed, which releases the next message. It may
 // be called after Receive has returned, and from any goroutine. A second call has no effect.
 func (d Delivery[M]) Confirm() {
-	if d.consumer != nil && d.consumer.confirm(d.number) {
-		d.consumer.pid.Tell(afterConfirm{})
+	if d.attempt != nil {
+		d.attempt.Confirm()
 	}
 }
 
-// CommandID returns the id by which an event-sourced actor detects a duplicate of the message; see
-// RememberCommands in persistence.Config. It is zero if the producer isn't durable.
-func (d Delivery[M]) CommandID() persistence.CommandID {
-	switch {
-	case d.Source == "":
-		return persistence.CommandID{}
-	case d.consumer != nil && d.consumer.entity:
-		return persistence.CommandID{Key: d.Source, Number: d.ID}
+// CommandID returns the id by which a persistent actor detects a duplicate of the message; see
+// RememberCommands in persistence.Config. The id stays the same if the message is delivered again, and
+// differs for the messages of any other producer. A command may carry a copy of it to another node.
+// The format of its Key may change with a release, so store Source and ID in your own tables instead.
+func (d Delivery[M]) CommandID() persistence.CommandID { return commandID(d.attempt, d.Source, d.ID) }
+
+func commandID(attempt *deliveries.Attempt, source string, id uint64) (result persistence.CommandID) {
+	if attempt != nil {
+		result.Key, result.Number = attempt.CommandID()
+	} else if source != "" {
+		result.Key = deliveries.Producer{Source: source}.MessageKey(id)
 	}
-	// With work pulling, messages may arrive out of order, so each needs a key of its own instead
-	// of an ascending number.
-	return persistence.CommandID{Key: fmt.Sprintf("%s/%d", d.Source, d.ID)}
+	return result
 }
 
 func newDelivery[M any](d *core.Delivery, c *consumer) (any, error) {
@@ -54,7 +55,26 @@ func newDelivery[M any](d *core.Delivery, c *consumer) (any, error) {
 	if !ok {
 		return nil, fmt.Errorf("message %d is a %T", d.ID, d.Msg)
 	}
-	return Delivery[M]{m, d.ID, d.Source, c, c.delivered}, nil
+	return Delivery[M]{m, d.ID, d.Source, c.newAttempt(d)}, nil
+}
+
+// attemptSource creates the attempts of a consumer's current stream.
+type attemptSource struct {
+	id     core.Stream
+	stream *deliveries.Stream
+}
+
+// newAttempt returns the attempt for d, the consumer's current delivery. The caller must hold mu.
+func (c *consumer) newAttempt(d *core.Delivery) *deliveries.Attempt {
+	if c.attempts.id != d.Stream {
+		producer := deliveries.Producer{Source: d.Source, Incarnation: d.Stream.Producer}
+		c.attempts = attemptSource{d.Stream, deliveries.NewStream(producer, c.parent, c.entity, func(number uint64) {
+			if c.confirm(number) {
+				c.pid.Tell(afterConfirm{})
+			}
+		})}
+	}
+	return c.attempts.stream.NewAttempt(d.ID, c.delivered)
 }
 
 // wrapFunc converts an untyped delivery of the protocol core to a typed [Delivery]. It fails if the

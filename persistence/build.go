@@ -126,7 +126,7 @@ func (e *entity) checkLimits(w *write) error {
 // maxOutcome is an upper bound on the encoded size of a command's id and replies. maxAnswers counts
 // three times, because a reply takes at least one byte and its two length prefixes add at most two
 // bytes for each of its bytes.
-const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers + journals.RequestSize
+const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers + journals.RequestSize + journals.OriginSize
 
 // outcomeFiller is a placeholder payload of the maximum size. It stands in for a command's id and
 // replies when limits are checked before the replies are known.
@@ -323,11 +323,12 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 		w.batch.events[w.outcomeAt].Payload = outcome{}.Append(nil)
 		return nil
 	}
-	w.outcome = outcome{Key: w.id.Key, Number: w.id.Number, Request: w.request, At: journals.MinuteOf(w.batch.time)}
+	k := w.id.entryKey()
+	w.outcome = outcome{Key: k.key, Origin: k.origin, Number: w.id.Number, Request: w.request, At: journals.MinuteOf(w.batch.time)}
 	// This record outlasts a deletion, and its key and replies may contain the data that is to be erased.
 	// With Config.RememberCommands, the program has asked for them to be stored.
 	if w.plan.deletes && e.commands.policy != remembersAsDeclared {
-		w.outcome.Key = digested(w.id.Key)
+		w.outcome.Key = digested(k.key)
 		if slices.ContainsFunc(replies, mayHoldData) {
 			replies = nil
 		}

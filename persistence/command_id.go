@@ -18,11 +18,17 @@ import (
 // events. It answers a duplicate with the original reply, and doesn't pass it to Decide; see
 // [Config].RememberCommands. The method may have a pointer receiver, even if the command is a value.
 //
-// A delivery is an exception: a command that has a method Confirm(), or contains a delivery.Delivery.
-// A program may confirm it later than it stores it, and then needs the redelivery. So its id counts
-// only if Config.RememberCommands is set. The actor then calls Confirm on a duplicate instead of
-// replying. If a delivery produced no events, its duplicates still reach Decide, unless the actor has
-// deleted its data in the meantime.
+// The id of a delivery is an exception. That concerns a command that has a method Confirm(), contains a
+// delivery.Delivery, or returns a copy of its id. A program may confirm a delivery later than it stores
+// it, and then needs the redelivery. So the id counts only if Config.RememberCommands is set. The actor
+// then confirms a duplicate, and replies only if it arrived in an ask. If the command has no method
+// Confirm, and its sender receives a reply, confirming is left to that sender. If a delivery produced no
+// events, its duplicates still reach Decide, unless its producer is durable and the actor has deleted its
+// data in the meantime.
+//
+// A delivery.Delivery that the actor has stored or confirmed isn't its own duplicate, so a second command
+// may carry the same value. If another actor has forwarded it, that command must have another type than
+// the first.
 //
 // Replicas, and actors with SkipRecovery, can't remember ids. They log the mistake "command-id" once
 // for each type of command that has one.
@@ -49,8 +55,12 @@ type CommandID struct {
 // over [AppendMax]. events is the number of events in the append, including the one that stores the
 // id.
 func (id CommandID) check(events int) error {
+	if id == (CommandID{}) {
+		return nil
+	}
+	id.Key = id.entryKey().key
 	switch {
-	case id.Key == "" && id.Number != 0: // ignoring the id would apply a retry twice
+	case id.Key == "": // ignoring the id would apply a retry twice
 		return fmt.Errorf("%w: the CommandID of the command has a Number but no Key: put the name of the sender into Key, "+
 			"or return the zero CommandID for a command that needs no id", ErrInvalid)
 	case len(id.Key) > IDMax:
@@ -58,7 +68,7 @@ func (id CommandID) check(events int) error {
 		return errclass.Mark(err, errclass.ErrCommandKey)
 	case id.Key == journals.PositionsKey || strings.HasPrefix(id.Key, erasedKey):
 		return fmt.Errorf("%w: the key %q of the command is reserved", ErrInvalid, id.Key)
-	case id.Key != "" && events == AppendMax+1:
+	case events == AppendMax+1:
 		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events-1, AppendMax-1)
 	}
 	return nil
@@ -66,6 +76,15 @@ func (id CommandID) check(events int) error {
 
 // isOccurrence reports whether id identifies an occurrence of a reminder.
 func (id CommandID) isOccurrence() bool { return strings.HasPrefix(id.Key, remind.KeyPrefix) }
+
+// entryKey returns the key and the origin under which id is stored.
+func (id CommandID) entryKey() entryKey {
+	if id.isOccurrence() {
+		return entryKey{id.Key, journals.NewOrigin(journals.Reminder, 0)}
+	}
+	key, origin := journals.SplitKey(id.Key)
+	return entryKey{key, origin}
+}
 
 // confirmer is a command that its sender repeats until it is confirmed, such as a delivery.Delivery.
 type confirmer interface{ Confirm() }
@@ -170,7 +189,10 @@ func (e *entity) identify(ctx *actor.Context, command any) CommandID {
 		identified = pointer.Interface().(Identified)
 	}
 	id := identified.CommandID()
-	if id.isOccurrence() && !mayBeReminder(ctx, command) {
+	switch origin := id.entryKey().origin; {
+	case origin.Kind() == journals.Reminder && !mayBeReminder(ctx, command):
+		return CommandID{}
+	case origin.IsDelivery() && e.store.window.policy != remembersAsDeclared: // the command has copied the id
 		return CommandID{}
 	}
 	return id

@@ -70,12 +70,16 @@ type Config[S any] struct {
 	//
 	// Only commands that are [Identified] and produced events count. A duplicate has no second effect,
 	// and its sender receives the stored reply. The ids and replies are stored with the events and in
-	// snapshots, so they survive crashes. With every change, a durable state stores 20 to 30 bytes for
+	// snapshots, so they survive crashes. With every change, a durable state stores 20 to 35 bytes for
 	// each remembered command, and only the replies of its last append.
 	//
 	// Raise the number if more commands can arrive between the first and the last attempt of one
 	// command. A higher value takes more memory, and makes snapshots larger. Setting it also declares
 	// that storing a command completes its delivery, so that the ids of package delivery count too.
+	//
+	// The number applies separately to requests, reminders, durable producers and other producers, and
+	// within each of those to ids with and without a Number, so they don't displace each other. The actor
+	// remembers at least 1,000 durable entity producers, and at most 23,000 ids in total.
 	RememberCommands int
 	// CommandsPerAppend is the largest number of commands that may share one append to the journal.
 	// Set it, for example to 256, if one entity receives commands faster than the store commits. Only

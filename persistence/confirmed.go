@@ -43,15 +43,23 @@ const refusedSuffix = "!"
 
 const (
 	// deliveryPrefix begins the log name under which the position of a reliable delivery (package
-	// delivery) is stored. The hash of the delivery's CommandID.Key follows.
+	// delivery) is stored. The hash of the delivery's stored key follows.
 	deliveryPrefix = "\x00delivery"
 	// maxDeliveries limits how many senders of reliable deliveries have a stored position, so that
 	// they don't evict the positions of feeds.
 	maxDeliveries = maxPositions / 4
 )
 
-func deliveryPosition(id CommandID) logPosition {
-	return logPosition{deliveryPrefix + digest(id.Key), relay.Position{Epoch: int32(id.Number >> 63), Offset: int64(id.Number & math.MaxInt64)}}
+// deliveryPosition returns the position of c, a reliable delivery, among those of its sender.
+func deliveryPosition(c *command) logPosition {
+	k, number := c.id.entryKey(), c.id.Number
+	log := deliveryPrefix + digest(k.key)
+	// The numbers ascend only for each addressed entity, so each forwarder needs a log of its own. The
+	// addressed entity itself uses the log that release 0.10 knows.
+	if number != 0 && c.step != nil && !c.step.visit.Addressed {
+		log += string(k.origin.Append(nil))
+	}
+	return logPosition{log, relay.Position{Epoch: int32(number >> 63), Offset: int64(number & math.MaxInt64)}}
 }
 
 func (p logPosition) isDelivery() bool { return strings.HasPrefix(p.log, deliveryPrefix) }
@@ -197,21 +205,21 @@ func (f *feedPositions) confirm(ctx *actor.Context, record *relay.Step, p positi
 	})
 }
 
-// noteDelivery records that the command id, sent by reliable delivery, was handled without
+// noteDelivery records that the command c, sent by reliable delivery, was handled without
 // producing events. The command's position in its producer's sequence is saved later. That position
 // is used to drop duplicates only after the entity has deleted its data. Until then, a duplicate of
 // the command is passed to Decide again.
-func (f *feedPositions) noteDelivery(id CommandID) {
-	f.unsaved = f.store.cfg.trimDeliveries(f.unsaved.latest(positions{deliveryPosition(id)}))
+func (f *feedPositions) noteDelivery(c *command) {
+	f.unsaved = f.store.cfg.trimDeliveries(f.unsaved.latest(positions{deliveryPosition(c)}))
 }
 
-// precedesDeletion reports whether the entity handled the reliable delivery id, without producing
+// precedesDeletion reports whether the entity handled the reliable delivery c, without producing
 // events, before it deleted its data.
-func (f *feedPositions) precedesDeletion(id CommandID) bool {
+func (f *feedPositions) precedesDeletion(c *command) bool {
 	if !slices.ContainsFunc(f.known, logPosition.isDelivery) { // avoids hashing for most entities
 		return false
 	}
-	p := deliveryPosition(id)
+	p := deliveryPosition(c)
 	return f.known.includes(p.log, p.at)
 }
 

@@ -100,6 +100,8 @@ func TestARepeatedCommandHasOneEffect(t *testing.T) {
 			}
 			require.Equal(t, 21, ask(t, ref, payBy("b", 0, 1)))
 			require.Equal(t, 22, ask(t, ref, payBy("c", 0, 1)))
+			require.Equal(t, 10, ask(t, ref, payBy("a", 0, 10)), "a sender that numbers its commands displaces no key")
+			require.Equal(t, 22, ask(t, ref, payBy("d", 0, 0)))
 			require.Equal(t, 32, ask(t, ref, payBy("a", 0, 10)), "three later ones are remembered")
 			stop()
 

@@ -14,24 +14,17 @@ func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
 		return e.filterReminder(ctx, c, message)
 	}
 	c.request = requestOf(ctx, c.id)
-	original, repeated := e.commands.find(c.id)
+	known, repeated := e.recognise(ctx, c, message)
 	if c.record != nil && !e.filterRecord(ctx, c, repeated) {
 		return false
-	}
-	if delivery, ok := message.(confirmer); ok && c.id.Key != "" {
-		if repeated || e.feeds.precedesDeletion(c.id) {
-			delivery.Confirm()
-			return false
-		}
-		c.delivery = true
 	}
 	switch {
 	case !repeated:
 		return e.filterReminder(ctx, c, message)
 	case e.gathering != nil:
-		e.gathering.addDuplicate(ctx, original, c.request)
+		e.gathering.addDuplicate(ctx, duplicateOf(c, message, known))
 	default:
-		answerAgain(ctx, original, c.request)
+		duplicateOf(c, message, known).answer(ctx)
 	}
 	return false
 }

@@ -213,10 +213,9 @@ func (g *gathering) addWithoutEvents(ctx *actor.Context, c command) {
 	g.join(ctx, &c, func() { g.entity.reply(ctx, &c) })
 }
 
-// addDuplicate lets a repeated command join. The command that it repeats, whose replies are in
-// original, may be part of the same append.
-func (g *gathering) addDuplicate(ctx *actor.Context, original outcome, request journals.Request) {
-	g.join(ctx, &command{}, func() { answerAgain(ctx, original, request) })
+// addDuplicate lets a repeated command join. The command that it repeats may be part of the same append.
+func (g *gathering) addDuplicate(ctx *actor.Context, d duplicate) {
+	g.join(ctx, &command{}, func() { d.answer(ctx) })
 }
 
 // postponeStage postpones c, which continues with stage after the append.

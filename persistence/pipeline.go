@@ -56,9 +56,10 @@ type command struct {
 	// The following fields are set before the behaviour's Decide is called.
 	id       CommandID        // id for deduplication; zero if the command isn't deduplicated
 	request  journals.Request // digest of the request that has caused the command, or 0
+	step     *step            // set if the id is that of a reliable delivery
 	record   *relay.Step      // feed record or durable message that carried the command, or nil
 	position positions        // position of the command in its feed; nil if none is stored
-	delivery bool             // whether the command has an id and is resent until confirmed
+	delivery bool             // whether the command is a delivery whose position is stored if it has no events
 	reminder string           // name of the reminder that the command delivers, if any
 	once     bool             // whether the command delivers a non-repeating reminder
 	durable  bool             // whether the command arrived as a durable message
@@ -348,7 +349,7 @@ func (e *entity) apply(ctx *actor.Context, w *write) {
 // append, so that the next command sees the effect of w.
 func (e *entity) adopt(w *write) {
 	e.state, e.seq = w.next, w.batch.last()
-	e.commands.add(w.outcome)
+	e.rememberStored(w)
 	e.feeds.apply(w.positions())
 	e.snapshots.apply(w.batch.events)
 	e.states.apply(w.batch.events)
@@ -361,7 +362,7 @@ func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
 	earlier := e.commands.erasedRecord(false)
 	earlier.At = journals.MinuteOf(w.batch.time)
 	e.commands.setErased(earlier)
-	e.commands.add(w.outcome)
+	e.rememberStored(w)
 	e.feeds.applyDeletion(w.surviving)
 	e.reminders.applyDeletion()
 	e.snapshots.applyDeletion(e.erased)
@@ -488,7 +489,7 @@ func (e *entity) replyToRecord(ctx *actor.Context, c *command) {
 // The entity can't see when a delivery is confirmed to its producer. It therefore treats every
 // delivery as handled once Decide has returned, whether or not there are events.
 func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
-	e.feeds.noteDelivery(c.id)
+	e.feeds.noteDelivery(&c)
 	e.feeds.save(ctx, func() { e.reply(ctx, &c) })
 }
 

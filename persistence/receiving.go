@@ -36,13 +36,14 @@ func (e *entity) filterMessage(ctx *actor.Context, c *command, m *outbox.Posted)
 	if m.Purpose == outbox.Returned {
 		setRefusal(variable, m.Reason)
 	}
-	id := e.identify(ctx, e.commandForFilters())
+	message := e.commandForFilters()
+	c.id = e.identify(ctx, message)
 	// The message is new, but its command already took effect. Store only the message's position.
-	if _, repeated := e.commands.find(id); repeated {
+	if _, repeated := e.recognise(ctx, c, message); repeated {
+		c.id, c.step = CommandID{}, nil
 		e.carryOut(ctx, c)
 		return false
 	}
-	c.id = id
 	return true
 }
 

@@ -316,7 +316,7 @@ func (r *recovery) note(o outcome) {
 	case "":
 		r.reminders = r.reminders.apply(o)
 	default:
-		r.window.add(o)
+		r.window.add(o, nil)
 	}
 }
 

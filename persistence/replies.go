@@ -21,7 +21,7 @@ func (r *recovery) restoreReplies() error {
 	if r.window.isEmpty() || r.store.cfg.CommandsPerAppend <= 1 {
 		return nil
 	}
-	replies, bytes := map[string]outcome{}, 0
+	replies, bytes := map[entryKey]outcome{}, 0
 	for to, count := r.highest, uint64(staleMax); r.highest-to < AppendMax && bytes <= maxGatheredBytes+maxOutcome; count *= 2 {
 		page, err := r.readReplies(to-min(to, count)+1, to)
 		if errors.Is(err, ErrCorrupt) { // the state doesn't depend on these events
@@ -43,15 +43,15 @@ func (r *recovery) restoreReplies() error {
 
 // replyPage is the result of [recovery.readReplies].
 type replyPage struct {
-	replies  map[string]outcome // records of the commands, by their hashed keys
-	bytes    int                // size of the events
-	isOldest bool               // whether the journal has no earlier event of the entity's current data
+	replies  map[entryKey]outcome // records of the commands, by their hashed keys
+	bytes    int                  // size of the events
+	isOldest bool                 // whether the journal has no earlier event of the entity's current data
 }
 
 // readReplies returns the records of the commands in the range [from, to]. It omits those before a
 // deletion, whose replies may contain the deleted data, and may merely await their erasure.
 func (r *recovery) readReplies(from, to uint64) (replyPage, error) {
-	page, next := replyPage{replies: map[string]outcome{}, isOldest: from == 1}, from
+	page, next := replyPage{replies: map[entryKey]outcome{}, isOldest: from == 1}, from
 	for e, err := range r.store.cfg.Journal.Replay(r.limit, r.store.cfg.ID, from, to) {
 		if err != nil {
 			return replyPage{}, err
@@ -62,7 +62,7 @@ func (r *recovery) readReplies(from, to uint64) (replyPage, error) {
 			page.isOldest = true
 		case HandledName:
 			if o, err := journals.DecodeRecord(e.Payload); err == nil && o.Key != erasedKey {
-				page.replies[digested(o.Key)] = o
+				page.replies[keyOf(o).hashed()] = o
 			}
 		}
 		page.bytes += len(e.Payload)

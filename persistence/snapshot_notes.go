@@ -11,8 +11,8 @@ import (
 )
 
 // A snapshot's notes are one record, which follows the lists of ignored fields. It holds what the other
-// records have no place for: the fields that the snapshot's writer knew, and the time and the request
-// of each remembered command.
+// records have no place for: the fields that the snapshot's writer knew, and the time, the request
+// and the origin of each remembered command.
 //
 // Release 0.10 must be able to read the snapshot. It takes a record without a key for a list of
 // reminders, and a value without a payload for a cancellation. So each note is the name of such a value.
@@ -24,6 +24,7 @@ const (
 	fieldsNote   = "\x00fields "   // followed by a [fields.Listing]
 	timesNote    = "\x00times "    // followed by each command's distance in minutes from the one before
 	requestsNote = "\x00requests " // followed by eight bytes for each command
+	originsNote  = "\x00origins "  // followed by eight bytes for each command
 )
 
 // withNotes returns a snapshot's records, preceded by its notes if there is anything to note. known
@@ -35,15 +36,23 @@ func withNotes(records []outcome, known fields.Listing) []outcome {
 		note(fieldsNote + string(known))
 	}
 	if commands := leadingCommands(records); len(commands) > 0 {
-		times, requests, previous := []byte(timesNote), []byte(requestsNote), journals.Minute(0)
+		times, previous := []byte(timesNote), journals.Minute(0)
 		for _, o := range commands {
 			times, previous = wire.AppendUvarint(times, uint64(max(o.At-previous, 0))), max(o.At, previous)
-			requests = binary.BigEndian.AppendUint64(requests, uint64(o.Request))
 		}
 		note(string(times))
-		if slices.ContainsFunc(commands, func(o outcome) bool { return o.Request != 0 }) {
-			note(string(requests))
+		noteEach := func(prefix string, value func(outcome) uint64) {
+			if !slices.ContainsFunc(commands, func(o outcome) bool { return value(o) != 0 }) {
+				return
+			}
+			text := []byte(prefix)
+			for _, o := range commands {
+				text = binary.BigEndian.AppendUint64(text, value(o))
+			}
+			note(string(text))
 		}
+		noteEach(requestsNote, func(o outcome) uint64 { return uint64(o.Request) })
+		noteEach(originsNote, func(o outcome) uint64 { return uint64(o.Origin) })
 	}
 	switch {
 	case len(notes.Values) == 0:
@@ -70,7 +79,8 @@ func cutNotes(records []outcome, savedAt journals.Minute) (others []outcome, kno
 		}
 		return ""
 	}
-	times, requests, at := wire.NewReader([]byte(find(timesNote))), []byte(find(requestsNote)), journals.Minute(0)
+	times, at := wire.NewReader([]byte(find(timesNote))), journals.Minute(0)
+	requests, origins := []byte(find(requestsNote)), []byte(find(originsNote))
 	commands := leadingCommands(records)
 	for i := range commands {
 		at += journals.Minute(times.Uvarint())
@@ -80,6 +90,9 @@ func cutNotes(records []outcome, savedAt journals.Minute) (others []outcome, kno
 		commands[i].At = at
 		if len(requests) == 8*len(commands) {
 			commands[i].Request = journals.Request(binary.BigEndian.Uint64(requests[8*i:]))
+		}
+		if len(origins) == journals.OriginSize*len(commands) {
+			commands[i].Origin = journals.ReadOrigin(origins[journals.OriginSize*i:])
 		}
 	}
 	return records, fields.Listing(find(fieldsNote))

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/mistake"
 	"github.com/troupe-go/troupe/internal/ops/logging"
 	"github.com/troupe-go/troupe/internal/storage/clone"
+	"github.com/troupe-go/troupe/internal/storage/deliveries"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
@@ -71,7 +72,8 @@ type counts struct {
 
 	// idSources maps each command type that was examined to its idSource, under each idPolicy.
 	idSources [idPolicies]sync.Map
-	faults    logging.Causes // rate-limits the logging of refused commands, per behaviour type
+	attempts  deliveries.Finder // finds the deliveries in commands
+	faults    logging.Causes    // rate-limits the logging of refused commands, per behaviour type
 	// damaged holds the damaged events of which readers have already warned.
 	damaged *lru.Cache[Position, struct{}]
 

@@ -8,7 +8,8 @@
 // [UnwrapBreakers] finds the journal behind circuit breakers.
 //
 // [Record] is the stored format of an entity's bookkeeping. Package persistence writes it, and a
-// courier reads it if a receiver's type no longer exists, so that the entity can't be asked.
+// courier reads it if a receiver's type no longer exists, so that the entity can't be asked. An
+// [Origin] in a record identifies the producer or the reminder that has made a command's id.
 //
 // [WritePreparer] lets a component store a record of its own before an entity stores events.
 //

@@ -29,6 +29,8 @@ type Record struct {
 
 	// Request is the digest of the request that has caused a command, or 0.
 	Request Request
+	// Origin is set if Troupe has made the command's id.
+	Origin Origin
 	// At is the time of the event that holds the record. It isn't part of the record's stored form.
 	At Minute
 }
@@ -60,23 +62,26 @@ func (r Request) Append(b []byte) []byte {
 	return binary.BigEndian.AppendUint64(append(b, requestMark), uint64(r))
 }
 
-// ReadRequest returns the Request at the beginning of b, or 0 if there is none.
-func ReadRequest(b []byte) Request {
-	if len(b) < RequestSize || b[0] != requestMark {
-		return 0
-	}
-	return Request(binary.BigEndian.Uint64(b[1:]))
-}
-
 // Value is a named item of a [Record].
 type Value struct {
 	Name    string
 	Payload []byte
 }
 
-// Append appends rec to b, as the payload of an event. The request comes last, where release 0.10
-// ignores it.
-func (rec Record) Append(b []byte) []byte { return rec.Request.Append(rec.appendFixed(b)) }
+// Append appends rec to b, as the payload of an event.
+func (rec Record) Append(b []byte) []byte { return rec.AppendOptional(rec.appendFixed(b)) }
+
+// AppendOptional appends the request and the origin of rec, if it has them. They are stored last, where
+// release 0.10 ignores them.
+func (rec Record) AppendOptional(b []byte) []byte { return rec.Origin.Append(rec.Request.Append(b)) }
+
+// ReadOptional reverses [Record.AppendOptional]. It ignores further bytes, which a later release may add.
+func (rec *Record) ReadOptional(b []byte) {
+	if len(b) >= RequestSize && b[0] == requestMark {
+		rec.Request, b = Request(binary.BigEndian.Uint64(b[1:])), b[RequestSize:]
+	}
+	rec.Origin = ReadOrigin(b)
+}
 
 // appendFixed appends the parts that every record has. A snapshot holds only those, because its records
 // follow each other without their lengths.
@@ -103,7 +108,7 @@ func DecodeRecord(payload []byte) (Record, error) {
 	r := wire.NewReader(payload)
 	rec := readRecord(r)
 	if r.Err() == nil {
-		rec.Request = ReadRequest(r.Rest()) // a newer version may add further fields
+		rec.ReadOptional(r.Rest())
 	}
 	return rec, r.Err()
 }

@@ -103,7 +103,7 @@ var mechanisms = map[string][]string{
 	nodeMechanisms: {
 		"actors/component", "clustered/ended", "durablemessages", "failure/crashloop",
 		"failure/errclass", "local/errclass", "ops/connserver", "ops/inspection", "readers/states", "replicas",
-		"stopping/transit", "storage/appends", "storage/retention", "streams", "warm", "workers",
+		"stopping/transit", "storage/appends", "storage/deliveries", "storage/retention", "streams", "warm", "workers",
 	},
 	clusterMechanisms: {
 		"clustered/certificate", "clustered/confirmation", "clustered/courier", "clustered/failover", "clustered/owner",

@@ -25,7 +25,7 @@ var gather = area{
 		breaks: "a read or a refusal reveals a state that isn't stored",
 	}, {
 		name: "duplicate-before-the-commit", file: "persistence/filter.go",
-		old:    "\tcase e.gathering != nil:\n\t\te.gathering.addDuplicate(ctx, original)\n",
+		old:    "\tcase e.gathering != nil:\n\t\te.gathering.addDuplicate(ctx, duplicateOf(c, message, known))\n",
 		new:    "",
 		breaks: "a retry is told of a success that isn't stored",
 	}, {

@@ -61,9 +61,9 @@ var persistence = area{
 		new:    "w *write, err error) {\n\tif err != nil && !errors.Is(err, ErrInDoubt) {",
 		breaks: "a command is answered although its events may not be stored",
 	}, {
-		name: "deletion-forgets-deliveries", file: "persistence/filter.go",
-		old:    `repeated || e.feeds.precedesDeletion(c.id) {`,
-		new:    `repeated {`,
+		name: "deletion-forgets-deliveries", file: "persistence/deduplication.go",
+		old:    ` && !(hasPosition && e.feeds.precedesDeletion(c)):`,
+		new:    `:`,
 		breaks: "a redelivered message brings deleted data back",
 	}, {
 		name: "stripes-in-a-simulation", file: "persistence/stripe.go",

@@ -12,7 +12,7 @@ var roll = area{
 	checks: []check{rollTests},
 	mutants: []mutant{{
 		name: "forms-without-a-call", file: "cluster/internal/roll/caller.go",
-		old:    `c.caller.unanswered >= c.callFor() &&`,
+		old:    `c.caller.unanswered >= c.callFor() && `,
 		new:    ``,
 		breaks: "a rejected first seed forms a second cluster",
 	}, {

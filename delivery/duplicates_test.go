@@ -1,0 +1,498 @@
+package delivery_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/delivery"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+type parcel = delivery.Delivery[int]
+
+// The commands of a book. Each of these stores its amount, and carries a delivery in another way.
+type (
+	embeds struct {
+		parcel
+		amount int
+	}
+	settles struct {
+		*parcel
+		amount int
+	}
+	holds struct {
+		amount int
+		inner  struct{ parcel *parcel }
+	}
+	copies struct {
+		id     persistence.CommandID
+		amount int
+	}
+	copiesAgain struct{ copies }
+)
+
+func (c embeds) entry() int  { return c.amount }
+func (c settles) entry() int { return c.amount }
+func (c holds) entry() int   { return c.amount }
+func (c copies) entry() int  { return c.amount }
+
+func (c holds) CommandID() persistence.CommandID  { return c.inner.parcel.CommandID() }
+func (c copies) CommandID() persistence.CommandID { return c.id }
+
+func embedded(d parcel) any { return embeds{d, d.Message} }
+func copied(d parcel) any   { return copies{d.CommandID(), d.Message} }
+func held(d parcel) any {
+	c := holds{amount: d.Message}
+	c.inner.parcel = &d
+	return c
+}
+
+// The other commands of a book.
+type (
+	readBook  struct{ actor.Returns[entries] }
+	eraseBook struct{}
+	stopNow   struct{}
+)
+
+// ignored is an amount for which a book stores nothing.
+const ignored = -100
+
+// entries is the state of a book, and also its event.
+type entries struct{ Amounts []int }
+
+// book stores amounts, and never confirms a delivery itself. It passes those that it receives from a
+// producer on to the test, and stores them unless their amount is negative.
+type book struct {
+	persistence.Effects[entries, entries]
+	test actor.PID
+}
+
+func (b book) Decide(s entries, command any) persistence.Effect[entries, entries] {
+	add := func(amount int) persistence.Effect[entries, entries] {
+		return b.Persist(entries{append(slices.Clip(s.Amounts), amount)})
+	}
+	switch c := command.(type) {
+	case parcel:
+		effect := b.None()
+		if c.Message > 0 {
+			effect = add(c.Message)
+		}
+		return effect.Then(func(*actor.Context, entries) { b.test.Tell(c) })
+	case asksToStore:
+		return persistence.Reply(add(c.amount), c, c.amount)
+	case interface{ entry() int }:
+		if c.entry() != ignored {
+			return add(c.entry())
+		}
+	case readBook:
+		return persistence.Reply(b.None(), c, s)
+	case eraseBook:
+		return b.Delete()
+	case stopNow:
+		return b.None().Then(func(ctx *actor.Context, _ entries) { sharding.Passivate(ctx) })
+	}
+	return b.None()
+}
+
+func (book) Evolve(_, next entries) entries { return next }
+
+// asksToStore is a request whose sender confirms the delivery after the reply.
+type asksToStore struct {
+	actor.Returns[int]
+	holds
+}
+
+// till passes its deliveries on to the test, which forwards them.
+type till struct {
+	test     actor.PID
+	producer actor.PID // zero for an entity
+}
+
+func (t till) PreStart(ctx *actor.Context) (err error) {
+	if !t.producer.IsZero() {
+		_, err = delivery.Consume[int](ctx, t.producer, delivery.ConsumerConfig{})
+	}
+	return err
+}
+
+func (t till) Receive(ctx *actor.Context, msg any) {
+	if d, ok := msg.(parcel); ok {
+		t.test.Tell(d)
+	} else if _, ok := msg.(stopNow); ok {
+		ctx.Stop(ctx.Self())
+	}
+}
+
+// office is a node with the entity types till and book.
+type office struct {
+	t            *testing.T
+	sys          *actor.System
+	store        *persistence.Memory
+	probe        *testkit.Probe
+	tills, books *sharding.Sharding[any]
+	remembered   int // RememberCommands of the books that start from now on
+	durable      bool
+	requests     int
+}
+
+// inOffice runs test with producers that are durable and with others, and for each way in which an entity
+// stores its ids.
+func inOffice(t *testing.T, test func(t *testing.T, o *office)) {
+	for _, kind := range []string{"events", "snapshots", "a durable state", "shared appends"} {
+		for _, durable := range []bool{false, true} {
+			t.Run(fmt.Sprint(kind, ", durable: ", durable), func(t *testing.T) {
+				clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+					o := openOffice(t, w, kind)
+					o.durable = durable
+					test(t, o)
+					o.probe.ExpectNoMessage(time.Second)
+				})
+			})
+		}
+	}
+}
+
+func openOffice(t *testing.T, w *clustertest.World, kind string) *office {
+	cl := w.Start("a:1")[0]
+	o := &office{t: t, sys: cl.System(), store: persistence.NewMemory(), probe: testkit.NewProbe(t, cl.System()), remembered: 8}
+	require.NoError(t, codec.Register[entries](o.sys.Registry(), "entries"))
+	accept := []actor.SpawnOption{testkit.Must(delivery.Accept[int](o.sys, delivery.ConsumerConfig{}))}
+	o.tills = testkit.Must(sharding.Start(cl, sharding.Config[any]{
+		Name: "till", Options: accept, New: func(*sharding.Entity) actor.Receiver[any] { return till{test: o.probe.PID()} },
+	}))
+	o.books = testkit.Must(sharding.Start(cl, sharding.Config[any]{Name: "book", Options: accept, New: func(e *sharding.Entity) actor.Receiver[any] {
+		cfg := persistence.Config[entries]{ID: "book/" + e.ID(), Journal: o.store, Epoch: e.Epoch(), RememberCommands: o.remembered}
+		switch kind {
+		case "snapshots":
+			cfg.Snapshots, cfg.SnapshotEvery, cfg.DeleteEvents = o.store, 1, true
+		case "a durable state":
+			return persistence.NewState(book{test: o.probe.PID()}, cfg)
+		case "shared appends":
+			cfg.CommandsPerAppend = 2
+		}
+		return persistence.New(book{test: o.probe.PID()}, cfg)
+	}}))
+	return o
+}
+
+func (o *office) queue() (d delivery.Durable) {
+	if o.durable {
+		d = delivery.Durable{ID: "payments", Store: o.store}
+	}
+	return d
+}
+
+// producerFor starts a producer for the given entities. stop ends it, whatever is unconfirmed.
+func (o *office) producerFor(entities *sharding.Sharding[any]) (p *delivery.EntityProducer[int], stop func()) {
+	p = testkit.Must(delivery.NewEntityProducer[int](o.sys, "", entities, delivery.EntityConfig{Durable: o.queue()}))
+	stop = func() { require.NoError(o.t, actor.GracefulStop(o.t.Context(), p.PID())) }
+	return p, stop
+}
+
+// send sends amount to an entity, and returns the delivery that the entity passes on.
+func (o *office) send(p *delivery.EntityProducer[int], entity string, amount int) parcel {
+	o.t.Helper()
+	require.NoError(o.t, p.Send(o.t.Context(), entity, amount))
+	return o.expect(amount)
+}
+
+func (o *office) expect(amount int) parcel {
+	o.t.Helper()
+	d := testkit.ExpectAs[parcel](o.probe)
+	require.Equal(o.t, amount, d.Message)
+	return d
+}
+
+// tell sends commands to the book "main".
+func (o *office) tell(commands ...any) {
+	for _, c := range commands {
+		o.books.Ref("main").Tell(c)
+	}
+	synctest.Wait()
+}
+
+func (o *office) restartBook() { o.tell(stopNow{}) }
+
+// request makes the book store the amount 0 for each of count new keys.
+func (o *office) request(count int) {
+	for range count {
+		o.requests++
+		o.tell(copies{id: persistence.CommandID{Key: fmt.Sprint("request-", o.requests)}})
+	}
+}
+
+// requireEntries checks the amounts of the book "main", apart from those of requests.
+func (o *office) requireEntries(want ...int) {
+	o.t.Helper()
+	o.requireEntriesOf("main", want...)
+}
+
+func (o *office) requireEntriesOf(book string, want ...int) {
+	o.t.Helper()
+	got := testkit.Must(actor.Ask(o.t.Context(), o.books.Ref(book), readBook{})).Amounts
+	require.Equal(o.t, fmt.Sprint(want), fmt.Sprint(slices.DeleteFunc(slices.Clone(got), func(n int) bool { return n == 0 })))
+}
+
+func TestAnEntityConfirmsARedeliveryWithoutStoringIt(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.books)
+		o.send(p, "main", 1)
+		o.request(2 * o.remembered)
+		o.restartBook()
+		o.send(p, "main", 2).Confirm()
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 2)
+	})
+}
+
+func TestAForwardedRedeliveryIsRecognisedHoweverACommandCarriesIt(t *testing.T) {
+	for name, wrap := range map[string]func(parcel) any{"embedded": embedded, "held": held, "copied": copied} {
+		t.Run(name, func(t *testing.T) {
+			inOffice(t, func(t *testing.T, o *office) {
+				p, _ := o.producerFor(o.tills)
+				first := o.send(p, "a", 1)
+				o.tell(wrap(first), wrap(first))
+				o.restartBook()
+				o.tell(wrap(first))
+				require.NoError(t, p.Send(t.Context(), "a", 2))
+				if name == "copied" {
+					first.Confirm()
+				}
+				o.tell(wrap(o.expect(2))) // the book has confirmed the duplicate
+				o.request(2 * o.remembered)
+				o.restartBook()
+				o.tills.Ref("a").Tell(stopNow{})
+				again := testkit.ExpectAs[parcel](o.probe)
+				for ; again.Message != 2; again = testkit.ExpectAs[parcel](o.probe) {
+					again.Confirm()
+				}
+				o.tell(wrap(again))
+				again.Confirm()
+				require.NoError(t, p.Close(t.Context()))
+				o.requireEntries(1, 2)
+			})
+		})
+	}
+}
+
+func TestTheRedeliveryOfAPlainProducerIsRecognised(t *testing.T) {
+	for _, pulling := range []bool{false, true} {
+		inOffice(t, func(t *testing.T, o *office) {
+			p := testkit.Must(delivery.NewProducer[int](o.sys, "", delivery.ProducerConfig{WorkPulling: pulling, Durable: o.queue()}))
+			startTill := func() actor.Ref[any] {
+				return testkit.Must(actor.SpawnTyped(o.sys, "", func() actor.Receiver[any] { return till{o.probe.PID(), p.PID()} }))
+			}
+			first := startTill()
+			require.NoError(t, p.Send(t.Context(), 1))
+			o.tell(embedded(o.expect(1)))
+			o.request(2 * o.remembered)
+			o.restartBook()
+			require.NoError(t, actor.GracefulStop(t.Context(), first))
+			startTill()
+			o.tell(embedded(o.expect(1)))
+			for amount := 2; amount <= 2*o.remembered; amount++ {
+				require.NoError(t, p.Send(t.Context(), amount))
+				d := o.expect(amount)
+				o.tell(embedded(d))
+				d.Confirm()
+			}
+			require.NoError(t, p.Close(t.Context()))
+
+			o.tell(copies{persistence.CommandID{Key: fmt.Sprint("request-", o.requests)}, 99}) // deliveries haven't displaced it
+			o.requireEntries(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16)
+		})
+	}
+}
+
+func TestWithoutRememberCommandsEachRedeliveryIsHandled(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		o.remembered = 0
+		p, stop := o.producerFor(o.tills)
+		defer stop()
+		d := o.send(p, "a", 1)
+		o.tell(embedded(d), embedded(d), held(d), held(d), copied(d), copied(d))
+		o.requireEntries(1, 1, 1, 1, 1, 1)
+	})
+}
+
+func TestNewProducersNeitherRepeatNorDisplaceAnEarlierOne(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		wasDurable := o.durable
+		p, stop := o.producerFor(o.books)
+		o.send(p, "main", 1)
+		stop()
+		want := []int{1}
+		o.durable = false
+		for amount := 2; amount <= 2*o.remembered; amount++ {
+			p, _ = o.producerFor(o.books)
+			o.send(p, "main", amount).Confirm()
+			require.NoError(t, p.Close(t.Context()))
+			want = append(want, amount)
+		}
+		o.restartBook()
+		o.durable = wasDurable
+		p, _ = o.producerFor(o.books) // if it is durable, it resends the first message
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(want...)
+	})
+}
+
+func TestDeliveriesOfDifferentEntitiesMayOvertakeEachOther(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, stop := o.producerFor(o.tills)
+		defer stop()
+		a, b, c := o.send(p, "a", 1), o.send(p, "b", 2), o.send(p, "c", 3)
+		o.tell(embeds{c, ignored}, eraseBook{})
+		o.restartBook()
+		o.tell(embedded(b))
+		o.restartBook()
+		o.tell(copied(a))
+		o.restartBook()
+		o.tell(copied(a), embedded(b))
+		o.requireEntries(2, 1)
+		if o.durable {
+			o.tell(embedded(c))
+			require.NoError(t, p.Send(t.Context(), "c", 4))
+			o.expect(4) // the book has confirmed the delivery that it had ignored before the deletion
+			o.requireEntries(2, 1)
+		}
+	})
+}
+
+func TestADeliveryThatIsConfirmedEarlyMayBeOvertaken(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		first := o.send(p, "a", 1)
+		first.Confirm()
+		second := o.send(p, "a", 2)
+		o.tell(embedded(second), embedded(first), embedded(first), embedded(second))
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(2, 1)
+	})
+}
+
+func TestALateCommandIsADuplicateOfItsOwnRedelivery(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		late := o.send(p, "a", 1)
+		o.tell(embeds{late, ignored})
+		o.tills.Ref("a").Tell(stopNow{})
+		again := o.expect(1)
+		o.tell(embedded(again))
+		again.Confirm()
+		next := o.send(p, "a", 2)
+		o.tell(embedded(next), embedded(late))
+		next.Confirm()
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 2)
+	})
+}
+
+func TestEachEntityStoresADeliveryThatIsForwardedToSeveral(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		d, books := o.send(p, "a", 1), []string{"x", "y", "z"}
+		for _, command := range []any{embedded(d), embedded(d), settles{&d, 2}} {
+			for _, book := range books {
+				o.books.Ref(book).Tell(command)
+			}
+		}
+		require.NoError(t, p.Close(t.Context()))
+		for _, book := range books {
+			o.requireEntriesOf(book, 1, 2)
+		}
+	})
+}
+
+func TestASecondStepIsNoDuplicate(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.books)
+		first := o.send(p, "main", 1)
+		o.tell(embeds{first, 10}, embeds{first, 11}, copies{first.CommandID(), 12})
+		first.Confirm()
+		postponed := o.send(p, "main", -2)
+		postponed.Confirm()
+		o.send(p, "main", 3).Confirm()
+		require.NoError(t, p.Close(t.Context()))
+		o.restartBook()
+		o.tell(first)
+		o.expect(1)
+		o.tell(held(postponed))
+		o.requireEntries(1, 10, 11, 12, 3, 1, -2)
+
+		o.tell(eraseBook{}, settles{&first, 13})
+		o.requireEntries(13)
+	})
+}
+
+func TestTheSecondStepOfAForwardedDeliveryNeedsAnotherType(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		d := o.send(p, "a", 1)
+		o.tell(embedded(d))
+		o.restartBook()
+		o.tell(embeds{d, 10}, settles{&d, 11})
+		d = o.send(p, "a", 2)
+		o.tell(copied(d), copies{d.CommandID(), 20}, copiesAgain{copies{d.CommandID(), 21}}, settles{&d, 22})
+		d.Confirm()
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 11, 2, 21, 22)
+	})
+}
+
+func TestAForwarderThatAsksReceivesTheReplyAndConfirmsItself(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		d := o.send(p, "a", 1)
+		require.NoError(t, p.Send(t.Context(), "a", 2))
+		for range 2 {
+			require.Equal(t, 1, testkit.Must(actor.Ask(t.Context(), o.books.Ref("main"), asksToStore{holds: held(d).(holds)})))
+		}
+		o.probe.ExpectNoMessage(time.Second) // the next message waits for the confirmation
+		d.Confirm()
+
+		d = o.expect(2)
+		o.tell(embedded(d))
+		_, err := actor.AskAs[any](t.Context(), o.books.Ref("main").PID(), embedded(d))
+		require.ErrorIs(t, err, persistence.ErrRepeated, "a command that can confirm itself is answered too")
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 2)
+	})
+}
+
+func TestARedeliveryDoesNotBringDeletedDataBack(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.books)
+		o.send(p, "main", 1)
+		o.tell(eraseBook{})
+		o.request(2 * o.remembered)
+		o.restartBook()
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries()
+	})
+}
+
+func TestProducersOfSystemsWithOneSeedHaveDifferentIDs(t *testing.T) {
+	firstID := func() persistence.CommandID {
+		sys := testkit.New(t, actor.Config{Seed: 1})
+		probe := testkit.NewProbe(t, sys)
+		p := testkit.Must(delivery.NewProducer[int](sys, "", delivery.ProducerConfig{}))
+		testkit.Must(actor.SpawnTyped(sys, "", func() actor.Receiver[any] { return till{probe.PID(), p.PID()} }))
+		require.NoError(t, p.Send(t.Context(), 1))
+		d := testkit.ExpectAs[parcel](probe)
+		d.Confirm()
+		require.NoError(t, p.Close(t.Context()))
+		return d.CommandID()
+	}
+	require.NotEqual(t, firstID(), firstID())
+}

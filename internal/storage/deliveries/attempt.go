@@ -1,0 +1,190 @@
+package deliveries
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"reflect"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/journals"
+)
+
+// Producer identifies the producer of a message.
+type Producer struct {
+	Source      string // the producer's Durable.ID, or empty if it isn't durable
+	Incarnation uint64 // random number that identifies a producer that isn't durable
+}
+
+// volatileKey is the stored key of all deliveries whose producer isn't durable. Release 0.10 ignores
+// their origins, so after a rollback they take a single place among its remembered commands.
+const volatileKey = "troupe.delivery"
+
+// MessageKey returns the key of a persistence.CommandID that identifies one message of p, whichever
+// consumer receives it.
+func (p Producer) MessageKey(id uint64) string {
+	if p.Source == "" {
+		return journals.JoinKey(volatileKey, p.messageOrigin(id))
+	}
+	return journals.JoinKey(p.Source+"/"+strconv.FormatUint(id, 10), p.messageOrigin(id))
+}
+
+func (p Producer) messageOrigin(id uint64) journals.Origin {
+	if p.Source == "" { // unlike a hash, a sum can't be equal for two messages of one producer
+		return journals.NewOrigin(journals.VolatileProducer, p.Incarnation+id)
+	}
+	return journals.NewOrigin(journals.DurableProducer, id)
+}
+
+// entityKey returns the stored key and the origin that all messages from p to one entity share. The
+// origin includes the entity, because the numbers ascend only for each entity, and several entities may
+// forward their deliveries to a common one.
+func (p Producer) entityKey(entity string) (stored string, _ journals.Origin) {
+	stored, kind, hashed := p.Source, journals.DurableProducer, []byte(entity)
+	if p.Source == "" {
+		stored, kind, hashed = volatileKey, journals.VolatileProducer, binary.BigEndian.AppendUint64(hashed, p.Incarnation)
+	}
+	sum := sha256.Sum256(hashed)
+	return stored, journals.NewOrigin(kind, binary.BigEndian.Uint64(sum[:]))
+}
+
+// Stream is one connection from a producer to a consumer. An entity receives no message twice within a
+// stream: a redelivery belongs to a new one.
+type Stream struct {
+	producer Producer
+	receiver actor.PID
+	confirm  func(number uint64)
+	// entityKey and entityOrigin identify the producer and the receiver. They are set only if the
+	// receiver is an entity that the producer has addressed.
+	entityKey    string
+	entityOrigin journals.Origin
+
+	unused    []Attempt // the rest of the last allocation
+	allocated int       // number of attempts in the last allocation
+
+	mu sync.Mutex // guards the visits of all attempts
+}
+
+// NewStream returns a stream from p to the actor receiver. toEntity specifies whether p is a producer for
+// entities. confirm is called with the number of each attempt that is confirmed.
+func NewStream(p Producer, receiver actor.PID, toEntity bool, confirm func(number uint64)) *Stream {
+	s := &Stream{producer: p, receiver: receiver, confirm: confirm}
+	if toEntity {
+		stored, origin := p.entityKey(receiver.Name())
+		s.entityKey, s.entityOrigin = journals.JoinKey(stored, origin), origin
+	}
+	return s
+}
+
+// maxAllocated is the largest number of attempts that share an allocation.
+const maxAllocated = 32
+
+// NewAttempt returns an attempt to deliver the message id. It isn't safe for concurrent use.
+func (s *Stream) NewAttempt(id, number uint64) *Attempt {
+	// An allocation for each attempt would slow down all consumers, although only those that pass their
+	// deliveries to a persistent entity need the visits.
+	if len(s.unused) == 0 {
+		s.allocated = min(2*s.allocated+1, maxAllocated)
+		s.unused = make([]Attempt, s.allocated)
+	}
+	a := &s.unused[0]
+	a.stream, a.id, a.number, s.unused = s, id, number, s.unused[1:]
+	return a
+}
+
+// Attempt is one hand-over of a message to an actor. Its methods are safe for concurrent use.
+type Attempt struct {
+	stream    *Stream
+	id        uint64 // the producer's number for the message
+	number    uint64 // the consumer's number for the attempt
+	confirmed atomic.Bool
+	visits    *visits // nil until an entity notes a visit
+}
+
+// Stream returns the stream to which a belongs.
+func (a *Attempt) Stream() *Stream { return a.stream }
+
+// IsAddressedTo reports whether the consumer has handed the message to the actor pid. Any other actor
+// can only have received it from the program.
+func (a *Attempt) IsAddressedTo(pid actor.PID) bool { return a.stream.receiver == pid }
+
+// Confirm confirms the message to its consumer.
+func (a *Attempt) Confirm() {
+	a.confirmed.Store(true)
+	a.stream.confirm(a.number)
+}
+
+// IsConfirmed reports whether [Attempt.Confirm] was called.
+func (a *Attempt) IsConfirmed() bool { return a.confirmed.Load() }
+
+// CommandID returns the fields of the message's persistence.CommandID.
+func (a *Attempt) CommandID() (key string, number uint64) {
+	if a.stream.entityKey != "" {
+		return a.stream.entityKey, a.id
+	}
+	// With work pulling, messages may arrive out of order, so each needs a key of its own instead of an
+	// ascending number.
+	return a.stream.producer.MessageKey(a.id), 0
+}
+
+// hasID reports whether origin and number belong to the result of [Attempt.CommandID].
+func (a *Attempt) hasID(origin journals.Origin, number uint64) bool {
+	if a.stream.entityKey != "" {
+		return origin == a.stream.entityOrigin && number == a.id
+	}
+	return origin == a.stream.producer.messageOrigin(a.id)
+}
+
+// Visit describes the first command with an attempt that an entity has stored. Until one is stored, it
+// describes the first that the entity has decided.
+type Visit struct {
+	Type      reflect.Type // type of the command; nil if the entity hasn't decided any
+	Addressed bool         // whether the entity received the attempt from the consumer, without a forwarder
+	Stored    bool
+}
+
+// visits holds a Visit for each persistence id. Most attempts reach a single entity, and need no map.
+type visits struct {
+	firstEntity string
+	first       Visit
+	others      map[string]Visit
+}
+
+func (all *visits) of(entity string) Visit {
+	switch {
+	case all == nil:
+		return Visit{}
+	case all.firstEntity == entity:
+		return all.first
+	}
+	return all.others[entity]
+}
+
+// VisitTo returns what the entity with the given persistence id has noted, or the zero Visit.
+func (a *Attempt) VisitTo(entity string) Visit {
+	a.stream.mu.Lock()
+	defer a.stream.mu.Unlock()
+	return a.visits.of(entity)
+}
+
+// Note records v for the entity with the given persistence id, if it is the entity's first visit or the
+// first that is stored.
+func (a *Attempt) Note(entity string, v Visit) {
+	a.stream.mu.Lock()
+	defer a.stream.mu.Unlock()
+	earlier := a.visits.of(entity)
+	v.Addressed = v.Addressed || earlier.Addressed // after a passivation, the entity is another actor
+	switch {
+	case earlier.Stored || earlier.Type != nil && !v.Stored:
+	case a.visits == nil:
+		a.visits = &visits{firstEntity: entity, first: v}
+	case a.visits.firstEntity == entity:
+		a.visits.first = v
+	case a.visits.others == nil:
+		a.visits.others = map[string]Visit{entity: v}
+	default:
+		a.visits.others[entity] = v
+	}
+}

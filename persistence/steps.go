@@ -1,0 +1,108 @@
+package persistence
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/storage/deliveries"
+	"github.com/troupe-go/troupe/internal/storage/journals"
+)
+
+// A command with the id of a delivery isn't always a duplicate if the window covers that id. The program
+// may handle one delivery in several steps, or confirm it early and let a later one overtake it. Dropping
+// such a command would lose work silently. This file tells them from redeliveries, with evidence that
+// exists only in memory. Without evidence, the command is a duplicate.
+
+// step is a command whose id is that of a reliable delivery.
+type step struct {
+	entity  string              // the entity's persistence id
+	attempt *deliveries.Attempt // nil if the command has only a copy of the id
+	visit   deliveries.Visit
+	number  uint64 // CommandID.Number
+	known   *entry // the window's entry for the id's key, or nil
+}
+
+// run describes the latest deliveries of one entry that this incarnation of the entity has stored.
+type run struct {
+	// stream has delivered them all. It is nil if their commands had only copies of the ids.
+	stream *deliveries.Stream
+	after  uint64         // the entry's number before the run
+	types  []reflect.Type // types of their commands
+}
+
+// stepOf returns the step for message, or nil if its id isn't that of a delivery. known is the result of
+// [dedupWindow.find].
+func (e *entity) stepOf(ctx *actor.Context, message any, id CommandID, known *entry) *step {
+	_, origin := journals.SplitKey(id.Key)
+	if !origin.IsDelivery() {
+		return nil
+	}
+	s := &step{entity: e.store.cfg.ID, attempt: e.store.counts.attempts.Find(message, origin, id.Number), number: id.Number, known: known}
+	s.visit = deliveries.Visit{Type: reflect.TypeOf(message), Addressed: s.attempt != nil && s.attempt.IsAddressedTo(ctx.Self())}
+	return s
+}
+
+// isNew reports whether the command has yet to take effect, although its id counts as handled.
+func (s *step) isNew() bool {
+	isInRun := s.known.covers(s.number) && s.known.run != nil && (s.number == 0 || s.number > s.known.run.after)
+	if s.attempt == nil || isInRun && s.known.run.stream == nil {
+		// A copy of the id reveals no attempt, but a redelivery would have the type that was stored.
+		return isInRun && !slices.Contains(s.known.run.types, s.visit.Type)
+	}
+	earlier := s.attempt.VisitTo(s.entity)
+	// A consumer hands each attempt over once, but a forwarder may repeat its command.
+	isNextStep := earlier.Addressed || earlier.Type != s.visit.Type
+	switch {
+	case earlier.Stored:
+		return isNextStep
+	case s.known != nil && s.known.Number == s.number: // another attempt has stored this very message
+		return false
+	case isInRun && s.known.run.stream == s.attempt.Stream(): // later messages of its stream have overtaken it
+		return true
+	}
+	// The entity has put the message aside. Unless it is confirmed, a redelivery may have been stored since.
+	return earlier.Type != nil && s.attempt.IsConfirmed() && isNextStep
+}
+
+// noteDecided records that the command is passed to Decide. s may be nil.
+func (s *step) noteDecided() {
+	if s != nil && s.attempt != nil {
+		s.attempt.Note(s.entity, s.visit)
+	}
+}
+
+// rememberStored records the command of w, which is stored, so that its duplicates are recognised.
+func (e *entity) rememberStored(w *write) {
+	s := w.step
+	if s == nil {
+		e.commands.add(w.outcome, nil)
+		return
+	}
+	s.visit.Stored = true
+	s.noteDecided()
+	if w.outcome.Key != "" {
+		e.commands.add(w.outcome, s.extendRun())
+	}
+}
+
+// extendRun returns the run of the command's entry once the command is stored with its id.
+func (s *step) extendRun() *run {
+	var stream *deliveries.Stream
+	if s.attempt != nil {
+		stream = s.attempt.Stream()
+	}
+	var r *run
+	switch {
+	case s.known == nil:
+		r = &run{stream: stream}
+	case s.known.run == nil || s.known.run.stream != stream:
+		r = &run{stream: stream, after: s.known.Number}
+	default:
+		r = s.known.run
+	}
+	if !slices.Contains(r.types, s.visit.Type) {
+		r.types = append(r.types, s.visit.Type)
+	}
+	return r
+}
