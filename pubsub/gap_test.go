@@ -250,6 +250,23 @@ func TestAStreamEndsIfANodeHasPublishedBeforeItKnewOfTheStream(t *testing.T) {
 			requireOpenAfter(t, spared)
 		})
 	})
+	t.Run("and its publications arrive for other subscribers", func(t *testing.T) {
+		inNewsroom(t, func(t *testing.T, w newsroom) {
+			reader, publisher, _ := w.three()
+			subscriber := testkit.NewProbe(t, reader.System())
+			require.NoError(t, news.Subscribe(reader.System(), testkit.Ref[string](subscriber)))
+			settled()
+			w.Cut(publisher)
+			w.awaitUnreachable(reader)
+			s := streamOn(t, reader, news)
+			publishAll(t, publisher, "lost")
+			time.Sleep(30 * time.Second)
+			publishAll(t, publisher, "after")
+			w.Heal(publisher)
+			requireGapAfter(t, s)
+			subscriber.Expect("after")
+		})
+	})
 	starting := func(t *testing.T, w newsroom, cutFor time.Duration, messages ...string) *pubsub.Stream[string] {
 		reader := w.open("reader:1")
 		w.AwaitUp(time.Minute)

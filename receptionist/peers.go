@@ -92,7 +92,7 @@ func (r *replicator) applyElement(p *peer, element string, present bool) {
 		r.dir.SetProxy(path, p.node, present)
 	case kind == kindSubscribers && hasKey:
 		at.Path = relayPath
-		r.dir.SetRemote(key, directory.Remote{Node: p.node, Ref: r.sys.RefOf(at), RelayKey: encoded}, present)
+		r.dir.SetRemote(key, directory.Remote{Node: p.node, Ref: r.sys.RefOf(at), RelayKey: directory.RelayKey(encoded, r.self.UID)}, present)
 	case kind == kindStreams && hasKey:
 		if subscription, err := strconv.ParseUint(id, 10, 64); err == nil {
 			r.applyStreams(p, key, subscription, present)

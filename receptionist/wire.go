@@ -13,7 +13,7 @@ import (
 )
 
 // relay carries a publication to another node, which passes it to its local subscribers. Key is the
-// topic in the form of directory.Key.Encode.
+// topic in the form of directory.RelayKey.
 type relay struct {
 	Key string
 	Msg any

@@ -55,6 +55,8 @@ type entry struct {
 	listeners set[actor.PID]
 	// external holds those actors in local that run in another process, or forward to one.
 	external map[actor.PID]struct{}
+	// streams holds those refs in local that belong to a [Stream].
+	streams set[actor.PID]
 	// listings holds, for each listener, the function that converts the list of registered actors
 	// into the message that the listener receives.
 	listings map[actor.PID]func(Found) any

@@ -83,6 +83,7 @@ func (d *Directory) removeLocal(e *entry, ref actor.PID) {
 		return
 	}
 	delete(e.external, ref)
+	e.streams.remove(ref)
 	d.unindex(ref, e)
 	d.recordLocal(e, ref, false)
 	d.changed(e)

@@ -94,8 +94,8 @@ type Remote struct {
 	Node Node
 	// Ref is the actor of a service, or the actor that relays publications to the node's subscribers.
 	Ref actor.PID
-	// RelayKey is the key to send with each publication to that node, encoded as that node has
-	// advertised it. It is empty for a service.
+	// RelayKey is the key to send with each publication to that node; see [RelayKey]. It is
+	// empty for a service.
 	RelayKey string
 }
 

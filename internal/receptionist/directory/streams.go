@@ -58,8 +58,10 @@ func (d *Directory) OpenStream(topic Key, ref actor.PID, s Stream) error {
 		return all.ended
 	}
 	d.addLocal(topic, ref, false)
+	e := d.find(topic)
+	e.streams.add(ref)
 	// The entry's key is the one that other nodes know, even if the type has got a wire name since.
-	key := d.find(topic).key
+	key := e.key
 	key.Type = key.Type.portable()
 	t := all.byKey[key]
 	if t == nil {
@@ -145,6 +147,23 @@ func (all *streams) arrivalsOf(s *Stamp) *arrivals {
 		p.arrived[s.Subscription] = a
 	}
 	return a
+}
+
+// checkUncounted decides about a publication to topic that has no stamp for the topic's current
+// streams. Losses before it can't be detected, so the streams receive it only if it is from release
+// 0.10, which never counts. missing holds the streams that must end.
+func (all *streams) checkUncounted(topic Key, relayKey string) (withhold bool, missing []Stream) {
+	uid, counts := publisherOf(relayKey)
+	t := all.byKey[topic]
+	if !counts || t == nil {
+		return false, nil
+	}
+	// If the publisher knows of the streams by now, this publication has begun before it did. It was
+	// then either concurrent with their opening, or the publisher reports it as lost.
+	if p := all.publishers[uid]; p != nil && p.arrived[t.subscription] != nil {
+		return true, nil
+	}
+	return true, t.open.all()
 }
 
 // ForgetPublishers forgets the publishing nodes that haven't been members for the time grace. It
