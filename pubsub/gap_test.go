@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -146,6 +147,33 @@ func TestALostPublicationEndsOnlyTheStreamsOfItsTopic(t *testing.T) {
 			})
 		}
 	}
+}
+
+// gauge is an actor.Memory whose use the test sets.
+type gauge struct{ live atomic.Int64 }
+
+func (*gauge) Limit() int64  { return 1 << 30 }
+func (g *gauge) Live() int64 { return g.live.Load() }
+func (*gauge) Collect()      {}
+
+func TestANodeThatIsLowOnMemoryEndsItsStreamAndCanOpenAnother(t *testing.T) {
+	inNewsroom(t, func(t *testing.T, w newsroom) {
+		var memory gauge
+		reader := w.open("reader:1", func(c *clustertest.Config) { c.System.Memory = &memory })
+		publisher := w.open("publisher:1")
+		w.AwaitUp(time.Minute)
+		s := streamOn(t, reader, news)
+		memory.live.Store(memory.Limit())
+		time.Sleep(2 * time.Second)
+		publishAll(t, publisher, "lost")
+		requireGapAfter(t, s)
+
+		again := streamOn(t, reader, news)
+		memory.live.Store(0)
+		time.Sleep(5 * time.Second)
+		publishAll(t, publisher, "anew")
+		requireOpenAfter(t, again, "anew")
+	})
 }
 
 type headline struct{ Text string }
