@@ -224,7 +224,7 @@ func (c *consumer) isLeaving() bool { return c.reporter.leaving.Load() && !c.pro
 // offerReports sends the pending protocol messages if that is possible without waiting. It returns
 // true if work remains for the consumer actor. The caller must hold mu.
 func (c *consumer) offerReports() bool {
-	if !c.ending {
+	if len(c.reports) > 0 && !c.ending {
 		c.reports = slices.DeleteFunc(c.reports, func(msg any) bool { return c.producer.Offer(msg, c.pid) == nil })
 	}
 	return len(c.reports) > 0 || c.failure != nil || c.ending && !c.core.Busy()

@@ -310,10 +310,10 @@ const batchMax = 128 << 10
 // the messages behind it forever.
 func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Items) {
 	scope, limit, first := c.sys.Scope(), min(batchMax, c.encoder.SizeMax()), 0
-	var b []byte
+	b := make([]byte, 0, min(m.EncodedSize(), limit))
 	send := func(before, end int) {
 		batch := core.Items{Stream: m.Stream, Seq: m.Seq + uint64(first), Encoded: b[:end], Count: before - first}
-		ctx.Tell(to, carriedAt(m.Items, first).On(batch))
+		ctx.Tell(to, carriedBy(&m.Items[first]).On(batch))
 		b, first = b[end:], before
 	}
 	var current *core.Item // item being encoded; still set if its encoder calls Goexit
@@ -324,32 +324,34 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 		}
 	}()
 	for at := range m.Items {
-		i, start := m.Items[at], len(b)
+		i, start := &m.Items[at], len(b)
 		if !i.IsEncoded() {
-			current = &m.Items[at]
+			current = i
 			encoded, err := c.encodeForSending(i.Msg)
-			current, i.Msg = nil, encoded
+			current, i = nil, new(*i) // the original belongs to the protocol core
+			i.Msg = encoded
 			if err != nil {
 				c.skip(ctx, to, &m.Items[at], err)
-				i = i.Skipped()
+				*i = i.Skipped()
 			}
 		}
 		b, _ = i.Append(scope, b) // can't fail: it only copies bytes
-		if at > first && (len(b) > limit || carriedAt(m.Items, at) != carriedAt(m.Items, first)) {
+		if at > first && (len(b) > limit || !carrySame(&m.Items[at], &m.Items[first])) {
 			send(at, start)
 		}
 	}
 	send(len(m.Items), len(b))
 }
 
-// carriedAt returns the trace and the metadata of items[at], or the zero value if at is out of
-// range or the item has none.
-func carriedAt(items []core.Item, at int) wire.Carried {
-	if at >= len(items) || items[at].Carried == nil {
+// carriedBy returns the trace and the metadata of i, or the zero value if it has none.
+func carriedBy(i *core.Item) wire.Carried {
+	if i.Carried == nil {
 		return wire.Carried{}
 	}
-	return *items[at].Carried
+	return *i.Carried
 }
+
+func carrySame(a, b *core.Item) bool { return a.Carried == b.Carried || carriedBy(a) == carriedBy(b) }
 
 // skip drops the message i, whose encoding failed with err. It logs the error, reports a dead
 // letter, and fails the message's confirmation callback and the next Flush.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
@@ -28,18 +29,43 @@ func (c *controller) encodeIfNeeded(item *core.Item) (err error) {
 	return err
 }
 
+// block holds the memory for the encodings of several small messages. An allocation for each of them
+// would cost a fifth of the speed between nodes. No part is used twice, so a block is simply garbage once
+// all its messages are confirmed.
+type block struct {
+	wrappers []core.Encoded
+	bytes    []byte
+}
+
+const (
+	smallMax      = 256 // size in bytes up to which an encoding is kept in a block
+	blockMessages = 32
+	blockBytes    = 8 * smallMax
+)
+
+// blocks holds the blocks that have unused parts.
+var blocks = sync.Pool{New: func() any { return &block{} }}
+
 func (c *controller) encodeForSending(msg any) (*core.Encoded, error) {
-	// One allocation of 128 bytes holds both the wrapper and the encoding of a small message.
-	e := new(struct {
-		core.Encoded
-		buffer [88]byte
-	})
-	body, err := c.encoder.EncodeInto(e.buffer[:], msg, 0)
+	b := blocks.Get().(*block)
+	defer blocks.Put(b)
+	if len(b.bytes) < smallMax {
+		b.bytes = make([]byte, blockBytes)
+	}
+	body, err := c.encoder.EncodeInto(b.bytes[:0:smallMax], msg, 0)
 	if err != nil {
 		return nil, err
 	}
-	e.Msg, e.Body = msg, body
-	return &e.Encoded, nil
+	if cap(body) > smallMax { // a message that stays unconfirmed must not keep large ones in memory
+		return &core.Encoded{Msg: msg, Body: body}, nil
+	}
+	if len(b.wrappers) == 0 {
+		b.wrappers = make([]core.Encoded, blockMessages)
+	}
+	e := &b.wrappers[0]
+	e.Msg, e.Body = msg, slices.Clip(body)
+	b.wrappers, b.bytes = b.wrappers[1:], b.bytes[len(body):]
+	return e, nil
 }
 
 // encodeForEntity encodes msg if the entity runs on another node, or may start there. Otherwise it
@@ -113,13 +139,7 @@ func (c *controller) encodeBlocked(w *waiter) *waiter {
 // of the consumer's node each time that it is sent.
 func explainSize(item *core.Item, err error) error {
 	const defaultFrameMax = 256 << 10 // nodes rarely accept less
-	var size int
-	switch m := item.Msg.(type) {
-	case core.Stored:
-		size = len(m)
-	case *core.Encoded:
-		size = len(m.Body)
-	}
+	size := len(item.Body())
 	if size <= defaultFrameMax {
 		return err
 	}

@@ -137,7 +137,7 @@ func (p *Producer[P]) Tick() {
 			p.send(s.peer, Dismissed{s.id})
 			delete(p.peers, s.peer)
 		}
-		delete(p.byName, f.entity)
+		delete(p.byEntity, f.entity)
 		return true
 	})
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strings"
 
@@ -130,14 +131,19 @@ type Encoded struct {
 	Body []byte
 }
 
-// IsEncoded reports whether [Item.Append] only has to copy the message's bytes.
-func (i *Item) IsEncoded() bool {
-	switch i.Msg.(type) {
-	case Stored, *Encoded:
-		return true
+// Body returns the encoding of the message, or nil if it hasn't been encoded.
+func (i *Item) Body() []byte {
+	switch m := i.Msg.(type) {
+	case Stored:
+		return m
+	case *Encoded:
+		return m.Body
 	}
-	return i.Skip
+	return nil
 }
+
+// IsEncoded reports whether [Item.Append] only has to copy the message's bytes.
+func (i *Item) IsEncoded() bool { return i.Skip || i.Body() != nil }
 
 // Unwrapped returns the user's message if i.Msg is an [*Encoded], and otherwise i.Msg.
 func (i *Item) Unwrapped() any {
@@ -284,6 +290,15 @@ const (
 
 func (m Items) last() uint64 { return m.Seq + uint64(len(m.Items)) - 1 }
 
+// EncodedSize returns at least the number of bytes that [Item.Append] needs for those of m.Items that
+// are already encoded.
+func (m Items) EncodedSize() (size int) {
+	for at := range m.Items {
+		size += binary.MaxVarintLen64 + 1 + len(m.Items[at].Body())
+	}
+	return size
+}
+
 // AppendWire implements codec's encoding.
 func (m Items) AppendWire(s codec.Scope, b []byte) (_ []byte, err error) {
 	b = wire.AppendUvarint(wire.AppendUvarint(m.Stream.append(b), m.Seq), uint64(len(m.Items)+m.Count))
@@ -305,14 +320,8 @@ func (i *Item) Append(s codec.Scope, b []byte) ([]byte, error) {
 		flags |= flagSkip
 	}
 	b = append(wire.AppendUvarint(b, i.ID), flags)
-	if i.Skip {
-		return b, nil
-	}
-	switch m := i.Msg.(type) {
-	case Stored:
-		return append(b, m...), nil
-	case *Encoded:
-		return append(b, m.Body...), nil
+	if i.IsEncoded() {
+		return append(b, i.Body()...), nil
 	}
 	b, err := s.Registry.Append(s, b, i.Msg)
 	if err != nil {

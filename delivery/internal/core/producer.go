@@ -37,16 +37,16 @@ type Producer[P comparable] struct {
 	// diagnostics. It is cleared when a consumer joins.
 	refusal string
 	flows   []*flow[P] // message queues, sorted by flow number
-	// byName maps each entity id to that entity's message queue. A producer that doesn't send to
-	// entities has one queue, under the key "".
-	byName  map[string]*flow[P]
-	peers   map[P]*flow[P]
-	last    uint64 // id of the most recently created per-entity message queue
-	open    int    // total number of the producer's unconfirmed messages
-	openMax int    // memory-based limit on unconfirmed messages; 0 if none
-	lastID  uint64
-	stored  uint64 // highest stored message ID; later messages are held back
-	ready   bool
+	// byEntity maps each entity id to that entity's message queue. It is empty if the producer doesn't
+	// send to entities.
+	byEntity map[string]*flow[P]
+	peers    map[P]*flow[P]
+	last     uint64 // id of the most recently created per-entity message queue
+	open     int    // total number of the producer's unconfirmed messages
+	openMax  int    // memory-based limit on unconfirmed messages; 0 if none
+	lastID   uint64
+	stored   uint64 // highest stored message ID; later messages are held back
+	ready    bool
 	// due lists the consumers that have new messages, which the next call of [Producer.Take]
 	// returns for sending.
 	due       []*stream[P]
@@ -78,7 +78,7 @@ type Send[P comparable] struct {
 // NewProducer returns a producer.
 func NewProducer[P comparable](cfg Settings) *Producer[P] {
 	p := &Producer[P]{
-		cfg: cfg, byName: map[string]*flow[P]{}, peers: map[P]*flow[P]{}, stored: math.MaxUint64, ready: cfg.Source == "",
+		cfg: cfg, byEntity: map[string]*flow[P]{}, peers: map[P]*flow[P]{}, stored: math.MaxUint64, ready: cfg.Source == "",
 		postponed: map[uint64]Item{}, stops: map[uint64]int{},
 	}
 	if cfg.Source != "" {
@@ -86,7 +86,6 @@ func NewProducer[P comparable](cfg Settings) *Producer[P] {
 	}
 	if !p.forEntities() {
 		p.flows = []*flow[P]{{}}
-		p.byName[""] = p.flows[0]
 	}
 	return p
 }
@@ -101,7 +100,7 @@ func (p *Producer[P]) Restore(last uint64, items []Item) {
 	}
 	p.ready, p.lastID, p.stored = true, last, last
 	for _, i := range items {
-		p.add(i)
+		p.add(p.flowOf(i.Entity), &i)
 	}
 }
 
@@ -112,7 +111,7 @@ func (p *Producer[P]) Stored(items []Item) {
 		p.stored = max(p.stored, i.ID)
 	}
 	for _, i := range items {
-		if f := p.byName[i.Entity]; f != nil {
+		if f := p.flowOf(i.Entity); f != nil {
 			p.assign(f)
 		}
 	}
@@ -137,13 +136,24 @@ func (p *Producer[P]) Take() Output[P] {
 
 // Demand returns how many messages can be sent now to an entity, or to the consumers if
 // the producer isn't for entities.
-func (p *Producer[P]) Demand(entity string) int {
-	demand := p.demand(entity)
+func (p *Producer[P]) Demand(entity string) int { return p.demandOf(p.flowOf(entity)) }
+
+// flowOf returns the flow of entity, or nil if it has none.
+func (p *Producer[P]) flowOf(entity string) *flow[P] {
+	if !p.forEntities() {
+		return p.flows[0]
+	}
+	return p.byEntity[entity]
+}
+
+// demandOf returns the demand of f, which is nil for an entity without a flow.
+func (p *Producer[P]) demandOf(f *flow[P]) int {
+	demand := p.windowDemand(f)
 	if p.openMax == 0 {
 		return demand
 	}
 	freeSlots := p.openMax - p.open
-	if f := p.byName[entity]; f != nil && p.forEntities() {
+	if f != nil && p.forEntities() {
 		freeSlots = (freeSlots - f.open + 1) / 2 // a slow entity must leave capacity for the others
 	}
 	return max(min(demand, freeSlots), 0)
@@ -156,8 +166,7 @@ func (p *Producer[P]) SetOpenMax(n int) { p.openMax = n }
 // UnconfirmedCount returns how many messages aren't confirmed.
 func (p *Producer[P]) UnconfirmedCount() int { return p.open }
 
-func (p *Producer[P]) demand(entity string) int {
-	f := p.byName[entity]
+func (p *Producer[P]) windowDemand(f *flow[P]) int {
 	switch {
 	case !p.ready || len(p.postponed) >= postponedMax:
 		return 0
@@ -220,32 +229,35 @@ func (p *Producer[P]) Idle() bool { return p.ready && p.open == 0 }
 // Send accepts the message i and returns its ID; ok is false if there is no demand. If i.Ack is
 // set, the consumer reports its confirmation immediately instead of batching it.
 func (p *Producer[P]) Send(i Item) (id uint64, ok bool) {
-	if p.Demand(i.Entity) == 0 {
+	f := p.flowOf(i.Entity)
+	if p.demandOf(f) == 0 {
 		return 0, false
 	}
 	p.lastID++
 	i.ID = p.lastID
 	i.Ack = i.Ack || p.openMax > 0 // the memory limit may be reached long before the consumer would report
-	p.add(i)
+	p.add(f, &i)
 	return i.ID, true
 }
 
-func (p *Producer[P]) add(i Item) {
-	f := p.byName[i.Entity]
+// add adds the message i to f, which is nil if its entity has no flow yet.
+func (p *Producer[P]) add(f *flow[P], i *Item) {
 	if f == nil {
 		p.last++
 		f = &flow[P]{entity: i.Entity, number: p.last}
 		p.flows = append(p.flows, f)
-		p.byName[i.Entity] = f
+		p.byEntity[i.Entity] = f
 	}
-	f.queue = append(f.queue, i)
 	f.used = true
 	f.open++
 	p.open++
 	if f.open == 1 && len(f.streams) == 0 {
 		p.invite(f)
 	}
-	p.assign(f)
+	// If the queue isn't empty, its first message can't be assigned, so neither can this one.
+	if len(f.queue) > 0 || !p.assignOne(f, i) {
+		f.queue = append(f.queue, *i)
+	}
 }
 
 // SetRegisteredType lets consumers join with typ, the message type's wire name as formatted by
@@ -258,7 +270,7 @@ func (p *Producer[P]) LastID() uint64 { return p.lastID }
 // Obstacle explains why the messages for entity have no consumer, for use in errors. It returns ""
 // if a consumer has joined. entity is "" if the producer doesn't send to entities.
 func (p *Producer[P]) Obstacle(entity string) string {
-	switch f := p.byName[entity]; {
+	switch f := p.flowOf(entity); {
 	case f == nil || len(f.streams) > 0:
 		return ""
 	case p.forEntities():
@@ -272,7 +284,7 @@ func (p *Producer[P]) Obstacle(entity string) string {
 // Receivers reports whether any consumer would receive a new message for entity (joined), and
 // whether match is true for one of those consumers (matched). Consumers that stand by don't count.
 func (p *Producer[P]) Receivers(entity string, match func(P) bool) (joined, matched bool) {
-	f := p.byName[entity]
+	f := p.flowOf(entity)
 	if f == nil {
 		return false, false
 	}
@@ -428,23 +440,30 @@ func (p *Producer[P]) find(peer P) *stream[P] {
 // capacity. It stops when all windows are full, or at the first message that isn't stored yet.
 func (p *Producer[P]) assign(f *flow[P]) {
 	done := 0
-	for p.recalling == nil && done < len(f.queue) && f.queue[done].ID <= p.stored {
-		var to *stream[P]
-		for _, s := range f.active(p.cfg.WorkPulling) {
-			if s.freeSlots() > 0 && (to == nil || s.freeSlots() > to.freeSlots()) {
-				to = s
-			}
-		}
-		if to == nil {
-			break
-		}
-		if to.due == 0 {
-			p.due = append(p.due, to)
-		}
-		to.sent++
-		to.due++
-		to.items = append(to.items, f.queue[done])
+	for done < len(f.queue) && p.assignOne(f, &f.queue[done]) {
 		done++
 	}
 	f.queue = slices.Delete(f.queue, 0, done)
+}
+
+func (p *Producer[P]) assignOne(f *flow[P], i *Item) bool {
+	if p.recalling != nil || i.ID > p.stored {
+		return false
+	}
+	var to *stream[P]
+	for _, s := range f.active(p.cfg.WorkPulling) {
+		if s.freeSlots() > 0 && (to == nil || s.freeSlots() > to.freeSlots()) {
+			to = s
+		}
+	}
+	if to == nil {
+		return false
+	}
+	if to.due == 0 {
+		p.due = append(p.due, to)
+	}
+	to.sent++
+	to.due++
+	to.items = append(to.items, *i)
+	return true
 }

@@ -70,7 +70,7 @@ func (p *Producer[P]) Resume(id uint64) {
 		return
 	}
 	delete(p.postponed, id)
-	f := p.byName[""]
+	f := p.flows[0]
 	at, _ := slices.BinarySearchFunc(f.queue, i, byID)
 	f.queue = slices.Insert(f.queue, at, i)
 	p.assign(f)
