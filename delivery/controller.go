@@ -68,9 +68,6 @@ type controller struct {
 	sendable mistake.SendCheck
 	stall    stall
 	resends  resends
-	// recalled opens when a durable producer has recalled its messages from all consumers and has
-	// stored their confirmations, or when it has stopped.
-	recalled actor.Latch
 
 	mu          sync.Mutex // guards the fields below
 	core        *core.Producer[actor.PID]
@@ -89,6 +86,12 @@ type controller struct {
 	closeDone    bool  // a call of Close has returned
 	ended        bool  // whether the producer's actor has stopped
 	dropped      dropped
+	// abandoned is set if Close has given up before the system began to stop. The actor may stop later,
+	// but its messages aren't a loss of that stop.
+	abandoned bool
+	// recalled opens when the consumers have answered the last recall and their confirmations are
+	// stored, or when the producer has stopped. It is nil before a recall.
+	recalled *actor.Latch
 }
 
 // entities gives a controller access to the entities to which it sends.
@@ -459,6 +462,10 @@ func (c *controller) close(ctx context.Context) error {
 	if !first {
 		return err // only the first call stops the actor, so its ctx sets the time limit
 	}
+	stopping := c.sys.Stopping()
+	c.mu.Lock()
+	c.abandoned = !stopping
+	c.mu.Unlock()
 	c.sys.StopActor(c.pid)
 	_ = actor.AwaitTermination(ctx, c.pid) // wait until the actor's name can be reused, unless ctx is done
 	c.mu.Lock()

@@ -17,9 +17,10 @@ import (
 
 // Messages to a producer's actor from its own node.
 type (
-	wakeUp       struct{} // asks the actor to send the protocol core's pending output
-	producerTick struct{}
-	delayOver    struct{ id uint64 } // the delay of the postponed message id has passed
+	wakeUp        struct{} // asks the actor to send the protocol core's pending output
+	producerTick  struct{}
+	delayOver     struct{ id uint64 } // the delay of the postponed message id has passed
+	probationOver struct{ consumer actor.PID }
 )
 
 // tickEvery is the time between the ticks of a producer that sends to entities or is durable.
@@ -105,6 +106,8 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 		c.update(ctx, func() { c.consumerEnded(ctx, m.Ref) })
 	case delayOver:
 		c.update(ctx, func() { c.core.Resume(m.id) })
+	case probationOver:
+		c.update(ctx, func() { c.core.EndProbation(m.consumer) })
 	default:
 		ctx.Unhandled()
 	}
@@ -200,7 +203,7 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 		command = c.queue.next()
 	}
 	c.flushed()
-	if c.core.IsRecalled() && c.queue.idle() {
+	if c.recalled != nil && !c.core.AwaitsRecall() && c.queue.idle() {
 		c.recalled.Open()
 	}
 	subscriber, demand := c.subscriber, 0
@@ -218,6 +221,9 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 	}
 	for _, p := range out.Postponements {
 		ctx.After(p.Delay, delayOver{p.ID})
+	}
+	for _, p := range out.Probations {
+		ctx.After(p.Delay, probationOver{p.Peer})
 	}
 	for at, n := range outcomes {
 		if n != nil {
@@ -411,20 +417,22 @@ func (c controllerActor) PostStop(ctx *actor.Context) {
 	}
 	outcomes := c.takeOutcomes(ids)
 	lost, accepted := c.takeLost(left)
-	if c.closing {
-		accepted = 0 // Close reports them to the program
+	if c.abandoned {
+		accepted = 0
 	}
 	var recalls []core.Send[actor.PID]
-	if c.queue != nil && !c.core.IsRecalled() { // the producer stops with its parent, or has been closed
-		c.core.Recall()
+	if c.queue != nil { // unless its node is stopping, the producer hasn't recalled anything yet
+		c.core.Recall(isAny)
 		recalls = c.core.Take().Sends
+	}
+	if c.recalled != nil {
+		c.recalled.Open()
 	}
 	why := c.closed
 	c.ended = true
 	c.producers.remove(c.controller)
 	c.flushed()
 	c.mu.Unlock()
-	c.recalled.Open()
 	for _, s := range recalls {
 		if gone, ok := s.Msg.(core.Gone); ok {
 			_ = s.To.Offer(gone, ctx.Self()) // if that fails, the consumer only repeats more messages

@@ -19,7 +19,8 @@
 //     confirming it. A consumer reports its confirmations within about 5 ms, so a crash also repeats
 //     the messages that were confirmed in that time.
 //   - If the node of a consumer or of a durable producer stops gracefully, only the messages that are
-//     being handled are repeated.
+//     being handled are repeated. A durable producer that stops with its parent also repeats those that
+//     were confirmed during its last write.
 //   - With [ProducerConfig].WorkPulling all consumers share the messages. The order is then kept
 //     only until a consumer stops and other consumers take over its messages. A message at which
 //     consumers stop repeatedly waits for 100 ms to 30 s between its attempts, while the other

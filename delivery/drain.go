@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -21,6 +22,9 @@ const (
 	unstatedDrain = 10 * time.Second
 	// progressEvery is how often a stopping system counts the producers' outstanding messages.
 	progressEvery = 10 * time.Millisecond
+	// drainName names the wait in the error of actor.System.Stop, until a count of lost messages
+	// replaces it.
+	drainName = "the messages of producers"
 )
 
 // drain is the wait of a stopping system until the messages that its producers have accepted are
@@ -49,14 +53,26 @@ func (d *drain) begin(ctx context.Context) error {
 	for _, c := range d.producers.all() {
 		c.mu.Lock()
 		d.backlogs = append(d.backlogs, backlog{c, c.core.LastID()})
-		if c.entities != nil && !c.ended {
-			c.core.InviteWaiting()
+		if !c.ended {
+			c.core.Hurry()
 			c.wake()
 		}
 		c.mu.Unlock()
 	}
 	d.stalled = d.await(ctx, func() bool { return false }, func() bool { return false }) == transit.Stalled
+	if d.lacksSuccessor() {
+		return d.extend(ctx)
+	}
 	return nil
+}
+
+// lacksSuccessor reports whether the next phase would stop entities that no other node can take over.
+// They may be the consumers or the owners of the backlogs, so the whole wait must come before that.
+func (d *drain) lacksSuccessor() bool {
+	return !component.HasOtherMember(d.sys, "") || slices.ContainsFunc(d.backlogs, func(b backlog) bool {
+		n, _ := b.count()
+		return n > 0 && b.producer.entities != nil && !b.producer.entities.hasOtherHost()
+	})
 }
 
 // extend is the second task. It waits until half of the stop's time limit has passed, or unstatedDrain
@@ -78,6 +94,7 @@ func (d *drain) extend(context.Context) error {
 	if _, held := d.count(); !d.stalled || held && awaitsHeld() {
 		d.await(context.Background(), isOver, awaitsHeld)
 	}
+	d.backlogs = nil // the wait is over, even if the first task has called this one
 	return nil
 }
 
@@ -87,7 +104,7 @@ func (d *drain) await(ctx context.Context, isOver, awaitsHeld func() bool) trans
 	var steps uint64
 	left, _ := d.count()
 	return transit.Await(ctx, d.sys, transit.Transfer{
-		What: "the messages of producers", Stall: maxStall, CheckEvery: progressEvery, Finite: true,
+		What: drainName, Stall: maxStall, CheckEvery: progressEvery, Finite: true,
 		IsDone: func() bool { return left == 0 || isOver() },
 		Progress: func() uint64 {
 			n, held := d.count()

@@ -47,3 +47,40 @@ func TestAFailingJobIsDelayedAndNamedWhileTheOthersAreDone(t *testing.T) {
 		require.Empty(t, component.FaultsOf(sys).Faults(component.DeliveryStalled))
 	})
 }
+
+// The broken worker always has free capacity. It must neither get good jobs postponed, nor let the
+// sender run far ahead of the healthy workers.
+func TestAWorkerThatFailsAtEveryJobDelaysNoJobs(t *testing.T) {
+	local(t, func(t *testing.T, sys *actor.System) {
+		p, r := newProducer(t, sys, delivery.ProducerConfig{WorkPulling: true}), &record{}
+		one := delivery.ConsumerConfig{Window: 1}
+		(&worker{name: "healthy", producer: p.PID(), cfg: one, record: r, takes: 100 * time.Millisecond}).spawn(t, sys)
+		synctest.Wait()
+		(&worker{name: "broken", producer: p.PID(), cfg: one, fails: func(int) bool { return true }}).spawn(t, sys)
+		began := time.Now()
+		for n := range 200 {
+			require.NoError(t, p.Send(t.Context(), n))
+			require.Less(t, n-len(r.by("healthy")), 30, "jobs that are waiting")
+		}
+		require.NoError(t, p.Flush(t.Context()))
+		require.Less(t, time.Since(began), 21*time.Second)
+	})
+}
+
+// If all workers fail, none is more likely to succeed, so none has to wait.
+func TestARunOfBadJobsDoesNotDelayTheNextJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := testkit.New(t, actor.Config{Logger: new(zerolog.Nop())})
+		p, r := newProducer(t, sys, delivery.ProducerConfig{WorkPulling: true}), &record{}
+		repaired := time.Now().Add(time.Second)
+		for _, name := range []string{"a", "b", "c"} {
+			(&worker{name: name, producer: p.PID(), cfg: delivery.ConsumerConfig{Window: 1}, record: r, fails: func(n int) bool {
+				return n < 300 && time.Now().Before(repaired)
+			}}).spawn(t, sys)
+		}
+		require.NoError(t, p.SendAll(t.Context(), slices.Values(numbers(300))))
+		require.NoError(t, p.SendConfirmed(t.Context(), 300))
+		require.Equal(t, []int{300}, r.handled("a", "b", "c"))
+		require.NoError(t, p.Flush(t.Context()))
+	})
+}

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// recallWait is how long a leaving node waits for the answers to the recalls of its durable
+	// recallWait is how long a stopping node waits for the answers to the recalls of its durable
 	// producers. A consumer answers when it has confirmed its current message.
 	recallWait = time.Second
 	// releaseAfter is how long after the start of the last shutdown phase the remaining producers
@@ -51,7 +51,8 @@ func producersOf(sys *actor.System) (*producers, error) {
 		_, errExtend := transit.AddStopTask(sys, actor.PhaseClusterShardingRegion, "finish slow reliable deliveries", d.extend)
 		err := errors.Join(
 			errBegin, errExtend,
-			component.BeforeExit(sys, "recall the messages of durable producers", p.recall),
+			component.BeforeExit(sys, "recall stored messages from other nodes", p.recallFrom(isRemote)),
+			sys.OnStop(actor.PhaseActorSystemTerminate, "recall stored messages", p.recallFrom(isAny)),
 			sys.OnStop(actor.PhaseActorSystemTerminate, "release the senders of producers", p.releaseSenders),
 		)
 		if errors.Is(err, actor.ErrStopped) {
@@ -80,36 +81,49 @@ func (p *producers) all() []*controller {
 	return slices.SortedFunc(maps.Keys(p.running), func(a, b *controller) int { return cmp.Compare(p.running[a], p.running[b]) })
 }
 
-// recall is the shutdown task in which durable producers take back the messages that their consumers
-// haven't begun, and store the last confirmations. Otherwise the consumers would handle those messages
-// both now and after the restart. It runs as late as possible, because singletons and workers may wait
-// for confirmations until they have stopped.
-func (p *producers) recall(ctx context.Context) error {
-	durable := slices.DeleteFunc(p.all(), func(c *controller) bool { return c.queue == nil })
-	for _, c := range durable {
-		c.recall()
-	}
-	// The wait only avoids duplicates, so it leaves time for the node's removal in the same phase.
-	clock, budget := p.sys.Clock(), access.System(p.sys).Budget
-	began := clock.Now()
-	wait := budget.Allow(began, p.sys.PhaseTimeout(actor.PhaseClusterExitingDone)) / 4
-	end := began.Add(budget.AllowBeforeDeadline(began, began, min(wait, recallWait)))
-	for _, c := range durable {
-		if !await.Within(ctx, p.sys, &c.recalled, end.Sub(clock.Now())) {
-			break
+// recallFrom returns a shutdown task in which durable producers take back the messages that the matching
+// consumers haven't begun, and store the last confirmations. Otherwise the consumers would handle those
+// messages both now and after the restart. The task runs as late as those consumers can be reached,
+// because singletons, workers and the program's tasks may wait for confirmations until then.
+func (p *producers) recallFrom(match func(consumer actor.PID) bool) func(context.Context) error {
+	return func(ctx context.Context) error {
+		var answers []*actor.Latch
+		for _, c := range p.all() {
+			if answered := c.recall(match); answered != nil {
+				answers = append(answers, answered)
+			}
 		}
+		if component.IsOutsideCluster(p.sys) {
+			return nil // a downed node must stop at once
+		}
+		// The wait only avoids duplicates, so it leaves most of the phase to other work.
+		clock, budget := p.sys.Clock(), access.System(p.sys).Budget
+		began := clock.Now()
+		wait := min(recallWait, budget.Allow(began, budget.Stage().Timeout)/4)
+		end := began.Add(budget.AllowBeforeDeadline(began, began, wait))
+		for _, answered := range answers {
+			if !await.Within(ctx, p.sys, answered, end.Sub(clock.Now())) {
+				break
+			}
+		}
+		return nil
 	}
-	return nil
 }
 
-// recall makes the consumers drop the messages that they haven't begun; see controller.recalled.
-func (c *controller) recall() {
+func isAny(actor.PID) bool { return true }
+
+// recall makes the matching consumers drop the messages that they haven't begun. It returns
+// controller.recalled, or nil if the producer isn't durable or has stopped.
+func (c *controller) recall(match func(consumer actor.PID) bool) *actor.Latch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.ended {
-		c.core.Recall()
-		c.wake()
+	if c.queue == nil || c.ended {
+		return nil
 	}
+	c.core.Recall(match)
+	c.recalled = &actor.Latch{}
+	c.wake()
+	return c.recalled
 }
 
 // noteLost makes the error of [actor.System.Stop] count n accepted messages that the producer at path
@@ -125,8 +139,8 @@ func (p *producers) noteLost(path string, n int) {
 	if p.lost.producers > 1 {
 		whose = fmt.Sprintf("%d producers, such as %s,", p.lost.producers, p.lost.first)
 	}
-	access.System(p.sys).Budget.SetCutOff("reliable delivery", fmt.Sprintf(
-		"%d messages of %s that are neither confirmed nor stored (a Durable producer keeps its messages for the next start)", p.lost.messages, whose))
+	access.System(p.sys).Budget.SetCutOff(drainName, fmt.Sprintf(
+		"%d messages of %s that are neither confirmed nor stored (only a Durable producer stores its messages)", p.lost.messages, whose))
 }
 
 // releaseSenders is the shutdown task that stops any producers that are still running after

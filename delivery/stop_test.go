@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -80,7 +81,7 @@ func TestAStopGivesUpOnMessagesWithoutAConsumer(t *testing.T) {
 			require.NoError(t, p.SendAll(t.Context(), slices.Values(numbers(3))))
 			sys.StopActor(w)
 			if name == "closed" {
-				require.NoError(t, sys.OnStop(actor.PhaseServiceStop, "abandon the messages", func(context.Context) error {
+				require.NoError(t, sys.OnStop(actor.PhaseServiceStop, "close the producer too early", func(context.Context) error {
 					ended, cancel := context.WithCancel(context.Background())
 					cancel()
 					return p.Close(ended)
@@ -88,8 +89,67 @@ func TestAStopGivesUpOnMessagesWithoutAConsumer(t *testing.T) {
 			}
 		}
 		began := time.Now()
-		require.ErrorContains(t, sys.Stop(t.Context()), "6 messages of 2 producers")
+		require.ErrorContains(t, sys.Stop(t.Context()), "9 messages of 3 producers")
 		require.Less(t, time.Since(began), 3*time.Second)
+	})
+}
+
+// The producer's actor may stop only after Close has returned and the system has begun to stop.
+func TestAStopDoesNotCountMessagesThatAnEarlierCloseHasReported(t *testing.T) {
+	local(t, func(t *testing.T, sys *actor.System) {
+		p := newProducer(t, sys, delivery.ProducerConfig{})
+		(&worker{name: "w", producer: p.PID(), record: &record{}, takes: time.Hour}).spawn(t, sys)
+		require.NoError(t, p.Send(t.Context(), 1))
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.ErrorContains(t, p.Close(ended), "1 messages are not confirmed")
+	})
+}
+
+func TestAStopRetriesPostponedJobs(t *testing.T) {
+	local(t, func(t *testing.T, sys *actor.System) {
+		p, r := newProducer(t, sys, delivery.ProducerConfig{WorkPulling: true}), &record{}
+		repaired := time.Now().Add(61 * time.Second)
+		(&worker{name: "w", producer: p.PID(), record: r, fails: func(int) bool { return time.Now().Before(repaired) }}).spawn(t, sys)
+		require.NoError(t, p.SendAll(t.Context(), slices.Values(numbers(3))))
+		time.Sleep(time.Minute) // the outage ends a second after the stop has begun
+		require.NoError(t, sys.Stop(t.Context()))
+		require.Equal(t, numbers(3), r.handled("w"))
+	})
+}
+
+func TestTheLastNodeKeepsItsEntitiesForTheWholeWait(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		cl := w.Start("a:1")[0]
+		slowly := actor.Intercept(func(_ *actor.Context, msg any, _ func(any)) {
+			time.Sleep(time.Second)
+			msg.(delivery.Delivery[int]).Confirm()
+		})
+		entities := testkit.Must(sharding.Start(cl, sharding.Config[any]{
+			Name: "account", Options: []actor.SpawnOption{testkit.Must(delivery.Accept[int](cl.System(), delivery.ConsumerConfig{})), slowly},
+			New: func(*sharding.Entity) actor.Receiver[any] { return lastWords(func() {}) },
+		}))
+		p := testkit.Must(delivery.NewEntityProducer[int](cl.System(), "numbers", entities, delivery.EntityConfig{}))
+		for n := range 25 {
+			require.NoError(t, p.Send(t.Context(), "a", n))
+		}
+		require.NoError(t, cl.System().Stop(inMinute(t)))
+	})
+}
+
+func TestALocalConsumerReceivesStoredMessagesUntilTheLastPhase(t *testing.T) {
+	local(t, func(t *testing.T, sys *actor.System) {
+		store, r := persistence.NewMemory(), &record{}
+		p, confirmed := newProducer(t, sys, durable(store)), make(chan error, 1)
+		(&worker{name: "w", producer: p.PID(), record: r, takes: 100 * time.Millisecond}).spawn(t, sys)
+		require.NoError(t, sys.OnStop(actor.PhaseBeforeSystemTerminate, "send more", func(ctx context.Context) error {
+			confirmed <- errors.Join(p.SendConfirmed(ctx, 0), p.SendAll(ctx, slices.Values(numbers(20)[1:])))
+			return nil
+		}))
+		require.NoError(t, sys.Stop(t.Context()))
+		require.NoError(t, <-confirmed)
+		next := testkit.New(t)
+		require.Equal(t, numbers(20), append(r.by("w"), drain(t, next, store)...))
 	})
 }
 

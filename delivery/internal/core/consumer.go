@@ -156,13 +156,14 @@ func (c *Consumer) Step(msg any) (out Result) {
 		}
 	case Gone:
 		if m.Stream == c.stream && c.stream != (Stream{}) {
-			out = c.Report() // a producer that recalls its messages still records confirmations
-			c.reset(Stream{})
-			// Such a producer takes the Join as the sign that all confirmations have been sent. A busy
-			// consumer therefore joins when it confirms its delivery, or at the next tick.
-			if !c.busy {
-				c.join(&out)
+			// A producer that recalls its messages still records confirmations, and waits for the last.
+			if c.busy && c.delivered.Stream == c.stream {
+				out = c.Report()
+			} else {
+				out.Sends = []any{lastPull(c.stream, c.confirmed)}
 			}
+			c.reset(Stream{})
+			c.join(&out)
 		}
 	case Items:
 		c.take(m, &out)
@@ -223,8 +224,7 @@ func (c *Consumer) Confirm(s Stream, seq uint64) (out Result) {
 	case s:
 		c.advance(c.delivered.Ack, &out)
 	case Stream{}:
-		out.Sends = append(out.Sends, Pull{Stream: s, Confirmed: seq})
-		c.join(&out)
+		out.Sends = append(out.Sends, lastPull(s, seq))
 	}
 	c.deliver(&out)
 	return out

@@ -27,7 +27,7 @@ type mesh struct {
 
 	sent      []uint64 // messages that the current producer has sent
 	confirmed map[uint64]bool
-	postponed []core.Postponement
+	timers    []func() // calls that the producer has asked for
 }
 
 // worker is a consumer together with the application code that uses it.
@@ -99,7 +99,12 @@ func (m *mesh) collect() {
 		}
 		m.wire = append(m.wire, flight{s.To, true, s.Msg})
 	}
-	m.postponed = append(m.postponed, out.Postponements...)
+	for _, p := range out.Postponements {
+		m.timers = append(m.timers, func() { m.producer.Resume(p.ID) })
+	}
+	for _, p := range out.Probations {
+		m.timers = append(m.timers, func() { m.producer.EndProbation(p.Peer) })
+	}
 	for _, id := range out.Confirmed {
 		require.False(m.t, m.confirmed[id], "confirmed once")
 		m.confirmed[id] = true
@@ -141,9 +146,9 @@ func (m *mesh) step() {
 			m.take(n, m.workers[n].core.Report())
 			m.take(n, m.workers[n].core.Tick())
 		}
-		if len(m.postponed) > 0 {
-			m.producer.Resume(m.postponed[0].ID)
-			m.postponed = m.postponed[1:]
+		if len(m.timers) > 0 {
+			m.timers[0]()
+			m.timers = m.timers[1:]
 			m.collect()
 		}
 		return
@@ -458,7 +463,7 @@ func TestALateAnswerToAJoinIsIgnored(t *testing.T) {
 	first := c.Tick().Sends[0].(core.Join)
 	answer := core.Joined{Stream: core.Stream{Producer: 7, Attempt: first.Attempt}}
 	c.Step(answer)
-	next := c.Step(core.Gone{Stream: answer.Stream}).Sends
+	next := c.Step(core.Gone{Stream: answer.Stream}).Sends[1:] // the Join follows the last Pull
 	c.Step(answer)
 	require.Equal(t, next, c.Tick().Sends, "it goes on asking for a new one")
 }

@@ -7,7 +7,8 @@
 // allows the producer to send a window of messages beyond the last confirmed one. The producer
 // keeps messages until they are confirmed. If a consumer stops, the producer reassigns its
 // unconfirmed messages. With work pulling, it first postpones a message at which several consumers
-// have stopped (retry.go).
+// have stopped (retry.go), and withholds messages from a worker that seems to fail at all of them
+// (probation.go).
 //
 // Only the consumer initiates retransmissions: when it notices a gap, and at a tick after silence.
 // So the producer needs no retransmission timers, and an idle pair exchanges one small message per

@@ -33,8 +33,22 @@ type stream[P comparable] struct {
 	items []Item // consumer's unconfirmed messages, in sequence order
 	// due is the number of messages that are assigned to this consumer, but that [Producer.Take]
 	// hasn't returned for sending yet. They are the last elements of items.
-	due int
+	due   int
+	state streamState
+	// servingSince is the value of retries.fruitless when the consumer began to receive messages.
+	servingSince int
 }
+
+type streamState uint8
+
+const (
+	serving     streamState = iota // the consumer is assigned messages
+	onProbation                    // it isn't assigned any yet; see [Probation]
+	recalled                       // it isn't assigned any more; see [Producer.Recall]
+)
+
+// hasConfirmed reports whether the consumer has confirmed a message.
+func (s *stream[P]) hasConfirmed() bool { return s.sent > uint64(len(s.items)) }
 
 // out returns the highest sequence number that [Producer.Take] has returned for sending.
 func (s *stream[P]) out() uint64 { return s.sent - uint64(s.due) }
@@ -56,7 +70,9 @@ func (f *flow[P]) active(workPulling bool) []*stream[P] {
 func (f *flow[P]) demand(workPulling bool) int {
 	freeSlots := 0
 	for _, s := range f.active(workPulling) {
-		freeSlots += s.freeSlots()
+		if s.state != onProbation { // a recalled window still admits messages to the store
+			freeSlots += s.freeSlots()
+		}
 	}
 	return max(0, freeSlots-len(f.queue))
 }
@@ -84,7 +100,7 @@ type Invitation struct {
 func inviteBackoff(tries int) int { return 1 << min(tries, maxTry) }
 
 func (p *Producer[P]) invite(f *flow[P]) {
-	if !p.forEntities() || p.recalling != nil {
+	if !p.forEntities() {
 		return
 	}
 	f.wait = keepAlive
@@ -93,17 +109,6 @@ func (p *Producer[P]) invite(f *flow[P]) {
 		f.tries++
 	}
 	p.out.Invitations = append(p.out.Invitations, Invitation{f.entity, Invite{p.cfg.ID, f.number, p.cfg.Type}, f.tries})
-}
-
-// InviteWaiting invites the entities that have messages but no consumer, and shortens their backoff. A
-// stopping node calls it, because it can't wait for a long backoff to pass.
-func (p *Producer[P]) InviteWaiting() {
-	for _, f := range p.flows {
-		if f.open > 0 && len(f.streams) == 0 {
-			f.tries = min(f.tries, 1) // the invitation still counts as a repeated one
-			p.invite(f)
-		}
-	}
 }
 
 // InviteRefused handles an entity's reply that it doesn't know the Go type name in the invitation

@@ -38,6 +38,11 @@ type (
 	}
 )
 
+// lastPull returns the Pull that ends the stream s after a [Gone]. It is the only one without a window.
+func lastPull(s Stream, confirmed uint64) Pull { return Pull{Stream: s, Confirmed: confirmed} }
+
+func (m Pull) isLast() bool { return m.UpTo == 0 }
+
 // The messages from producers to consumers.
 type (
 	// Invite asks an entity to join, because there are messages for it.

@@ -3,7 +3,6 @@ package core
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 )
@@ -49,13 +48,12 @@ type Producer[P comparable] struct {
 	ready    bool
 	// due lists the consumers that have new messages, which the next call of [Producer.Take]
 	// returns for sending.
-	due       []*stream[P]
-	postponed map[uint64]Item // messages withheld from all consumers until Resume, by ID
-	// stops counts, by message ID, the consumers that have stopped while it was their current message.
-	stops map[uint64]int
-	// recalling holds the consumers that haven't answered [Producer.Recall]. It is nil before that call.
-	recalling map[P]bool
-	out       Output[P]
+	due []*stream[P]
+	retries
+	// recalls reports whether [Producer.Recall] applies to a consumer. It is nil before that call.
+	recalls    func(P) bool
+	unanswered map[P]bool // recalled consumers that haven't sent their last Pull
+	out        Output[P]
 }
 
 // Output holds the messages and invitations that the caller of a [Producer] must send, and the IDs
@@ -67,6 +65,8 @@ type Output[P comparable] struct {
 	Invitations []Invitation
 	// Postponements must each be followed by a call of [Producer.Resume].
 	Postponements []Postponement
+	// Probations must each be followed by a call of [Producer.EndProbation].
+	Probations []Probation[P]
 }
 
 // Send is a message to a consumer.
@@ -79,7 +79,7 @@ type Send[P comparable] struct {
 func NewProducer[P comparable](cfg Settings) *Producer[P] {
 	p := &Producer[P]{
 		cfg: cfg, byEntity: map[string]*flow[P]{}, peers: map[P]*flow[P]{}, stored: math.MaxUint64, ready: cfg.Source == "",
-		postponed: map[uint64]Item{}, stops: map[uint64]int{},
+		retries: retries{postponed: map[uint64]postponed{}, stops: map[uint64]int{}}, unanswered: map[P]bool{},
 	}
 	if cfg.Source != "" {
 		p.stored = 0
@@ -186,7 +186,10 @@ func (p *Producer[P]) Full() bool {
 
 // Unconfirmed returns all unconfirmed messages, sorted by ID.
 func (p *Producer[P]) Unconfirmed() []Item {
-	all := slices.Collect(maps.Values(p.postponed)) //det:ok sorted below
+	var all []Item
+	for _, i := range p.postponed { //det:ok sorted below
+		all = append(all, i.Item)
+	}
 	for _, f := range p.flows {
 		all = append(all, f.queue...)
 		for _, s := range f.streams {
@@ -216,7 +219,7 @@ func (p *Producer[P]) UnconfirmedBetween(first, last uint64) (n int, held bool) 
 		}
 	}
 	for _, i := range p.postponed { //det:ok only counts
-		n += count(i)
+		n += count(i.Item)
 	}
 	return n + assigned, assigned > 0
 }
@@ -301,8 +304,7 @@ func (p *Producer[P]) Join(from P, m Join) {
 	at, found := p.flowIndex(m.Flow)
 	id := Stream{p.cfg.ID, m.Attempt}
 	switch {
-	case p.recalling != nil: // the old stream stays, because its last Pull may arrive after this Join
-		delete(p.recalling, from)
+	case p.isRecalled(from): // the old stream stays, because its last Pull may arrive after this Join
 		return
 	case m.Type != p.cfg.Type && (m.Type != p.registered || p.registered == ""):
 		p.refusal = fmt.Sprintf("the producer has messages of type %s, and the consumer takes %s", p.cfg.Type, m.Type)
@@ -324,7 +326,9 @@ func (p *Producer[P]) Join(from P, m Join) {
 	}
 	if s == nil || s.id != id {
 		p.remove(from)
-		f.streams = append(f.streams, &stream[P]{peer: from, id: id, upTo: min(m.Window, WindowMax)})
+		s = &stream[P]{peer: from, id: id, upTo: min(m.Window, WindowMax)}
+		p.beginProbation(s)
+		f.streams = append(f.streams, s)
 		f.wait = keepAlive
 		p.peers[from] = f
 	}
@@ -341,6 +345,9 @@ func (p *Producer[P]) Pull(from P, m Pull) {
 		p.send(from, Gone{m.Stream})
 		return
 	}
+	if m.isLast() {
+		delete(p.unanswered, from)
+	}
 	// open is the highest sequence number confirmed so far.
 	f, open := p.peers[from], s.sent-uint64(len(s.items))
 	if m.Confirmed > open {
@@ -349,11 +356,7 @@ func (p *Producer[P]) Pull(from P, m Pull) {
 		for _, i := range s.items[:n] {
 			p.out.Confirmed = append(p.out.Confirmed, i.ID)
 		}
-		if len(p.stops) > 0 {
-			for _, i := range s.items[:n] {
-				delete(p.stops, i.ID)
-			}
-		}
+		p.noteConfirmed(s, n)
 		s.items = slices.Delete(s.items, 0, n)
 		f.open, p.open, f.tries, open = f.open-n, p.open-n, 0, m.Confirmed
 	}
@@ -381,7 +384,7 @@ func (p *Producer[P]) remove(peer P) {
 	slices.SortFunc(f.queue, byID)
 	f.streams = slices.Delete(f.streams, at, at+1)
 	delete(p.peers, peer)
-	delete(p.recalling, peer)
+	delete(p.unanswered, peer)
 	if f.open > 0 && len(f.streams) == 0 {
 		if f.tries == 0 {
 			p.invite(f)
@@ -389,26 +392,35 @@ func (p *Producer[P]) remove(peer P) {
 			f.wait = inviteBackoff(f.tries)
 		}
 	}
+	p.endProbationsIfAlone(f)
 	p.assign(f)
 }
 
-// Recall makes the consumers drop the messages that they haven't begun, and assigns no further ones.
-// A durable producer calls it before it stops, because its successor sends those messages again.
-// Confirmations are still recorded afterwards.
-func (p *Producer[P]) Recall() {
-	p.recalling = map[P]bool{}
+// Recall makes the consumers for which match returns true drop the messages that they haven't begun,
+// and assigns them no further ones. A durable producer calls it before it stops, because its successor
+// sends those messages again. Confirmations are still recorded afterwards. In a later call, match must
+// include the consumers of the earlier ones.
+func (p *Producer[P]) Recall(match func(P) bool) {
+	p.recalls = match
+	clear(p.unanswered)
 	for _, f := range p.flows {
 		for _, s := range f.streams {
+			if s.state == recalled || !match(s.peer) {
+				continue
+			}
+			s.state = recalled
 			if len(s.items) > 0 {
-				p.recalling[s.peer] = true
+				p.unanswered[s.peer] = true
 				p.send(s.peer, Gone{s.id})
 			}
 		}
 	}
 }
 
-// IsRecalled reports whether all consumers have answered [Producer.Recall].
-func (p *Producer[P]) IsRecalled() bool { return p.recalling != nil && len(p.recalling) == 0 }
+func (p *Producer[P]) isRecalled(peer P) bool { return p.recalls != nil && p.recalls(peer) }
+
+// AwaitsRecall reports whether a consumer has yet to answer the last call of [Producer.Recall].
+func (p *Producer[P]) AwaitsRecall() bool { return len(p.unanswered) > 0 }
 
 // Settings returns the settings with which the producer was created.
 func (p *Producer[P]) Settings() Settings { return p.cfg }
@@ -447,12 +459,12 @@ func (p *Producer[P]) assign(f *flow[P]) {
 }
 
 func (p *Producer[P]) assignOne(f *flow[P], i *Item) bool {
-	if p.recalling != nil || i.ID > p.stored {
+	if i.ID > p.stored {
 		return false
 	}
 	var to *stream[P]
 	for _, s := range f.active(p.cfg.WorkPulling) {
-		if s.freeSlots() > 0 && (to == nil || s.freeSlots() > to.freeSlots()) {
+		if s.state == serving && s.freeSlots() > 0 && (to == nil || s.freeSlots() > to.freeSlots()) {
 			to = s
 		}
 	}

@@ -10,6 +10,8 @@ import (
 
 var firstStream = core.Stream{Producer: 7, Attempt: 1}
 
+func everyone(int) bool { return true }
+
 // atSecondOfFive returns a producer with five messages, and its consumer 0, which has confirmed the
 // first without reporting that, and is handling the second. source is the producer's durable queue.
 func atSecondOfFive(t *testing.T, source string) (*core.Producer[int], *core.Consumer) {
@@ -38,28 +40,38 @@ func TestAReportCarriesNewConfirmationsAndLeavesTheWindow(t *testing.T) {
 
 func TestARecallKeepsTheConfirmationOfTheCurrentMessage(t *testing.T) {
 	p, c := atSecondOfFive(t, "queue")
-	p.Recall()
+	p.Recall(everyone)
 	early := c.Step(p.Take().Sends[0].Msg).Sends
-	require.Len(t, early, 1, "the consumer doesn't join while it is busy")
+	p.Join(0, early[1].(core.Join)) // it travels on another connection, and may overtake the Pull
 	p.Pull(0, early[0].(core.Pull))
-	require.Equal(t, []uint64{1}, p.Take().Confirmed)
-	require.False(t, p.IsRecalled())
+	require.Equal(t, core.Output[int]{Confirmed: []uint64{1}}, p.Take())
+	require.True(t, p.AwaitsRecall())
 
 	last := c.Confirm(firstStream, 2)
 	require.Nil(t, last.Next, "the other messages were dropped")
-	p.Join(0, last.Sends[1].(core.Join)) // it travels on another connection, and may overtake the Pull
-	require.True(t, p.IsRecalled())
 	p.Pull(0, last.Sends[0].(core.Pull))
 	require.Equal(t, core.Output[int]{Confirmed: []uint64{2}}, p.Take())
+	require.False(t, p.AwaitsRecall())
+}
+
+func TestAnIdleConsumerAnswersARecallAtOnce(t *testing.T) {
+	p, c := atSecondOfFive(t, "queue")
+	p.Recall(everyone)
+	for seq := range uint64(4) {
+		c.Confirm(firstStream, seq+2) // the reports are lost
+	}
+	p.Pull(0, c.Step(p.Take().Sends[0].Msg).Sends[0].(core.Pull))
+	require.Len(t, p.Take().Confirmed, 5)
+	require.False(t, p.AwaitsRecall())
 }
 
 func TestRecalledMessagesGoToNoOtherConsumer(t *testing.T) {
 	p, _ := atSecondOfFive(t, "queue")
 	joinWith(p, 1, 20)
-	p.Recall()
+	p.Recall(everyone)
 	p.Take()
 	p.Ended(0, nil)
-	require.True(t, p.IsRecalled())
+	require.False(t, p.AwaitsRecall())
 	require.Empty(t, p.Take().Sends)
 }
 

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -13,7 +14,25 @@ const (
 	// postponedMax is the number of postponed messages at which the producer accepts no new ones.
 	// They take no place in any window, so nothing else would limit them.
 	postponedMax = 1000
+	// hurriedDelayMax replaces delayMax after [Producer.Hurry].
+	hurriedDelayMax = 500 * time.Millisecond
 )
+
+// retries is the producer's record of stopped consumers, and of the messages at which they stopped.
+type retries struct {
+	postponed map[uint64]postponed // messages withheld from all consumers until Resume, by ID
+	// stops counts, by message ID, the consumers that have stopped while it was their current message.
+	stops map[uint64]int
+	// fruitless counts the consumers that stopped before their first confirmation, at a message that
+	// hadn't failed before. fruitlessRun counts those since any consumer's first confirmation.
+	fruitless, fruitlessRun int
+	hurried                 bool
+}
+
+type postponed struct {
+	Item
+	required bool // whether the caller has required the delay
+}
 
 // Postponement asks the caller of a [Producer] to call [Producer.Resume] with ID after Delay.
 type Postponement struct {
@@ -23,11 +42,15 @@ type Postponement struct {
 
 // retryDelay returns how long a message waits after the given number of consumers have stopped at it.
 // The first stop causes no delay, because it usually has another reason, such as an update.
-func retryDelay(stops int) time.Duration {
+func (r *retries) retryDelay(stops int) time.Duration {
 	if stops < 2 {
 		return 0
 	}
-	return min(delayMin<<min(stops-2, 16), delayMax)
+	limit := delayMax
+	if r.hurried {
+		limit = hurriedDelayMax
+	}
+	return min(delayMin<<min(stops-2, 16), limit)
 }
 
 // Ended handles the stop of the consumer peer, and requeues its unconfirmed messages for other
@@ -44,17 +67,22 @@ func (p *Producer[P]) Ended(peer P, minDelay func(id uint64) time.Duration) {
 	}
 	current := s.items[0].ID
 	p.stops[current]++
+	if p.stops[current] == 1 && !s.hasConfirmed() {
+		p.fruitless++
+		p.fruitlessRun++
+	}
 	if p.cfg.WorkPulling {
 		s.items = slices.DeleteFunc(s.items, func(i Item) bool {
 			var delay time.Duration
 			if minDelay != nil {
 				delay = minDelay(i.ID)
 			}
+			required := delay > 0
 			if i.ID == current {
-				delay = max(delay, retryDelay(p.stops[current]))
+				delay = max(delay, p.retryDelay(p.stops[current]))
 			}
 			if delay > 0 {
-				p.postponed[i.ID] = i
+				p.postponed[i.ID] = postponed{i, required}
 				p.out.Postponements = append(p.out.Postponements, Postponement{i.ID, delay})
 			}
 			return delay > 0
@@ -71,9 +99,39 @@ func (p *Producer[P]) Resume(id uint64) {
 	}
 	delete(p.postponed, id)
 	f := p.flows[0]
-	at, _ := slices.BinarySearchFunc(f.queue, i, byID)
-	f.queue = slices.Insert(f.queue, at, i)
+	at, _ := slices.BinarySearchFunc(f.queue, i.Item, byID)
+	f.queue = slices.Insert(f.queue, at, i.Item)
 	p.assign(f)
+}
+
+// noteConfirmed must be called before the first n messages of s are removed as confirmed.
+func (p *Producer[P]) noteConfirmed(s *stream[P], n int) {
+	if !s.hasConfirmed() {
+		p.fruitlessRun = 0
+	}
+	if len(p.stops) > 0 {
+		for _, i := range s.items[:n] {
+			delete(p.stops, i.ID)
+		}
+	}
+}
+
+// Hurry retries now whatever waits because of earlier failures, and shortens later delays. A stopping
+// node calls it, because it would give up before a long delay has passed. Delays that the caller of
+// [Producer.Ended] has required stay.
+func (p *Producer[P]) Hurry() {
+	p.hurried = true
+	for _, id := range slices.Sorted(maps.Keys(p.postponed)) {
+		if !p.postponed[id].required {
+			p.Resume(id)
+		}
+	}
+	for _, f := range p.flows {
+		if f.open > 0 && len(f.streams) == 0 {
+			f.tries = min(f.tries, 1) // the invitation still counts as a repeated one
+			p.invite(f)
+		}
+	}
 }
 
 // Failing describes the unconfirmed messages at which consumers stop repeatedly.

@@ -83,6 +83,8 @@ func TestPostponedMessagesLimitTheDemand(t *testing.T) {
 	require.Equal(t, 600, n)
 	require.False(t, held)
 
+	p.Hurry()
+	require.Zero(t, p.Demand(""), "the caller has required these delays")
 	p.Resume(500)
 	require.Equal(t, 9, p.Demand(""))
 	p.SetOpenMax(1000)
