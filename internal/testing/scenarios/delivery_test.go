@@ -127,17 +127,17 @@ func (s *seller) Receive(ctx *actor.Context, msg any) {
 	}
 }
 
-// booked returns the orders in the journal of an entity, in order.
-func (s *trade) booked(id string) (orders []uint64) {
+// bookedOrders returns the orders in the journal of an entity, in order.
+func bookedOrders(w *simtest.World, id string) (orders []uint64) {
 	reg := codec.NewRegistry()
-	require.NoError(s.w.T(), codec.Register[booked](reg, "simtest.booked.v1"))
+	require.NoError(w.T(), codec.Register[booked](reg, "simtest.booked.v1"))
 	ctx := context.Background()
-	highest, err := s.w.Stored().HighestSeq(ctx, "book/"+id)
-	require.NoError(s.w.T(), err)
-	for e, err := range s.w.Stored().Replay(ctx, "book/"+id, 1, highest) {
-		require.NoError(s.w.T(), err)
+	highest, err := w.Stored().HighestSeq(ctx, "book/"+id)
+	require.NoError(w.T(), err)
+	for e, err := range w.Stored().Replay(ctx, "book/"+id, 1, highest) {
+		require.NoError(w.T(), err)
 		events, err := (*persistence.Adapters)(nil).Decode(codec.Scope{Registry: reg}, e)
-		require.NoError(s.w.T(), err)
+		require.NoError(w.T(), err)
 		for _, event := range events {
 			orders = append(orders, event.(booked).Order)
 		}
@@ -149,7 +149,7 @@ func (s *trade) booked(id string) (orders []uint64) {
 func (s *trade) complete() string {
 	done := map[uint64]bool{}
 	for n := range uint64(bookCount) {
-		for _, order := range s.booked(bookID(n)) {
+		for _, order := range bookedOrders(s.w, bookID(n)) {
 			done[order] = true
 		}
 	}
@@ -176,7 +176,7 @@ func TestOrdersHaveTheirEffectOnce(t *testing.T) {
 		w.Until("all orders have arrived", 2*time.Minute, s.complete)
 		w.Run(30 * time.Second)
 		for n := range uint64(bookCount) {
-			orders := s.booked(bookID(n))
+			orders := bookedOrders(s.w, bookID(n))
 			require.True(w.T(), slices.IsSorted(orders), "%s: %v", bookID(n), orders)
 			require.Len(w.T(), slices.Compact(slices.Clone(orders)), len(orders), "an order had two effects")
 		}

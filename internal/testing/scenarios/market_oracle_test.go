@@ -279,7 +279,7 @@ func (m *market) weighted() string {
 func (m *market) auditOrders() {
 	for b := range uint64(bookCount) {
 		last := map[*simtest.Node]uint64{}
-		for _, order := range m.orders.booked(bookID(b)) {
+		for _, order := range bookedOrders(m.orders.w, bookID(b)) {
 			from := m.orderedBy[order]
 			require.Greater(m.w.T(), order, last[from], "%s has an order of %v twice or out of order", bookID(b), from)
 			last[from] = order
