@@ -15,4 +15,6 @@ func TestEntitiesRecoverWhatThisVersionStores(t *testing.T) {
 	store := persistence.NewMemory()
 	bookkeeping.Write(t, store)
 	bookkeeping.Check(t, store)
+	bookkeeping.WriteOrigins(t, store)
+	bookkeeping.CheckOrigins(t, store)
 }
