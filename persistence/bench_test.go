@@ -47,10 +47,12 @@ func BenchmarkCommand(b *testing.B) {
 	for _, c := range []struct {
 		name               string
 		events, remembered int
-		state              bool
+		state, withoutID   bool
 	}{
 		{name: "query"},
 		{name: "event", events: 1},
+		{name: "without an id", events: 1, withoutID: true},
+		{name: "query without an id", withoutID: true},
 		{name: "three events", events: 3},
 		{name: "remembered", events: 1, remembered: 10},
 		{name: "durable state", events: 1, state: true},
@@ -70,6 +72,9 @@ func BenchmarkCommand(b *testing.B) {
 			command := count{ID: persistence.CommandID{Key: "sender"}, Events: c.events}
 			for b.Loop() {
 				command.ID.Number++
+				if c.withoutID {
+					command.ID = persistence.CommandID{}
+				}
 				if _, err := actor.Ask(b.Context(), ref, command); err != nil {
 					b.Fatal(err)
 				}

@@ -114,7 +114,7 @@ func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 
 // checkLimits returns an error if the append is too large, or has an invalid key or tag.
 func (e *entity) checkLimits(w *write) error {
-	if err := w.id.check(len(w.batch.events)); err != nil {
+	if err := w.storedID().check(len(w.batch.events)); err != nil {
 		return err
 	}
 	if err := CheckAppend(e.store.cfg.ID, w.batch.events); err != nil || e.store.checker == nil {
@@ -323,7 +323,7 @@ func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 		w.batch.events[w.outcomeAt].Payload = outcome{}.Append(nil)
 		return nil
 	}
-	k := w.id.entryKey()
+	k := w.entryKey()
 	w.outcome = outcome{Key: k.key, Origin: k.origin, Number: w.id.Number, Request: w.request, At: journals.MinuteOf(w.batch.time)}
 	// This record outlasts a deletion, and its key and replies may contain the data that is to be erased.
 	// With Config.RememberCommands, the program has asked for them to be stored.

@@ -55,12 +55,8 @@ type CommandID struct {
 // over [AppendMax]. events is the number of events in the append, including the one that stores the
 // id.
 func (id CommandID) check(events int) error {
-	if id == (CommandID{}) {
-		return nil
-	}
-	id.Key = id.entryKey().key
 	switch {
-	case id.Key == "": // ignoring the id would apply a retry twice
+	case id.Key == "" && id.Number != 0: // ignoring the id would apply a retry twice
 		return fmt.Errorf("%w: the CommandID of the command has a Number but no Key: put the name of the sender into Key, "+
 			"or return the zero CommandID for a command that needs no id", ErrInvalid)
 	case len(id.Key) > IDMax:
@@ -68,7 +64,7 @@ func (id CommandID) check(events int) error {
 		return errclass.Mark(err, errclass.ErrCommandKey)
 	case id.Key == journals.PositionsKey || strings.HasPrefix(id.Key, erasedKey):
 		return fmt.Errorf("%w: the key %q of the command is reserved", ErrInvalid, id.Key)
-	case events == AppendMax+1:
+	case id.Key != "" && events == AppendMax+1:
 		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events-1, AppendMax-1)
 	}
 	return nil
@@ -172,15 +168,15 @@ func (e *entity) commandForFilters() any {
 	return e.store.behaviour.commandVariable()
 }
 
-// identify returns the id under which the entity remembers a command, or the zero id. command is a
-// result of [entity.commandForFilters].
-func (e *entity) identify(ctx *actor.Context, command any) CommandID {
+// identify returns the id under which the entity remembers a command and its [CommandID.entryKey], or
+// zero values. command is a result of [entity.commandForFilters].
+func (e *entity) identify(ctx *actor.Context, command any) (CommandID, entryKey) {
 	source := e.store.idSource
 	if e.store.mixedCommands {
 		source = e.store.idSourceOf(reflect.TypeOf(command))
 	}
 	if source == noID {
-		return CommandID{}
+		return CommandID{}, entryKey{}
 	}
 	identified, ok := command.(Identified)
 	if !ok { // a value in an interface has no address, so the method needs a copy
@@ -189,13 +185,15 @@ func (e *entity) identify(ctx *actor.Context, command any) CommandID {
 		identified = pointer.Interface().(Identified)
 	}
 	id := identified.CommandID()
-	switch origin := id.entryKey().origin; {
-	case origin.Kind() == journals.Reminder && !mayBeReminder(ctx, command):
-		return CommandID{}
-	case origin.IsDelivery() && e.store.window.policy != remembersAsDeclared: // the command has copied the id
-		return CommandID{}
+	if id.Key == "" {
+		return id, entryKey{}
 	}
-	return id
+	k := id.entryKey()
+	isCopiedDelivery := k.origin.IsDelivery() && e.store.window.policy != remembersAsDeclared // its type didn't reveal that
+	if isCopiedDelivery || id.isOccurrence() && !mayBeReminder(ctx, command) {
+		return CommandID{}, entryKey{}
+	}
+	return id, k
 }
 
 // mayBeReminder reports whether command, which carries an occurrence, has arrived as reminders do: in an

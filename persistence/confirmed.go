@@ -52,7 +52,7 @@ const (
 
 // deliveryPosition returns the position of c, a reliable delivery, among those of its sender.
 func deliveryPosition(c *command) logPosition {
-	k, number := c.id.entryKey(), c.id.Number
+	k, number := c.entryKey(), c.id.Number
 	log := deliveryPrefix + digest(k.key)
 	// The numbers ascend only for each addressed entity, so each forwarder needs a log of its own. The
 	// addressed entity itself uses the log that release 0.10 knows.

@@ -37,16 +37,18 @@ const (
 type outcome = journals.Record
 
 // recognise reports whether the command c is a duplicate, and returns the window's entry for its key, if
-// there is one. message is a result of [entity.commandForFilters].
-func (e *entity) recognise(ctx *actor.Context, c *command, message any) (known *entry, repeated bool) {
+// there is one. key and message are results of [entity.identify] and [entity.commandForFilters].
+func (e *entity) recognise(ctx *actor.Context, c *command, key entryKey, message any) (known *entry, repeated bool) {
 	if c.id.Key == "" {
 		return nil, false
 	}
-	known = e.commands.find(c.id)
-	c.step = e.stepOf(ctx, message, c.id, known)
+	known = e.commands.find(c.id, key)
+	if key.origin.IsDelivery() {
+		c.step = e.newStep(ctx, message, key, c.id.Number, known)
+	}
 	_, confirms := message.(confirmer)
 	// The position of a delivery without events costs a write, so only durable producers have one.
-	hasPosition := confirms && c.id.entryKey().origin.Kind() != journals.VolatileProducer
+	hasPosition := confirms && key.origin.Kind() != journals.VolatileProducer
 	switch {
 	case !known.covers(c.id.Number) && !(hasPosition && e.feeds.precedesDeletion(c)):
 		c.delivery = hasPosition
@@ -55,7 +57,7 @@ func (e *entity) recognise(ctx *actor.Context, c *command, message any) (known *
 	default:
 		return known, true
 	}
-	c.step.noteDecided()
+	c.step.noteVisit()
 	return known, false
 }
 

@@ -9,12 +9,13 @@ import "github.com/troupe-go/troupe/actor"
 // passed to Decide; if not, it takes care of the reply or confirmation.
 func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
 	message := e.commandForFilters()
-	c.id = e.identify(ctx, message)
+	id, key := e.identify(ctx, message)
+	c.id = id
 	if c.id.Key == "" && c.record == nil {
 		return e.filterReminder(ctx, c, message)
 	}
 	c.request = requestOf(ctx, c.id)
-	known, repeated := e.recognise(ctx, c, message)
+	known, repeated := e.recognise(ctx, c, key, message)
 	if c.record != nil && !e.filterRecord(ctx, c, repeated) {
 		return false
 	}

@@ -86,6 +86,22 @@ func (c *command) stores() bool {
 	return len(c.plan.events) > 0 || len(c.tokens) > 0 || c.plan.deletes || c.plan.sends
 }
 
+// entryKey returns the [CommandID.entryKey] of the command's id, which must not be zero.
+func (c *command) entryKey() entryKey {
+	if c.step != nil { // saves parsing the id again
+		return c.step.key
+	}
+	return c.id.entryKey()
+}
+
+// storedID returns the command's id with the key that is stored, which lacks the origin.
+func (c *command) storedID() CommandID {
+	if c.step != nil && c.id.Key != "" {
+		return CommandID{c.step.key.key, c.id.Number}
+	}
+	return c.id
+}
+
 // positions returns the feed positions to store with the command. If the command sends the entity's
 // first durable message, the result also contains senderLog, a marker that makes later deletions of
 // the entity's events wait for the delivery of its messages.
@@ -349,7 +365,9 @@ func (e *entity) apply(ctx *actor.Context, w *write) {
 // append, so that the next command sees the effect of w.
 func (e *entity) adopt(w *write) {
 	e.state, e.seq = w.next, w.batch.last()
-	e.rememberStored(w)
+	if w.id.Key != "" || w.step != nil {
+		e.rememberStored(w)
+	}
 	e.feeds.apply(w.positions())
 	e.snapshots.apply(w.batch.events)
 	e.states.apply(w.batch.events)

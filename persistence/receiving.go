@@ -37,9 +37,10 @@ func (e *entity) filterMessage(ctx *actor.Context, c *command, m *outbox.Posted)
 		setRefusal(variable, m.Reason)
 	}
 	message := e.commandForFilters()
-	c.id = e.identify(ctx, message)
+	id, key := e.identify(ctx, message)
+	c.id = id
 	// The message is new, but its command already took effect. Store only the message's position.
-	if _, repeated := e.recognise(ctx, c, message); repeated {
+	if _, repeated := e.recognise(ctx, c, key, message); repeated {
 		c.id, c.step = CommandID{}, nil
 		e.carryOut(ctx, c)
 		return false

@@ -6,7 +6,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/storage/deliveries"
-	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // A command with the id of a delivery isn't always a duplicate if the window covers that id. The program
@@ -17,10 +16,11 @@ import (
 // step is a command whose id is that of a reliable delivery.
 type step struct {
 	entity  string              // the entity's persistence id
+	key     entryKey            // stored key and origin of the id
+	number  uint64              // CommandID.Number
+	known   *entry              // the window's entry for key, or nil
 	attempt *deliveries.Attempt // nil if the command has only a copy of the id
-	visit   deliveries.Visit
-	number  uint64 // CommandID.Number
-	known   *entry // the window's entry for the id's key, or nil
+	visit   deliveries.Visit    // what the entity notes in the attempt
 }
 
 // run describes the latest deliveries of one entry that this incarnation of the entity has stored.
@@ -31,14 +31,11 @@ type run struct {
 	types  []reflect.Type // types of their commands
 }
 
-// stepOf returns the step for message, or nil if its id isn't that of a delivery. known is the result of
+// newStep returns the step for message, whose id has the given key and number. known is the result of
 // [dedupWindow.find].
-func (e *entity) stepOf(ctx *actor.Context, message any, id CommandID, known *entry) *step {
-	_, origin := journals.SplitKey(id.Key)
-	if !origin.IsDelivery() {
-		return nil
-	}
-	s := &step{entity: e.store.cfg.ID, attempt: e.store.counts.attempts.Find(message, origin, id.Number), number: id.Number, known: known}
+func (e *entity) newStep(ctx *actor.Context, message any, key entryKey, number uint64, known *entry) *step {
+	s := &step{entity: e.store.cfg.ID, key: key, number: number, known: known}
+	s.attempt = e.store.counts.attempts.Find(message, key.origin, number)
 	s.visit = deliveries.Visit{Type: reflect.TypeOf(message), Addressed: s.attempt != nil && s.attempt.IsAddressedTo(ctx.Self())}
 	return s
 }
@@ -65,8 +62,8 @@ func (s *step) isNew() bool {
 	return earlier.Type != nil && s.attempt.IsConfirmed() && isNextStep
 }
 
-// noteDecided records that the command is passed to Decide. s may be nil.
-func (s *step) noteDecided() {
+// noteVisit notes the command in its attempt, if it has one. s may be nil.
+func (s *step) noteVisit() {
 	if s != nil && s.attempt != nil {
 		s.attempt.Note(s.entity, s.visit)
 	}
@@ -80,7 +77,7 @@ func (e *entity) rememberStored(w *write) {
 		return
 	}
 	s.visit.Stored = true
-	s.noteDecided()
+	s.noteVisit()
 	if w.outcome.Key != "" {
 		e.commands.add(w.outcome, s.extendRun())
 	}

@@ -183,14 +183,17 @@ func (w *dedupWindow) add(o outcome, r *run) {
 	}
 	w.hasHashed = w.hasHashed || strings.HasPrefix(o.Key, erasedKey)
 	e := w.peek(keyOf(o))
-	if e == nil {
-		e = new(entry)
+	if e != nil && e.Key == o.Key { // a sender's next command reuses its entry
+		w.listOf(e.class()).unlink(e)
 	} else {
-		w.remove(e)
+		if e != nil { // it has the hashed key
+			w.remove(e)
+		}
+		e = new(entry)
+		w.byKey[keyOf(o)] = e
 	}
 	w.added++
 	*e = entry{outcome: o, run: r, rank: w.added}
-	w.byKey[keyOf(o)] = e
 	list := w.listOf(e.class())
 	list.push(e)
 
@@ -212,13 +215,12 @@ func (w *dedupWindow) peek(k entryKey) *entry {
 	return e
 }
 
-// find returns the entry for the key of id, or nil. The command is a duplicate only if the entry also
-// covers its number.
-func (w *dedupWindow) find(id CommandID) *entry {
-	if id.Key == "" || w.isEmpty() {
+// find returns the entry for id, whose [CommandID.entryKey] is k, or nil. The command is a duplicate only
+// if the entry also covers its number.
+func (w *dedupWindow) find(id CommandID, k entryKey) *entry {
+	if w.isEmpty() {
 		return nil
 	}
-	k := id.entryKey()
 	found := w.peek(k)
 	if k.origin == 0 || found.covers(id.Number) {
 		return found

@@ -18,7 +18,7 @@ func (w *dedupWindow) addID(id CommandID) {
 	w.add(outcome{Key: k.key, Origin: k.origin, Number: id.Number}, nil)
 }
 
-func (w *dedupWindow) covers(id CommandID) bool { return w.find(id).covers(id.Number) }
+func (w *dedupWindow) covers(id CommandID) bool { return w.find(id, id.entryKey()).covers(id.Number) }
 
 // idOfKind returns the id of the sender or command n. kind is 0 for a program's own id.
 func idOfKind(kind journals.OriginKind, n int, number uint64) CommandID {

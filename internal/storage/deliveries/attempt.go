@@ -79,7 +79,7 @@ func NewStream(p Producer, receiver actor.PID, toEntity bool, confirm func(numbe
 }
 
 // maxAllocated is the largest number of attempts that share an allocation.
-const maxAllocated = 32
+const maxAllocated = 31
 
 // NewAttempt returns an attempt to deliver the message id. It isn't safe for concurrent use.
 func (s *Stream) NewAttempt(id, number uint64) *Attempt {

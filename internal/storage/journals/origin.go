@@ -72,6 +72,9 @@ func JoinKey(stored string, o Origin) string {
 // SplitKey reverses [JoinKey], even if a program has added text before or after its result. Any other
 // key is returned unchanged, with the zero Origin.
 func SplitKey(key string) (stored string, _ Origin) {
+	if strings.IndexByte(key, originMark[0]) < 0 { // much faster than Cut, and true for nearly all requests
+		return key, 0
+	}
 	before, rest, _ := strings.Cut(key, originMark)
 	if before == "" || len(rest) < 2*OriginSize {
 		return key, 0
