@@ -56,8 +56,10 @@
 //     or stored. A message that can't be decoded stops the consumer.
 //   - Call [Consume] in PreStart, or configure entities with [AcceptAs] or [Accept], and confirm
 //     every [Delivery].
-//   - Make the handling of a message idempotent. An event-sourced actor only needs RememberCommands
-//     in its persistence.Config. Other actors store the Source and ID of the last delivery together
+//   - Make the handling of a message idempotent. An event-sourced actor or a durable state only needs
+//     RememberCommands in its persistence.Config, whether or not the producer is durable. That setting
+//     declares that storing a command completes its delivery, so a side effect that has failed isn't
+//     repeated. Other actors store the Source and ID of a durable producer's last delivery together
 //     with its effect, or use their own idempotency key.
 //   - Keep the clocks of durable producers accurate, because their first message ID is derived from
 //     their start time.

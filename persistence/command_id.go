@@ -28,7 +28,7 @@ import (
 //
 // A delivery.Delivery that the actor has stored or confirmed isn't its own duplicate, so a second command
 // may carry the same value. If another actor has forwarded it, that command must have another type than
-// the first.
+// the first. A copy of the id lacks that guarantee, so give a second step the Delivery itself or another id.
 //
 // Replicas, and actors with SkipRecovery, can't remember ids. They log the mistake "command-id" once
 // for each type of command that has one.

@@ -75,8 +75,8 @@
 //     remain.
 //   - A redelivery doesn't bring back data that [Effects.Delete] has erased. This holds for
 //     confirmed and refused feed records, unless the actor or its store fails just after the reply.
-//     It also holds for remembered commands and, with [Config].RememberCommands, for the messages of a
-//     durable producer (package delivery).
+//     It also holds for remembered commands and, with [Config].RememberCommands, for the messages of
+//     package delivery that produced events, and for all messages of a durable producer.
 //   - An erasure that was interrupted or postponed is completed by the actor's next recovery at the
 //     latest.
 //
@@ -106,6 +106,9 @@ package persistence
 // (duplicate feed records and durable messages), reminderSet, snapshotter and wholeStates (durable
 // state). A recovery rebuilds their data. A cursor reuses the recovery code to read an entity's
 // state without claiming its id.
+//
+// window.go holds the remembered commands, with a limit for each class of sender. steps.go tells a
+// redelivery from another command that carries the same delivery.
 //
 // Besides the user's events, an append may contain bookkeeping records: events named HandledName
 // that hold a command's id and replies, feed positions, reminder tokens or a durable message. They

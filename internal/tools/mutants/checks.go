@@ -30,6 +30,7 @@ var (
 	shardingTests    = check{"./sharding", time.Minute}
 	bridgingTests    = check{"./internal/clustered/failover", 2 * time.Minute}
 	persistenceTests = check{"./persistence", time.Minute}
+	deliveryTests    = check{"./delivery -short", time.Minute}
 	gatherTests      = check{"./persistence/internal/gathertest", time.Minute}
 	sagaTests        = check{"./saga", time.Minute}
 	limitsSim        = check{"./saga/internal/limittest -run ^TestLimitsAndBranchesSurviveChaos$ -sim.seeds=40 -sim.budget=0", 5 * time.Minute}

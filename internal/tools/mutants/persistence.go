@@ -2,7 +2,7 @@ package main
 
 var persistence = area{
 	name:   "persistence",
-	checks: []check{persistenceTests, journalSim, sqliteTests},
+	checks: []check{persistenceTests, deliveryTests, journalSim, sqliteTests},
 	mutants: []mutant{{
 		name: "claim-does-not-fence", file: "persistence/head.go",
 		old:    "\th.Fence = epoch\n",
@@ -65,6 +65,21 @@ var persistence = area{
 		old:    ` && !(hasPosition && e.feeds.precedesDeletion(c)):`,
 		new:    `:`,
 		breaks: "a redelivered message brings deleted data back",
+	}, {
+		name: "requests-displace-producers", file: "persistence/window.go",
+		old:    `entryClass{e.Origin.Kind(), e.Number != 0}`,
+		new:    `entryClass{0, e.Number != 0}`,
+		breaks: "a busy entity stores a redelivered message again",
+	}, {
+		name: "forwarders-share-an-id", file: "internal/storage/deliveries/attempt.go",
+		old:    `p.entityKey(receiver.Name())`,
+		new:    `p.entityKey("")`,
+		breaks: "a forwarded message is confirmed without being stored",
+	}, {
+		name: "second-step-is-a-duplicate", file: "persistence/steps.go",
+		old:    "\t\treturn isNextStep\n",
+		new:    "\t\treturn false\n",
+		breaks: "the second command that carries a delivery is dropped",
 	}, {
 		name: "stripes-in-a-simulation", file: "persistence/stripe.go",
 		old:    "cfg.Seed != 0 || cfg.Executor != nil",
