@@ -52,7 +52,7 @@ var persistence = area{
 		breaks: "a replay skips events that are missing in the middle",
 	}, {
 		name: "replay-forgets-commands", file: "persistence/replay.go",
-		old:    "\t\tr.window.add(o)\n",
+		old:    "\t\tr.window.add(o, nil)\n",
 		new:    "",
 		breaks: "a command that is retried after a restart takes effect twice",
 	}, {
