@@ -60,7 +60,7 @@ func (d Delivery) delivery() Delivery { return d }
 
 // CommandID returns the id by which a persistent entity recognises a duplicate of this occurrence, and
 // confirms it without calling Decide. All occurrences of a reminder share the id's key, so they take a
-// single place among the entity's remembered commands. The entity remembers the id only if the effect
+// single place, from which no request can displace them. The entity remembers the id only if the effect
 // that stores the events also replies [Done], with persistence.Reply or ReplyWith, before any Then function.
 //
 // The id is zero for a non-repeating reminder that an effect has set. Storing events ends such a
