@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/delivery"
 	"github.com/troupe-go/troupe/internal/testing/short"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -116,6 +117,8 @@ func TestAStoredButUnansweredCommandIsResentOnlyWithDeduplication(t *testing.T) 
 		{title: "is in doubt at its deadline", resend: true, key: "k", timeout: 10 * time.Second},
 		{title: "fails without the setting", key: "k", timeout: 30 * time.Second},
 		{title: "fails without an id", resend: true, timeout: 30 * time.Second},
+		{title: "fails with the id of a delivery, which counts only with RememberCommands", resend: true, timeout: 30 * time.Second,
+			key: delivery.Delivery[int]{Source: "till", ID: 1}.CommandID().Key},
 		{title: "fails if its host didn't deduplicate", resend: true, forgetful: []string{"b:1"}, key: "k", timeout: 30 * time.Second},
 		{title: "fails if the successor doesn't deduplicate", resend: true, forgetful: []string{"c:1", "d:1"}, key: "k", timeout: 30 * time.Second},
 	} {
