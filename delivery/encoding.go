@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
@@ -43,12 +42,9 @@ const (
 	blockBytes    = 8 * smallMax
 )
 
-// blocks holds the blocks that have unused parts.
-var blocks = sync.Pool{New: func() any { return &block{} }}
-
 func (c *controller) encodeForSending(msg any) (*core.Encoded, error) {
-	b := blocks.Get().(*block)
-	defer blocks.Put(b)
+	b := c.producers.blocks.Get().(*block)
+	defer c.producers.blocks.Put(b)
 	if len(b.bytes) < smallMax {
 		b.bytes = make([]byte, blockBytes)
 	}

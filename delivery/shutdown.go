@@ -29,7 +29,8 @@ const (
 // producers tracks the running producers of an actor system, so that one set of shutdown tasks can
 // serve all of them.
 type producers struct {
-	sys *actor.System
+	sys    *actor.System
+	blocks sync.Pool // holds each *block that has unused parts
 
 	mu      sync.Mutex
 	running map[*controller]uint64 // running producers, each with its rank in start order
@@ -46,6 +47,7 @@ type loss struct {
 func producersOf(sys *actor.System) (*producers, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*producers, error) {
 		p := &producers{sys: sys, running: map[*controller]uint64{}}
+		p.blocks.New = func() any { return &block{} }
 		d := &drain{sys: sys, producers: p}
 		_, errBegin := transit.AddStopTask(sys, actor.PhaseBeforeClusterShutdown, "finish reliable deliveries", d.begin)
 		_, errExtend := transit.AddStopTask(sys, actor.PhaseClusterShardingRegion, "finish slow reliable deliveries", d.extend)
