@@ -19,12 +19,9 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/ended"
 	"github.com/troupe-go/troupe/internal/clustered/lifeline"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 	"github.com/troupe-go/troupe/remote"
 )
-
-// quarantineDelay is how long the last messages of a member that left are still accepted
-// before its incarnation is quarantined.
-const quarantineDelay = 5 * time.Second
 
 // daemon is the actor that drives this node's membership core and downing. Their inputs
 // arrive as messages, and it carries out their effects in order.
@@ -493,7 +490,7 @@ func (d *daemon) changed(ctx *actor.Context, e membership.Changed) {
 func (d *daemon) removed(ctx *actor.Context, e membership.MemberRemoved) {
 	// Leaving counts as graceful too, because this node may have missed the status Exiting.
 	if e.Before == membership.Exiting || e.Before == membership.Leaving {
-		ctx.After(quarantineDelay, quarantineDue{e.Member.Node})
+		ctx.After(transit.LastMessagesWithin, quarantineDue{e.Member.Node})
 		return
 	}
 	d.c.remote.Quarantine(e.Member.Addr, e.Member.UID)
@@ -601,7 +598,7 @@ func (d *daemon) stepZones(ctx *actor.Context, effects []membership.Effect) {
 		for _, n := range changed.Gone {
 			// The node's last messages may still be in transit. Allow the same grace period as for
 			// a member of this zone that has left.
-			ctx.After(quarantineDelay, quarantineDue{n})
+			ctx.After(transit.LastMessagesWithin, quarantineDue{n})
 		}
 	}
 }

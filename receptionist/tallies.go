@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/stopping/transit"
 )
 
 // A stream notices a lost publication by the stamp on the next one; see directory.Tally. There may
@@ -18,12 +19,9 @@ import (
 const (
 	// maxTallies is the number of tallies in one message, which keeps it within a frame.
 	maxTallies = 256
-	// lastMessagesWithin is how long the members accept the messages of a node that has left; see
-	// quarantineDelay in package cluster. Streams wait that long for the node's final tallies.
-	lastMessagesWithin = 5 * time.Second
 	// sealAfter is how long a node that has left continues to send publications while its actors
-	// stop. The rest of lastMessagesWithin is for the final tallies.
-	sealAfter = lastMessagesWithin / 2
+	// stop. The rest of transit.LastMessagesWithin is for the final tallies.
+	sealAfter = transit.LastMessagesWithin / 2
 	// lastFlushWithin is how long a stopping node waits until its last publications and its final
 	// tallies have been read. The limit is reached only if a member doesn't respond.
 	lastFlushWithin = 500 * time.Millisecond
@@ -60,7 +58,8 @@ func (r *replicator) reportTallies(send func(relay actor.PID, m tallies)) {
 // maintainTallies reports this node's tallies, and gives up on those of former members.
 func (r *replicator) maintainTallies(ctx *actor.Context) {
 	r.reportTallies(func(relay actor.PID, m tallies) { sendUnlessFull(relay, m, ctx.Self()) })
-	r.dir.ForgetPublishers(lastMessagesWithin, func(uid uint64) bool {
+	// A node that has left may still send its final tallies.
+	r.dir.ForgetPublishers(transit.LastMessagesWithin, func(uid uint64) bool {
 		_, member := r.members.all[uid]
 		return member
 	})

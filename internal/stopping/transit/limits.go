@@ -12,6 +12,10 @@ import (
 // It is also the timeout of a request whose reply has to wait for a transfer.
 const Max = 2 * time.Minute
 
+// LastMessagesWithin is how long the members still accept the messages of a node that has left,
+// before they quarantine its incarnation.
+const LastMessagesWithin = 5 * time.Second
+
 func budgetOf(sys *actor.System) *shutdown.Budget { return access.System(sys).Budget }
 
 // Limit returns an upper bound for how long a stopping node waits for a transfer of messages to or
