@@ -185,14 +185,15 @@ func (c *consumer) report(ctx *actor.Context, change func()) (failure error, don
 
 // confirm handles the confirmation of the delivery with the given number, on the goroutine that
 // called [Delivery.Confirm]. It notifies the producer directly, because the parent's turn may be
-// long and the producer could run out of demand meanwhile. It returns true if work remains for the
-// consumer actor.
-func (c *consumer) confirm(number uint64) bool {
+// long and the producer could run out of demand meanwhile. It returns false if the consumer has
+// stopped, or has moved on to another delivery.
+func (c *consumer) confirm(number uint64) (accepted bool) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	if c.stopped || number != c.delivered {
+		c.mu.Unlock()
 		return false
 	}
+	defer c.offerReportsAndUnlock()
 	c.gate.Done()
 	c.take(c.core.Confirm(c.stream, c.seq))
 	switch {
@@ -202,32 +203,32 @@ func (c *consumer) confirm(number uint64) bool {
 		c.reportDue = true
 		c.reporter.add(c)
 	}
-	return c.offerReports()
+	return true
 }
 
 // reportNow sends the producer the confirmations that it doesn't know of. The reporter calls it.
 func (c *consumer) reportNow() {
 	c.mu.Lock()
+	defer c.offerReportsAndUnlock()
 	c.reportDue = false
 	c.take(c.core.Report())
-	remains := !c.stopped && c.offerReports()
-	c.mu.Unlock()
-	if remains {
-		c.pid.Tell(afterConfirm{})
-	}
 }
 
 // isLeaving reports whether this node is about to lose its connection to the producer. The consumer
 // then begins no further message, because the producer might not learn of its confirmation.
 func (c *consumer) isLeaving() bool { return c.reporter.leaving.Load() && !c.producer.IsLocal() }
 
-// offerReports sends the pending protocol messages if that is possible without waiting. It returns
-// true if work remains for the consumer actor. The caller must hold mu.
-func (c *consumer) offerReports() bool {
+// offerReportsAndUnlock sends the pending protocol messages if that is possible without waiting. It then
+// releases mu, and wakes the consumer actor if work remains.
+func (c *consumer) offerReportsAndUnlock() {
 	if len(c.reports) > 0 && !c.ending {
 		c.reports = slices.DeleteFunc(c.reports, func(msg any) bool { return c.producer.Offer(msg, c.pid) == nil })
 	}
-	return len(c.reports) > 0 || c.failure != nil || c.ending && !c.core.Busy()
+	remains := !c.stopped && (len(c.reports) > 0 || c.failure != nil || c.ending && !c.core.Busy())
+	c.mu.Unlock()
+	if remains {
+		c.pid.Tell(afterConfirm{})
+	}
 }
 
 // take processes out, a result of the protocol core. It delivers the next message to the parent, if

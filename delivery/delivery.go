@@ -68,11 +68,7 @@ type attemptSource struct {
 func (c *consumer) newAttempt(d *core.Delivery) *deliveries.Attempt {
 	if c.attempts.id != d.Stream {
 		producer := deliveries.Producer{Source: d.Source, Incarnation: d.Stream.Producer}
-		c.attempts = attemptSource{d.Stream, deliveries.NewStream(producer, c.parent, c.entity, func(number uint64) {
-			if c.confirm(number) {
-				c.pid.Tell(afterConfirm{})
-			}
-		})}
+		c.attempts = attemptSource{d.Stream, deliveries.NewStream(producer, c.parent, c.entity, c.confirm)}
 	}
 	return c.attempts.stream.NewAttempt(d.ID, c.delivered)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/delivery"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -138,6 +139,8 @@ type office struct {
 	t            *testing.T
 	sys          *actor.System
 	store        *persistence.Memory
+	faults       *persistencetest.Faulty // the books' view of store
+	replays      bool                    // whether the books recover from all their events
 	probe        *testkit.Probe
 	tills, books *sharding.Sharding[any]
 	remembered   int // RememberCommands of the books that start from now on
@@ -165,13 +168,14 @@ func inOffice(t *testing.T, test func(t *testing.T, o *office)) {
 func openOffice(t *testing.T, w *clustertest.World, kind string) *office {
 	cl := w.Start("a:1")[0]
 	o := &office{t: t, sys: cl.System(), store: persistence.NewMemory(), probe: testkit.NewProbe(t, cl.System()), remembered: 8}
+	o.faults, o.replays = persistencetest.NewFaulty(o.store, nil), kind == "events" || kind == "shared appends"
 	require.NoError(t, codec.Register[entries](o.sys.Registry(), "entries"))
 	accept := []actor.SpawnOption{testkit.Must(delivery.Accept[int](o.sys, delivery.ConsumerConfig{}))}
 	o.tills = testkit.Must(sharding.Start(cl, sharding.Config[any]{
 		Name: "till", Options: accept, New: func(*sharding.Entity) actor.Receiver[any] { return till{test: o.probe.PID()} },
 	}))
 	o.books = testkit.Must(sharding.Start(cl, sharding.Config[any]{Name: "book", Options: accept, New: func(e *sharding.Entity) actor.Receiver[any] {
-		cfg := persistence.Config[entries]{ID: "book/" + e.ID(), Journal: o.store, Epoch: e.Epoch(), RememberCommands: o.remembered}
+		cfg := persistence.Config[entries]{ID: "book/" + e.ID(), Journal: o.faults, Epoch: e.Epoch(), RememberCommands: o.remembered}
 		switch kind {
 		case "snapshots":
 			cfg.Snapshots, cfg.SnapshotEvery, cfg.DeleteEvents = o.store, 1, true
@@ -381,6 +385,61 @@ func TestADeliveryThatIsConfirmedEarlyMayBeOvertaken(t *testing.T) {
 	})
 }
 
+func TestAnOvertakenDeliveryIsStoredOnceInANewStreamOrIncarnation(t *testing.T) {
+	for name, wrap := range map[string]func(parcel) any{"embedded": embedded, "copied": copied} {
+		t.Run(name, func(t *testing.T) {
+			inOffice(t, func(t *testing.T, o *office) {
+				p, _ := o.producerFor(o.tills)
+				var all []any
+				for amount := 1; amount <= 3; amount++ {
+					d := o.send(p, "a", amount)
+					d.Confirm()
+					all = append(all, wrap(d))
+					time.Sleep(time.Minute) // the idle stream ends
+				}
+				o.tell(all[2], all[0])
+				if o.replays {
+					o.restartBook()
+				}
+				o.tell(all[1])
+				o.restartBook()
+				o.tell(all...)
+				o.requireEntries(3, 1, 2)
+			})
+		})
+	}
+}
+
+func TestASecondStepFollowsAFirstOneThatWasInDoubt(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		d := o.send(p, "a", 1)
+		o.requireEntries() // starts the book
+		o.faults.FailNext(1, persistencetest.OpAppend, persistencetest.DoubtKept())
+		o.tell(embedded(d))
+		time.Sleep(time.Minute)
+		o.tell(embedded(d), settles{&d, 2})
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 2)
+	})
+}
+
+func TestALateConfirmationDoesNotMakeADuplicateNew(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.books)
+		late := o.send(p, "main", -1)
+		o.restartBook()
+		again := o.expect(-1)
+		o.tell(settles{&again, 1})
+		again.Confirm()
+		o.send(p, "main", 2).Confirm()
+		late.Confirm()
+		o.tell(settles{&late, 1})
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 2)
+	})
+}
+
 func TestALateCommandIsADuplicateOfItsOwnRedelivery(t *testing.T) {
 	inOffice(t, func(t *testing.T, o *office) {
 		p, _ := o.producerFor(o.tills)
@@ -465,6 +524,10 @@ func TestAForwarderThatAsksReceivesTheReplyAndConfirmsItself(t *testing.T) {
 		o.tell(embedded(d))
 		_, err := actor.AskAs[any](t.Context(), o.books.Ref("main").PID(), embedded(d))
 		require.ErrorIs(t, err, persistence.ErrRepeated, "a command that can confirm itself is answered too")
+		require.NoError(t, p.Send(t.Context(), "a", 3))
+		o.probe.ExpectNoMessage(time.Second) // the forwarder may still have to ask another book
+		d.Confirm()
+		o.expect(3).Confirm()
 		require.NoError(t, p.Close(t.Context()))
 		o.requireEntries(1, 2)
 	})

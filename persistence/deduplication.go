@@ -49,12 +49,14 @@ func (e *entity) recognise(ctx *actor.Context, c *command, key entryKey, message
 	_, confirms := message.(confirmer)
 	// The position of a delivery without events costs a write, so only durable producers have one.
 	hasPosition := confirms && key.origin.Kind() != journals.VolatileProducer
+	isStored := known.covers(c.id.Number) && !c.step.wasOvertaken()
 	switch {
-	case !known.covers(c.id.Number) && !(hasPosition && e.feeds.precedesDeletion(c)):
+	case !isStored && !(hasPosition && e.feeds.precedesDeletion(c)):
 		c.delivery = hasPosition
 	case c.step != nil && c.step.isNew():
 		c.id = CommandID{} // the id is remembered already, and its entry must not go back to a lower number
 	default:
+		c.step.noteDuplicate()
 		return known, true
 	}
 	c.step.noteVisit()
@@ -66,20 +68,21 @@ type duplicate struct {
 	original outcome          // the stored replies, unless a later command of the sender has replaced them
 	request  journals.Request // the digest that came with the duplicate
 	delivery confirmer        // the delivery that the duplicate carries, or nil
-	// leavesConfirming is set if the command merely holds the delivery, and has no method Confirm. A sender
-	// that receives a reply may then want to confirm the delivery itself, after further work.
-	leavesConfirming bool
+	// isHeld is set if the command merely holds the delivery, and has no method Confirm.
+	isHeld bool
+	// isLatestForwarded is set if another actor has forwarded the delivery, and no later one is stored.
+	isLatestForwarded bool
 }
 
 func duplicateOf(c *command, message any, known *entry) duplicate {
 	d := duplicate{request: c.request}
 	if known != nil && known.Number == c.id.Number {
-		d.original = known.outcome
+		d.original, d.isLatestForwarded = known.outcome, c.step != nil && !c.step.visit.Addressed
 	}
 	if delivery, ok := message.(confirmer); ok {
 		d.delivery = delivery
 	} else if c.step != nil && c.step.attempt != nil {
-		d.delivery, d.leavesConfirming = c.step.attempt, true
+		d.delivery, d.isHeld = c.step.attempt, true
 	}
 	return d
 }
@@ -87,8 +90,11 @@ func duplicateOf(c *command, message any, known *entry) duplicate {
 // answer confirms the duplicate, replies to it, or both.
 func (d duplicate) answer(ctx *actor.Context) {
 	sender := ref.PeekSender(ctx)
-	replies := d.delivery == nil || ref.IsAsker(sender) || d.leavesConfirming && !sender.IsZero() && len(d.original.Values) > 0
-	if d.delivery != nil && !(replies && d.leavesConfirming) {
+	replies := d.delivery == nil || ref.IsAsker(sender) || d.isHeld && !sender.IsZero() && len(d.original.Values) > 0
+	// A forwarder that waits for the reply may have further work to do before the delivery is complete,
+	// such as a request to another entity.
+	senderConfirms := replies && (d.isHeld || d.isLatestForwarded)
+	if d.delivery != nil && !senderConfirms {
 		d.delivery.Confirm()
 	}
 	if replies {

@@ -301,7 +301,11 @@ func (r *recovery) readRecord(stored *Event) error {
 		return fmt.Errorf("event %d (%s): %w", stored.Seq, stored.Name, err)
 	}
 	o.At = journals.MinuteOf(stored.Time)
-	r.note(o)
+	if o.Origin.IsDelivery() {
+		r.window.addInAnyOrder(o, nil)
+	} else {
+		r.note(o)
+	}
 	return nil
 }
 

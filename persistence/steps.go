@@ -10,8 +10,9 @@ import (
 
 // A command with the id of a delivery isn't always a duplicate if the window covers that id. The program
 // may handle one delivery in several steps, or confirm it early and let a later one overtake it. Dropping
-// such a command would lose work silently. This file tells them from redeliveries, with evidence that
-// exists only in memory. Without evidence, the command is a duplicate.
+// such a command would lose work silently. This file tells them from redeliveries, with the numbers
+// of overtaken.go, and with evidence that exists only in memory. Without evidence, the command is a
+// duplicate.
 
 // step is a command whose id is that of a reliable delivery.
 type step struct {
@@ -38,6 +39,24 @@ func (e *entity) newStep(ctx *actor.Context, message any, key entryKey, number u
 	s.attempt = e.store.counts.attempts.Find(message, key.origin, number)
 	s.visit = deliveries.Visit{Type: reflect.TypeOf(message), Addressed: s.attempt != nil && s.attempt.IsAddressedTo(ctx.Self())}
 	return s
+}
+
+// wasOvertaken reports whether the window proves that the forwarded command isn't stored, although it
+// has a later one of its sender. s may be nil.
+func (s *step) wasOvertaken() bool {
+	return s != nil && !s.visit.Addressed && s.known != nil && s.known.stored.lacks(s.number)
+}
+
+// noteDuplicate handles a command that counts as a duplicate. If the entity has decided this very command
+// before, its append was in doubt and has succeeded, so the forwarder's next step must pass. s may be nil.
+func (s *step) noteDuplicate() {
+	if s == nil || s.attempt == nil || !s.known.covers(s.number) {
+		return
+	}
+	if earlier := s.attempt.VisitTo(s.entity); earlier.Type == s.visit.Type && !earlier.Addressed {
+		s.visit.Stored = true
+		s.noteVisit()
+	}
 }
 
 // isNew reports whether the command has yet to take effect, although its id counts as handled.
@@ -78,8 +97,12 @@ func (e *entity) rememberStored(w *write) {
 	}
 	s.visit.Stored = true
 	s.noteVisit()
-	if w.outcome.Key != "" {
+	switch {
+	case w.outcome.Key == "":
+	case s.visit.Addressed:
 		e.commands.add(w.outcome, s.extendRun())
+	default:
+		e.commands.addInAnyOrder(w.outcome, s.extendRun())
 	}
 }
 

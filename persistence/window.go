@@ -92,9 +92,10 @@ func (k entryKey) hashed() entryKey { return entryKey{digested(k.key), k.origin}
 // entry is a remembered command, or the last command of a sender that numbers its commands.
 type entry struct {
 	outcome
-	run          *run   // set if this incarnation of the entity has stored the entry for a delivery
-	rank         uint64 // orders the entries of all classes by their age
-	older, newer *entry // neighbours in the list of the entry's class
+	run          *run           // set if this incarnation of the entity has stored the entry for a delivery
+	stored       *storedNumbers // set if the sender's deliveries may arrive in any order
+	rank         uint64         // orders the entries of all classes by their age
+	older, newer *entry         // neighbours in the list of the entry's class
 }
 
 func (e *entry) class() entryClass { return entryClass{e.Origin.Kind(), e.Number != 0} }
@@ -170,10 +171,10 @@ func (es *entries) remove(e *entry) {
 func (w *dedupWindow) isEmpty() bool { return w.entries == nil }
 
 // add remembers a command, and forgets the oldest ones of its class that exceed the limits. r is the run
-// that a delivery continues, or nil.
-func (w *dedupWindow) add(o outcome, r *run) {
+// that a delivery continues, or nil. It returns the command's entry, or nil if w has no use for it.
+func (w *dedupWindow) add(o outcome, r *run) *entry {
 	if o.Key == "" || w.most == 0 {
-		return
+		return nil
 	}
 	if w.isEmpty() {
 		w.entries = &entries{byKey: map[entryKey]*entry{}}
@@ -204,6 +205,7 @@ func (w *dedupWindow) add(o outcome, r *run) {
 	if len(w.byKey) > maxEntries {
 		w.remove(slices.MaxFunc(w.lists, func(a, b entryList) int { return cmp.Compare(a.length, b.length) }).oldest)
 	}
+	return e
 }
 
 // peek returns the entry that has the key k or its hash, or nil. w must not be empty.
@@ -222,16 +224,20 @@ func (w *dedupWindow) find(id CommandID, k entryKey) *entry {
 		return nil
 	}
 	found := w.peek(k)
-	if k.origin == 0 || found.covers(id.Number) {
+	if k.origin == 0 || found.covers(id.Number) && !found.stored.lacks(id.Number) {
 		return found
 	}
-	// Release 0.10 stores no origins, and drops them when it saves a snapshot or a durable state. Only the
+	// If an updated node has sent a copy of the id to release 0.10, the origin is still in the key.
+	old := w.peek(entryKey{key: id.Key})
+	// That release stores no origins, and drops them when it saves a snapshot or a durable state. Only the
 	// key of a producer that isn't durable means nothing without its origin.
 	if k.origin.Kind() != journals.VolatileProducer {
-		found = higher(found, w.peek(entryKey{key: k.key}))
+		old = higher(old, w.peek(entryKey{key: k.key}))
 	}
-	// If an updated node has sent a copy of the id to that release, the origin is still in the key.
-	return higher(found, w.peek(entryKey{key: id.Key}))
+	if old.covers(id.Number) {
+		return old
+	}
+	return higher(found, old)
 }
 
 // higher returns the entry with the higher number. Either may be nil.

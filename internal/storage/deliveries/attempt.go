@@ -55,7 +55,7 @@ func (p Producer) entityKey(entity string) (stored string, _ journals.Origin) {
 type Stream struct {
 	producer Producer
 	receiver actor.PID
-	confirm  func(number uint64)
+	confirm  func(number uint64) (accepted bool)
 	// entityKey and entityOrigin identify the producer and the receiver. They are set only if the
 	// receiver is an entity that the producer has addressed.
 	entityKey    string
@@ -68,8 +68,9 @@ type Stream struct {
 }
 
 // NewStream returns a stream from p to the actor receiver. toEntity specifies whether p is a producer for
-// entities. confirm is called with the number of each attempt that is confirmed.
-func NewStream(p Producer, receiver actor.PID, toEntity bool, confirm func(number uint64)) *Stream {
+// entities. confirm is called with the number of each attempt that is confirmed, and reports whether the
+// consumer was waiting for that.
+func NewStream(p Producer, receiver actor.PID, toEntity bool, confirm func(number uint64) (accepted bool)) *Stream {
 	s := &Stream{producer: p, receiver: receiver, confirm: confirm}
 	if toEntity {
 		stored, origin := p.entityKey(receiver.Name())
@@ -112,11 +113,13 @@ func (a *Attempt) IsAddressedTo(pid actor.PID) bool { return a.stream.receiver =
 
 // Confirm confirms the message to its consumer.
 func (a *Attempt) Confirm() {
-	a.confirmed.Store(true)
-	a.stream.confirm(a.number)
+	if a.stream.confirm(a.number) {
+		a.confirmed.Store(true)
+	}
 }
 
-// IsConfirmed reports whether [Attempt.Confirm] was called.
+// IsConfirmed reports whether [Attempt.Confirm] was called in time. If the consumer had already stopped,
+// the message is delivered again.
 func (a *Attempt) IsConfirmed() bool { return a.confirmed.Load() }
 
 // CommandID returns the fields of the message's persistence.CommandID.

@@ -28,20 +28,23 @@ func TestFindReachesADeliveryHoweverACommandHoldsIt(t *testing.T) {
 		key, number := wanted.attempt.CommandID()
 		_, origin := journals.SplitKey(key)
 		var finder deliveries.Finder
+		loop := &chain{}
+		loop.next = loop
 		for _, command := range []any{
 			wanted, &wanted, struct{ parcel }{wanted}, struct{ *parcel }{&wanted}, struct{ a, b parcel }{other, wanted},
 			struct{ absent, present *parcel }{nil, &wanted}, &chain{next: &chain{parcel: wanted}},
+			struct{ held any }{&wanted}, struct{ batch []parcel }{[]parcel{other, wanted}}, struct{ batch [1]any }{[1]any{wanted}},
 		} {
 			require.Same(t, wanted.attempt, finder.Find(command, origin, number), "%T", command)
 		}
-		for _, command := range []any{key, other, parcel{}, (*parcel)(nil), chain{}} {
+		for _, command := range []any{key, other, parcel{}, (*parcel)(nil), chain{}, struct{ held any }{}, loop} {
 			require.Nil(t, finder.Find(command, origin, number), "%T", command)
 		}
 	}
 }
 
 func TestAttemptsShareTheirAllocations(t *testing.T) {
-	stream := deliveries.NewStream(deliveries.Producer{}, actor.PID{}, false, func(uint64) {})
+	stream := deliveries.NewStream(deliveries.Producer{}, actor.PID{}, false, func(uint64) bool { return true })
 	require.Zero(t, testing.AllocsPerRun(1000, func() { stream.NewAttempt(1, 1).Confirm() }))
 }
 
