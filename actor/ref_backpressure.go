@@ -126,7 +126,22 @@ func (runtimeOf) Pass(to PID, e refEnvelope) error {
 const readyBacklog = 64
 
 // readyLink is implemented by a [Link] that can report whether its node currently accepts messages.
-type readyLink interface{ IsReady() bool }
+type readyLink interface {
+	IsReady() bool
+	IsHalfFull() bool
+}
+
+func (runtimeOf) IsHalfFull(to PID) bool {
+	if to.p == nil {
+		return false
+	}
+	remote, ok := to.p.t.(*remoteTarget)
+	if !ok {
+		return false
+	}
+	link, ok := remote.link.(readyLink)
+	return ok && link.IsHalfFull()
+}
 
 func (runtimeOf) IsReady(to PID) bool {
 	if to.p == nil {

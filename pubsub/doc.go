@@ -37,7 +37,9 @@
 //     stream ends about a second after the two nodes can communicate again. Streams of other topics
 //     stay open. The exceptions are listed below.
 //   - A publication is also sent to a node that is reported as unreachable, and arrives if that node
-//     returns within remote.Config.DeliverBy. The publisher never waits for such a node.
+//     returns within remote.Config.DeliverBy. A publisher doesn't begin to wait for such a node. Once
+//     the buffer for that node is half full, further publications become dead letters, which leaves
+//     room for other messages.
 //   - What actors publish while their node stops is delivered until 2.5 s after the node has left
 //     its cluster. Later, and on a node that was downed, the copies for other nodes become dead
 //     letters. If one of them is for a stream, Publish returns actor.ErrStopped.
@@ -51,7 +53,9 @@
 // # Limits
 //
 //   - On a node that has just started and knows no remote subscriber, up to 10,000 messages wait up
-//     to 10 s for the cluster's subscriptions.
+//     to 10 s for the cluster's subscriptions. If those don't arrive, or the node stops first, the
+//     messages count as dead letters even if local subscribers have received them, unless the node
+//     is alone and its only seed is itself.
 //   - If such a node publishes a message that can't be encoded, [Topic.Publish] waits up to 10 s for
 //     the subscriptions, and refuses the message if they don't arrive. A node whose only seed is
 //     itself doesn't wait. A node that hasn't joined 10 s after its start counts as cut off: it stops
@@ -74,9 +78,13 @@
 // # What a stream can't know
 //
 //   - A node that crashes or is downed can't report its last publications. About 6 s after its
-//     removal, the streams of the topics to which it is known to have published end with [ErrGap].
-//     If all its publications to a topic were lost, the topic's streams stay open. So do streams of
-//     which it has never learned, for example because it stopped before it had joined.
+//     removal, the streams of all topics therefore end with [ErrGap], even if they have missed
+//     nothing. So do they after a graceful stop whose last report doesn't arrive, because the
+//     connection is broken or slow.
+//   - A stream stays open if a node disappears before the two nodes have heard of each other, for
+//     example because it has joined and stopped while its zone was cut off, or has never joined.
+//   - A stream doesn't wait for a node that has just left. If that node still publishes to the topic
+//     within 2.5 s, the stream ends. It doesn't notice later publications of that node.
 //   - While a publishing node is cut off, a stream stays open and receives nothing from it.
 //   - A node that was unreachable or starting when a stream opened learns of the stream late. If it
 //     has published to the topic before that, the stream ends, even if it has missed nothing. A node

@@ -25,7 +25,8 @@ func (t Topic[M]) key(s *actor.System) directory.Key {
 // Publish sends msg to all subscribers, and to one member of each subscriber group. If there are no
 // subscribers, msg is discarded. Publish never waits for a subscriber: the copy for a full mailbox
 // becomes a dead letter. Like [actor.Ref.Tell], it waits for a full connection as long as the other
-// node keeps accepting messages and isn't reported as unreachable.
+// node keeps accepting messages, and for remote.Config.BackpressureTimeout after that. It doesn't
+// begin to wait for a node that is reported as unreachable.
 //
 // If a subscriber is in another process, msg must be encodable. Otherwise Publish returns an error,
 // and no subscriber receives msg. If msg exceeds the codec.MaxSize of its type, the error wraps

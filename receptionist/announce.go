@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/receptionist/directory"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // A pubsub.Stream must know when all other nodes have begun to send it their publications. The
@@ -199,10 +200,11 @@ func (r *replicator) pin(ctx *actor.Context, m pin) {
 		ctx.Reply(accepted)
 		return
 	}
-	// Let the other node's relay answer. It has then handled this node's earlier publications and
-	// losses, which the opening stream ignores, so the stream begins without a gap.
-	tally, ok := r.dir.TallyFor(key, p.node)
-	report := tallies{Publisher: r.self.UID, Tallies: []directory.Tally{tally}}
+	// Let the other node's relay answer. It has then learned of the publications that this node never
+	// sent, which the opening stream ignores, so the stream begins without a gap. The report takes
+	// the route of the replicator's messages, because the relay's may be full of large publications.
+	tally, ok := r.dir.UnsentTally(key, p.node)
+	report := wire.Behind{Msg: tallies{Publisher: r.self.UID, Tallies: []directory.Tally{tally}}, Path: replicatorPath}
 	if !ok || !sendUnlessFull(r.actorAt(p.node, relayPath), report, ctx.Sender()) {
 		ctx.Reply(false)
 	}
@@ -212,6 +214,20 @@ func (r *replicator) unpin(p *peer, element string) {
 	if _, ok := p.pins[element]; ok {
 		delete(p.pins, element)
 		r.count(p, element, -1)
+	}
+}
+
+// maintainPins removes the expired pins. It renews those of unreachable members, because the
+// distributed data that replaces them can't arrive.
+func (r *replicator) maintainPins(now time.Time) {
+	for _, uid := range slices.Sorted(maps.Keys(r.peers)) {
+		p := r.peers[uid]
+		if r.members.forDirectory.Doubted[uid] {
+			for element := range p.pins { //det:ok each is changed alone
+				p.pins[element] = now.Add(pinLasts)
+			}
+		}
+		r.expirePins(p, now)
 	}
 }
 

@@ -66,6 +66,12 @@ func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	if before.ended {
 		return
 	}
+	// No member stops being unreachable without this call, so it covers all streams opened meanwhile.
+	for uid := range before.forDirectory.Doubted { //det:ok a set
+		if uid != r.self.UID && !before.all[uid].NoReceptionist {
+			r.dir.ExpectTallies(uid)
+		}
+	}
 	r.members = r.membersOf(v)
 	if before.joined && !r.members.joined {
 		// The view is empty now, but the program's actors have yet to stop. The directory needs the

@@ -22,6 +22,8 @@ func (a relayActor) Receive(ctx *actor.Context) {
 		if sender := ctx.Sender(); !sender.IsZero() {
 			sendUnlessFull(sender, talliesChecked{m.Tallies}, actor.PID{})
 		}
+	case lateTopics:
+		a.dir.CheckLateTopics(m.Publisher, m.Topics)
 	default:
 		ctx.Unhandled()
 	}

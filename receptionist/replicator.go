@@ -147,14 +147,13 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		r.announceProxies()
 		r.writeChunks(ctx)
 		r.cleanUp(ctx)
-		for _, uid := range slices.Sorted(maps.Keys(r.peers)) {
-			r.expirePins(r.peers[uid], ctx.Now())
-		}
+		r.maintainPins(ctx.Now())
 		r.maintainTallies(ctx)
 	case talliesChecked:
 		r.dir.ConfirmTallies(m.Tallies)
 	case sealDue:
 		r.dir.Seal()
+		r.reportLateTopics()
 		r.maintainTallies(ctx)
 	case announce:
 		r.announce(ctx, m)

@@ -65,6 +65,23 @@ func (r *replicator) maintainTallies(ctx *actor.Context) {
 	})
 }
 
+// reportLateTopics tells the members to which topics this node has published while it was leaving,
+// and reports whether it has sent anything.
+func (r *replicator) reportLateTopics() (sent bool) {
+	m := lateTopics{Publisher: r.self.UID, Topics: r.dir.TakeLateTopics()}
+	if m.Topics == nil {
+		return false
+	}
+	counts := countsElement() // release 0.10 doesn't know the message
+	for _, uid := range slices.Sorted(maps.Keys(r.peers)) {
+		if member := r.members.all[uid]; member.Reachable && r.peers[uid].counts[counts] > 0 {
+			r.actorAt(member.Node, relayPath).Tell(m)
+			sent = true
+		}
+	}
+	return sent
+}
+
 // PostStop sends the final tallies. The program's actors have stopped by now, so the streams on
 // other nodes can stay open if they have received everything.
 func (r *replicator) PostStop(*actor.Context) {
@@ -75,6 +92,7 @@ func (r *replicator) PostStop(*actor.Context) {
 	if !hasLeft(r.cluster) { // no member accepts this node's messages
 		return
 	}
+	unread = r.reportLateTopics() || unread
 	r.reportTallies(func(relay actor.PID, m tallies) {
 		relay.Tell(m)
 		unread = true

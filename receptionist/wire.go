@@ -42,6 +42,13 @@ type tallies struct {
 // talliesChecked repeats tallies that a relay has compared with the publications that have arrived.
 type talliesChecked struct{ Tallies []directory.Tally }
 
+// lateTopics tells a relay to which topics the node with the UID Publisher has published while it
+// was leaving.
+type lateTopics struct {
+	Publisher uint64
+	Topics    directory.NameFilter
+}
+
 // registration asks the node of the actor Ref to register or deregister it. Key is in the form of
 // directory.Key.Encode; releases 0.6 and 0.7 may also send that of Key.Text.
 type registration struct {
@@ -69,6 +76,7 @@ func registerTypes(reg *codec.Registry) error {
 		codec.Register[countedRelay](reg, "troupe.receptionist.CountedRelay.v1", codec.PermissionMember, codec.MaxSize(outgoing.EnvelopeMax)),
 		codec.Register[tallies](reg, "troupe.receptionist.Tallies.v1", codec.PermissionMember),
 		codec.Register[talliesChecked](reg, "troupe.receptionist.TalliesChecked.v1", codec.PermissionMember),
+		codec.Register[lateTopics](reg, "troupe.receptionist.LateTopics.v1", codec.PermissionMember),
 		codec.Register[registration](reg, "troupe.receptionist.Entering.v1", codec.PermissionMember),
 		codec.Register[pin](reg, "troupe.receptionist.Pin.v1", codec.PermissionMember),
 	)

@@ -35,6 +35,7 @@ func golden(s codec.Scope) []wiretest.Message {
 		{"troupe.receptionist.CountedRelay.v1", countedRelay{Key: "k", Msg: "hi", Stamp: directory.Stamp{Publisher: 7, Tally: tally, Slot: 1}}, "0000000000000007" + "01" + tallyBytes + "016b" + "06737472696e67" + "026869"},
 		{"troupe.receptionist.Tallies.v1", tallies{Publisher: 7, Tallies: []directory.Tally{tally}}, "0000000000000007" + "01" + tallyBytes},
 		{"troupe.receptionist.TalliesChecked.v1", talliesChecked{[]directory.Tally{tally}}, "01" + tallyBytes},
+		{"troupe.receptionist.LateTopics.v1", lateTopics{7, directory.NameFilter{0, 4}}, "82" + "a95075626c6973686572" + "07" + "a6546f70696373" + "920004"},
 		{"troupe.receptionist.Relay.v1", relay{Key: "k", Msg: "hi"}, "016b" + "06737472696e67" + "026869"},
 		{"troupe.receptionist.Entering.v1", registration{Key: "k", Ref: far, Register: true}, "01" + "016b" + "01" + "0477697265" + "03623a31" + "0000000000000000" + "072f757365722f78" + "00"},
 	}

@@ -242,6 +242,12 @@ func (l *link) IsReady() bool {
 	return !p.large.HasStalled() && !p.lanes[p.ordinaryLane(l.to.Path)].(*queue.Lane).HasStalled()
 }
 
+// IsHalfFull reports whether a send queue that the link's messages may use is at least half full.
+func (l *link) IsHalfFull() bool {
+	p := l.peer
+	return p.large.IsHalfFull() || p.lanes[p.ordinaryLane(l.to.Path)].(*queue.Lane).IsHalfFull()
+}
+
 // TakesNotices reports whether the peer understands notices that an ask was forwarded or cancelled.
 // known is false if there hasn't been a handshake with the link's incarnation yet.
 func (l *link) TakesNotices() (takes, known bool) {

@@ -52,6 +52,9 @@ type Refs[PID any] interface {
 	// IsReady reports whether the receiver to is known to keep up with its messages. A remote actor
 	// is ready if the connection to its node works, and a local actor if its mailbox is short.
 	IsReady(to PID) bool
+	// IsHalfFull reports whether to is on another node, and a send queue for its messages is at least
+	// half full.
+	IsHalfFull(to PID) bool
 	// IsHandling reports whether the local actor to is in the middle of handling a message, rather
 	// than idle or waiting for its turn.
 	IsHandling(to PID) bool

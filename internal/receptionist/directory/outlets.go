@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -29,7 +30,11 @@ type outlets struct {
 	unconfirmed set[*outlet]
 	// published holds the topics to which this node has published. If it learns of a stream of such
 	// a topic, that stream may already have missed something.
-	published nameFilter
+	published NameFilter
+	// leaving is set once other nodes may open streams without telling this node, because they no
+	// longer count it as a member. late holds the topics to which it has published since then.
+	leaving bool
+	late    NameFilter
 	// sealed is set once this stopping node sends nothing more to the actors on other nodes.
 	sealed bool
 	// sentLate is set if this node has sent to another node after its membership had ended.
@@ -92,6 +97,7 @@ func (d *Directory) SetRemoteStreams(topic Key, node Node, subscription uint64, 
 		o.lastSeries++
 		r.outlet = &outlet{node: node, count: sendCount{tally: Tally{Subscription: subscription, Series: o.lastSeries}}}
 		o.bySeries[o.lastSeries] = r.outlet
+		o.changed(r.outlet) // the first report makes the streams expect a final one
 		// This node can't tell whether its earlier publications came before the streams had opened,
 		// so it reports a loss. A stream that is still opening ignores that.
 		if o.published.mayContain(topic.Name) {
@@ -122,6 +128,22 @@ func (d *Directory) skipRemote(topic Key) {
 			d.outlets.skip(r.outlet)
 		}
 	}
+}
+
+// dropIfCrowded drops the publication for t, and returns true, if t's node is reported as
+// unreachable and the buffer for it is half full. Publishers don't wait for such a node, so they
+// would otherwise leave no room for the messages that are sent to its actors directly.
+func (m *delivery) dropIfCrowded(t target) bool {
+	d := m.d
+	if !t.doubted || t.sealed || !access.System(d.sys).Refs.IsHalfFull(t.ref) {
+		return false
+	}
+	d.mu.Lock()
+	d.outlets.skip(t.outlet)
+	d.mu.Unlock()
+	m.dropped = true
+	d.sys.Drop(t.ref, m.msg, actor.PID{}, actor.DropBackpressure)
+	return true
 }
 
 // sendCounted sends the publication to the relay t, whose node has streams of the topic.
@@ -188,16 +210,18 @@ func (d *Directory) vacate(out *outlet, slot uint8, finished bool) {
 	}
 }
 
-// TallyFor returns the count of this node's publications for the streams of topic on node. ok is
-// false if this node knows of no such streams.
-func (d *Directory) TallyFor(topic Key, node Node) (t Tally, ok bool) {
+// UnsentTally returns a tally for the streams of topic on node that counts only the publications
+// which were never sent, and so may overtake the others. ok is false if this node knows of no such
+// streams.
+func (d *Directory) UnsentTally(topic Key, node Node) (t Tally, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := d.findRemote(topic, node)
 	if r == nil || r.outlet == nil {
 		return t, false
 	}
-	return r.outlet.count.report(d.outlets.sealed), true
+	all := &r.outlet.count.tally
+	return Tally{Subscription: all.Subscription, Series: all.Series, Counts: [Slots]uint64{unsent: all.Counts[unsent]}}, true
 }
 
 // UnconfirmedTallies returns the tallies that other nodes have yet to confirm, by their UIDs.
@@ -225,6 +249,15 @@ func (d *Directory) ConfirmTallies(tallies []Tally) {
 	}
 }
 
+// TakeLateTopics returns the topics to which this node has published while it was leaving, since the
+// last call; see [Directory.CheckLateTopics].
+func (d *Directory) TakeLateTopics() (topics NameFilter) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	topics, d.outlets.late = d.outlets.late, nil
+	return topics
+}
+
 // Seal stops all sending to the actors that other nodes have registered, because those nodes no
 // longer accept this node's messages, or soon won't. Further messages for them become dead letters,
 // and the tallies become final. sentLate reports whether any were sent since [Directory.Ended].
@@ -235,10 +268,7 @@ func (d *Directory) Seal() (sentLate bool) {
 	if !o.sealed {
 		o.sealed = true
 		for _, series := range slices.Sorted(maps.Keys(o.bySeries)) {
-			// The streams expect a final tally only from a node that has published.
-			if out := o.bySeries[series]; !out.count.tally.isEmpty() {
-				o.changed(out)
-			}
+			o.changed(o.bySeries[series])
 		}
 	}
 	return o.sentLate

@@ -203,6 +203,9 @@ func (d *Directory) SetMembers(members Members) {
 	d.mu.Lock()
 	defer d.unlock()
 	d.replication.members = members
+	if self, ok := members.Nodes[d.sys.UID()]; ok && !self.Reachable && !members.Doubted[self.UID] {
+		d.outlets.leaving = true
+	}
 	d.reachabilityChanged()
 }
 

@@ -125,6 +125,9 @@ func (m *delivery) run(r reach) error {
 	if r.others && !noted && m.key.Kind == Topic && d.replication.replicator != nil {
 		d.outlets.published.add(m.key.Name)
 	}
+	if d.outlets.leaving && r.others && m.key.Kind == Topic {
+		d.outlets.late.add(m.key.Name)
+	}
 	external = external || len(targets) > 0
 	if r.others {
 		for _, durable := range d.durablesOf(m.key) {
@@ -223,6 +226,9 @@ func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
 func (m *delivery) deliver(t target) {
 	d := m.d
 	defer d.contain(t.ref, m.msg)
+	if m.dropIfCrowded(t) {
+		return
+	}
 	if t.outlet != nil {
 		m.sendCounted(t)
 		return
@@ -260,6 +266,9 @@ func (m *delivery) try(t target) (retry *actor.Latch, err error) {
 	d, sender := m.d, m.sender
 	err = errNotSent
 	defer d.contain(t.ref, m.msg)
+	if m.dropIfCrowded(t) {
+		return nil, actor.ErrBackpressure
+	}
 	if t.relayKey != "" {
 		sender = actor.PID{}
 	}

@@ -42,6 +42,7 @@ func (d *Directory) newHeld() *forward.Queue[delivery] {
 		System: d.sys, Max: maxHeld,
 		Drop: func(m delivery, reason actor.DropReason) error {
 			d.skipRemote(m.key)
+			m.delivered = m.delivered && !d.mayMissRecipients()
 			m.finish(reason)
 			return &actor.DeadLetterError{Reason: reason}
 		},
@@ -78,7 +79,7 @@ func (d *Directory) Synchronized() { d.receptionist.Load().Tell(releaseDue{synch
 // until [Directory.Seal].
 func (d *Directory) Ended(cause error) {
 	d.mu.Lock()
-	d.startup.ended = cause
+	d.startup.ended, d.outlets.leaving = cause, true
 	waiters := d.startup.waiters.all()
 	d.mu.Unlock()
 	for _, w := range waiters {
@@ -183,11 +184,19 @@ func (d *Directory) release(synchronized bool) {
 		defer d.limitHolding()
 		defer s.held.Hold()
 	}
+	mayMiss := d.mayMissRecipients()
 	s.held.Open(func(m delivery, _ bool) (*actor.Latch, error) {
+		m.delivered = m.delivered && !mayMiss
 		_ = m.run(reach{others: true}) // a held message has been checked
 		m.finish(reason)
 		return nil, nil
 	})
+}
+
+// mayMissRecipients reports whether other nodes may have recipients that this node doesn't know. A
+// held message that reaches no other node is then a dead letter, even if local actors have got it.
+func (d *Directory) mayMissRecipients() bool {
+	return d.starting() && !d.replication.replicator.IsAlone()
 }
 
 // awaitSynchronized waits for the entries of other nodes, until the deadline of ctx, or for

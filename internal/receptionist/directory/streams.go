@@ -40,7 +40,8 @@ type topicStreams struct {
 	open         set[Stream]
 }
 
-// publisher is another node that has sent stamps for this node's streams.
+// publisher is another node that may have publications for this node's streams. It owes a final
+// tally for each entry of arrived.
 type publisher struct {
 	arrived map[uint64]*arrivals // by the number of the subscription
 	// absentSince is when the node was first found not to be a member. It is zero for a member.
@@ -115,7 +116,7 @@ func (d *Directory) CheckTallies(publisher uint64, tallies []Tally) {
 }
 
 // checkStamp ends the streams to which s refers if it reveals a loss, and returns their topic. known
-// is false if those streams had already ended.
+// is false if the streams that s was meant for have ended.
 func (d *Directory) checkStamp(s *Stamp) (topic Key, known bool) {
 	d.mu.Lock()
 	t := d.streams.bySubscription[s.Subscription]
@@ -123,28 +124,29 @@ func (d *Directory) checkStamp(s *Stamp) (topic Key, known bool) {
 		d.mu.Unlock()
 		return topic, false
 	}
-	arrived, missed := d.streams.arrivalsOf(s), false
+	arrived, missed := d.streams.arrivalsOf(s.Publisher, s.Subscription), false
+	known = !arrived.isPast(s)
 	*arrived, missed = arrived.step(s)
 	if !missed {
 		d.mu.Unlock()
-		return t.key, true
+		return t.key, known
 	}
 	missing, from := t.open.all(), d.replication.members.Nodes[s.Publisher].Addr
 	d.mu.Unlock()
 	interrupt(missing, "a publication from "+cmp.Or(from, "another node")+" hasn't arrived")
-	return t.key, true
+	return t.key, known
 }
 
-func (all *streams) arrivalsOf(s *Stamp) *arrivals {
-	p := all.publishers[s.Publisher]
+func (all *streams) arrivalsOf(uid, subscription uint64) *arrivals {
+	p := all.publishers[uid]
 	if p == nil {
 		p = &publisher{arrived: map[uint64]*arrivals{}}
-		all.publishers[s.Publisher] = p
+		all.publishers[uid] = p
 	}
-	a := p.arrived[s.Subscription]
+	a := p.arrived[subscription]
 	if a == nil {
 		a = &arrivals{}
-		p.arrived[s.Subscription] = a
+		p.arrived[subscription] = a
 	}
 	return a
 }
@@ -160,10 +162,42 @@ func (all *streams) checkUncounted(topic Key, relayKey string) (withhold bool, m
 	}
 	// If the publisher knows of the streams by now, this publication has begun before it did. It was
 	// then either concurrent with their opening, or the publisher reports it as lost.
-	if p := all.publishers[uid]; p != nil && p.arrived[t.subscription] != nil {
+	if all.isCountedBy(uid, t) {
 		return true, nil
 	}
 	return true, t.open.all()
+}
+
+// isCountedBy reports whether the node uid is known to count its publications for the streams t.
+func (all *streams) isCountedBy(uid uint64, t *topicStreams) bool {
+	p := all.publishers[uid]
+	return p != nil && p.arrived[t.subscription] != nil && p.arrived[t.subscription].Series != 0
+}
+
+// CheckLateTopics ends the streams of the given topics of which the node with the UID publisher
+// hasn't learned. That node has published to them while it was leaving, when a new stream no longer
+// waits for it.
+func (d *Directory) CheckLateTopics(publisher uint64, topics NameFilter) {
+	var missing []Stream
+	d.mu.Lock()
+	all := &d.streams
+	for _, subscription := range slices.Sorted(maps.Keys(all.bySubscription)) {
+		if t := all.bySubscription[subscription]; topics.mayContain(t.key.Name) && !all.isCountedBy(publisher, t) {
+			missing = append(missing, t.open.all()...)
+		}
+	}
+	d.mu.Unlock()
+	interrupt(missing, "a node has published while it was leaving, and didn't know of this stream")
+}
+
+// ExpectTallies makes all current streams end if the node uid disappears without its final tallies.
+// It is for a node that is unreachable, and so may publish without knowing of the streams.
+func (d *Directory) ExpectTallies(uid uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for subscription := range d.streams.bySubscription { //det:ok a set
+		d.streams.arrivalsOf(uid, subscription)
+	}
 }
 
 // ForgetPublishers forgets the publishing nodes that haven't been members for the time grace. It
@@ -182,14 +216,14 @@ func (d *Directory) ForgetPublishers(grace time.Duration, isMember func(uid uint
 		case now.Sub(p.absentSince) >= grace:
 			delete(d.streams.publishers, uid)
 			for _, subscription := range slices.Sorted(maps.Keys(p.arrived)) {
-				if p.arrived[subscription].mayLackMore() {
+				if !p.arrived[subscription].Final {
 					missing = append(missing, d.streams.bySubscription[subscription].open.all()...)
 				}
 			}
 		}
 	}
 	d.mu.Unlock()
-	interrupt(missing, "a publishing node has crashed or was downed, so its last publications may be lost")
+	interrupt(missing, "a node has gone without reporting its last publications, so they may be lost; it has crashed, was downed, or has stopped while its connection was broken or slow")
 }
 
 func interrupt(streams []Stream, why string) {

@@ -33,8 +33,6 @@ type Tally struct {
 	Final bool
 }
 
-func (t Tally) isEmpty() bool { return t.Counts == [Slots]uint64{} }
-
 // Stamp accompanies a publication to a node with streams.
 type Stamp struct {
 	// Publisher is the UID of the publishing node.
@@ -99,27 +97,29 @@ func (a arrivals) step(s *Stamp) (next arrivals, missed bool) {
 	return a, missed
 }
 
-// mayLackMore reports whether a publisher that has disappeared may have had more publications: it
-// is known to use the topic, and hasn't sent its final tally.
-func (a arrivals) mayLackMore() bool { return !a.Final && !Tally(a).isEmpty() }
+// isPast reports whether a report has overtaken the publication with the stamp s, and has revealed a
+// later loss. That has ended all streams that were open, and newer ones must not begin before it.
+func (a arrivals) isPast(s *Stamp) bool {
+	return s.Series < a.Series || s.Series == a.Series && s.Counts[unsent] < a.Counts[unsent]
+}
 
-// nameFilter is a set of topic names with a fixed size, however many names are added. In return, it
+// NameFilter is a set of topic names with a fixed size, however many names are added. In return, it
 // may contain names that were never added. The zero value is empty.
-type nameFilter struct{ bits []uint64 }
+type NameFilter []uint64
 
 const nameFilterWords = 1 << 10
 
-func (f *nameFilter) add(name string) {
-	if f.bits == nil {
-		f.bits = make([]uint64, nameFilterWords)
+func (f *NameFilter) add(name string) {
+	if *f == nil {
+		*f = make(NameFilter, nameFilterWords)
 	}
 	word, bit := filterPosition(name)
-	f.bits[word] |= bit
+	(*f)[word] |= bit
 }
 
-func (f *nameFilter) mayContain(name string) bool {
+func (f NameFilter) mayContain(name string) bool {
 	word, bit := filterPosition(name)
-	return f.bits != nil && f.bits[word]&bit != 0
+	return word < len(f) && f[word]&bit != 0
 }
 
 // filterPosition hashes name with FNV-1a. Package maphash would be faster, but its random seed

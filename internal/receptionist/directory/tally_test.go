@@ -69,3 +69,14 @@ func TestANewSeriesCountsFromZero(t *testing.T) {
 	_, missed = a.step(&old)
 	require.False(t, missed)
 }
+
+func TestAPublicationIsPastOnceAReportOfALaterLossHasOvertakenIt(t *testing.T) {
+	stamp := func(series, lost uint64) *Stamp {
+		return &Stamp{Tally: Tally{Series: series, Counts: [Slots]uint64{unsent: lost}}}
+	}
+	a, _ := arrivals{}.step(stamp(2, 1))
+	require.True(t, a.isPast(stamp(2, 0)))
+	require.True(t, a.isPast(stamp(1, 5)))
+	require.False(t, a.isPast(stamp(2, 1)))
+	require.False(t, a.isPast(stamp(3, 0)))
+}

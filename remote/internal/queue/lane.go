@@ -247,6 +247,13 @@ func (l *Lane) HasStalled() bool {
 	return l.waiters.HaveGivenUp()
 }
 
+// IsHalfFull reports whether at least half of the capacity is in use.
+func (l *Lane) IsHalfFull() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.pending.bytes >= l.max/2
+}
+
 // Position implements Queue.
 func (l *Lane) Position() uint64 {
 	l.mu.Lock()

@@ -347,6 +347,15 @@ func (l *Large) Load() (messages, bytes int) {
 	return len(l.waiting), l.inParts.bytes + l.follow.bytes
 }
 
+// IsHalfFull reports whether at least half of the capacity for large messages is in use, or half of
+// that for the small messages behind them.
+func (l *Large) IsHalfFull() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.inParts.messages >= maxLargeCount/2 || l.inParts.bytes > l.max/2 ||
+		l.follow.bytes+l.follow.messages*divertedOverhead > l.maxFollow/2
+}
+
 // CloseUnused implements Queue.
 func (l *Large) CloseUnused() bool {
 	l.mu.Lock()
