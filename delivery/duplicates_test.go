@@ -410,6 +410,18 @@ func TestAnOvertakenDeliveryIsStoredOnceInANewStreamOrIncarnation(t *testing.T) 
 	}
 }
 
+func TestAnOvertakenDeliveryIsStoredAfterADeletion(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		first := o.send(p, "a", 1)
+		first.Confirm()
+		second := o.send(p, "a", 2)
+		o.tell(embedded(second), eraseBook{}, embedded(first), embedded(second))
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1)
+	})
+}
+
 func TestASecondStepFollowsAFirstOneThatWasInDoubt(t *testing.T) {
 	inOffice(t, func(t *testing.T, o *office) {
 		p, _ := o.producerFor(o.tills)

@@ -21,8 +21,8 @@ import (
 // The id of a delivery is an exception. That concerns a command that has a method Confirm(), contains a
 // delivery.Delivery, or returns a copy of its id. A program may confirm a delivery later than it stores
 // it, and then needs the redelivery. So the id counts only if Config.RememberCommands is set. The actor
-// then confirms a duplicate, and replies only if it arrived in an ask. If a forwarder receives
-// that reply, it must confirm the delivery itself, because it may have more to do. If a delivery produced no
+// then confirms a duplicate, and replies only if it arrived in an ask. If a forwarder receives that
+// reply, it must confirm the delivery itself, because it may have more to do. If a delivery produced no
 // events, its duplicates still reach Decide, unless its producer is durable and the actor has deleted its
 // data in the meantime.
 //

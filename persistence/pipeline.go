@@ -377,9 +377,7 @@ func (e *entity) adopt(w *write) {
 // and feed positions that are needed to recognise redeliveries.
 func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
 	e.state, e.erased, e.seq = w.next, w.deletion-1, w.batch.last()
-	earlier := e.commands.erasedRecord(false)
-	earlier.At = journals.MinuteOf(w.batch.time)
-	e.commands.setErased(earlier)
+	e.commands.erase(journals.MinuteOf(w.batch.time))
 	e.rememberStored(w)
 	e.feeds.applyDeletion(w.surviving)
 	e.reminders.applyDeletion()

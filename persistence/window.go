@@ -323,6 +323,22 @@ func (w *dedupWindow) setErased(record outcome) {
 	}
 }
 
+// erase applies a deletion that has happened at the given time. Unlike a replay of that deletion, it keeps
+// the stored numbers, so that an overtaken delivery isn't lost.
+func (w *dedupWindow) erase(at journals.Minute) {
+	before, record := w.entries, w.erasedRecord(false)
+	record.At = at
+	w.setErased(record)
+	if before == nil {
+		return
+	}
+	for k, e := range before.byKey { //det:ok each entry is updated by itself
+		if after := w.byKey[k.hashed()]; after != nil {
+			after.stored = e.stored
+		}
+	}
+}
+
 // restoreReplies gives the remembered commands the replies in records, which is keyed by hashed keys.
 // w must not be empty.
 func (w *dedupWindow) restoreReplies(records map[entryKey]outcome) {
