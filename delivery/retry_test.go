@@ -84,3 +84,22 @@ func TestARunOfBadJobsDoesNotDelayTheNextJob(t *testing.T) {
 		require.NoError(t, p.Flush(t.Context()))
 	})
 }
+
+// The busy worker makes the other one look broken, which costs up to a second for each bad job.
+func TestBadJobsBesideALongJobDoNotStarveGoodOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := testkit.New(t, actor.Config{Logger: new(zerolog.Nop())})
+		p, r := newProducer(t, sys, delivery.ProducerConfig{WorkPulling: true}), &record{}
+		one, repaired := delivery.ConsumerConfig{Window: 1}, time.Now().Add(10*time.Minute)
+		(&worker{name: "busy", producer: p.PID(), cfg: one, record: r, takes: 10 * time.Minute}).spawn(t, sys)
+		require.NoError(t, p.Send(t.Context(), -1))
+		(&worker{name: "free", producer: p.PID(), cfg: one, record: r, fails: func(n int) bool {
+			return n < 60 && time.Now().Before(repaired)
+		}}).spawn(t, sys)
+		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+		defer cancel()
+		require.NoError(t, p.SendAll(ctx, slices.Values(numbers(100))))
+		require.NoError(t, p.SendConfirmed(ctx, 100))
+		require.NoError(t, p.Flush(t.Context()))
+	})
+}

@@ -28,7 +28,11 @@ type Probation[P comparable] struct {
 func (p *Producer[P]) beginProbation(s *stream[P]) {
 	s.servingSince = p.fruitless
 	survives := func(o *stream[P]) bool { return o.state == serving && p.fruitless-o.servingSince >= probationAfter }
-	if p.cfg.WorkPulling && p.fruitlessRun >= probationAfter && slices.ContainsFunc(p.flows[0].streams, survives) {
+	// Each failure at a new message causes one probation. If the retries of bad messages caused some too,
+	// a few dozen of them would take up all attempts.
+	isDue := p.cfg.WorkPulling && p.fruitlessRun >= probationAfter && p.fruitless > p.lastProbation
+	if isDue && slices.ContainsFunc(p.flows[0].streams, survives) {
+		p.lastProbation = p.fruitless
 		s.state = onProbation
 		delay := min(probationMin<<min(p.fruitlessRun-probationAfter, 16), probationMax)
 		p.out.Probations = append(p.out.Probations, Probation[P]{s.peer, delay})

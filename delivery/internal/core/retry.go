@@ -26,6 +26,7 @@ type retries struct {
 	// fruitless counts the consumers that stopped before their first confirmation, at a message that
 	// hadn't failed before. fruitlessRun counts those since any consumer's first confirmation.
 	fruitless, fruitlessRun int
+	lastProbation           int // value of fruitless when the last probation began
 	hurried                 bool
 }
 
