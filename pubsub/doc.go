@@ -78,9 +78,11 @@
 // # What a stream can't know
 //
 //   - A node that crashes or is downed can't report its last publications. About 6 s after its
-//     removal, the streams of all topics therefore end with [ErrGap], even if they have missed
-//     nothing. So do they after a graceful stop whose last report doesn't arrive, because the
-//     connection is broken or slow.
+//     removal, the streams of the topics to which it is known to have published end with [ErrGap].
+//     If all its publications to a topic were lost, that topic's streams stay open.
+//   - If a node stops gracefully, but its last report doesn't arrive because the connection is broken
+//     or slow, the streams of all topics end, even if they have missed nothing. So do they if a node
+//     disappears after its zone was unreachable.
 //   - A stream stays open if a node disappears before the two nodes have heard of each other, for
 //     example because it has joined and stopped while its zone was cut off, or has never joined.
 //   - A stream doesn't wait for a node that has just left. If that node still publishes to the topic

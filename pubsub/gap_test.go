@@ -334,18 +334,17 @@ func TestAStreamNoticesALossBetweenZones(t *testing.T) {
 	})
 }
 
-func TestACrashEndsAllStreamsBecauseEvenAFirstPublicationMayBeLost(t *testing.T) {
+func TestACrashEndsTheStreamsOfTheTopicsToWhichTheNodeHasPublished(t *testing.T) {
 	inNewsroom(t, func(t *testing.T, w newsroom) {
 		reader, publisher, _ := w.three()
-		s, first := streamOn(t, reader, news), streamOn(t, reader, sport)
+		s, spared := streamOn(t, reader, news), streamOn(t, reader, sport)
 		publishAll(t, publisher, "before")
 		w.Cut(publisher)
-		require.NoError(t, sport.Publish(publisher.System(), "lost"))
 		publishAll(t, publisher, "lost")
 		w.Stop(publisher)
 		reader.Down("publisher:1")
 		requireGapAfter(t, s, "before")
-		requireGapAfter(t, first)
+		requireOpenAfter(t, spared)
 	})
 }
 

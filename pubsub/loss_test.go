@@ -1,6 +1,7 @@
 package pubsub_test
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"sync/atomic"
@@ -107,6 +108,21 @@ func TestAStreamEndsIfANodeStopsWhileItsZoneIsCutOff(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Unlike a crash, a graceful stop ends even the streams of topics to which the node had never published.
+func TestAStreamEndsIfTheLastReportOfALeavingNodeIsLost(t *testing.T) {
+	inNewsroom(t, func(t *testing.T, w newsroom) {
+		reader, publisher, _ := w.three()
+		s := streamOn(t, reader, news)
+		time.Sleep(5 * time.Second)
+		require.NoError(t, publisher.System().OnStop(actor.PhaseBeforeSystemTerminate, "publish in vain", func(context.Context) error {
+			w.Cut(publisher)
+			return news.Publish(publisher.System(), "lost")
+		}))
+		w.Stop(publisher)
+		requireGapAfter(t, s)
+	})
 }
 
 func TestAStreamStaysOpenWhenANodeOfAnotherZoneStops(t *testing.T) {

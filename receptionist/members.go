@@ -19,6 +19,8 @@ type members struct {
 	// exiting holds the UIDs of this zone's members that are exiting, and not unreachable. They
 	// receive no more messages, but their actors may still publish.
 	exiting map[uint64]bool
+	// leaving holds the UIDs of the members of all zones that are leaving or exiting.
+	leaving map[uint64]bool
 	// ended is set once this node is no member any more. The other fields then keep their last
 	// values.
 	ended bool
@@ -26,7 +28,7 @@ type members struct {
 
 func (r *replicator) membersOf(v membership.View) members {
 	monitoredBy := r.cluster.Config().Heartbeat.MonitoredBy
-	m := members{view: v, all: map[uint64]directory.Member{}, exiting: map[uint64]bool{}, forDirectory: directory.Members{
+	m := members{view: v, all: map[uint64]directory.Member{}, exiting: map[uint64]bool{}, leaving: map[uint64]bool{}, forDirectory: directory.Members{
 		Zoned: v.Zone() != "" || len(v.Zones()) > 0, Nodes: map[uint64]directory.Member{}, Doubted: map[uint64]bool{},
 	}}
 	add := func(zone string, view membership.View, reachable bool, avoided suspicion.Set) {
@@ -37,6 +39,9 @@ func (r *replicator) membersOf(v membership.View) members {
 			}
 			if n.Status == membership.Exiting && answers && zone == v.Zone() {
 				m.exiting[n.UID] = true
+			}
+			if n.Status == membership.Leaving || n.Status == membership.Exiting {
+				m.leaving[n.UID] = true
 			}
 			member := directory.Member{
 				Node: directory.Node{Addr: n.Addr, UID: n.UID}, Zone: zone, NoReceptionist: r.lacksReceptionist(n.UID),
@@ -66,10 +71,12 @@ func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	if before.ended {
 		return
 	}
-	// No member stops being unreachable without this call, so it covers all streams opened meanwhile.
-	for uid := range before.forDirectory.Doubted { //det:ok a set
-		if uid != r.self.UID && !before.all[uid].NoReceptionist {
-			r.dir.ExpectTallies(uid)
+	// No zone stops being unreachable without this call, so it covers all streams opened meanwhile.
+	for uid, member := range before.all { //det:ok a set
+		if _, inReach := before.forDirectory.Nodes[uid]; !inReach && !member.NoReceptionist {
+			r.dir.NoteCutOff(uid)
+		} else if before.leaving[uid] && uid != r.self.UID {
+			r.dir.NoteLeaving(uid)
 		}
 	}
 	r.members = r.membersOf(v)

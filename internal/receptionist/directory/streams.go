@@ -40,10 +40,12 @@ type topicStreams struct {
 	open         set[Stream]
 }
 
-// publisher is another node that may have publications for this node's streams. It owes a final
-// tally for each entry of arrived.
+// publisher is another node that may have publications for this node's streams.
 type publisher struct {
 	arrived map[uint64]*arrivals // by the number of the subscription
+	// mayHaveLeft is set if the node was leaving, or may have left unseen. It then owes a final tally
+	// for each entry of arrived. Any other node that disappears has crashed or was downed.
+	mayHaveLeft bool
 	// absentSince is when the node was first found not to be a member. It is zero for a member.
 	absentSince time.Time
 }
@@ -137,12 +139,17 @@ func (d *Directory) checkStamp(s *Stamp) (topic Key, known bool) {
 	return t.key, known
 }
 
-func (all *streams) arrivalsOf(uid, subscription uint64) *arrivals {
+func (all *streams) publisherOf(uid uint64) *publisher {
 	p := all.publishers[uid]
 	if p == nil {
 		p = &publisher{arrived: map[uint64]*arrivals{}}
 		all.publishers[uid] = p
 	}
+	return p
+}
+
+func (all *streams) arrivalsOf(uid, subscription uint64) *arrivals {
+	p := all.publisherOf(uid)
 	a := p.arrived[subscription]
 	if a == nil {
 		a = &arrivals{}
@@ -190,19 +197,29 @@ func (d *Directory) CheckLateTopics(publisher uint64, topics NameFilter) {
 	interrupt(missing, "a node has published while it was leaving, and didn't know of this stream")
 }
 
-// ExpectTallies makes all current streams end if the node uid disappears without its final tallies.
-// It is for a node that is unreachable, and so may publish without knowing of the streams.
-func (d *Directory) ExpectTallies(uid uint64) {
+// NoteLeaving makes the streams of which the leaving node uid knows end if it disappears without its
+// final tallies.
+func (d *Directory) NoteLeaving(uid uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.streams.publisherOf(uid).mayHaveLeft = true
+}
+
+// NoteCutOff is like [Directory.NoteLeaving], for a node whose zone is unreachable. It covers all current
+// streams, because that node may publish and leave without ever learning of them.
+func (d *Directory) NoteCutOff(uid uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.streams.publisherOf(uid).mayHaveLeft = true
 	for subscription := range d.streams.bySubscription { //det:ok a set
 		d.streams.arrivalsOf(uid, subscription)
 	}
 }
 
 // ForgetPublishers forgets the publishing nodes that haven't been members for the time grace. It
-// ends the streams of the topics for which such a node hasn't sent its final tally. isMember is
-// called with the directory's lock held.
+// ends the streams of the topics for which such a node hasn't sent its final tally. After a crash, that
+// concerns only the topics to which the node is known to have published, so that not all readers in the
+// cluster reload their state at once. isMember is called with the directory's lock held.
 func (d *Directory) ForgetPublishers(grace time.Duration, isMember func(uid uint64) bool) {
 	var missing []Stream
 	now := d.sys.Clock().Now()
@@ -216,7 +233,7 @@ func (d *Directory) ForgetPublishers(grace time.Duration, isMember func(uid uint
 		case now.Sub(p.absentSince) >= grace:
 			delete(d.streams.publishers, uid)
 			for _, subscription := range slices.Sorted(maps.Keys(p.arrived)) {
-				if !p.arrived[subscription].Final {
+				if a := p.arrived[subscription]; !a.Final && (p.mayHaveLeft || a.Counts != [Slots]uint64{}) {
 					missing = append(missing, d.streams.bySubscription[subscription].open.all()...)
 				}
 			}
