@@ -72,6 +72,8 @@
 //   - A group prefers its subscribers in the publisher's zone. A node of that zone whose connection
 //     has broken, or that has been silent for about a second, is chosen only if no other subscriber
 //     accepts the message. A node that is reported as unreachable is the last choice.
+//   - A topic's first open stream on a node needs an answer from every other node. On a link that is
+//     full of small messages, [Topic.Stream] therefore takes seconds, or fails.
 //   - In the simulator, end a stream with [Stream.Close], because cancelling a standard context
 //     starts a goroutine outside the simulation.
 //
@@ -85,8 +87,10 @@
 //     disappears after its zone was unreachable.
 //   - A stream stays open if a node disappears before the two nodes have heard of each other, for
 //     example because it has joined and stopped while its zone was cut off, or has never joined.
-//   - A stream doesn't wait for a node that has just left. If that node still publishes to the topic
-//     within 2.5 s, the stream ends. It doesn't notice later publications of that node.
+//   - A stream doesn't wait for a node that has just left. Within 2.5 s, that node reports the topics
+//     to which it has published while leaving, and their new streams end, even if they opened after
+//     its last publication. The stream stays open if that report is lost, and it doesn't notice later
+//     publications of that node.
 //   - While a publishing node is cut off, a stream stays open and receives nothing from it.
 //   - A node that was unreachable or starting when a stream opened learns of the stream late. If it
 //     has published to the topic before that, the stream ends, even if it has missed nothing. A node
