@@ -45,6 +45,10 @@ func AppendSenderKey(b []byte, self Identity, from actor.Location) []byte {
 		b = wire.AppendUint64(wire.AppendString(b, from.Addr), from.UID)
 	case from.UID == 0:
 		b = append(b, senderAnyHere)
+	case from.UID != self.UID:
+		// The sender lived in an earlier process at this address. As SenderHere, it would be taken for the
+		// actor or the ask that has its number now, and peers refuse SenderElse with this address.
+		return append(b, SenderNobody)
 	default:
 		b = append(b, SenderHere)
 	}

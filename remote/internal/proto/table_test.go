@@ -146,3 +146,12 @@ func FuzzTable(f *testing.F) {
 		})
 	})
 }
+
+// A restarted node may forward a message that its previous process has sent. The receiver must not take
+// an actor of the new process for the sender.
+func TestASenderOfAnEarlierProcessAtThisAddressIsOmitted(t *testing.T) {
+	from := actor.Location{System: goldenSelf.System, Addr: goldenSelf.Addr, UID: goldenSelf.UID, Path: "/user/a", ID: 16}
+	require.EqualValues(t, SenderHere, AppendSenderKey(nil, goldenSelf, from)[0])
+	from.UID++
+	require.Equal(t, []byte{SenderNobody}, AppendSenderKey(nil, goldenSelf, from))
+}
