@@ -47,6 +47,7 @@ func consume[M any](ctx *actor.Context, name string, producer actor.Addressable,
 	typ := typeOf[M](ctx.System())
 	return ctx.Spawn(name, func() actor.Actor {
 		c := core.NewConsumer(cmp.Or(invite.Type, typ.goName()), cfg.window(), invite.Flow)
+		c.InvitedBy(invite)
 		if cfg.Window == 0 {
 			c.Growing()
 		}

@@ -119,6 +119,9 @@ func Accept[M any](sys *actor.System, cfg ConsumerConfig) (actor.SpawnOption, er
 			}
 			return // the producer logs an entity that never joins
 		}
+		if ctx.Sender().IsZero() {
+			return // the producer's process has ended while its invitation was being forwarded
+		}
 		name := fmt.Sprintf("delivery-%x-%d", m.Producer, m.Flow)
 		if !ctx.Child(name).IsZero() {
 			return // a consumer for this invitation is already running

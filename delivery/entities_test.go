@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/delivery"
+	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -161,5 +162,21 @@ func TestMistakesWithEntitiesAreErrors(t *testing.T) {
 		w := &worker{name: "w", producer: p.PID(), record: &record{}, ended: func(m actor.Terminated) { ended <- m.Cause }}
 		w.spawn(t, sys)
 		require.ErrorIs(t, <-ended, delivery.ErrRefused, "it wasn't invited")
+	})
+}
+
+// A node of release 0.10 that forwards a message of its previous process names its own actor as the sender.
+func TestAnInvitationOfAnEarlierProducerTakesNoMessagesOfAnotherEntity(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.books)
+		o.send(p, "main", 1).Confirm()
+		stale := core.Invite{Producer: 2, Flow: 1, Type: "int"}
+		require.NoError(t, o.books.Ref("other").PID().Offer(stale, p.PID()))
+		time.Sleep(time.Second)
+		o.restartBook() // the other book would now be first in line
+		o.send(p, "main", 2).Confirm()
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntriesOf("other")
+		o.requireEntries(1, 2)
 	})
 }

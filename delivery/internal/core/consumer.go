@@ -9,6 +9,7 @@ type Consumer struct {
 	window  uint64 // initial window size, in messages
 	growing bool
 	flow    uint64
+	inviter uint64 // the only producer whose messages the consumer takes, or 0 for any
 
 	attempt uint64 // number of the latest attempt to join the producer
 	stream  Stream // current stream; zero until the producer has answered
@@ -83,6 +84,10 @@ func (c *Consumer) Growing() *Consumer {
 	return c
 }
 
+// InvitedBy makes the consumer stop if another producer than that of the given [Invite] answers. The
+// invitation's flow would belong to another entity there.
+func (c *Consumer) InvitedBy(invite Invite) { c.inviter = invite.Producer }
+
 // reset clears the receive state and switches to the stream s. A zero s prepares a new attempt to
 // join.
 func (c *Consumer) reset(s Stream) {
@@ -144,7 +149,9 @@ func (c *Consumer) Tick() (out Result) {
 func (c *Consumer) Step(msg any) (out Result) {
 	switch m := msg.(type) {
 	case Joined:
-		if c.stream == (Stream{}) && m.Stream.Attempt == c.attempt {
+		if c.inviter != 0 && m.Stream.Producer != c.inviter {
+			out.Dismissed = true
+		} else if c.stream == (Stream{}) && m.Stream.Attempt == c.attempt {
 			c.reset(m.Stream)
 			c.source, c.shared = m.Source, m.Shared
 		}
