@@ -151,6 +151,7 @@ func TestPublicationsForAnUnreachableNodeLeaveRoomForOtherMessages(t *testing.T)
 				for publisher.System().Dropped(actor.DropBackpressure) == 0 {
 					require.NoError(t, news.Publish(publisher.System(), page))
 				}
+				require.NoError(t, news.Publish(publisher.System(), page)) // the first drop may have been the group's copy
 				require.NoError(t, publisher.System().RefOf(direct.PID().Location()).TryTell(page))
 				w.Heal(reader)
 				_, end := drain(t, s)
