@@ -66,15 +66,18 @@ func (f *flow[P]) active(workPulling bool) []*stream[P] {
 }
 
 // demand returns the free capacity of the active consumers' windows, less the messages that are
-// already queued.
-func (f *flow[P]) demand(workPulling bool) int {
-	freeSlots := 0
+// already queued. It stops counting at enough, because there may be thousands of consumers.
+func (f *flow[P]) demand(workPulling bool, enough int) int {
+	demand := -len(f.queue)
 	for _, s := range f.active(workPulling) {
 		if s.state != onProbation { // a recalled window still admits messages to the store
-			freeSlots += s.freeSlots()
+			demand += s.freeSlots()
+		}
+		if demand >= enough {
+			break
 		}
 	}
-	return max(0, freeSlots-len(f.queue))
+	return max(0, demand)
 }
 
 // The timing of invitations and dismissals of entities.

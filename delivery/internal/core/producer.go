@@ -136,7 +136,7 @@ func (p *Producer[P]) Take() Output[P] {
 
 // Demand returns how many messages can be sent now to an entity, or to the consumers if
 // the producer isn't for entities.
-func (p *Producer[P]) Demand(entity string) int { return p.demandOf(p.flowOf(entity)) }
+func (p *Producer[P]) Demand(entity string) int { return p.demandOf(p.flowOf(entity), math.MaxInt) }
 
 // flowOf returns the flow of entity, or nil if it has none.
 func (p *Producer[P]) flowOf(entity string) *flow[P] {
@@ -146,9 +146,10 @@ func (p *Producer[P]) flowOf(entity string) *flow[P] {
 	return p.byEntity[entity]
 }
 
-// demandOf returns the demand of f, which is nil for an entity without a flow.
-func (p *Producer[P]) demandOf(f *flow[P]) int {
-	demand := p.windowDemand(f)
+// demandOf returns the demand of f, which is nil for an entity without a flow. It may stop counting
+// at enough.
+func (p *Producer[P]) demandOf(f *flow[P], enough int) int {
+	demand := p.windowDemand(f, enough)
 	if p.openMax == 0 {
 		return demand
 	}
@@ -166,12 +167,12 @@ func (p *Producer[P]) SetOpenMax(n int) { p.openMax = n }
 // UnconfirmedCount returns how many messages aren't confirmed.
 func (p *Producer[P]) UnconfirmedCount() int { return p.open }
 
-func (p *Producer[P]) windowDemand(f *flow[P]) int {
+func (p *Producer[P]) windowDemand(f *flow[P], enough int) int {
 	switch {
 	case !p.ready || len(p.postponed) >= postponedMax:
 		return 0
 	case !p.forEntities():
-		return f.demand(p.cfg.WorkPulling)
+		return f.demand(p.cfg.WorkPulling, enough)
 	case f == nil:
 		return max(0, min(p.cfg.EntityMax, p.cfg.Max-p.open))
 	default:
@@ -181,7 +182,7 @@ func (p *Producer[P]) windowDemand(f *flow[P]) int {
 
 // Full reports whether no message can be sent at all, whatever its entity.
 func (p *Producer[P]) Full() bool {
-	return !p.ready || p.forEntities() && p.open >= p.cfg.Max || !p.forEntities() && p.Demand("") == 0
+	return !p.ready || p.forEntities() && p.open >= p.cfg.Max || !p.forEntities() && p.demandOf(p.flows[0], 1) == 0
 }
 
 // Unconfirmed returns all unconfirmed messages, sorted by ID.
@@ -233,7 +234,7 @@ func (p *Producer[P]) Idle() bool { return p.ready && p.open == 0 }
 // set, the consumer reports its confirmation immediately instead of batching it.
 func (p *Producer[P]) Send(i Item) (id uint64, ok bool) {
 	f := p.flowOf(i.Entity)
-	if p.demandOf(f) == 0 {
+	if p.demandOf(f, 1) == 0 {
 		return 0, false
 	}
 	p.lastID++
@@ -463,9 +464,10 @@ func (p *Producer[P]) assignOne(f *flow[P], i *Item) bool {
 		return false
 	}
 	var to *stream[P]
+	most := 0
 	for _, s := range f.active(p.cfg.WorkPulling) {
-		if s.state == serving && s.freeSlots() > 0 && (to == nil || s.freeSlots() > to.freeSlots()) {
-			to = s
+		if free := s.freeSlots(); free > most && s.state == serving {
+			to, most = s, free
 		}
 	}
 	if to == nil {
