@@ -59,14 +59,16 @@ func answerAfter(d time.Duration, then func(*actor.Context)) func(*actor.Context
 	}
 }
 
-func (d *debtors) run(t *testing.T, script func()) {
+// run passes the script a copy of d for each seed, because seeds run in parallel.
+func (d *debtors) run(t *testing.T, script func(d *debtors)) {
 	simtest.Run(t, 1, func(w *simtest.World) {
+		d := new(*d)
 		w.SetSwarm(simtest.Swarm{LatencyBase: 500 * time.Microsecond})
-		d.World, d.ref, d.stops = w, nil, 0
+		d.World = w
 		d.config.Role, d.config.Shards = "host", cmp.Or(d.config.Shards, 1) // one shard is never rebalanced
 		d.service = troupetest.Simulate(w, d.setup)
 		d.front, d.host = d.add("front"), d.add("old", "host")
-		script()
+		script(d)
 	})
 }
 
@@ -114,7 +116,7 @@ func (d *debtors) await(o *outcome) *outcome {
 
 func TestAnEntityThatOwesAnAnswerIsIdleOnlyAfterTheDeadline(t *testing.T) {
 	d := &debtors{keep: forget, config: sharding.Config[LongPoll]{PassivateAfter: 10 * time.Second}}
-	d.run(t, func() {
+	d.run(t, func(d *debtors) {
 		d.await(d.poll("1", 62*time.Second)) // ends between two checks for idle entities
 		require.Zero(t, d.stops)
 		d.Until("the entity is passivated", 6*time.Second, simtest.That(func() bool { return d.stops == 1 }))
@@ -123,7 +125,7 @@ func TestAnEntityThatOwesAnAnswerIsIdleOnlyAfterTheDeadline(t *testing.T) {
 
 func TestARebalanceWaitsAMinuteForOwedAnswersAndThenFailsThem(t *testing.T) {
 	d := &debtors{keep: forget, config: sharding.Config[LongPoll]{Shards: 2}}
-	d.run(t, func() {
+	d.run(t, func(d *debtors) {
 		var polls []*outcome
 		for _, id := range []string{"1", "2", "3", "4", "5", "6"} {
 			polls = append(polls, d.poll(id, 3*time.Minute))
@@ -150,7 +152,7 @@ func TestOwedAnswersDontBlockAnUpdate(t *testing.T) {
 		"singleton":   {keep: forget, singleton: true},
 	} {
 		t.Run(title, func(t *testing.T) {
-			d.run(t, func() {
+			d.run(t, func(d *debtors) {
 				p := d.poll("1", time.Hour)
 				d.add("new", "host")
 				began := d.Elapsed()
@@ -164,7 +166,7 @@ func TestOwedAnswersDontBlockAnUpdate(t *testing.T) {
 
 func TestAnEvictionFailsOwedAnswersAfterOneAskTimeout(t *testing.T) {
 	d := &debtors{keep: forget, config: sharding.Config[LongPoll]{EntitiesMax: 2}}
-	d.run(t, func() {
+	d.run(t, func(d *debtors) {
 		first := d.poll("1", time.Hour)
 		for _, id := range []string{"2", "3", "4", "5", "6", "7"} {
 			d.poll(id, time.Second)
@@ -182,7 +184,7 @@ func TestAResponderThatWasHandedOnOutlivesAnEntityThatChoseToStop(t *testing.T) 
 	} {
 		t.Run(title, func(t *testing.T) {
 			d := &debtors{keep: answerAfter(time.Minute, stop)}
-			d.run(t, func() {
+			d.run(t, func(d *debtors) {
 				p := d.poll("1", time.Hour)
 				require.Equal(t, 1, d.stops)
 				require.NoError(t, d.await(p).err)
@@ -193,20 +195,20 @@ func TestAResponderThatWasHandedOnOutlivesAnEntityThatChoseToStop(t *testing.T) 
 
 // Each tick makes a call, and then answers one ask. A move normally holds such ticks back.
 func TestALeavingEntityKeepsTheTicksThatAnswerItsAsks(t *testing.T) {
-	var waiting []actor.Responder[bool]
-	d := &debtors{keep: func(ctx *actor.Context, asker actor.Responder[bool]) {
-		waiting = append(waiting, asker)
-		ctx.EveryKey("permit", 300*time.Millisecond, struct{}{})
-	}}
-	d.onTick = func(ctx *actor.Context) {
-		actor.Go(ctx, func(context.Context) (bool, error) { return true, nil }, func(bool, error) {
-			if len(waiting) > 0 {
-				waiting[0].Reply(true)
-				waiting = waiting[1:]
-			}
-		})
-	}
-	d.run(t, func() {
+	new(debtors).run(t, func(d *debtors) {
+		var waiting []actor.Responder[bool]
+		d.keep = func(ctx *actor.Context, asker actor.Responder[bool]) {
+			waiting = append(waiting, asker)
+			ctx.EveryKey("permit", 300*time.Millisecond, struct{}{})
+		}
+		d.onTick = func(ctx *actor.Context) {
+			actor.Go(ctx, func(context.Context) (bool, error) { return true, nil }, func(bool, error) {
+				if len(waiting) > 0 {
+					waiting[0].Reply(true)
+					waiting = waiting[1:]
+				}
+			})
+		}
 		d.poll("1", time.Minute) // places the entity on the old host
 		d.add("new", "host")
 		var polls []*outcome
