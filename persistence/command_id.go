@@ -189,7 +189,7 @@ func (e *entity) identify(ctx *actor.Context, command any) (CommandID, entryKey)
 		return id, entryKey{}
 	}
 	k := id.entryKey()
-	isCopiedDelivery := k.origin.IsDelivery() && e.store.window.policy != remembersAsDeclared // its type didn't reveal that
+	isCopiedDelivery := k.origin.IsDelivery() && e.store.window.policy != remembersAsDeclared // a delivery's id counts only with RememberCommands
 	if isCopiedDelivery || id.isOccurrence() && !mayBeReminder(ctx, command) {
 		return CommandID{}, entryKey{}
 	}
