@@ -74,7 +74,7 @@ type controller struct {
 	bytes       unconfirmed
 	queue       *queue                 // durable queue; nil if messages are only kept in memory
 	wakePending bool                   // whether a wakeUp is already in the actor's mailbox
-	senders     []*waiter              // blocked senders waiting for demand, oldest first
+	senders     senders                // blocked senders waiting for demand
 	flushing    []*waiter              // callers waiting until all messages are confirmed
 	outcomes    map[uint64]outcomeFunc // confirmation callbacks, by message ID
 	subscriber  actor.PID
@@ -186,6 +186,7 @@ type waiter struct {
 	returned bool
 	// mustEncode is set if done was opened without a result; see controller.askToEncode.
 	mustEncode atomic.Bool
+	place
 }
 
 func (w *waiter) end(err error) {
@@ -253,7 +254,7 @@ func (c *controller) sendDirect(item core.Item) bool {
 	size := c.bytes.sizeOf(item.Msg)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.queue != nil || c.closed != nil || len(c.senders) > 0 {
+	if c.queue != nil || c.closed != nil || c.senders.count > 0 {
 		return false
 	}
 	_, ok := c.sendItem(item, size)
@@ -277,8 +278,10 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n outcome
 		defer c.mu.Unlock()
 		return c.closed
 	}
-	c.senders = append(c.senders, w)
-	c.acceptWaiting()
+	if c.senders.count > 0 || c.mustEncode(w) || !c.accept(w) {
+		c.senders.add(w)
+		c.acceptWaiting()
+	}
 	if c.queue != nil {
 		c.wake()
 	}
@@ -290,8 +293,8 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n outcome
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if at := slices.Index(c.senders, w); at >= 0 {
-		c.senders = slices.Delete(c.senders, at, at+1)
+	if w.isInLine() {
+		c.senders.remove(w)
 		c.wake() // with this sender gone, the subscriber may be due a Demand
 		return c.explain(entity, fmt.Errorf("%w: %w", ErrNoDemand, err))
 	}
@@ -322,23 +325,28 @@ func (c *controller) sendConfirmed(ctx context.Context, entity string, msg any) 
 // Senders whose entity has reached its limit don't delay the senders for other entities. The caller
 // must hold mu.
 func (c *controller) acceptWaiting() {
-	if len(c.senders) == 0 || c.core.Full() {
-		return
+	var retry []string
+	for len(c.senders.candidates) > 0 && !c.core.Full() {
+		switch w := c.senders.suspendOldest(); {
+		case !c.askToEncode(w) && c.accept(w):
+			c.senders.remove(w)
+		case c.core.AtEntityMax(w.item.Entity): // only a confirmation helps; see pulled
+		default:
+			retry = append(retry, w.item.Entity)
+		}
 	}
-	var full map[string]bool
-	c.senders = slices.DeleteFunc(c.senders, func(w *waiter) bool {
-		if full[w.item.Entity] {
-			return false
-		}
-		if !c.askToEncode(w) && c.accept(w) {
-			return true
-		}
-		if full == nil {
-			full = map[string]bool{}
-		}
-		full[w.item.Entity] = true
-		return false
-	})
+	for _, entity := range retry {
+		c.senders.resume(entity)
+	}
+}
+
+// pulled passes a consumer's confirmations to the protocol core, and lets the senders for its entity
+// compete for demand again. The caller must hold mu.
+func (c *controller) pulled(consumer actor.PID, m core.Pull) {
+	c.core.Pull(consumer, m)
+	if c.entities != nil && c.senders.count > 0 {
+		c.senders.resume(c.core.EntityOf(consumer))
+	}
 }
 
 func (c *controller) trySend(ctx context.Context, entity string, msg any, n outcomeFunc) (id uint64, err error) {
@@ -354,8 +362,7 @@ func (c *controller) trySend(ctx context.Context, entity string, msg any, n outc
 		return 0, c.closed
 	}
 	// Don't overtake a blocked sender for the same destination.
-	first := !slices.ContainsFunc(c.senders, func(o *waiter) bool { return o.item.Entity == entity })
-	ok := first && c.accept(w)
+	ok := c.senders.first[entity] == nil && c.accept(w)
 	c.demandWanted = c.demandWanted || !ok || c.core.Full()
 	if !ok {
 		return 0, c.queue.explain(ErrNoDemand)
@@ -411,7 +418,7 @@ func (c *controller) unconfirmed(cause error) error {
 		return fmt.Errorf("%d messages are not confirmed: %w", len(left), explainSize(&left[0], c.explain(left[0].Entity, cause)))
 	}
 	if c.queue == nil {
-		return fmt.Errorf("%d senders wait for demand: %w", len(c.senders), c.explain("", cause))
+		return fmt.Errorf("%d senders wait for demand: %w", c.senders.count, c.explain("", cause))
 	}
 	return fmt.Errorf("queue %q is not stored up to its end: %w", c.queue.cfg.ID, c.queue.explain(cause))
 }
@@ -436,7 +443,7 @@ func (c *controller) flushed() {
 	switch {
 	case len(c.flushing) == 0:
 		return
-	case c.core.Idle() && c.queue.idle() && len(c.senders) == 0:
+	case c.core.Idle() && c.queue.idle() && c.senders.count == 0:
 		err = c.dropped.flushError(c.core.LastID())
 	case c.ended:
 		err = c.unconfirmed(c.closed)
@@ -483,8 +490,8 @@ func (c *controller) closeSenders(why error) {
 	if c.closed == nil {
 		c.closed = why
 	}
-	for _, w := range c.senders {
+	for _, w := range c.senders.all() {
+		c.senders.remove(w)
 		w.end(c.closed)
 	}
-	c.senders = nil
 }

@@ -74,7 +74,7 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 		})
 	case core.Pull:
 		m = c.resends.filter(ctx.Sender(), m)
-		c.update(ctx, func() { c.core.Pull(ctx.Sender(), m) })
+		c.update(ctx, func() { c.pulled(ctx.Sender(), m) })
 	case producerTick:
 		c.tick(ctx)
 	case stallCheck:
@@ -207,7 +207,7 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 		c.recalled.Open()
 	}
 	subscriber, demand := c.subscriber, 0
-	if c.demandWanted && len(c.senders) == 0 && c.closed == nil && !subscriber.IsZero() {
+	if c.demandWanted && c.senders.count == 0 && c.closed == nil && !subscriber.IsZero() {
 		demand = c.core.Demand("")
 		c.demandWanted = demand == 0
 	}

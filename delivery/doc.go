@@ -82,7 +82,8 @@ package delivery
 // Producer and EntityProducer are typed wrappers of a controller, which owns the sending state
 // machine. Senders add messages directly, under controller.mu, and wake the controllerActor. Only
 // that actor sends to consumers, which keeps the messages in order. It sends after releasing the
-// lock, because sending may block. Senders encode their own messages; see encoding.go.
+// lock, because sending may block. Senders encode their own messages; see encoding.go. Those
+// that find no demand wait in one line for each entity; see senders.go.
 //
 // A durable producer also has a queue, which writes new messages and confirmations to an
 // event-sourced child actor, one batch at a time. A message is passed to a consumer only after it

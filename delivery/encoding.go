@@ -93,12 +93,16 @@ func (c *controller) consumersChanged() {
 // accept it, because a remote consumer has joined during the wait. If so, it wakes the sender, which
 // calls encodeBlocked. The caller must hold mu.
 func (c *controller) askToEncode(w *waiter) bool {
-	if !c.hasRemoteConsumer.Load() || w.item.IsEncoded() {
+	if !c.mustEncode(w) {
 		return false
 	}
 	w.mustEncode.Store(true)
 	w.done.Open()
 	return true
+}
+
+func (c *controller) mustEncode(w *waiter) bool {
+	return c.hasRemoteConsumer.Load() && !w.item.IsEncoded()
 }
 
 var errEncoderExited = errors.New("the encoder of the message has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
@@ -112,15 +116,15 @@ func (c *controller) encodeBlocked(w *waiter) *waiter {
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		switch at := slices.Index(c.senders, w); {
-		case at < 0:
+		switch {
+		case !w.isInLine():
 			next.end(c.closed)
 			return
 		case err != nil:
-			c.senders = slices.Delete(c.senders, at, at+1)
+			c.senders.remove(w)
 			next.end(err)
 		default:
-			c.senders[at] = next
+			c.senders.replace(w, next)
 		}
 		c.wake()
 	}()

@@ -48,8 +48,8 @@ func (c *controller) oldestObstacle() obstacle {
 		return obstacle{what: "no consumer has confirmed the oldest message", id: open[0].ID}
 	case c.queue != nil && len(c.queue.unstored) > 0:
 		return obstacle{what: "messages haven't been stored", id: c.queue.last}
-	case len(c.senders) > 0:
-		return obstacle{what: "a sender has waited for demand", sender: c.senders[0]}
+	case c.senders.count > 0:
+		return obstacle{what: "a sender has waited for demand", sender: c.senders.all()[0]}
 	}
 	return obstacle{}
 }

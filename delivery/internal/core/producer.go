@@ -182,7 +182,22 @@ func (p *Producer[P]) windowDemand(f *flow[P], enough int) int {
 
 // Full reports whether no message can be sent at all, whatever its entity.
 func (p *Producer[P]) Full() bool {
-	return !p.ready || p.forEntities() && p.open >= p.cfg.Max || !p.forEntities() && p.demandOf(p.flows[0], 1) == 0
+	// No entity has the id "", and none has more demand than one without messages.
+	return p.demandOf(p.flowOf(""), 1) == 0
+}
+
+// AtEntityMax reports whether entity must confirm a message before it can be sent another one.
+func (p *Producer[P]) AtEntityMax(entity string) bool {
+	f := p.byEntity[entity]
+	return f != nil && f.open >= p.cfg.EntityMax
+}
+
+// EntityOf returns the entity whose messages the consumer peer receives, or "" if there is none.
+func (p *Producer[P]) EntityOf(peer P) string {
+	if f := p.peers[peer]; f != nil {
+		return f.entity
+	}
+	return ""
 }
 
 // Unconfirmed returns all unconfirmed messages, sorted by ID.
