@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery"
+	"github.com/troupe-go/troupe/internal/storage/journals"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
@@ -40,6 +41,12 @@ type (
 		amount int
 	}
 	copiesAgain struct{ copies }
+	// bundles has the id of its first delivery.
+	bundles struct {
+		actor.Returns[int]
+		embeds
+		others []parcel
+	}
 )
 
 func (c embeds) entry() int  { return c.amount }
@@ -140,7 +147,6 @@ type office struct {
 	sys          *actor.System
 	store        *persistence.Memory
 	faults       *persistencetest.Faulty // the books' view of store
-	replays      bool                    // whether the books recover from all their events
 	probe        *testkit.Probe
 	tills, books *sharding.Sharding[any]
 	remembered   int // RememberCommands of the books that start from now on
@@ -168,7 +174,7 @@ func inOffice(t *testing.T, test func(t *testing.T, o *office)) {
 func openOffice(t *testing.T, w *clustertest.World, kind string) *office {
 	cl := w.Start("a:1")[0]
 	o := &office{t: t, sys: cl.System(), store: persistence.NewMemory(), probe: testkit.NewProbe(t, cl.System()), remembered: 8}
-	o.faults, o.replays = persistencetest.NewFaulty(o.store, nil), kind == "events" || kind == "shared appends"
+	o.faults = persistencetest.NewFaulty(o.store, nil)
 	require.NoError(t, codec.Register[entries](o.sys.Registry(), "entries"))
 	accept := []actor.SpawnOption{testkit.Must(delivery.Accept[int](o.sys, delivery.ConsumerConfig{}))}
 	o.tills = testkit.Must(sharding.Start(cl, sharding.Config[any]{
@@ -398,9 +404,7 @@ func TestAnOvertakenDeliveryIsStoredOnceInANewStreamOrIncarnation(t *testing.T) 
 					time.Sleep(time.Minute) // the idle stream ends
 				}
 				o.tell(all[2], all[0])
-				if o.replays {
-					o.restartBook()
-				}
+				o.restartBook()
 				o.tell(all[1])
 				o.restartBook()
 				o.tell(all...)
@@ -416,9 +420,83 @@ func TestAnOvertakenDeliveryIsStoredAfterADeletion(t *testing.T) {
 		first := o.send(p, "a", 1)
 		first.Confirm()
 		second := o.send(p, "a", 2)
-		o.tell(embedded(second), eraseBook{}, embedded(first), embedded(second))
+		o.tell(embedded(second), eraseBook{})
+		o.restartBook()
+		o.tell(embedded(first), embedded(second))
 		require.NoError(t, p.Close(t.Context()))
 		o.requireEntries(1)
+	})
+}
+
+func TestADeliveryThatIsOvertakenTooFarIsRefusedInsteadOfDropped(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		o := openOffice(t, w, "events")
+		p, _ := o.producerFor(o.tills)
+		var late []parcel
+		for n := range journals.MaxGaps + 4 {
+			amount := max(2-n, 0)
+			d := o.send(p, "a", amount)
+			d.Confirm()
+			if amount > 0 {
+				late = append(late, d)
+			} else {
+				o.tell(held(d))
+			}
+		}
+		o.tell(held(late[0])) // the book still knows which stream has delivered the later ones
+		o.restartBook()
+		_, err := actor.Ask(t.Context(), o.books.Ref("main"), asksToStore{holds: held(late[1]).(holds)})
+		require.ErrorContains(t, err, "too many later deliveries have overtaken it")
+		require.NotErrorIs(t, err, persistence.ErrRepeated)
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(2)
+	})
+}
+
+func TestACommandWithSeveralDeliveriesIsRefused(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		a, b := o.send(p, "a", 1), o.send(p, "b", 2)
+		both := bundles{embeds: embeds{a, 3}, others: []parcel{a, b}}
+		_, err := actor.Ask(t.Context(), o.books.Ref("main"), both)
+		require.ErrorIs(t, err, persistence.ErrInvalid)
+		require.ErrorContains(t, err, "send one command for each delivery")
+
+		o.tell(embedded(b), both) // a delivery that is stored can't be lost, so a command may refer to it
+		a.Confirm()
+		b.Confirm()
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(2, 3)
+	})
+}
+
+func TestEachStepWithACopyOfTheIDIsStoredOnce(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.books)
+		d := o.send(p, "main", 1)
+		d.Confirm()
+		for range 2 {
+			o.restartBook()
+			o.tell(copies{d.CommandID(), 2})
+			o.restartBook()
+			o.tell(copiesAgain{copies{d.CommandID(), 3}})
+		}
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 2, 3)
+	})
+}
+
+func TestAForwardersSecondStepIsStoredOnceIfItWasInDoubt(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		d := o.send(p, "a", 1)
+		o.tell(embedded(d))
+		o.faults.FailNext(1, persistencetest.OpAppend, persistencetest.DoubtKept())
+		o.tell(settles{&d, 2})
+		time.Sleep(time.Minute)
+		o.tell(settles{&d, 2}, settles{&d, 2})
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 2)
 	})
 }
 

@@ -42,9 +42,11 @@ func (e *entity) recognise(ctx *actor.Context, c *command, key entryKey, message
 	if c.id.Key == "" {
 		return nil, false
 	}
-	known = e.commands.find(c.id, key)
 	if key.origin.IsDelivery() {
-		c.step = e.newStep(ctx, message, key, c.id.Number, known)
+		c.step = e.newStep(ctx, message, c.id, key)
+		known = c.step.known
+	} else {
+		known = e.commands.find(c.id, key)
 	}
 	_, confirms := message.(confirmer)
 	// The position of a delivery without events costs a write, so only durable producers have one.

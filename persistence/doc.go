@@ -108,7 +108,8 @@ package persistence
 // state without claiming its id.
 //
 // window.go holds the remembered commands, with a limit for each class of sender. steps.go tells a
-// redelivery from another command that carries the same delivery.
+// redelivery from another command that carries the same delivery, and gaps.go from one that later
+// deliveries have overtaken.
 //
 // Besides the user's events, an append may contain bookkeeping records: events named HandledName
 // that hold a command's id and replies, feed positions, reminder tokens or a durable message. They

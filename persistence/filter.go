@@ -16,6 +16,10 @@ func (e *entity) filterCommand(ctx *actor.Context, c *command) bool {
 	}
 	c.request = requestOf(ctx, c.id)
 	known, repeated := e.recognise(ctx, c, key, message)
+	if c.step != nil && c.step.refusal != nil {
+		e.refuse(ctx, c, c.step.refusal)
+		return false
+	}
 	if c.record != nil && !e.filterRecord(ctx, c, repeated) {
 		return false
 	}

@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -11,8 +12,8 @@ import (
 )
 
 // A snapshot's notes are one record, which follows the lists of ignored fields. It holds what the other
-// records have no place for: the fields that the snapshot's writer knew, and the time, the request
-// and the origin of each remembered command.
+// records have no place for: the fields that the snapshot's writer knew, and the time, the request,
+// the origin and the gaps of each remembered command.
 //
 // Release 0.10 must be able to read the snapshot. It takes a record without a key for a list of
 // reminders, and a value without a payload for a cancellation. So each note is the name of such a value.
@@ -25,6 +26,7 @@ const (
 	timesNote    = "\x00times "    // followed by each command's distance in minutes from the one before
 	requestsNote = "\x00requests " // followed by eight bytes for each command
 	originsNote  = "\x00origins "  // followed by eight bytes for each command
+	gapsNote     = "\x00gaps "     // followed by each command's gaps, with their length
 )
 
 // withNotes returns a snapshot's records, preceded by its notes if there is anything to note. known
@@ -53,6 +55,13 @@ func withNotes(records []outcome, known fields.Listing) []outcome {
 		}
 		noteEach(requestsNote, func(o outcome) uint64 { return uint64(o.Request) })
 		noteEach(originsNote, func(o outcome) uint64 { return uint64(o.Origin) })
+		if slices.ContainsFunc(commands, func(o outcome) bool { return len(o.Gaps) > 0 }) {
+			text := []byte(gapsNote)
+			for _, o := range commands {
+				text = wire.AppendBytes(text, o.Gaps)
+			}
+			note(string(text))
+		}
 	}
 	switch {
 	case len(notes.Values) == 0:
@@ -81,13 +90,13 @@ func cutNotes(records []outcome, savedAt journals.Minute) (others []outcome, kno
 	}
 	times, at := wire.NewReader([]byte(find(timesNote))), journals.Minute(0)
 	requests, origins := []byte(find(requestsNote)), []byte(find(originsNote))
-	commands := leadingCommands(records)
+	gaps, commands := wire.NewReader([]byte(find(gapsNote))), leadingCommands(records)
 	for i := range commands {
 		at += journals.Minute(times.Uvarint())
 		if times.Err() != nil {
 			at = savedAt
 		}
-		commands[i].At = at
+		commands[i].At, commands[i].Gaps = at, bytes.Clone(gaps.Bytes())
 		if len(requests) == 8*len(commands) {
 			commands[i].Request = journals.Request(binary.BigEndian.Uint64(requests[8*i:]))
 		}

@@ -1,18 +1,21 @@
 package persistence
 
 import (
+	"errors"
+	"fmt"
 	"reflect"
-	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/storage/deliveries"
 )
 
-// A command with the id of a delivery isn't always a duplicate if the window covers that id. The program
-// may handle one delivery in several steps, or confirm it early and let a later one overtake it. Dropping
-// such a command would lose work silently. This file tells them from redeliveries, with the numbers
-// of overtaken.go, and with evidence that exists only in memory. Without evidence, the command is a
-// duplicate.
+// A command with the id of a delivery isn't always a duplicate if that delivery is stored, or a later one.
+// Dropping such a command would lose work silently:
+//
+//   - The program may handle one delivery in several steps. If the command holds the Delivery, its attempt
+//     shows that the entity has seen this very value. A copy of the id has no attempt, so each type of
+//     command has an entry of its own. So has the second step of a forwarder, which may repeat its commands.
+//   - A forwarder may confirm a delivery early, and let a later one overtake it; see gaps.go.
 
 // step is a command whose id is that of a reliable delivery.
 type step struct {
@@ -22,63 +25,98 @@ type step struct {
 	known   *entry              // the window's entry for key, or nil
 	attempt *deliveries.Attempt // nil if the command has only a copy of the id
 	visit   deliveries.Visit    // what the entity notes in the attempt
+	earlier deliveries.Visit    // what it has noted there before
+	byType  bool                // whether key is specific to the type of the command
+	// refusal is set if the entity can neither store the command nor drop it without the risk of an error.
+	refusal error
 }
 
-// run describes the latest deliveries of one entry that this incarnation of the entity has stored.
+// run describes the latest deliveries of one entry, which this incarnation of the entity has stored. It
+// proves that a delivery was overtaken even if the gaps have forgotten it.
 type run struct {
-	// stream has delivered them all. It is nil if their commands had only copies of the ids.
-	stream *deliveries.Stream
-	after  uint64         // the entry's number before the run
-	types  []reflect.Type // types of their commands
+	stream *deliveries.Stream // has delivered them all; nil if their commands had only copies of the ids
+	after  uint64             // the entry's number before the run
 }
 
-// newStep returns the step for message, whose id has the given key and number. known is the result of
-// [dedupWindow.find].
-func (e *entity) newStep(ctx *actor.Context, message any, key entryKey, number uint64, known *entry) *step {
-	s := &step{entity: e.store.cfg.ID, key: key, number: number, known: known}
-	s.attempt = e.store.counts.attempts.Find(message, key.origin, number)
-	s.visit = deliveries.Visit{Type: reflect.TypeOf(message), Addressed: s.attempt != nil && s.attempt.IsAddressedTo(ctx.Self())}
+var (
+	errSeveralDeliveries = fmt.Errorf("%w: the command holds several deliveries but has the id of only one, so a redelivery could lose or "+
+		"repeat the others: send one command for each delivery, or let CommandID return the zero id and detect duplicates in Decide", ErrInvalid)
+	errOvertakenTooFar = errors.New("the command isn't stored now, because too many later deliveries have overtaken it to tell whether it is " +
+		"a duplicate: let the forwarder confirm each delivery only after it is stored")
+)
+
+// newStep returns the step for message, whose id has the given key.
+func (e *entity) newStep(ctx *actor.Context, message any, id CommandID, key entryKey) *step {
+	s := &step{entity: e.store.cfg.ID, key: key, number: id.Number, visit: deliveries.Visit{Type: reflect.TypeOf(message)}}
+	var others []*deliveries.Attempt
+	s.attempt, others = e.store.counts.attempts.Find(message, key.origin, id.Number)
+	for _, other := range others {
+		if !other.VisitTo(s.entity).Stored {
+			s.refusal = errSeveralDeliveries
+		}
+	}
+	if s.attempt != nil {
+		s.visit.Addressed, s.earlier = s.attempt.IsAddressedTo(ctx.Self()), s.attempt.VisitTo(s.entity)
+	}
+	s.byType = s.attempt == nil || s.earlier.Stored && !s.earlier.Addressed && s.earlier.Type != s.visit.Type
+	if s.byType {
+		s.key.origin = key.origin.For(e.nameOfCommand(s.visit.Type))
+	}
+	s.known = e.commands.find(id, s.key)
 	return s
+}
+
+// nameOfCommand returns the wire name of the command type t. Only a type that isn't registered is known by
+// its Go name.
+func (e *entity) nameOfCommand(t reflect.Type) string {
+	if !e.store.commandsAreReferences { // see commandForFilters
+		t = t.Elem()
+	}
+	if registered, err := e.store.sys.Registry().OfType(t); err == nil {
+		return registered.Name()
+	}
+	return t.String()
 }
 
 // wasOvertaken reports whether the window proves that the forwarded command isn't stored, although it
 // has a later one of its sender. s may be nil.
 func (s *step) wasOvertaken() bool {
-	return s != nil && !s.visit.Addressed && s.known != nil && s.known.stored.lacks(s.number)
+	return s != nil && !s.visit.Addressed && s.known.lacks(s.number)
 }
 
-// noteDuplicate handles a command that counts as a duplicate. If the entity has decided this very command
-// before, its append was in doubt and has succeeded, so the forwarder's next step must pass. s may be nil.
-func (s *step) noteDuplicate() {
-	if s == nil || s.attempt == nil || !s.known.covers(s.number) {
-		return
+// isNew reports whether the command's attempt proves that it has yet to take effect, although its id counts
+// as handled.
+func (s *step) isNew() bool {
+	switch {
+	case s.byType:
+		return false
+	case s.earlier.Stored: // a consumer hands each attempt over once, but a forwarder may repeat its command
+		return s.earlier.Addressed
+	case s.known != nil && s.known.Number == s.number: // another attempt has stored this very message
+		return false
+	case s.known.covers(s.number) && s.known.run.stream == s.attempt.Stream() && s.number > s.known.run.after && s.isUndecidable():
+		return true // later messages of its stream have overtaken it
 	}
-	if earlier := s.attempt.VisitTo(s.entity); earlier.Type == s.visit.Type && !earlier.Addressed {
+	// The entity has put the message aside. Unless it is confirmed, a redelivery may have been stored since.
+	return s.earlier.Type != nil && s.attempt.IsConfirmed() && (s.earlier.Addressed || s.earlier.Type != s.visit.Type)
+}
+
+// isUndecidable reports whether the window can't tell if the command is stored.
+func (s *step) isUndecidable() bool { return s.visit.Addressed || s.known.hasForgotten(s.number) }
+
+// noteDuplicate handles a command that counts as a duplicate. s may be nil.
+func (s *step) noteDuplicate() {
+	switch {
+	case s == nil || s.byType || s.earlier.Stored || s.earlier.Addressed || s.visit.Addressed || !s.known.covers(s.number):
+	// A delivery that still awaits its confirmation can't have been overtaken, so it is a redelivery.
+	case s.known.Origin != 0 && s.known.hasForgotten(s.number) && s.attempt.IsConfirmed():
+		s.refusal = errOvertakenTooFar
+	// The entity has decided this very command before. Its append was in doubt and has succeeded, so the
+	// forwarder's next step must pass.
+	case s.earlier.Type == s.visit.Type:
 		s.visit.Stored = true
 		s.noteVisit()
 	}
-}
-
-// isNew reports whether the command has yet to take effect, although its id counts as handled.
-func (s *step) isNew() bool {
-	isInRun := s.known.covers(s.number) && s.known.run != nil && (s.number == 0 || s.number > s.known.run.after)
-	if s.attempt == nil || isInRun && s.known.run.stream == nil {
-		// A copy of the id reveals no attempt, but a redelivery would have the type that was stored.
-		return isInRun && !slices.Contains(s.known.run.types, s.visit.Type)
-	}
-	earlier := s.attempt.VisitTo(s.entity)
-	// A consumer hands each attempt over once, but a forwarder may repeat its command.
-	isNextStep := earlier.Addressed || earlier.Type != s.visit.Type
-	switch {
-	case earlier.Stored:
-		return isNextStep
-	case s.known != nil && s.known.Number == s.number: // another attempt has stored this very message
-		return false
-	case isInRun && s.known.run.stream == s.attempt.Stream(): // later messages of its stream have overtaken it
-		return true
-	}
-	// The entity has put the message aside. Unless it is confirmed, a redelivery may have been stored since.
-	return earlier.Type != nil && s.attempt.IsConfirmed() && isNextStep
 }
 
 // noteVisit notes the command in its attempt, if it has one. s may be nil.
@@ -92,7 +130,7 @@ func (s *step) noteVisit() {
 func (e *entity) rememberStored(w *write) {
 	s := w.step
 	if s == nil {
-		e.commands.add(w.outcome, nil)
+		e.commands.add(w.outcome, run{})
 		return
 	}
 	s.visit.Stored = true
@@ -107,22 +145,14 @@ func (e *entity) rememberStored(w *write) {
 }
 
 // extendRun returns the run of the command's entry once the command is stored with its id.
-func (s *step) extendRun() *run {
-	var stream *deliveries.Stream
-	if s.attempt != nil {
-		stream = s.attempt.Stream()
-	}
-	var r *run
+func (s *step) extendRun() run {
 	switch {
+	case s.byType:
+		return run{}
 	case s.known == nil:
-		r = &run{stream: stream}
-	case s.known.run == nil || s.known.run.stream != stream:
-		r = &run{stream: stream, after: s.known.Number}
-	default:
-		r = s.known.run
+		return run{stream: s.attempt.Stream()}
+	case s.known.run.stream != s.attempt.Stream():
+		return run{s.attempt.Stream(), s.known.Number}
 	}
-	if !slices.Contains(r.types, s.visit.Type) {
-		r.types = append(r.types, s.visit.Type)
-	}
-	return r
+	return s.known.run
 }

@@ -92,10 +92,9 @@ func (k entryKey) hashed() entryKey { return entryKey{digested(k.key), k.origin}
 // entry is a remembered command, or the last command of a sender that numbers its commands.
 type entry struct {
 	outcome
-	run          *run           // set if this incarnation of the entity has stored the entry for a delivery
-	stored       *storedNumbers // set if the sender's deliveries may arrive in any order
-	rank         uint64         // orders the entries of all classes by their age
-	older, newer *entry         // neighbours in the list of the entry's class
+	run          run    // set if this incarnation of the entity has stored the entry for a delivery
+	rank         uint64 // orders the entries of all classes by their age
+	older, newer *entry // neighbours in the list of the entry's class
 }
 
 func (e *entry) class() entryClass { return entryClass{e.Origin.Kind(), e.Number != 0} }
@@ -171,10 +170,10 @@ func (es *entries) remove(e *entry) {
 func (w *dedupWindow) isEmpty() bool { return w.entries == nil }
 
 // add remembers a command, and forgets the oldest ones of its class that exceed the limits. r is the run
-// that a delivery continues, or nil. It returns the command's entry, or nil if w has no use for it.
-func (w *dedupWindow) add(o outcome, r *run) *entry {
+// that a delivery continues, if any.
+func (w *dedupWindow) add(o outcome, r run) {
 	if o.Key == "" || w.most == 0 {
-		return nil
+		return
 	}
 	if w.isEmpty() {
 		w.entries = &entries{byKey: map[entryKey]*entry{}}
@@ -205,11 +204,13 @@ func (w *dedupWindow) add(o outcome, r *run) *entry {
 	if len(w.byKey) > maxEntries {
 		w.remove(slices.MaxFunc(w.lists, func(a, b entryList) int { return cmp.Compare(a.length, b.length) }).oldest)
 	}
-	return e
 }
 
-// peek returns the entry that has the key k or its hash, or nil. w must not be empty.
+// peek returns the entry that has the key k or its hash, or nil.
 func (w *dedupWindow) peek(k entryKey) *entry {
+	if w.isEmpty() {
+		return nil
+	}
 	e := w.byKey[k]
 	if e == nil && w.hasHashed {
 		e = w.byKey[k.hashed()]
@@ -220,11 +221,8 @@ func (w *dedupWindow) peek(k entryKey) *entry {
 // find returns the entry for id, whose [CommandID.entryKey] is k, or nil. The command is a duplicate only
 // if the entry also covers its number.
 func (w *dedupWindow) find(id CommandID, k entryKey) *entry {
-	if w.isEmpty() {
-		return nil
-	}
 	found := w.peek(k)
-	if k.origin == 0 || found.covers(id.Number) && !found.stored.lacks(id.Number) {
+	if k.origin == 0 || found.covers(id.Number) && !found.lacks(id.Number) {
 		return found
 	}
 	// If an updated node has sent a copy of the id to release 0.10, the origin is still in the key.
@@ -270,6 +268,7 @@ func (w *dedupWindow) all() []outcome {
 			}
 		}
 	}
+	shortenGaps(all)
 	return all
 }
 
@@ -291,8 +290,8 @@ func digest(key string) string {
 	return string(sum[:16])
 }
 
-// erasedRecord returns a record with the hashed key, the number and the origin of each remembered command,
-// without the replies. A durable state stores it with each change, and then includes the digests of
+// erasedRecord returns a record with the hashed key, the number, the origin and the gaps of each remembered
+// command, without the replies. A durable state stores it with each change, and then includes the digests of
 // the commands' requests. A deletion stores it without them, so that a redelivered command can't bring
 // deleted data back.
 func (w *dedupWindow) erasedRecord(withRequests bool) outcome {
@@ -319,24 +318,15 @@ func (w *dedupWindow) setErased(record outcome) {
 		r := wire.NewReader(a.Payload)
 		o := outcome{Key: erasedKey + a.Name, Number: r.Uvarint(), At: record.At}
 		o.ReadOptional(r.Rest())
-		w.add(o, nil)
+		w.add(o, run{})
 	}
 }
 
-// erase applies a deletion that has happened at the given time. Unlike a replay of that deletion, it keeps
-// the stored numbers, so that an overtaken delivery isn't lost.
+// erase applies a deletion that has happened at the given time.
 func (w *dedupWindow) erase(at journals.Minute) {
-	before, record := w.entries, w.erasedRecord(false)
+	record := w.erasedRecord(false)
 	record.At = at
 	w.setErased(record)
-	if before == nil {
-		return
-	}
-	for k, e := range before.byKey { //det:ok each entry is updated by itself
-		if after := w.byKey[k.hashed()]; after != nil {
-			after.stored = e.stored
-		}
-	}
 }
 
 // restoreReplies gives the remembered commands the replies in records, which is keyed by hashed keys.

@@ -35,11 +35,15 @@ func TestFindReachesADeliveryHoweverACommandHoldsIt(t *testing.T) {
 			struct{ absent, present *parcel }{nil, &wanted}, &chain{next: &chain{parcel: wanted}},
 			struct{ held any }{&wanted}, struct{ batch []parcel }{[]parcel{other, wanted}}, struct{ batch [1]any }{[1]any{wanted}},
 		} {
-			require.Same(t, wanted.attempt, finder.Find(command, origin, number), "%T", command)
+			found, _ := finder.Find(command, origin, number)
+			require.Same(t, wanted.attempt, found, "%T", command)
 		}
 		for _, command := range []any{key, other, parcel{}, (*parcel)(nil), chain{}, struct{ held any }{}, loop} {
-			require.Nil(t, finder.Find(command, origin, number), "%T", command)
+			found, _ := finder.Find(command, origin, number)
+			require.Nil(t, found, "%T", command)
 		}
+		_, others := finder.Find([]parcel{wanted, other, wanted, {}}, origin, number)
+		require.Equal(t, []*deliveries.Attempt{other.attempt}, others)
 	}
 }
 

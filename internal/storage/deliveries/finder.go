@@ -14,12 +14,13 @@ type Finder struct {
 	paths sync.Map // maps a type to the result of pathsIn
 }
 
-// Find returns the attempt of the delivery in command whose id has the given origin and number. The
-// command may embed the delivery, or hold it in a field, pointer, interface, slice or array. Find returns
-// nil if the command has only a copy of the id.
-func (f *Finder) Find(command any, origin journals.Origin, number uint64) *Attempt {
+// Find returns the attempt of the delivery in command whose id has the given origin and number, and those of
+// any other deliveries. The command may embed them, or hold them in fields, pointers, interfaces, slices or
+// arrays. identified is nil if the command has only a copy of the id.
+func (f *Finder) Find(command any, origin journals.Origin, number uint64) (identified *Attempt, others []*Attempt) {
 	s := search{finder: f, origin: origin, number: number, left: maxValues}
-	return s.in(reflect.ValueOf(command))
+	s.in(reflect.ValueOf(command))
+	return s.identified, s.others
 }
 
 // Types may be recursive, and values may have cycles or be huge, so the search is limited.
@@ -34,12 +35,15 @@ type search struct {
 	origin journals.Origin
 	number uint64
 	left   int // how many more values may be examined
+
+	identified *Attempt
+	others     []*Attempt
 }
 
-func (s *search) in(v reflect.Value) *Attempt {
+func (s *search) in(v reflect.Value) {
 	s.left--
 	if !v.IsValid() || s.left < 0 {
-		return nil
+		return
 	}
 	paths, ok := s.finder.paths.Load(v.Type())
 	if !ok {
@@ -47,32 +51,29 @@ func (s *search) in(v reflect.Value) *Attempt {
 		s.finder.paths.Store(v.Type(), paths)
 	}
 	for _, path := range paths.([][]int) {
-		if a := s.inField(fieldAt(v, path)); a != nil {
-			return a
-		}
+		s.inField(fieldAt(v, path))
 	}
-	return nil
 }
 
 // inField searches the value at the end of a path.
-func (s *search) inField(v reflect.Value) *Attempt {
+func (s *search) inField(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Interface:
-		return s.in(v.Elem())
+		s.in(v.Elem())
 	case reflect.Slice, reflect.Array:
 		for i := 0; i < v.Len() && s.left > 0; i++ {
-			if a := s.in(v.Index(i)); a != nil {
-				return a
-			}
+			s.in(v.Index(i))
 		}
 	case reflect.Pointer:
 		// v.Interface would panic, because the field is private. pathsIn has checked the field's type.
-		a := reflect.NewAt(reflect.TypeFor[Attempt](), v.UnsafePointer()).Interface().(*Attempt)
-		if a != nil && a.hasID(s.origin, s.number) {
-			return a
+		switch a := reflect.NewAt(reflect.TypeFor[Attempt](), v.UnsafePointer()).Interface().(*Attempt); {
+		case a == nil:
+		case !a.hasID(s.origin, s.number):
+			s.others = append(s.others, a)
+		case s.identified == nil:
+			s.identified = a
 		}
 	}
-	return nil
 }
 
 // pathsIn returns the field indexes that lead to each *Attempt within t, and to each interface, slice or

@@ -3,6 +3,7 @@ package journals
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"hash/fnv"
 	"strings"
 )
 
@@ -29,6 +30,13 @@ const OriginSize = 8
 // NewOrigin returns an origin of the given kind. It keeps the lowest 56 bits of distinction.
 func NewOrigin(kind OriginKind, distinction uint64) Origin {
 	return Origin(kind)<<56 | Origin(distinction)&(1<<56-1)
+}
+
+// For returns an origin of the same kind that is specific to the type of command with the given name.
+func (o Origin) For(name string) Origin {
+	hash := fnv.New64a()
+	hash.Write([]byte(name))
+	return NewOrigin(o.Kind(), uint64(o)+hash.Sum64())
 }
 
 // Kind returns the kind of o, or 0 if o is zero.

@@ -31,6 +31,8 @@ type Record struct {
 	Request Request
 	// Origin is set if Troupe has made the command's id.
 	Origin Origin
+	// Gaps describes the numbers below Number. It is set if the sender's commands may arrive in any order.
+	Gaps Gaps
 	// At is the time of the event that holds the record. It isn't part of the record's stored form.
 	At Minute
 }
@@ -71,9 +73,15 @@ type Value struct {
 // Append appends rec to b, as the payload of an event.
 func (rec Record) Append(b []byte) []byte { return rec.AppendOptional(rec.appendFixed(b)) }
 
-// AppendOptional appends the request and the origin of rec, if it has them. They are stored last, where
-// release 0.10 ignores them.
-func (rec Record) AppendOptional(b []byte) []byte { return rec.Origin.Append(rec.Request.Append(b)) }
+// AppendOptional appends the request, the origin and the gaps of rec, if it has them. They are stored last,
+// where release 0.10 ignores them.
+func (rec Record) AppendOptional(b []byte) []byte {
+	b = rec.Origin.Append(rec.Request.Append(b))
+	if len(rec.Gaps) > 0 {
+		b = wire.AppendBytes(append(b, gapsMark), rec.Gaps)
+	}
+	return b
+}
 
 // ReadOptional reverses [Record.AppendOptional]. It ignores further bytes, which a later release may add.
 func (rec *Record) ReadOptional(b []byte) {
@@ -81,6 +89,9 @@ func (rec *Record) ReadOptional(b []byte) {
 		rec.Request, b = Request(binary.BigEndian.Uint64(b[1:])), b[RequestSize:]
 	}
 	rec.Origin = ReadOrigin(b)
+	if rec.Origin != 0 && len(b) > OriginSize && b[OriginSize] == gapsMark {
+		rec.Gaps = bytes.Clone(wire.NewReader(b[OriginSize+1:]).Bytes())
+	}
 }
 
 // appendFixed appends the parts that every record has. A snapshot holds only those, because its records

@@ -42,8 +42,8 @@ func startWithOrigins(t *testing.T, s Store, id string, snapshotEvery int) till[
 	return spawn[sum](t, func() actor.Receiver[any] { return persistence.New(eventSourced[sum]{}, cfg) })
 }
 
-// WriteOrigins stores the data that [CheckOrigins] expects: ids of deliveries, with their origins. It needs
-// commit 6a67809fc or a later one.
+// WriteOrigins stores the data that [CheckOrigins] expects: ids of deliveries, with their origins and gaps.
+// It needs commit 6a67809fc or a later one.
 func WriteOrigins(t *testing.T, s Store) {
 	startWithOrigins(t, s, originsInEventsID, rarely).pay(deliveries...)
 	startWithOrigins(t, s, originsOfDurableID, rarely).pay(deliveries...)
@@ -78,6 +78,10 @@ func CheckOrigins(t *testing.T, s Store) {
 			// These differ from the first two deliveries only in their origins, and have lower numbers.
 			e.pay(delivered("payments", "64000000000000bb", 49), delivered("troupe.delivery", "76000000000000bb", 49))
 			e.requireState(sum{stored + 2})
+
+			// The first two deliveries have overtaken these.
+			e.pay(delivered("payments", "64000000000000aa", 49), delivered("troupe.delivery", "76000000000000aa", 49))
+			e.requireState(sum{stored + 4})
 		})
 	}
 }
