@@ -470,6 +470,23 @@ func TestACommandWithSeveralDeliveriesIsRefused(t *testing.T) {
 	})
 }
 
+// derives holds a delivery, and makes an id without a number from that of the delivery.
+type derives struct{ embeds }
+
+func (c derives) CommandID() persistence.CommandID {
+	return persistence.CommandID{Key: fmt.Sprint(c.embeds.CommandID())}
+}
+
+func TestACommandMayDeriveItsIDFromItsDelivery(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		d := o.send(p, "a", 1)
+		o.tell(derives{embeds{d, 1}}, derives{embeds{d, 1}})
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1)
+	})
+}
+
 func TestEachStepWithACopyOfTheIDIsStoredOnce(t *testing.T) {
 	inOffice(t, func(t *testing.T, o *office) {
 		p, _ := o.producerFor(o.books)

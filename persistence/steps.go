@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/storage/deliveries"
@@ -50,10 +51,9 @@ func (e *entity) newStep(ctx *actor.Context, message any, id CommandID, key entr
 	s := &step{entity: e.store.cfg.ID, key: key, number: id.Number, visit: deliveries.Visit{Type: reflect.TypeOf(message)}}
 	var others []*deliveries.Attempt
 	s.attempt, others = e.store.counts.attempts.Find(message, key.origin, id.Number)
-	for _, other := range others {
-		if !other.VisitTo(s.entity).Stored {
-			s.refusal = errSeveralDeliveries
-		}
+	holdsSeveral := s.attempt != nil || len(others) > 1 // a program may derive an id of its own from a single one
+	if holdsSeveral && slices.ContainsFunc(others, func(a *deliveries.Attempt) bool { return !a.VisitTo(s.entity).Stored }) {
+		s.refusal = errSeveralDeliveries
 	}
 	if s.attempt != nil {
 		s.visit.Addressed, s.earlier = s.attempt.IsAddressedTo(ctx.Self()), s.attempt.VisitTo(s.entity)
