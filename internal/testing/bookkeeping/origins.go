@@ -43,7 +43,7 @@ func startWithOrigins(t *testing.T, s Store, id string, snapshotEvery int) till[
 }
 
 // WriteOrigins stores the data that [CheckOrigins] expects: ids of deliveries, with their origins and gaps.
-// It needs commit 6a67809fc or a later one.
+// It needs commit 77b877c0e or a later one.
 func WriteOrigins(t *testing.T, s Store) {
 	startWithOrigins(t, s, originsInEventsID, rarely).pay(deliveries...)
 	startWithOrigins(t, s, originsOfDurableID, rarely).pay(deliveries...)
