@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/internal/actors/access"
 	"github.com/troupe-go/troupe/internal/failure/crashloop"
 	"github.com/troupe-go/troupe/internal/load/overload"
+	"github.com/troupe-go/troupe/internal/storage/deliveries"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -78,12 +79,12 @@ type consumer struct {
 	parent   actor.PID
 	reporter *reporter
 
-	mu        sync.Mutex // guards the fields below
-	core      *core.Consumer
-	delivered uint64 // number of deliveries so far; identifies the current one
-	stream    core.Stream
-	seq       uint64 // current delivery's sequence number in its stream
-	attempts  attemptSource
+	mu       sync.Mutex // guards the fields below
+	core     *core.Consumer
+	awaited  *deliveries.Attempt // attempt of the current delivery; nil once it is confirmed
+	stream   core.Stream
+	seq      uint64 // current delivery's sequence number in its stream
+	attempts attemptSource
 	// waiting is a delivery that is held back by the crash-loop gate, by the parent's full mailbox,
 	// or because the node is leaving. It is nil if there is none.
 	waiting any
@@ -184,16 +185,16 @@ func (c *consumer) report(ctx *actor.Context, change func()) (failure error, don
 	return failure, done
 }
 
-// confirm handles the confirmation of the delivery with the given number, on the goroutine that
-// called [Delivery.Confirm]. It notifies the producer directly, because the parent's turn may be
-// long and the producer could run out of demand meanwhile. It returns false if the consumer has
-// stopped, or has moved on to another delivery.
-func (c *consumer) confirm(number uint64) (accepted bool) {
+// Confirm implements deliveries.Consumer. It runs on the goroutine that called [Delivery.Confirm], and
+// notifies the producer directly, because the parent's turn may be long and the producer could run out of
+// demand meanwhile.
+func (c *consumer) Confirm(a *deliveries.Attempt) {
 	c.mu.Lock()
-	if c.stopped || number != c.delivered {
+	if c.stopped || a != c.awaited {
 		c.mu.Unlock()
-		return false
+		return
 	}
+	c.awaited = nil
 	defer c.offerReportsAndUnlock()
 	c.gate.Done()
 	c.take(c.core.Confirm(c.stream, c.seq))
@@ -204,7 +205,13 @@ func (c *consumer) confirm(number uint64) (accepted bool) {
 		c.reportDue = true
 		c.reporter.add(c)
 	}
-	return true
+}
+
+// Awaits implements deliveries.Consumer.
+func (c *consumer) Awaits(a *deliveries.Attempt) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return a == c.awaited
 }
 
 // reportNow sends the producer the confirmations that it doesn't know of. The reporter calls it.
@@ -247,7 +254,7 @@ func (c *consumer) take(out core.Result) {
 			c.replay.streamBegins()
 		}
 		c.replay.highestID = max(c.replay.highestID, next.ID)
-		c.delivered, c.stream, c.seq = c.delivered+1, next.Stream, next.Seq
+		c.stream, c.seq = next.Stream, next.Seq
 		d, err := c.wrap(next, c)
 		if err != nil {
 			c.failure = err

@@ -68,9 +68,10 @@ type attemptSource struct {
 func (c *consumer) newAttempt(d *core.Delivery) *deliveries.Attempt {
 	if c.attempts.id != d.Stream {
 		producer := deliveries.Producer{Source: d.Source, Incarnation: d.Stream.Producer}
-		c.attempts = attemptSource{d.Stream, deliveries.NewStream(producer, c.parent, c.entity, c.confirm)}
+		c.attempts = attemptSource{d.Stream, deliveries.NewStream(producer, c.parent, c.entity, c)}
 	}
-	return c.attempts.stream.NewAttempt(d.ID, c.delivered)
+	c.awaited = c.attempts.stream.NewAttempt(d.ID)
+	return c.awaited
 }
 
 // wrapFunc converts an untyped delivery of the protocol core to a typed [Delivery]. It fails if the

@@ -1,8 +1,8 @@
 package core
 
 import (
-	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
@@ -299,7 +299,8 @@ func (m Items) last() uint64 { return m.Seq + uint64(len(m.Items)) - 1 }
 // are already encoded.
 func (m Items) EncodedSize() (size int) {
 	for at := range m.Items {
-		size += binary.MaxVarintLen64 + 1 + len(m.Items[at].Body())
+		idSize := bits.Len64(m.Items[at].ID)/7 + 1
+		size += idSize + 1 + len(m.Items[at].Body())
 	}
 	return size
 }

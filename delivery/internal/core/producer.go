@@ -118,8 +118,8 @@ func (p *Producer[P]) Stored(items []Item) {
 }
 
 // Take returns and clears the accumulated output. The new messages for each consumer are batched
-// into one [Items]. Its slice shares memory with the producer, and is valid until the next call of
-// Pull, Ended or Skip.
+// into one [Items]. Its slice and Output.Confirmed share memory with the producer, and are valid until the
+// next call of Pull, Ended or Skip.
 func (p *Producer[P]) Take() Output[P] {
 	for _, s := range p.due {
 		if s.due > 0 { // otherwise the consumer has stopped meanwhile
@@ -130,7 +130,7 @@ func (p *Producer[P]) Take() Output[P] {
 	clear(p.due)
 	p.due = p.due[:0]
 	out := p.out
-	p.out = Output[P]{}
+	p.out = Output[P]{Confirmed: out.Confirmed[:0]}
 	return out
 }
 
@@ -493,6 +493,9 @@ func (p *Producer[P]) assignOne(f *flow[P], i *Item) bool {
 	}
 	to.sent++
 	to.due++
+	if len(to.items) == cap(to.items) { // append would grow a large window in many small steps
+		to.items = slices.Grow(to.items, min(len(to.items), to.freeSlots())+1)
+	}
 	to.items = append(to.items, *i)
 	return true
 }

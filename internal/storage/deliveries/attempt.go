@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"strconv"
 	"sync"
-	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/storage/journals"
@@ -50,12 +49,20 @@ func (p Producer) entityKey(entity string) (stored string, _ journals.Origin) {
 	return stored, journals.NewOrigin(kind, binary.BigEndian.Uint64(sum[:]))
 }
 
+// Consumer hands attempts to an actor, one at a time. Its methods are safe for concurrent use.
+type Consumer interface {
+	// Confirm confirms a, unless the consumer has stopped or doesn't await it.
+	Confirm(a *Attempt)
+	// Awaits reports whether a has yet to be confirmed.
+	Awaits(a *Attempt) bool
+}
+
 // Stream is one connection from a producer to a consumer. An entity receives no message twice within a
 // stream: a redelivery belongs to a new one.
 type Stream struct {
 	producer Producer
 	receiver actor.PID
-	confirm  func(number uint64) (accepted bool)
+	consumer Consumer
 	// entityKey and entityOrigin identify the producer and the receiver. They are set only if the
 	// receiver is an entity that the producer has addressed.
 	entityKey    string
@@ -68,10 +75,9 @@ type Stream struct {
 }
 
 // NewStream returns a stream from p to the actor receiver. toEntity specifies whether p is a producer for
-// entities. confirm is called with the number of each attempt that is confirmed, and reports whether the
-// consumer was waiting for that.
-func NewStream(p Producer, receiver actor.PID, toEntity bool, confirm func(number uint64) (accepted bool)) *Stream {
-	s := &Stream{producer: p, receiver: receiver, confirm: confirm}
+// entities.
+func NewStream(p Producer, receiver actor.PID, toEntity bool, c Consumer) *Stream {
+	s := &Stream{producer: p, receiver: receiver, consumer: c}
 	if toEntity {
 		stored, origin := p.entityKey(receiver.Name())
 		s.entityKey, s.entityOrigin = journals.JoinKey(stored, origin), origin
@@ -79,11 +85,11 @@ func NewStream(p Producer, receiver actor.PID, toEntity bool, confirm func(numbe
 	return s
 }
 
-// maxAllocated is the largest number of attempts that share an allocation.
-const maxAllocated = 31
+// maxAllocated is the largest number of attempts that share an allocation. They fill 512 bytes.
+const maxAllocated = 21
 
 // NewAttempt returns an attempt to deliver the message id. It isn't safe for concurrent use.
-func (s *Stream) NewAttempt(id, number uint64) *Attempt {
+func (s *Stream) NewAttempt(id uint64) *Attempt {
 	// An allocation for each attempt would slow down all consumers, although only those that pass their
 	// deliveries to a persistent entity need the visits.
 	if len(s.unused) == 0 {
@@ -91,17 +97,15 @@ func (s *Stream) NewAttempt(id, number uint64) *Attempt {
 		s.unused = make([]Attempt, s.allocated)
 	}
 	a := &s.unused[0]
-	a.stream, a.id, a.number, s.unused = s, id, number, s.unused[1:]
+	a.stream, a.id, s.unused = s, id, s.unused[1:]
 	return a
 }
 
 // Attempt is one hand-over of a message to an actor. Its methods are safe for concurrent use.
 type Attempt struct {
-	stream    *Stream
-	id        uint64 // the producer's number for the message
-	number    uint64 // the consumer's number for the attempt
-	confirmed atomic.Bool
-	visits    *visits // nil until an entity notes a visit
+	stream *Stream
+	id     uint64  // the producer's number for the message
+	visits *visits // nil until an entity notes a visit
 }
 
 // Stream returns the stream to which a belongs.
@@ -112,15 +116,11 @@ func (a *Attempt) Stream() *Stream { return a.stream }
 func (a *Attempt) IsAddressedTo(pid actor.PID) bool { return a.stream.receiver == pid }
 
 // Confirm confirms the message to its consumer.
-func (a *Attempt) Confirm() {
-	if a.stream.confirm(a.number) {
-		a.confirmed.Store(true)
-	}
-}
+func (a *Attempt) Confirm() { a.stream.consumer.Confirm(a) }
 
 // IsConfirmed reports whether [Attempt.Confirm] was called in time. If the consumer had already stopped,
 // the message is delivered again.
-func (a *Attempt) IsConfirmed() bool { return a.confirmed.Load() }
+func (a *Attempt) IsConfirmed() bool { return !a.stream.consumer.Awaits(a) }
 
 // CommandID returns the fields of the message's persistence.CommandID.
 func (a *Attempt) CommandID() (key string, number uint64) {

@@ -24,7 +24,7 @@ type chain struct {
 func TestFindReachesADeliveryHoweverACommandHoldsIt(t *testing.T) {
 	for _, toEntity := range []bool{false, true} {
 		stream := deliveries.NewStream(deliveries.Producer{Incarnation: 1}, actor.PID{}, toEntity, nil)
-		wanted, other := parcel{stream.NewAttempt(1, 1)}, parcel{stream.NewAttempt(2, 2)}
+		wanted, other := parcel{stream.NewAttempt(1)}, parcel{stream.NewAttempt(2)}
 		key, number := wanted.attempt.CommandID()
 		_, origin := journals.SplitKey(key)
 		var finder deliveries.Finder
@@ -48,8 +48,8 @@ func TestFindReachesADeliveryHoweverACommandHoldsIt(t *testing.T) {
 }
 
 func TestAttemptsShareTheirAllocations(t *testing.T) {
-	stream := deliveries.NewStream(deliveries.Producer{}, actor.PID{}, false, func(uint64) bool { return true })
-	require.Zero(t, testing.AllocsPerRun(1000, func() { stream.NewAttempt(1, 1).Confirm() }))
+	stream := deliveries.NewStream(deliveries.Producer{}, actor.PID{}, false, nil)
+	require.Zero(t, testing.AllocsPerRun(1000, func() { stream.NewAttempt(1) }))
 }
 
 // Entities store these keys and origins, so a redelivery must have the same ones in every later release.
@@ -66,7 +66,7 @@ func TestTheIDsOfDeliveriesAreStable(t *testing.T) {
 		{"", true, "troupe.delivery\x1ftroupe:76e06038fb18a7cf", 7},
 	} {
 		stream := deliveries.NewStream(deliveries.Producer{Source: c.source, Incarnation: 256}, actor.PID{}, c.toEntity, nil)
-		key, number := stream.NewAttempt(7, 1).CommandID()
+		key, number := stream.NewAttempt(7).CommandID()
 		require.Equal(t, c.key, key)
 		require.Equal(t, c.number, number)
 	}
