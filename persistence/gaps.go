@@ -31,7 +31,7 @@ func (e *entry) hasForgotten(number uint64) bool {
 
 // addInAnyOrder is like [dedupWindow.add], for a command that may have been forwarded. The window must
 // have seen all of the entity's earlier commands, either one by one or as a summary.
-func (w *dedupWindow) addInAnyOrder(o outcome, r run) {
+func (w *dedupWindow) addInAnyOrder(o outcome, r *run) {
 	if o.Origin.IsDelivery() && o.Number != 0 {
 		var earlier outcome
 		if e := w.peek(keyOf(o)); e != nil {
@@ -51,9 +51,9 @@ func shortenGaps(commands []outcome) {
 	for limit := journals.MaxGaps; ; limit /= 2 {
 		size := 0
 		for i := range commands {
-			if o := &commands[i]; len(o.Gaps) > 0 {
+			if o := &commands[i]; len(o.Gaps.Bytes()) > 0 {
 				o.Gaps = o.Gaps.Newest(limit)
-				size += len(o.Gaps) + journals.GapsOverhead
+				size += len(o.Gaps.Bytes()) + journals.GapsOverhead
 			}
 		}
 		if size <= maxStoredGaps {

@@ -16,9 +16,9 @@ func TestTheStoredFormOfRememberedCommandsIsStable(t *testing.T) {
 	require.Equal(t, "0474696c6c0701026f6b020102", hex.EncodeToString(o.Append(nil)))
 	w := dedupWindow{windowLimits: windowLimits{always: 2, most: 2}}
 	for _, key := range []string{"forgotten", "a", "till"} {
-		w.add(outcome{Key: key}, run{})
+		w.add(outcome{Key: key}, nil)
 	}
-	w.add(o, run{})
+	w.add(o, nil)
 	purse := journals.Value{Name: "purse", Payload: []byte{9, 9}}
 	name, payload := journals.WrapSnapshot(purse, w.all())
 	require.Equal(t, "troupe.persistence.Remembering.v1", name)

@@ -302,7 +302,7 @@ func (r *recovery) readRecord(stored *Event) error {
 	}
 	o.At = journals.MinuteOf(stored.Time)
 	if o.Origin.IsDelivery() {
-		r.window.addInAnyOrder(o, run{})
+		r.window.addInAnyOrder(o, nil)
 	} else {
 		r.note(o)
 	}
@@ -320,7 +320,7 @@ func (r *recovery) note(o outcome) {
 	case "":
 		r.reminders = r.reminders.apply(o)
 	default:
-		r.window.add(o, run{})
+		r.window.add(o, nil)
 	}
 }
 

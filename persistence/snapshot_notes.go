@@ -55,10 +55,10 @@ func withNotes(records []outcome, known fields.Listing) []outcome {
 		}
 		noteEach(requestsNote, func(o outcome) uint64 { return uint64(o.Request) })
 		noteEach(originsNote, func(o outcome) uint64 { return uint64(o.Origin) })
-		if slices.ContainsFunc(commands, func(o outcome) bool { return len(o.Gaps) > 0 }) {
+		if slices.ContainsFunc(commands, func(o outcome) bool { return len(o.Gaps.Bytes()) > 0 }) {
 			text := []byte(gapsNote)
 			for _, o := range commands {
-				text = wire.AppendBytes(text, o.Gaps)
+				text = wire.AppendBytes(text, o.Gaps.Bytes())
 			}
 			note(string(text))
 		}
@@ -96,7 +96,7 @@ func cutNotes(records []outcome, savedAt journals.Minute) (others []outcome, kno
 		if times.Err() != nil {
 			at = savedAt
 		}
-		commands[i].At, commands[i].Gaps = at, bytes.Clone(gaps.Bytes())
+		commands[i].At, commands[i].Gaps = at, journals.GapsOf(bytes.Clone(gaps.Bytes()))
 		if len(requests) == 8*len(commands) {
 			commands[i].Request = journals.Request(binary.BigEndian.Uint64(requests[8*i:]))
 		}

@@ -35,7 +35,7 @@ type step struct {
 // run describes the latest deliveries of one entry, which this incarnation of the entity has stored. It
 // proves that a delivery was overtaken even if the gaps have forgotten it.
 type run struct {
-	stream *deliveries.Stream // has delivered them all; nil if their commands had only copies of the ids
+	stream *deliveries.Stream // has delivered them all
 	after  uint64             // the entry's number before the run
 }
 
@@ -94,11 +94,16 @@ func (s *step) isNew() bool {
 		return s.earlier.Addressed
 	case s.known != nil && s.known.Number == s.number: // another attempt has stored this very message
 		return false
-	case s.known.covers(s.number) && s.known.run.stream == s.attempt.Stream() && s.number > s.known.run.after && s.isUndecidable():
+	case s.continuesRun() && s.number > s.known.run.after && s.known.covers(s.number) && s.isUndecidable():
 		return true // later messages of its stream have overtaken it
 	}
 	// The entity has put the message aside. Unless it is confirmed, a redelivery may have been stored since.
 	return s.earlier.Type != nil && s.attempt.IsConfirmed() && (s.earlier.Addressed || s.earlier.Type != s.visit.Type)
+}
+
+// continuesRun reports whether the stream of the command's attempt has delivered the entry's latest command.
+func (s *step) continuesRun() bool {
+	return s.known != nil && s.known.run != nil && s.known.run.stream == s.attempt.Stream()
 }
 
 // isUndecidable reports whether the window can't tell if the command is stored.
@@ -130,7 +135,7 @@ func (s *step) noteVisit() {
 func (e *entity) rememberStored(w *write) {
 	s := w.step
 	if s == nil {
-		e.commands.add(w.outcome, run{})
+		e.commands.add(w.outcome, nil)
 		return
 	}
 	s.visit.Stored = true
@@ -144,15 +149,15 @@ func (e *entity) rememberStored(w *write) {
 	}
 }
 
-// extendRun returns the run of the command's entry once the command is stored with its id.
-func (s *step) extendRun() run {
+// extendRun returns the run of the command's entry once the command is stored with its id, or nil.
+func (s *step) extendRun() *run {
 	switch {
-	case s.byType:
-		return run{}
+	case s.byType || s.number == 0:
+		return nil
+	case s.continuesRun():
+		return s.known.run
 	case s.known == nil:
-		return run{stream: s.attempt.Stream()}
-	case s.known.run.stream != s.attempt.Stream():
-		return run{s.attempt.Stream(), s.known.Number}
+		return &run{stream: s.attempt.Stream()}
 	}
-	return s.known.run
+	return &run{s.attempt.Stream(), s.known.Number}
 }

@@ -92,7 +92,7 @@ func (k entryKey) hashed() entryKey { return entryKey{digested(k.key), k.origin}
 // entry is a remembered command, or the last command of a sender that numbers its commands.
 type entry struct {
 	outcome
-	run          run    // set if this incarnation of the entity has stored the entry for a delivery
+	run          *run   // set if this incarnation of the entity has stored the entry for a delivery
 	rank         uint64 // orders the entries of all classes by their age
 	older, newer *entry // neighbours in the list of the entry's class
 }
@@ -171,7 +171,7 @@ func (w *dedupWindow) isEmpty() bool { return w.entries == nil }
 
 // add remembers a command, and forgets the oldest ones of its class that exceed the limits. r is the run
 // that a delivery continues, if any.
-func (w *dedupWindow) add(o outcome, r run) {
+func (w *dedupWindow) add(o outcome, r *run) {
 	if o.Key == "" || w.most == 0 {
 		return
 	}
@@ -318,7 +318,7 @@ func (w *dedupWindow) setErased(record outcome) {
 		r := wire.NewReader(a.Payload)
 		o := outcome{Key: erasedKey + a.Name, Number: r.Uvarint(), At: record.At}
 		o.ReadOptional(r.Rest())
-		w.add(o, run{})
+		w.add(o, nil)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 
 func (w *dedupWindow) addID(id CommandID) {
 	k := id.entryKey()
-	w.add(outcome{Key: k.key, Origin: k.origin, Number: id.Number}, run{})
+	w.add(outcome{Key: k.key, Origin: k.origin, Number: id.Number}, nil)
 }
 
 func (w *dedupWindow) covers(id CommandID) bool { return w.find(id, id.entryKey()).covers(id.Number) }
@@ -70,7 +70,7 @@ func TestOnlyEntriesOfOneClassDisplaceEachOther(t *testing.T) {
 				records, _ := cutNotes(stored, 0)
 				w = dedupWindow{windowLimits: limits}
 				for _, o := range records {
-					w.add(o, run{})
+					w.add(o, nil)
 				}
 			}
 		}
@@ -90,14 +90,14 @@ func TestTheIDsOfTheLargestWindowFitIntoOneEvent(t *testing.T) {
 	w := dedupWindow{windowLimits: windowLimits{always: maxRemember, most: maxRemember}}
 	lone := idOfKind(journals.DurableProducer, 1, 0)
 	w.addID(lone)
-	gaps := bytes.Repeat([]byte{1}, journals.MaxGaps)
+	gaps := journals.GapsOf(bytes.Repeat([]byte{1}, journals.MaxGaps))
 	for _, kind := range originKinds[1:] {
 		for n := range maxRemember {
 			o := outcome{Key: fmt.Sprint(n), Origin: journals.NewOrigin(kind, 0), Number: math.MaxUint64, Request: 1}
 			if n >= maxRemember-30 {
 				o.Gaps = gaps
 			}
-			w.add(o, run{})
+			w.add(o, nil)
 		}
 	}
 	require.Len(t, w.all(), maxEntries)
@@ -109,11 +109,11 @@ func TestEntriesWithoutAnOriginCountForDurableProducersAndReminders(t *testing.T
 	for _, kind := range originKinds[1:] {
 		w := dedupWindow{windowLimits: windowLimits{always: 3, most: 3}}
 		w.addID(idOfKind(kind, 1, 5))
-		w.add(outcome{Key: idOfKind(kind, 1, 7).entryKey().key, Number: 7}, run{}) // release 0.10 has stored it after a rollback
+		w.add(outcome{Key: idOfKind(kind, 1, 7).entryKey().key, Number: 7}, nil) // release 0.10 has stored it after a rollback
 		require.Equal(t, kind != journals.VolatileProducer, w.covers(idOfKind(kind, 1, 6)))
 		require.False(t, w.covers(idOfKind(kind, 1, 8)))
 
-		w.add(outcome{Key: idOfKind(kind, 2, 9).Key, Number: 9}, run{}) // that release has received a copy of a new id
+		w.add(outcome{Key: idOfKind(kind, 2, 9).Key, Number: 9}, nil) // that release has received a copy of a new id
 		require.True(t, w.covers(idOfKind(kind, 2, 9)))
 	}
 }

@@ -10,7 +10,25 @@ import (
 // about the numbers before the first one, so any suffix is valid, and so is the empty list.
 //
 // Its methods never change the bytes of an existing value, because a snapshot may be reading them.
-type Gaps []byte
+type Gaps struct {
+	distances *[]byte // a pointer, because each remembered command has this field, and few use it
+}
+
+// GapsOf returns the list whose stored form is b. It keeps b.
+func GapsOf(b []byte) Gaps {
+	if len(b) == 0 {
+		return Gaps{}
+	}
+	return Gaps{new(b)}
+}
+
+// Bytes returns the stored form of g.
+func (g Gaps) Bytes() []byte {
+	if g.distances == nil {
+		return nil
+	}
+	return *g.distances
+}
 
 const (
 	// MaxGaps is the largest size of one [Gaps] value in bytes. A distance below 128 takes one byte.
@@ -30,12 +48,13 @@ type place struct {
 // locate returns the distance that contains number, so that lower < number <= upper. It returns false if
 // number is too old. number must not exceed highest.
 func (g Gaps) locate(highest, number uint64) (place, bool) {
-	for p := (place{from: len(g), lower: highest}); p.from > 0; {
+	b := g.Bytes()
+	for p := (place{from: len(b), lower: highest}); p.from > 0; {
 		p.to, p.upper = p.from, p.lower
-		for p.from--; p.from > 0 && g[p.from-1] >= 0x80; {
+		for p.from--; p.from > 0 && b[p.from-1] >= 0x80; {
 			p.from--
 		}
-		distance, _ := binary.Uvarint(g[p.from:p.to])
+		distance, _ := binary.Uvarint(b[p.from:p.to])
 		if distance == 0 || distance > p.upper { // the stored bytes are damaged
 			break
 		}
@@ -59,22 +78,25 @@ func (g Gaps) Has(highest, number uint64) (stored, known bool) {
 // With returns the list that also contains number. highest is the highest number before that, or 0. Call it
 // only once for each value, because the result may share its memory.
 func (g Gaps) With(highest, number uint64) Gaps {
+	b := g.Bytes()
 	if number > highest {
-		return Gaps(binary.AppendUvarint(g, number-highest)).Newest(MaxGaps)
+		return GapsOf(newest(binary.AppendUvarint(b, number-highest), MaxGaps))
 	}
 	p, ok := g.locate(highest, number)
 	if !ok || number == p.upper {
 		return g
 	}
-	split := binary.AppendUvarint(binary.AppendUvarint(slices.Clip(g[:p.from]), number-p.lower), p.upper-number)
-	return Gaps(append(split, g[p.to:]...)).Newest(MaxGaps)
+	split := binary.AppendUvarint(binary.AppendUvarint(slices.Clip(b[:p.from]), number-p.lower), p.upper-number)
+	return GapsOf(newest(append(split, b[p.to:]...), MaxGaps))
 }
 
 // Newest returns the newest part of g that has at most size bytes.
-func (g Gaps) Newest(size int) Gaps {
-	from := max(len(g)-size, 0)
-	for from > 0 && from < len(g) && g[from-1] >= 0x80 { // from is in the middle of a varint
+func (g Gaps) Newest(size int) Gaps { return GapsOf(newest(g.Bytes(), size)) }
+
+func newest(b []byte, size int) []byte {
+	from := max(len(b)-size, 0)
+	for from > 0 && from < len(b) && b[from-1] >= 0x80 { // from is in the middle of a varint
 		from++
 	}
-	return g[from:]
+	return b[from:]
 }

@@ -21,17 +21,17 @@ func TestGapsAreExactAsFarAsTheyReachBack(t *testing.T) {
 		var highest uint64
 		stored := map[uint64]bool{}
 		for _, i := range random.Perm(len(numbers)) {
-			before, copied := gaps, slices.Clone(gaps)
+			before, copied := gaps, slices.Clone(gaps.Bytes())
 			gaps, highest, stored[numbers[i]] = gaps.With(highest, numbers[i]), max(highest, numbers[i]), true
-			require.Equal(t, copied, before, "a snapshot may still be reading the earlier value")
+			require.Equal(t, copied, before.Bytes(), "a snapshot may still be reading the earlier value")
 
-			short := gaps.Newest(random.IntN(len(gaps)))
+			short := gaps.Newest(random.IntN(len(gaps.Bytes())))
 			for _, number := range numbers {
 				if has, known := gaps.Has(highest, number); !known || has != stored[number] {
 					t.Fatalf("seed %d: wrong answer for %d", seed, number)
 				}
 				if has, known := short.Has(highest, number); known && has != stored[number] {
-					t.Fatalf("seed %d: the newest %d bytes give a wrong answer for %d", seed, len(short), number)
+					t.Fatalf("seed %d: the newest %d bytes give a wrong answer for %d", seed, len(short.Bytes()), number)
 				}
 			}
 		}
@@ -44,7 +44,7 @@ func TestGapsForgetTheOldestNumbers(t *testing.T) {
 	for number := uint64(2); number <= highest; number += 2 {
 		gaps = gaps.With(number-2, number)
 	}
-	require.Len(t, gaps, journals.MaxGaps)
+	require.Len(t, gaps.Bytes(), journals.MaxGaps)
 	const oldest = highest - 2*journals.MaxGaps
 	_, known := gaps.Has(highest, oldest+1)
 	require.True(t, known)
@@ -53,8 +53,8 @@ func TestGapsForgetTheOldestNumbers(t *testing.T) {
 }
 
 func TestDamagedGapsKnowNothing(t *testing.T) {
-	for _, gaps := range []journals.Gaps{{0x80}, {0}, {100}} {
-		_, known := gaps.Has(9, 5)
+	for _, gaps := range [][]byte{{0x80}, {0}, {100}} {
+		_, known := journals.GapsOf(gaps).Has(9, 5)
 		require.False(t, known, "%v", gaps)
 	}
 }

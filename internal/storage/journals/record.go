@@ -77,8 +77,8 @@ func (rec Record) Append(b []byte) []byte { return rec.AppendOptional(rec.append
 // where release 0.10 ignores them.
 func (rec Record) AppendOptional(b []byte) []byte {
 	b = rec.Origin.Append(rec.Request.Append(b))
-	if len(rec.Gaps) > 0 {
-		b = wire.AppendBytes(append(b, gapsMark), rec.Gaps)
+	if gaps := rec.Gaps.Bytes(); len(gaps) > 0 {
+		b = wire.AppendBytes(append(b, gapsMark), gaps)
 	}
 	return b
 }
@@ -90,7 +90,7 @@ func (rec *Record) ReadOptional(b []byte) {
 	}
 	rec.Origin = ReadOrigin(b)
 	if rec.Origin != 0 && len(b) > OriginSize && b[OriginSize] == gapsMark {
-		rec.Gaps = bytes.Clone(wire.NewReader(b[OriginSize+1:]).Bytes())
+		rec.Gaps = GapsOf(bytes.Clone(wire.NewReader(b[OriginSize+1:]).Bytes()))
 	}
 }
 
