@@ -106,7 +106,9 @@ func (c *Context) Unstash(n int) {
 
 func (c *cell) takeOldestStashed(n int) []envelope {
 	oldest := slices.Clone(c.x.stash[:n])
-	c.x.stash = slices.Delete(c.x.stash, 0, n)
+	// Shifting the rest would take quadratic time to unstash all messages one by one.
+	clear(c.x.stash[:n])
+	c.x.stash = c.x.stash[n:]
 	c.unstashed(n)
 	return oldest
 }

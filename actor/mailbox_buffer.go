@@ -75,6 +75,16 @@ func (b *backlog) pass() []envelope {
 	return segment
 }
 
+// putBack makes segment the one that pass returns next.
+func (b *backlog) putBack(segment []envelope) {
+	if b.passed == 0 { // leave space in front, so that a series of calls doesn't copy the rest each time
+		b.passed = len(b.more) + 1
+		b.more = append(make([][]envelope, b.passed, b.passed+len(b.more)), b.more...)
+	}
+	b.passed--
+	b.more[b.passed] = segment
+}
+
 const (
 	// maxSegment is the capacity of a full-sized segment, in messages. These segments are returned
 	// to a shared pool after use, so that idle actors don't keep them.
@@ -179,8 +189,7 @@ func (b *buffer) advance() (took bool) {
 // prepend puts envs in front of all waiting messages, so that the actor reads them next.
 func (b *buffer) prepend(envs []envelope) {
 	if int(b.next) < len(b.out) {
-		l := b.backlog()
-		l.more, l.passed = append([][]envelope{b.out[b.next:]}, l.rest()...), 0
+		b.backlog().putBack(b.out[b.next:])
 	}
 	b.out, b.next = envs, 0
 	b.taken.Add(int32(len(envs)))

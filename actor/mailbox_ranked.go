@@ -83,7 +83,7 @@ type priorityQueue struct {
 	stopRequests uint64
 	own          []unranked // the runtime's messages, oldest first
 	late         int        // number of user messages queued after the newest runtime message
-	front        []ranked   // unstashed messages; they come before all others
+	front        []ranked   // unstashed messages, which come before all others; the last is next
 	blocked      []*Latch   // latches of the blocked senders, oldest first
 	// asking is set if a blocked sender may be sending an Identify. Runtime messages count against
 	// the bound for Identify, so dequeuing one must wake a sender too.
@@ -278,6 +278,7 @@ func (d *priorityQueue) outranksMarker(msg any) bool {
 func (d *priorityQueue) snapshot() []envelope {
 	d.mu.Lock()
 	waiting := slices.Concat(d.front, d.ranked)
+	slices.Reverse(waiting[:len(d.front)])
 	for _, u := range d.own {
 		waiting = append(waiting, ranked{envelope: u.envelope, order: u.order})
 	}
@@ -363,9 +364,13 @@ func (d *priorityQueue) pop() (envelope, bool) {
 	var next envelope
 	switch {
 	case len(d.front) > 0:
-		next = d.front[0].envelope
-		d.releaseBytes(d.front[0].size)
-		d.front[0], d.front = ranked{}, d.front[1:]
+		last := len(d.front) - 1
+		next = d.front[last].envelope
+		d.releaseBytes(d.front[last].size)
+		d.front[last], d.front = ranked{}, d.front[:last]
+		if last == 0 {
+			d.front = nil // it may have held a large stash
+		}
 	case len(d.own) > 0 && d.own[0].ahead == 0:
 		next = d.own[0].envelope
 		d.own[0], d.own = unranked{}, d.own[1:]
@@ -405,7 +410,8 @@ func (d *priorityQueue) prepend(front []ranked) {
 	for _, r := range front {
 		d.account.Force(&d.queue, r.size)
 	}
-	d.front = append(front, d.front...)
+	slices.Reverse(front)
+	d.front = append(d.front, front...)
 }
 
 func (d *priorityQueue) close() []envelope {
@@ -413,7 +419,7 @@ func (d *priorityQueue) close() []envelope {
 	defer d.mu.Unlock()
 	d.closed = true
 	var rest []envelope
-	for _, r := range d.front {
+	for _, r := range slices.Backward(d.front) {
 		d.releaseBytes(r.size)
 		rest = append(rest, r.envelope)
 	}

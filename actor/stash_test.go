@@ -41,6 +41,45 @@ func stasher(t *testing.T, sys *actor.System, r *recorder, opts ...actor.SpawnOp
 	return pid
 }
 
+// Both the stash and the front of the mailbox are long while messages are unstashed one by one.
+func TestEachUnstashedMessageGoesBeforeTheEarlierOnes(t *testing.T) {
+	const n = 3000
+	for title, opts := range map[string][]actor.SpawnOption{
+		"plain mailbox":    nil,
+		"priority mailbox": {actor.Mailbox{Priority: func(any) int { return 0 }}},
+	} {
+		t.Run(title, func(t *testing.T) {
+			var handled []int
+			open, done := false, make(chan struct{})
+			pid := spawn(t, newSystem(t), "x", func(ctx *actor.Context) {
+				switch m := ctx.Message().(type) {
+				case string:
+					for open = true; ctx.Stashed() > 0; {
+						ctx.Unstash(2)
+					}
+				case int:
+					if !open {
+						require.NoError(t, ctx.Stash())
+						return
+					}
+					handled = append(handled, m)
+					if len(handled) == n {
+						close(done)
+					}
+				}
+			}, opts...)
+			var want []int
+			for i := range n {
+				pid.Tell(i)
+				want = append(want, n-2-i+2*(i%2))
+			}
+			pid.Tell("open")
+			<-done
+			require.Equal(t, want, handled)
+		})
+	}
+}
+
 // A message can be stashed only once.
 func TestAMessageCanBeStashedOnlyOnce(t *testing.T) {
 	sys := newSystem(t)
