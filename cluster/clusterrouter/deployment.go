@@ -268,18 +268,32 @@ func (d *deployment) countByNode() map[membership.Node]int {
 // most total routees are running or starting. It first picks slots without a running routee, and
 // then the newest slots on the nodes with the most slots.
 func (d *deployment) excess(total int) map[*slotState]bool {
-	excess, count := map[*slotState]bool{}, d.countByNode()
-	for range d.usable() - total {
-		var next *slotState
-		for _, s := range d.slots {
-			switch {
-			case excess[s] || s.failed:
-			case next == nil, next.running() && !s.running(), next.running() == s.running() && count[s.node] >= count[next.node]:
-				next = s
+	excess, count, surplus := map[*slotState]bool{}, d.countByNode(), d.usable()-total
+	for _, running := range []bool{false, true} {
+		if len(excess) >= surplus {
+			break
+		}
+		indexes := map[membership.Node][]int{} // indexes of each node's candidates in d.slots, oldest first
+		for at, s := range d.slots {
+			if !s.failed && s.running() == running {
+				indexes[s.node] = append(indexes[s.node], at)
 			}
 		}
-		excess[next] = true
-		count[next.node]--
+		for len(excess) < surplus && len(indexes) > 0 {
+			next, most := 0, 0
+			for node, all := range indexes { //det:ok no two nodes have the same newest slot
+				if newest := all[len(all)-1]; count[node] > most || count[node] == most && newest > next {
+					next, most = newest, count[node]
+				}
+			}
+			s := d.slots[next]
+			excess[s] = true
+			count[s.node]--
+			indexes[s.node] = indexes[s.node][:len(indexes[s.node])-1]
+			if len(indexes[s.node]) == 0 {
+				delete(indexes, s.node)
+			}
+		}
 	}
 	return excess
 }

@@ -35,6 +35,8 @@ type lookup struct {
 	watched   map[actor.PID]*probe         // the probe that has found each actor
 	published bool
 	listed    []*probe // probes whose routees were last published to the router
+	// updatePending is set while an updateDue is on its way.
+	updatePending bool
 }
 
 // presence records whether a node has an actor at a path.
@@ -59,6 +61,7 @@ type probe struct {
 type (
 	probeDue     struct{ *probe }
 	probeOverdue struct{ *probe }
+	updateDue    struct{}
 )
 
 func (l *lookup) PreStart(ctx *actor.Context) error {
@@ -87,14 +90,17 @@ func (l *lookup) Receive(ctx *actor.Context) {
 	case probeOverdue:
 		if m.presence == unknown {
 			m.presence = present
-			l.update(ctx)
+			l.updateSoon(ctx)
 		}
+	case updateDue:
+		l.updatePending = false
+		l.update(ctx)
 	case actor.Terminated:
 		if p := l.watched[m.Ref]; p != nil {
 			delete(l.watched, m.Ref)
 			p.found, p.presence, p.attempts = actor.PID{}, absent, 0
 			p.retry(ctx)
-			l.update(ctx)
+			l.updateSoon(ctx)
 		}
 	default:
 		ctx.Unhandled()
@@ -123,7 +129,7 @@ func (l *lookup) identify(ctx *actor.Context, p *probe) {
 			ctx.Watch(p.found)
 		}
 		if p.presence != before {
-			l.update(ctx)
+			l.updateSoon(ctx)
 		}
 	})
 }
@@ -145,6 +151,15 @@ func (l *lookup) candidates() []membership.Node {
 
 func (l *lookup) mayHaveRoutee(n membership.Node) bool {
 	return l.probes[n] == nil || slices.ContainsFunc(l.probes[n], func(p *probe) bool { return p.presence != absent })
+}
+
+// updateSoon calls update after the messages that are already waiting. An update visits all probes,
+// and thousands of them may change at once.
+func (l *lookup) updateSoon(ctx *actor.Context) {
+	if !l.updatePending {
+		l.updatePending = true
+		ctx.After(0, updateDue{})
+	}
 }
 
 // update starts to look for routees on newly eligible members, and passes the group's routees to
