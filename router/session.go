@@ -45,10 +45,6 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 		s.within = cmp.Or(l.Within, withinDefault)
 	case TailChopping:
 		s.within, s.every = cmp.Or(l.Within, withinDefault), cmp.Or(l.Every, everyDefault)
-		s.routees = make([]actor.PID, len(a.table.candidates))
-		for i, at := range a.ref.random.Perm(len(s.routees)) {
-			s.routees[i] = a.table.candidates[at]
-		}
 	}
 	a.ref.sessions.Add(1)
 	a.ref.unanswered.Add(1)
@@ -68,13 +64,15 @@ type session struct {
 	msg     any
 	carried wire.Carried
 	asker   actor.PID
-	routees []actor.PID // routees to ask, in order
+	routees []actor.PID // routees that may be asked; shared with the table
 	within  time.Duration
 	every   time.Duration // pause before asking the next routee; 0 asks all at once
 
-	next     int // index of the next routee to ask
+	next     int // number of routees that were tried
 	open     int // number of routees that were asked and haven't replied
 	answered bool
+	// swapped holds the elements of routees that draw has moved, by their new index.
+	swapped map[int]actor.PID
 }
 
 // Timer messages that a session sends to itself.
@@ -130,6 +128,9 @@ func (s *session) routeeAnswer(msg any) any {
 func (s *session) ask(ctx *actor.Context) {
 	for s.next < len(s.routees) {
 		to := s.routees[s.next]
+		if s.every > 0 {
+			to = s.draw()
+		}
 		s.next++
 		if _, err := ref.Pass(to, ref.Envelope{Msg: s.carried.On(s.msg), From: ctx.Self()}); err != nil {
 			continue
@@ -143,6 +144,18 @@ func (s *session) ask(ctx *actor.Context) {
 		ctx.Schedule(actor.Schedule{First: s.every, Propagate: true}, askNext{})
 	}
 	s.finish(ctx)
+}
+
+// draw returns a random routee that hasn't been tried. It performs one step of a Fisher-Yates
+// shuffle, because most requests are answered by the first few of many routees.
+func (s *session) draw() actor.PID {
+	at := s.next + s.ref.random.IntN(len(s.routees)-s.next)
+	drawn := cmp.Or(s.swapped[at], s.routees[at])
+	if s.swapped == nil {
+		s.swapped = map[int]actor.PID{}
+	}
+	s.swapped[at] = cmp.Or(s.swapped[s.next], s.routees[s.next])
+	return drawn
 }
 
 // answer sends msg to the asker, unless the session has already replied.

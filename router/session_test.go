@@ -147,6 +147,21 @@ func TestTailChoppingReturnsAtTheFirstAnswerOrFailsWithoutOne(t *testing.T) {
 	}
 }
 
+func TestTailChoppingDrawsEachRouteeOnceInAnyOrder(t *testing.T) {
+	sys := testkit.New(t)
+	refs, _ := countingRefs(sys, 4)
+	router, orders := &routingRef{random: newRandom(sys, "orders")}, map[[4]actor.PID]bool{}
+	for range 1000 {
+		var order [4]actor.PID
+		for s := (session{ref: router, routees: refs}); s.next < len(refs); s.next++ {
+			order[s.next] = s.draw()
+		}
+		require.ElementsMatch(t, refs, order[:])
+		orders[order] = true
+	}
+	require.Len(t, orders, 4*3*2)
+}
+
 func TestTailChoppingSkipsTheStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
