@@ -58,7 +58,8 @@ package router
 // A router therefore has two halves. The routerActor manages the routees, and publishes an
 // immutable routing table whenever they change. The routingRef is the virtual ref that users hold:
 // it loads the table atomically and routes on the sender's goroutine. State that must survive a
-// restart of the actor is kept in the routingRef too.
+// restart of the actor is kept in the routingRef too. A series of changes that wait in the mailbox
+// leads to one table (publish.go), and a hash ring is derived from the previous one (ring.go).
 //
 // There is no table while the actor starts or restarts, so messages go to its mailbox. Later
 // messages must not overtake those. The actor therefore makes the ref buffer new messages, routes

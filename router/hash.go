@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -65,8 +64,12 @@ func (c ConsistentHash) check(bool) error {
 	return nil
 }
 
-func (c ConsistentHash) newPicker(routees []actor.PID, _ Picker, _ *rand.Rand) Picker {
-	return &hashed{key: c.Key, nodes: newRing(namesOf(routees), cmp.Or(c.VirtualNodes, virtualNodesDefault))}
+func (c ConsistentHash) newPicker(routees []actor.PID, before Picker, _ *rand.Rand) Picker {
+	r := &ring{virtual: cmp.Or(c.VirtualNodes, virtualNodesDefault), hash: xxhash.Sum64String}
+	if h, ok := before.(*hashed); ok {
+		r = h.nodes.(*ring) // a router never changes its logic
+	}
+	return &hashed{key: c.Key, nodes: r.with(namesOf(routees))}
 }
 
 // Rendezvous sends messages with the same key to the same routee, like [ConsistentHash], but uses
@@ -132,48 +135,6 @@ func namesOf(routees []actor.PID) []string {
 		names[i] = l.Addr + l.Path
 	}
 	return names
-}
-
-// ring is a consistent-hash ring, sorted by position. Each point owns the hashes between the
-// previous point and itself.
-type ring []point
-
-type point struct {
-	at   uint64
-	node int
-}
-
-// newRing returns a hash ring on which each of names has the given number of virtual points. Points
-// at the same position are ordered by name, not by index, so that all routers agree whatever the
-// order of their routees.
-func newRing(names []string, virtual int) ring {
-	r := make(ring, 0, len(names)*virtual)
-	for i, name := range names {
-		h := xxhash.Sum64String(name)
-		for v := range virtual {
-			r = append(r, point{at: mix(h + uint64(v+1)*golden), node: i})
-		}
-	}
-	slices.SortFunc(r, func(a, b point) int {
-		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(names[a.node], names[b.node]), cmp.Compare(a.node, b.node))
-	})
-	return r
-}
-
-// find returns the index of the routee that owns the first point at or after key on the ring.
-func (r ring) find(key uint64) int {
-	low, high := 0, len(r)
-	for low < high {
-		if middle := (low + high) / 2; r[middle].at < key {
-			low = middle + 1
-		} else {
-			high = middle
-		}
-	}
-	if low == len(r) {
-		low = 0
-	}
-	return r[low].node
 }
 
 // ranks holds the routees' names and their hashes, for rendezvous hashing.

@@ -101,10 +101,10 @@ func TestHashesMatchAFullSearch(t *testing.T) {
 		r := newRing(names, 1+random.IntN(4))
 		key := random.Uint64()
 		if random.IntN(4) == 0 {
-			key = r[random.IntN(len(r))].at // exactly on a point
+			key = r.points[random.IntN(len(r.points))].at // exactly on a point
 		}
 		best := point{}
-		for _, p := range r { // the nearest point above the key, wrapping around
+		for _, p := range r.points { // the nearest point above the key, wrapping around
 			if best == (point{}) || p.at-key < best.at-key {
 				best = p
 			}
@@ -165,7 +165,7 @@ func TestNamesOfRouteesAreTheSameOnEveryNode(t *testing.T) {
 
 // Each point owns the hashes up to and including its own.
 func TestAKeyOnAPointBelongsToIt(t *testing.T) {
-	r := ring{{at: 10, node: 0}, {at: 20, node: 1}}
+	r := ring{points: []point{{at: 10, node: 0}, {at: 20, node: 1}}}
 	for key, want := range map[uint64]int{0: 0, 10: 0, 11: 1, 20: 1, 21: 0} {
 		require.Equal(t, want, r.find(key), "key %d", key)
 	}

@@ -6,19 +6,52 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
+// publishDue ends a series of changes that the router actor has begun to combine.
+type publishDue struct{}
+
+// changed must be called after a change of the routees or their weights.
+//
+// The cost of a table grows with the number of routees, and many of them may come or go at once. If
+// more messages are waiting, the table is therefore published only before the first one that isn't
+// another change. The timer's message limits the delay to the messages that are already waiting.
+func (a *routerActor) changed(ctx *actor.Context) {
+	switch waiting, _, _ := ctx.Self().Pending(); {
+	case waiting == 0 || a.members.len() == 0:
+		a.publish(ctx)
+	case !a.outdated:
+		a.outdated = true
+		ctx.AfterKey(publishDue{}, 0, publishDue{})
+	}
+}
+
+// changesTable reports whether msg only changes the routees or their weights, so that the router
+// actor needs no current table to handle it.
+func changesTable(msg any) bool {
+	switch msg.(type) {
+	case actor.Terminated, AddRoutee, RemoveRoutee, AdjustPoolSize, routeesPublished, weightsPublished:
+		return true
+	}
+	return false
+}
+
+func (a *routerActor) cancelPublication(ctx *actor.Context) {
+	a.outdated = false
+	ctx.CancelKey(publishDue{})
+}
+
 // publish builds a new routing table from the current routees. If senders are already routing by
 // themselves, it replaces their table too.
 func (a *routerActor) publish(ctx *actor.Context) {
-	t := &table{routees: a.refs(), dispatch: a.dispatch(), toAll: a.cfg.broadcastIf, nested: a.cfg.nested}
+	t := &table{routees: a.members.refs(), dispatch: a.dispatch(), toAll: a.cfg.broadcastIf, nested: a.cfg.nested}
 	t.candidates = t.routees
-	if candidates := slices.DeleteFunc(a.refs(), isRemote); a.cfg.preferLocal && len(candidates) > 0 {
-		t.candidates = candidates
+	if a.cfg.preferLocal && slices.ContainsFunc(t.routees, actor.PID.IsLocal) {
+		t.candidates = slices.DeleteFunc(a.members.refs(), isRemote)
 	}
 	if a.ref.hosts != nil {
 		a.preferFit(ctx, t)
 	}
 	if a.ref.reporter != nil {
-		t.members = slices.Clone(a.members)
+		t.members = slices.Clone(a.members.all())
 	}
 	t.inOrder = t.dispatch == queued && dispatchOf(a.cfg.logic) != queued
 	if a.cfg.resizer != nil {
@@ -35,12 +68,17 @@ func (a *routerActor) publish(ctx *actor.Context) {
 	if a.open {
 		a.ref.table.Store(t)
 	}
+	a.cancelPublication(ctx)
+	for _, r := range a.retired {
+		ctx.After(removalDelay, retireDue{r})
+	}
+	a.retired = nil
 	a.ref.dispatcher.publish(t)
 }
 
 // dispatch returns the method by which messages are delivered to the current routees.
 func (a *routerActor) dispatch() dispatch {
-	pullsWork := len(a.members) > 0 && !slices.ContainsFunc(a.members, func(m routee) bool { return !m.child })
+	pullsWork := a.members.len() > 0 && !slices.ContainsFunc(a.members.all(), func(m routee) bool { return !m.child })
 	switch {
 	case a.ref.dispatcher != nil:
 		return pulled

@@ -127,8 +127,8 @@ func (r Resize) decide(_ time.Time, loads []Load, _ uint64, _ *rand.Rand) int {
 }
 
 func (a *routerActor) loads() []Load {
-	loads := make([]Load, len(a.members))
-	for i, m := range a.members {
+	loads := make([]Load, a.members.len())
+	for i, m := range a.members.all() {
 		loads[i] = loadOf(m.ref)
 	}
 	return loads
@@ -141,7 +141,7 @@ func (a *routerActor) resize(ctx *actor.Context) {
 		return
 	}
 	change := a.decider.decide(ctx.Now(), a.loads(), a.ref.received.Load(), a.ref.random)
-	if lower, _ := a.cfg.resizer.bounds(); len(a.members) < lower {
+	if lower, _ := a.cfg.resizer.bounds(); a.members.len() < lower {
 		a.refill(ctx)
 		return
 	}
@@ -152,7 +152,7 @@ func (a *routerActor) resize(ctx *actor.Context) {
 		a.ref.respawn.spawned(ctx.Now())
 	}
 	if change != 0 {
-		ctx.Log().Debug().Int("size", len(a.members)).Int("change", change).Msg("pool resized")
+		ctx.Log().Debug().Int("size", a.members.len()).Int("change", change).Msg("pool resized")
 		a.grow(ctx, change)
 	}
 }
