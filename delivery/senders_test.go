@@ -88,3 +88,24 @@ func TestSendersOfFullEntitiesAreNotVisitedAgain(t *testing.T) {
 	c.acceptWaiting()
 	require.Equal(t, 899, c.senders.count)
 }
+
+func BenchmarkAConfirmationAmongBlockedSenders(b *testing.B) {
+	for _, n := range []int{1000, 10_000} {
+		b.Run(strconv.Itoa(n), func(b *testing.B) {
+			c, confirm := entityController(n, 1)
+			block := func(entity string) {
+				c.senders.add(&waiter{item: core.Item{Entity: entity}})
+				c.acceptWaiting()
+			}
+			entities := n / 10
+			for i := range n {
+				block(strconv.Itoa(i % entities))
+			}
+			for i := 0; b.Loop(); i++ {
+				confirm(strconv.Itoa(i % entities))
+				block(strconv.Itoa(i % entities))
+			}
+			require.Equal(b, n-entities, c.senders.count)
+		})
+	}
+}
