@@ -2,7 +2,6 @@ package core
 
 import (
 	"errors"
-	"math"
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -49,7 +48,7 @@ func (c *Core) mergeDeletion(now time.Time, e *entry, i Item, out *Output) *entr
 		return e
 	case e.Value != nil:
 		if l := c.limit(i.Key); l != nil {
-			l.oldest = math.MinInt64 // make expireAll recount the keys
+			l.uncount(e, e.Value)
 		}
 		c.changed(e, out)
 	default:

@@ -1,8 +1,7 @@
 package core
 
 import (
-	"cmp"
-	"math"
+	"container/heap"
 	"slices"
 	"strings"
 	"time"
@@ -24,18 +23,17 @@ type Expiry struct {
 	KeysMax int
 }
 
-// expiryState is an expiry rule, together with this node's statistics about the keys that match it.
+// expiryState is an expiry rule, together with this node's keys that match it.
 type expiryState struct {
 	Expiry
-	oldest int64 // lower bound on the keys' write times, in Unix nanoseconds
 	// Clearing a missing key must be recorded, because another node may have a value for it. Such
 	// keys have a quota of their own, or they would evict the keys that hold values.
 	written, clearedUnset quota
 }
 
-// quota counts one class of keys against [Expiry.KeysMax].
+// quota holds one class of keys, which together count against [Expiry.KeysMax].
 type quota struct {
-	keys int
+	keys byAge
 	// cutoff is the write time of the key that was evicted last. While KeysMax is reached, incoming
 	// values that aren't newer are ignored.
 	cutoff int64
@@ -65,79 +63,94 @@ func (c *Core) limit(key string) *expiryState {
 func (l *expiryState) refuses(v crdt.Value, known bool, now time.Time) bool {
 	r, ok := v.(crdt.Register)
 	q := l.quotaOf(v)
-	return ok && (l.After > 0 && r.Time <= now.Add(-l.After).UnixNano() || !known && l.KeysMax > 0 && q.keys >= l.KeysMax && r.Time <= q.cutoff)
+	return ok && (l.After > 0 && r.Time <= now.Add(-l.After).UnixNano() || !known && l.KeysMax > 0 && len(q.keys) >= l.KeysMax && r.Time <= q.cutoff)
 }
 
-// countLimited records that a key under rule l now has the value v. was is its previous value, or
-// nil if the key is new.
-func (c *Core) countLimited(now time.Time, l *expiryState, was, v crdt.Value, out *Output) {
-	q := l.quotaOf(v)
-	if was != nil {
-		l.quotaOf(was).keys--
-	} else if r, ok := v.(crdt.Register); ok {
-		l.oldest = min(l.oldest, r.Time)
+// countLimited records that the value of e, a key under rule l, has changed. was is its previous
+// value, or nil if it had none.
+func (c *Core) countLimited(now time.Time, l *expiryState, e *entry, was crdt.Value, out *Output) {
+	r, ok := e.Value.(crdt.Register)
+	if !ok {
+		return
 	}
-	q.keys++
+	q := l.quotaOf(e.Value)
+	if was != nil && l.quotaOf(was) == q {
+		q.keys[e.ageIndex].set = r.Time
+		heap.Fix(&q.keys, int(e.ageIndex))
+		return
+	}
+	l.uncount(e, was)
+	heap.Push(&q.keys, e)
 	// A smaller excess is left to the periodic expireAll.
-	if l.KeysMax > 0 && q.keys > l.KeysMax+l.KeysMax/8+1 {
+	if l.KeysMax > 0 && len(q.keys) > l.KeysMax+l.KeysMax/8+1 {
 		c.expire(now, l, out)
 	}
 }
 
-// expireAll removes expired and surplus keys. It skips the rules whose statistics show that there
-// is nothing to remove.
+// uncount removes e from the quota towards which it has counted with the value v, if there is one.
+func (l *expiryState) uncount(e *entry, v crdt.Value) {
+	if _, ok := v.(crdt.Register); ok {
+		heap.Remove(&l.quotaOf(v).keys, int(e.ageIndex))
+	}
+}
+
+// expireAll removes expired and surplus keys.
 func (c *Core) expireAll(now time.Time, out *Output) {
 	for _, l := range c.limits {
-		surplus := l.KeysMax > 0 && max(l.written.keys, l.clearedUnset.keys) > l.KeysMax
-		if l.oldest == math.MinInt64 || l.After > 0 && l.oldest <= now.Add(-l.After).UnixNano() || surplus {
-			c.expire(now, l, out)
+		c.expire(now, l, out)
+	}
+}
+
+// expire removes the keys under rule l that are older than l.After, and then evicts the oldest keys
+// in excess of l.KeysMax. It doesn't visit the keys that stay.
+func (c *Core) expire(now time.Time, l *expiryState, out *Output) {
+	for _, q := range [...]*quota{&l.written, &l.clearedUnset} {
+		dropOldest := func() {
+			key := heap.Pop(&q.keys).(*entry).Key
+			c.drop(key)
+			out.Changed = append(out.Changed, key)
+		}
+		for l.After > 0 && len(q.keys) > 0 && q.keys[0].set <= now.Add(-l.After).UnixNano() {
+			dropOldest()
+		}
+		for l.KeysMax > 0 && len(q.keys) > l.KeysMax {
+			q.cutoff = q.keys[0].set
+			dropOldest()
 		}
 	}
 }
 
 // agedKey is a key with the time of its last write, in Unix nanoseconds.
 type agedKey struct {
-	key string
 	set int64
+	*entry
 }
 
-// expire removes the keys under rule l that are older than l.After, and then evicts the oldest keys
-// in excess of l.KeysMax.
-func (c *Core) expire(now time.Time, l *expiryState, out *Output) {
-	var written, clearedUnset []agedKey
-	var expired []string
-	l.oldest = math.MaxInt64
-	for key, e := range c.entries.From(l.Prefix) {
-		if !strings.HasPrefix(key, l.Prefix) {
-			break
-		}
-		r, ok := e.Value.(crdt.Register)
-		switch {
-		case !ok || c.limit(key) != l:
-		case l.After > 0 && r.Time <= now.Add(-l.After).UnixNano():
-			expired = append(expired, key)
-		case r.ClearedUnset():
-			clearedUnset, l.oldest = append(clearedUnset, agedKey{key, r.Time}), min(l.oldest, r.Time)
-		default:
-			written, l.oldest = append(written, agedKey{key, r.Time}), min(l.oldest, r.Time)
-		}
-	}
-	expired = slices.Concat(expired, l.written.evict(written, l.KeysMax), l.clearedUnset.evict(clearedUnset, l.KeysMax))
-	for _, key := range expired {
-		c.drop(key)
-	}
-	out.Changed = append(out.Changed, expired...)
+// byAge implements [heap.Interface], with the oldest key on top. Keys of the same age are ordered by
+// name, so that all nodes evict the same ones.
+type byAge []agedKey
+
+func (h byAge) Len() int { return len(h) }
+
+func (h byAge) Less(i, j int) bool {
+	return h[i].set < h[j].set || h[i].set == h[j].set && h[i].Key < h[j].Key
 }
 
-// evict takes all keys that count towards q, and returns the oldest ones in excess of keysMax. It
-// counts the others.
-func (q *quota) evict(all []agedKey, keysMax int) (evicted []string) {
-	if keysMax > 0 && len(all) > keysMax {
-		slices.SortStableFunc(all, func(a, b agedKey) int { return cmp.Compare(a.set, b.set) })
-		for _, k := range all[:len(all)-keysMax] {
-			evicted, q.cutoff = append(evicted, k.key), k.set
-		}
-	}
-	q.keys = len(all) - len(evicted)
-	return evicted
+func (h byAge) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].ageIndex, h[j].ageIndex = int32(i), int32(j)
+}
+
+// Push adds x, an *entry that holds a register.
+func (h *byAge) Push(x any) {
+	e := x.(*entry)
+	e.ageIndex, *h = int32(len(*h)), append(*h, agedKey{e.Value.(crdt.Register).Time, e})
+}
+
+// Pop removes the last element, and returns its *entry.
+func (h *byAge) Pop() any {
+	last := len(*h) - 1
+	e := (*h)[last].entry
+	*h = slices.Delete(*h, last, last+1)
+	return e
 }

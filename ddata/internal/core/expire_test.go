@@ -1,7 +1,10 @@
 package core_test
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -99,4 +102,53 @@ func TestStoredKeysExpire(t *testing.T) {
 	require.Len(t, d.records, 1, "this node may be the one with the wrong settings")
 	m.settle(40 * time.Second)
 	require.Empty(t, d.records)
+}
+
+// Keys are set, cleared and deleted at random. The reference sorts all keys to find those that stay.
+func TestTheOldestKeysOfEachQuotaAreRemoved(t *testing.T) {
+	const keysMax, after = 20, 2 * time.Minute
+	for seed := range uint64(5) {
+		m := newMesh(t, seed, 0)
+		m.expire = []core.Expiry{{Prefix: "c/", After: after, KeysMax: keysMax}}
+		m.add(node(0))
+		n, want := m.nodes[0], map[string]crdt.Register{}
+		for range 300 {
+			key := fmt.Sprintf("c/%02d", m.random.IntN(90))
+			// Times collide, and are in any order.
+			at := max(m.now.Add(-time.Duration(m.random.IntN(3))*5*time.Second).Truncate(5*time.Second).UnixNano(), want[key].Time+1)
+			item := core.Item{Key: key, Type: "r", Value: crdt.Register{}.Set(1, at, "x")}
+			switch m.random.IntN(20) {
+			case 0:
+				item.Value = nil
+			case 1, 2, 3, 4, 5, 6:
+				item.Value = want[key].Clear(at)
+			}
+			_, own, _ := m.cores[n].Get(key)
+			_, ok, out, err := m.cores[n].Change(m.now, m.now, item, own, core.Level{})
+			if !ok || err != nil {
+				require.ErrorIs(t, err, core.ErrDeleted)
+				continue
+			}
+			m.take(n, out)
+			delete(want, key)
+			if item.Value != nil {
+				want[key] = item.Value.(crdt.Register)
+			}
+			m.now = m.cores[n].NextGossip()
+			m.take(n, m.cores[n].Tick(m.now))
+
+			newestFirst := slices.SortedFunc(maps.Keys(want), func(a, b string) int {
+				return cmp.Or(cmp.Compare(want[b].Time, want[a].Time), cmp.Compare(b, a))
+			})
+			kept := map[bool]int{}
+			for _, key := range newestFirst {
+				r := want[key]
+				kept[r.ClearedUnset()]++
+				if kept[r.ClearedUnset()] > keysMax || r.Time <= m.now.Add(-after).UnixNano() {
+					delete(want, key)
+				}
+			}
+			require.ElementsMatch(t, slices.Collect(maps.Keys(want)), m.cores[n].Keys("c/"), "seed %d", seed)
+		}
+	}
 }

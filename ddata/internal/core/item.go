@@ -90,6 +90,8 @@ type entry struct {
 	small  bool
 	loaded bool // whether the key was in the store when this node started
 	stale  bool // whether the entry is queued to have its hash recomputed
+	// ageIndex is the entry's index in quota.keys, if its value counts towards a quota.
+	ageIndex int32
 }
 
 // dropped is the value of entry.slot after the entry has been removed from the core.

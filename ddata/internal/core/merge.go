@@ -76,7 +76,7 @@ func (c *Core) mergeInto(now time.Time, e *entry, i Item, own bool, out *Output)
 		was := e.Value
 		err = c.mergeValue(e, i, out)
 		if l != nil {
-			c.countLimited(now, l, was, e.Value, out)
+			c.countLimited(now, l, e, was, out)
 		}
 	case !known || c.isFading(now, e.Deleted):
 		if i.Value, err = crdt.Whole(i.Value, &c.retired); err != nil {
@@ -90,7 +90,7 @@ func (c *Core) mergeInto(now time.Time, e *entry, i Item, own bool, out *Output)
 		e.Item, e.grown = i, crdt.SizeBound(i.Value)
 		c.changed(e, out)
 		if l != nil {
-			c.countLimited(now, l, nil, i.Value, out)
+			c.countLimited(now, l, e, nil, out)
 		}
 	}
 	if own && err == nil && e != nil {
