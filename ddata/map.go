@@ -73,15 +73,6 @@ func keyOf(path string) string {
 	return r.String()
 }
 
-// after returns the smallest string that sorts after all paths that begin with prefix.
-func after(prefix string) string {
-	last := len(prefix) - 1
-	for prefix[last] == 0xff { // terminates: the path's length prefix has a smaller byte
-		last--
-	}
-	return prefix[:last] + string([]byte{prefix[last] + 1})
-}
-
 func (m ORMap[K, V]) at(path string) V {
 	var zero V
 	v, all := m.v, as[crdt.Keyed](m.v)
@@ -187,16 +178,20 @@ func (m ORMap[K, V]) keys() iter.Seq[string] {
 				if !yield(k) {
 					return
 				}
-				next, more = after(pathOf(k)), true
+				next, more = crdt.After(pathOf(k)), true // never "": a length prefix ends with a byte below 0x80
 				break
 			}
 		}
 	}
 }
 
-// Len returns the number of keys.
+// Len returns the number of keys. If the values are of type [ORSet] or [Custom], or are maps, it has to
+// visit each key.
 func (m ORMap[K, V]) Len() int {
 	m.v.observe()
+	if (*new(V)).kind() != crdt.KindKeyed { // each key is one entry
+		return as[crdt.Keyed](m.v).Len()
+	}
 	n := 0
 	for range m.keys() {
 		n++

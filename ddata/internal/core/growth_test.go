@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -81,4 +82,47 @@ func TestGreetingsAloneDontChangeWhoCounts(t *testing.T) {
 	sends := c.Flush(p.now).Sends
 	require.Len(t, sends, 1)
 	require.NotZero(t, sends[0].Msg.(core.Read).Fingerprint)
+}
+
+func TestALostRaceForARecordAllocatesOnlyForTheDifferences(t *testing.T) {
+	m := newMesh(t, 1, 0)
+	shared := newDisk()
+	m.disks = map[membership.Node]*disk{node(0): shared, node(1): shared}
+	m.add(node(0))
+	m.add(node(1))
+	var set crdt.Keyed
+	for _, element := range numbers(5000) {
+		set, _ = set.Put(1, element, nil)
+	}
+	store := func(n membership.Node, value crdt.Keyed) (conflicts int) {
+		c := m.cores[n]
+		_, own, _ := c.Get("durable/k")
+		_, _, _, err := c.Change(m.now, m.now.Add(time.Minute), core.Item{Key: "durable/k", Type: "set", Value: value}, own, core.Level{})
+		require.NoError(t, err)
+		for batch := c.Save(m.now); batch != nil; batch = c.Save(m.now) {
+			others := shared.save(batch)
+			conflicts += len(others)
+			c.Saved(m.now, others, nil)
+		}
+		require.NoError(t, c.Unsaved())
+		return conflicts
+	}
+	store(node(0), set)
+	first := shared.records["durable/k"].Revision
+	require.Equal(t, 1, store(node(1), set))
+	require.Equal(t, first, shared.records["durable/k"].Revision, "the same value isn't written again")
+
+	conflicts := 0
+	allocs := testing.AllocsPerRun(1, func() {
+		for i := range 2 {
+			var delta crdt.Keyed
+			set, delta = set.Put(crdt.Replica(2+i), fmt.Sprint("new", set.Len()), nil)
+			conflicts += store(node(i), delta)
+		}
+	})
+	require.Equal(t, 3, conflicts)
+	require.Less(t, allocs, 2000.0)
+	m.restart(10)
+	item, _, _ := m.cores[m.nodes[0]].Get("durable/k")
+	require.Equal(t, 5004, item.Value.(crdt.Keyed).Len())
 }

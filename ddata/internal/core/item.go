@@ -42,16 +42,24 @@ func (i Item) append(b []byte) []byte {
 	return b
 }
 
-func readItem(r *wire.Reader) (i Item) {
+func readItem(r *wire.Reader) Item { return readItemLike(r, nil) }
+
+// readItemLike reads an item whose value shares memory with like; see [crdt.ReadLike].
+func readItemLike(r *wire.Reader, like crdt.Value) (i Item) {
 	i.Key, i.Type = r.String(), r.String()
 	if r.Bool() {
-		i.Value = crdt.ReadFrom(r)
+		i.Value = crdt.ReadLike(r, like)
 	} else if typ, text, ok := strings.Cut(i.Type, deletedMark); ok {
 		if at, err := strconv.ParseInt(text, 10, 64); err == nil && at != 0 {
 			i.Type, i.Deleted = typ, at
 		}
 	}
 	return i
+}
+
+// equal reports whether i and o have the same encoding.
+func (i Item) equal(o Item) bool {
+	return i.Key == o.Key && i.Type == o.Type && i.Deleted == o.Deleted && crdt.Equal(i.Value, o.Value)
 }
 
 // with returns a copy of i whose Value is v.

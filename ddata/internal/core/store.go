@@ -82,6 +82,7 @@ type writing struct {
 	key string
 	stored
 	value []byte
+	item  Item // what value encodes; zero for a removal or a set of retired replicas
 }
 
 // deferredReply is a reply to another node that is held back until the listed versions of durable
@@ -113,7 +114,7 @@ func (c *Core) Load(now time.Time, records []Record) error {
 	var out Output
 	for _, r := range records {
 		if _, ok := setOf(r.Key); !ok {
-			if err := c.loadRecord(now, r, &out); err != nil {
+			if _, err := c.loadRecord(now, r, &out); err != nil {
 				return err
 			}
 			was := c.store.records[r.Key]
@@ -138,7 +139,11 @@ func readRecord(r Record) *wire.Reader {
 	return reader
 }
 
-func (e *entry) record() []byte { return e.append([]byte{recordFormat}) }
+// record returns the stored form of e.
+func (e *entry) record() []byte {
+	// Growing the buffer step by step would allocate several times the size of a large value.
+	return e.append(append(make([]byte, 0, 1+e.size+min(e.grown, e.size+saveBytes)), recordFormat))
+}
 
 func (c *Core) loadSet(r Record) error {
 	reader := readRecord(r)
@@ -150,23 +155,29 @@ func (c *Core) loadSet(r Record) error {
 }
 
 // loadRecord merges the stored record r into its key. If the result differs from r, the key is
-// marked as unsaved.
-func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
+// marked as unsaved. It returns the item in r, or the zero Item after an error.
+func (c *Core) loadRecord(now time.Time, r Record, out *Output) (Item, error) {
+	// A record that another node has just written to a shared store hardly differs from this node's
+	// value.
+	var own crdt.Value
+	if e, ok := c.entries.Get(r.Key); ok {
+		own = e.Value
+	}
 	reader := readRecord(r)
-	i := readItem(reader)
+	i := readItemLike(reader, own)
 	err := reader.Done()
 	if err == nil {
 		err = c.merge(now, i, out)
 	}
 	if err != nil {
-		return fmt.Errorf("the stored key %q: %w", r.Key, err)
+		return Item{}, fmt.Errorf("the stored key %q: %w", r.Key, err)
 	}
 	e, ok := c.entries.Get(r.Key) // ok is false if the key has expired
 	was := stored{revision: r.Revision, version: c.store.records[r.Key].version, sets: setsOf(i.Value)}
 	if !c.durable(r.Key) {
 		c.store.orphans[r.Key] = true
 	}
-	if ok && bytes.Equal(e.record(), r.Value) {
+	if ok && e.equal(i) {
 		was.version = e.version
 		delete(c.store.failed, r.Key)
 		c.store.unsaved = c.store.unsaved.Delete(r.Key)
@@ -174,7 +185,7 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 		c.store.unsaved = c.store.unsaved.Set(r.Key, struct{}{})
 	}
 	c.store.records[r.Key] = was
-	return nil
+	return i, nil
 }
 
 // unsaved queues key for the next write to the store, if the store keeps that key.
@@ -227,15 +238,15 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 		return nil
 	}
 	size, limit := 0, cmp.Or(d.limit, saveKeys)
-	add := func(r Replacement, version uint64, sets []uint64) {
+	add := func(r Replacement, i Item, version uint64, sets []uint64) {
 		batch, size = append(batch, r), size+len(r.Value)
-		d.writing = append(d.writing, writing{r.Key, stored{revision: r.Revision, version: version, sets: sets}, r.Value})
+		d.writing = append(d.writing, writing{r.Key, stored{revision: r.Revision, version: version, sets: sets}, r.Value, i})
 	}
 	added := map[uint64]bool{}
 	addSet := func(set uint64, needed bool) {
 		if !added[set] {
 			added[set] = true
-			add(c.setChange(now, set, needed), 0, nil)
+			add(c.setChange(now, set, needed), Item{}, 0, nil)
 		}
 	}
 	for key := range d.roundRobin() {
@@ -248,6 +259,7 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 			continue
 		}
 		r := Replacement{Record{Key: key}, d.records[key].revision}
+		var item Item
 		var sets []uint64
 		if e, ok := c.entries.Get(key); ok && c.isKept(key) {
 			sets = setsOf(e.Value)
@@ -259,12 +271,12 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 				}
 				continue
 			}
-			r.Revision, r.Value = c.newRevision(), e.record()
+			r.Revision, r.Value, item = c.newRevision(), e.record(), e.Item
 		} else if !c.mayRemove(now, key) {
 			d.postpone(key)
 			continue
 		}
-		add(r, c.version(key), sets)
+		add(r, item, c.version(key), sets)
 	}
 	if len(batch) > 0 {
 		d.beginWrite(now)
@@ -334,9 +346,11 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 			c.savedSet(now, set, w, r, skipped)
 			continue
 		}
-		if skipped {
-			c.mergeConflict(now, r, &out)
-			c.noteContained(w, r)
+		if skipped && w.value != nil && r.Revision != 0 && bytes.Equal(r.Value, w.value) {
+			// Another node has stored the same value first, which is usual in a shared store.
+			w.revision = r.Revision
+		} else if skipped {
+			c.noteContained(w, c.mergeConflict(now, r, &out))
 			continue
 		}
 		delete(d.failed, w.key)
@@ -362,14 +376,14 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 
 // mergeConflict handles a write that the store skipped because the key's record had an unexpected
 // revision. It merges r, the store's current record, into the local data, and remembers r's
-// revision for the next attempt.
-func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
+// revision for the next attempt. It returns the item in r, or the zero Item if that wasn't merged.
+func (c *Core) mergeConflict(now time.Time, r Record, out *Output) Item {
 	d := &c.store
 	if r.Revision == 0 { // the record was deleted; write it again
 		d.records[r.Key] = stored{version: d.records[r.Key].version}
-		return
+		return Item{}
 	}
-	err := c.loadRecord(now, r, out)
+	i, err := c.loadRecord(now, r, out)
 	for _, set := range d.records[r.Key].sets {
 		// A writer of an earlier release doesn't notice if the set was deleted before it joined.
 		if d.sets[set].revision == 0 {
@@ -381,6 +395,7 @@ func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
 	} else if err != nil { // don't overwrite the record: a newer release may have written it
 		d.failure, d.retry, d.failed[r.Key] = err, now.Add(retryAfter), true
 	}
+	return i
 }
 
 // release sends the replies, and completes the operations, that were waiting for versions which are

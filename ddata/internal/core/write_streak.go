@@ -53,18 +53,15 @@ func (t *writeStreak) endWrite(now time.Time, lost bool) {
 func (c *Core) SavePause(now time.Time) time.Duration { return c.store.resume.Sub(now) }
 
 // noteContained handles a write w that failed because another writer has changed the stored record.
-// The parameter there is the record that the store holds. If it already contains all changes of w,
+// The parameter there is the item that the store holds. If it already contains all changes of w,
 // noteContained marks the version that w tried to write as stored.
-func (c *Core) noteContained(w writing, there Record) {
+func (c *Core) noteContained(w writing, there Item) {
 	was := c.store.records[w.key]
-	if w.value == nil || there.Revision == 0 || was.revision != there.Revision || was.version >= w.version {
+	if w.item.Value == nil || there.Value == nil || was.version >= w.version {
 		return
 	}
-	mine, theirs := readItem(readRecord(Record{Value: w.value})), entry{Item: readItem(readRecord(there))}
-	if mine.Value == nil || theirs.Value == nil {
-		return
-	}
-	if changed, err := theirs.merge(mine, &c.retired); err == nil && !changed {
+	theirs := entry{Item: there}
+	if changed, err := theirs.merge(w.item, &c.retired); err == nil && !changed {
 		was.version = w.version
 		c.store.records[w.key] = was
 	}

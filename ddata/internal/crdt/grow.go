@@ -51,8 +51,17 @@ func (g Grow) Merge(other Value, _ *RetiredSets) (Value, error) {
 	if g.Len() < o.Len() {
 		g, o = o, g
 	}
-	for element := range o.All() {
-		g, _ = g.Add(element)
+	if o.Len() < g.Len()/2 {
+		for element := range o.All() {
+			g, _ = g.Add(element)
+		}
+		return g, nil
+	}
+	// Sets of similar size are probably versions of one value, and Diff skips what they share.
+	for d := range treap.Diff(g.elements, o.elements) {
+		if !d.InOld {
+			g.elements = g.elements.Set(d.Key, struct{}{})
+		}
 	}
 	return g, nil
 }
@@ -66,10 +75,9 @@ func (g Grow) Append(b []byte) []byte {
 	return b
 }
 
-func readGrow(r *wire.Reader) Grow {
-	var elements treap.Builder[struct{}]
-	for range r.Count(1) {
-		elements.Set(r.String(), struct{}{})
-	}
-	return Grow{elements.Map()}
+func appendNothing(_ struct{}, b []byte) []byte { return b }
+
+// readGrow reads a Grow that shares memory with like; see [ReadLike].
+func readGrow(r *wire.Reader, like Grow) Grow {
+	return Grow{readEntries(r, r.Count(1), like.elements, appendNothing, func() (nothing struct{}) { return nothing })}
 }

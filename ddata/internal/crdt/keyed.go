@@ -101,11 +101,22 @@ func (k Keyed) Len() int {
 	if k.prefix == "" {
 		return k.entries.Len()
 	}
-	n := 0
-	for range k.All() {
-		n++
+	end := k.entries.Len()
+	if next := After(k.prefix); next != "" {
+		end = k.entries.Rank(next)
 	}
-	return n
+	return end - k.entries.Rank(k.prefix)
+}
+
+// After returns the smallest string that sorts after all strings that begin with prefix, or "" if
+// there is none.
+func After(prefix string) string {
+	for last := len(prefix) - 1; last >= 0; last-- {
+		if prefix[last] < 0xff {
+			return prefix[:last] + string([]byte{prefix[last] + 1})
+		}
+	}
+	return ""
 }
 
 // All yields the keys in sorted order.
@@ -247,16 +258,18 @@ func (k Keyed) appendHeader(b []byte) []byte {
 	return wire.AppendUvarint(k.seen.append(wire.AppendBool(b, k.partial)), uint64(k.entries.Len()))
 }
 
-func readKeyed(r *wire.Reader) Keyed {
+// readKeyed reads a Keyed that shares memory with like; see [ReadLike].
+func readKeyed(r *wire.Reader, like Keyed) Keyed {
 	k := Keyed{partial: r.Bool(), seen: readContext(r)}
-	var entries treap.Builder[cells]
-	for range r.Count(2) {
-		key, c := r.String(), readCells(r)
+	if like.partial { // its entries may be invalid in a whole value
+		like = Keyed{}
+	}
+	k.entries = readEntries(r, r.Count(2), like.entries, cells.append, func() cells {
+		c := readCells(r)
 		if len(c) == 0 && !k.partial {
 			r.Fail("key without anything")
 		}
-		entries.Set(key, c)
-	}
-	k.entries = entries.Map()
+		return c
+	})
 	return k
 }

@@ -66,6 +66,22 @@ func Same(a, b Value) bool {
 	return false
 }
 
+// Equal reports whether a and b, which may be nil, have the same encoding. It doesn't visit the entries
+// that two sets or maps share.
+func Equal(a, b Value) bool {
+	if a == nil || b == nil || a.Kind() != b.Kind() {
+		return a == nil && b == nil
+	}
+	switch a := a.(type) {
+	case Grow:
+		return equalEntries(a.elements, b.(Grow).elements, appendNothing)
+	case Keyed:
+		b := b.(Keyed)
+		return slices.Equal(a.appendHeader(nil), b.appendHeader(nil)) && equalEntries(a.entries, b.entries, cells.append)
+	}
+	return slices.Equal(a.Append(nil), b.Append(nil))
+}
+
 func mismatch(a, b Value) error {
 	return fmt.Errorf("a value of kind %d can't be merged with one of kind %d: the key was used for two types", a.Kind(), b.Kind())
 }
@@ -84,16 +100,23 @@ func Read(b []byte) (v Value, rest []byte, err error) {
 }
 
 // ReadFrom reads a value written by [Append]. Errors are recorded in r.
-func ReadFrom(r *wire.Reader) Value {
+func ReadFrom(r *wire.Reader) Value { return ReadLike(r, nil) }
+
+// ReadLike is like [ReadFrom], but a set or a map shares its unchanged entries with like, which may be
+// nil. If like is a similar version of the value, that saves most allocations, and a merge of the two
+// visits only their differences.
+func ReadLike(r *wire.Reader, like Value) Value {
 	switch kind := Kind(r.Byte()); kind {
 	case KindCounter:
 		return readCounter(r)
 	case KindRegister:
 		return readRegister(r)
 	case KindGrow:
-		return readGrow(r)
+		g, _ := like.(Grow)
+		return readGrow(r, g)
 	case KindKeyed:
-		return readKeyed(r)
+		k, _ := like.(Keyed)
+		return readKeyed(r, k)
 	default:
 		r.Fail("value of kind %d", kind)
 		return Grow{}
