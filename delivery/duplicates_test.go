@@ -443,10 +443,10 @@ func TestADeliveryThatIsOvertakenTooFarIsRefusedInsteadOfDropped(t *testing.T) {
 				o.tell(held(d))
 			}
 		}
-		o.tell(held(late[0])) // the book still knows which stream has delivered the later ones
+		o.tell(held(late[0]), held(late[0])) // the book still knows which stream has delivered the later ones
 		o.restartBook()
-		_, err := actor.Ask(t.Context(), o.books.Ref("main"), asksToStore{holds: held(late[1]).(holds)})
-		require.ErrorContains(t, err, "too many later deliveries have overtaken it")
+		_, err := actor.AskAs[any](t.Context(), o.books.Ref("main").PID(), held(late[1]))
+		require.ErrorContains(t, err, "later deliveries have overtaken it")
 		require.NotErrorIs(t, err, persistence.ErrRepeated)
 		require.NoError(t, p.Close(t.Context()))
 		o.requireEntries(2)
@@ -461,12 +461,10 @@ func TestACommandWithSeveralDeliveriesIsRefused(t *testing.T) {
 		_, err := actor.Ask(t.Context(), o.books.Ref("main"), both)
 		require.ErrorIs(t, err, persistence.ErrInvalid)
 		require.ErrorContains(t, err, "send one command for each delivery")
-
-		o.tell(embedded(b), both) // a delivery that is stored can't be lost, so a command may refer to it
 		a.Confirm()
 		b.Confirm()
 		require.NoError(t, p.Close(t.Context()))
-		o.requireEntries(2, 3)
+		o.requireEntries()
 	})
 }
 
@@ -484,6 +482,38 @@ func TestACommandMayDeriveItsIDFromItsDelivery(t *testing.T) {
 		o.tell(derives{embeds{d, 1}}, derives{embeds{d, 1}})
 		require.NoError(t, p.Close(t.Context()))
 		o.requireEntries(1)
+	})
+}
+
+func TestADeliveryThatIsStoredAfterItsConfirmationIsStoredOnce(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.books)
+		late := o.send(p, "main", -1)
+		o.restartBook()
+		again := o.expect(-1)
+		again.Confirm()
+		o.send(p, "main", 2).Confirm()
+		o.restartBook()
+		o.tell(settles{&late, 1}, settles{&again, 1})
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(2, 1)
+	})
+}
+
+func TestAForwardersStepsAreStoredOnceInAnyOrder(t *testing.T) {
+	inOffice(t, func(t *testing.T, o *office) {
+		p, _ := o.producerFor(o.tills)
+		d := o.send(p, "a", 1)
+		o.requireEntries() // starts the book
+		o.faults.FailNext(1, persistencetest.OpAppend, persistencetest.DoubtKept())
+		o.tell(embedded(d))
+		time.Sleep(time.Minute)
+		o.tell(settles{&d, 2})
+		o.tills.Ref("a").Tell(stopNow{})
+		again := o.expect(1)
+		o.tell(copies{again.CommandID(), 3}, settles{&again, 2}, embedded(again))
+		require.NoError(t, p.Close(t.Context()))
+		o.requireEntries(1, 2, 3)
 	})
 }
 

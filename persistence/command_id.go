@@ -28,8 +28,8 @@ import (
 //
 // A delivery.Delivery that the actor has stored or confirmed isn't its own duplicate, so a second command
 // may carry the same value. If another actor has forwarded it, that command must have another type than
-// the first. So must a command that has only a copy of the id. The actor refuses a command that has the id
-// of one delivery, and holds another that it hasn't stored.
+// the first. So must a command that has only a copy of the id. The actor refuses a command that holds
+// several deliveries, and has the id of one.
 //
 // Replicas, and actors with SkipRecovery, can't remember ids. They log the mistake "command-id" once
 // for each type of command that has one.

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/storage/deliveries"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
@@ -55,13 +56,13 @@ func (e *entity) recognise(ctx *actor.Context, c *command, key entryKey, message
 	switch {
 	case !isStored && !(hasPosition && e.feeds.precedesDeletion(c)):
 		c.delivery = hasPosition
-	case c.step != nil && c.step.isNew():
+	case c.step.isNew():
 		c.id = CommandID{} // the id is remembered already, and its entry must not go back to a lower number
 	default:
-		c.step.noteDuplicate()
+		c.step.refuseIfUncertain()
 		return known, true
 	}
-	c.step.noteVisit()
+	c.step.note(deliveries.Decided)
 	return known, false
 }
 
@@ -79,7 +80,7 @@ type duplicate struct {
 func duplicateOf(c *command, message any, known *entry) duplicate {
 	d := duplicate{request: c.request}
 	if known != nil && known.Number == c.id.Number {
-		d.original, d.isLatestForwarded = known.outcome, c.step != nil && !c.step.visit.Addressed
+		d.original, d.isLatestForwarded = known.outcome, c.step != nil && c.step.forwarded
 	}
 	if delivery, ok := message.(confirmer); ok {
 		d.delivery = delivery

@@ -2,14 +2,24 @@ package persistence
 
 import "github.com/troupe-go/troupe/internal/storage/journals"
 
-// The deliveries to one entity have ascending numbers, so the window needs only the highest. But if that
-// entity confirms them early and forwards them, a later one may overtake an earlier one, for example
-// during a retry. The receiver therefore also keeps the gaps between the last numbers that it has stored.
+// The deliveries to one entity have ascending numbers, so the highest would usually suffice. But if the
+// program confirms them before they are stored, a later one may overtake an earlier one, for example
+// during a retry. The window therefore also keeps the gaps between the last numbers that are stored.
 // A replay of the journal restores them, and snapshots, durable states and deletions contain them.
 
-// maxStoredGaps limits the bytes that the gaps of all senders add to a snapshot or an event. A durable state
-// stores them with each change, and they must fit into one event beside [maxEntries] ids.
-const maxStoredGaps = 12 << 10
+const (
+	// maxStoredGaps limits the bytes that the gaps of all senders add to a snapshot or an event. They must
+	// fit into one event beside [maxEntries] ids.
+	maxStoredGaps = 12 << 10
+	// fewGaps is the size of the gaps that a durable state keeps while it stores deliveries as they come from
+	// the consumer. Nothing is overtaken then, and each change stores the gaps again.
+	fewGaps = 32
+)
+
+// has reports whether the delivery with the given number certainly is stored. e may be nil.
+func (e *entry) has(number uint64) bool {
+	return e.covers(number) && !e.lacks(number) && !e.hasForgotten(number)
+}
 
 // lacks reports whether the delivery with the given number certainly isn't stored. e may be nil.
 func (e *entry) lacks(number uint64) bool {
@@ -29,15 +39,15 @@ func (e *entry) hasForgotten(number uint64) bool {
 	return !known
 }
 
-// addInAnyOrder is like [dedupWindow.add], for a command that may have been forwarded. The window must
+// addInAnyOrder is like [dedupWindow.add], for a delivery, and keeps up to size bytes of gaps. The window must
 // have seen all of the entity's earlier commands, either one by one or as a summary.
-func (w *dedupWindow) addInAnyOrder(o outcome, r *run) {
-	if o.Origin.IsDelivery() && o.Number != 0 {
+func (w *dedupWindow) addInAnyOrder(o outcome, r *run, size int) {
+	if o.Number != 0 {
 		var earlier outcome
 		if e := w.peek(keyOf(o)); e != nil {
 			earlier = e.outcome
 		}
-		o.Gaps = earlier.Gaps.With(earlier.Number, o.Number)
+		o.Gaps = earlier.Gaps.With(earlier.Number, o.Number, size)
 		if o.Number <= earlier.Number { // the entry keeps its highest number, and the reply that belongs to it
 			o.Number, o.Values, o.Request = earlier.Number, earlier.Values, earlier.Request
 		}

@@ -111,9 +111,12 @@ type Attempt struct {
 // Stream returns the stream to which a belongs.
 func (a *Attempt) Stream() *Stream { return a.stream }
 
-// IsAddressedTo reports whether the consumer has handed the message to the actor pid. Any other actor
-// can only have received it from the program.
-func (a *Attempt) IsAddressedTo(pid actor.PID) bool { return a.stream.receiver == pid }
+// IsAddressedTo reports whether the consumer has handed the message to the actor pid, or to its predecessor
+// before a passivation. Any other actor can only have received it from the program.
+func (a *Attempt) IsAddressedTo(pid actor.PID) bool {
+	receiver := a.stream.receiver
+	return receiver == pid || receiver.Name() == pid.Name() && receiver.Path() == pid.Path()
+}
 
 // Confirm confirms the message to its consumer.
 func (a *Attempt) Confirm() { a.stream.consumer.Confirm(a) }
@@ -140,54 +143,54 @@ func (a *Attempt) hasID(origin journals.Origin, number uint64) bool {
 	return origin == a.stream.producer.messageOrigin(a.id)
 }
 
-// Visit describes the first command with an attempt that an entity has stored. Until one is stored, it
-// describes the first that the entity has decided.
-type Visit struct {
-	Type      reflect.Type // type of the command; nil if the entity hasn't decided any
-	Addressed bool         // whether the entity received the attempt from the consumer, without a forwarder
-	Stored    bool
+// Visitor identifies the commands with one attempt that count as repetitions of each other.
+type Visitor struct {
+	Entity  string       // persistence id of the entity that receives them
+	Command reflect.Type // their type, or nil if the consumer has addressed that entity
 }
 
-// visits holds a Visit for each persistence id. Most attempts reach a single entity, and need no map.
+// Progress is how far an entity has come with the commands of a [Visitor].
+type Progress uint8
+
+// The stages of [Progress], in their order.
+const (
+	Unseen  Progress = iota
+	Decided          // Decide has been called, but nothing is known to be stored
+	Stored
+)
+
+// visits holds the progress of each Visitor. Most attempts have a single one, and need no map.
 type visits struct {
-	firstEntity string
-	first       Visit
-	others      map[string]Visit
+	firstVisitor Visitor
+	first        Progress
+	others       map[Visitor]Progress
 }
 
-func (all *visits) of(entity string) Visit {
-	switch {
-	case all == nil:
-		return Visit{}
-	case all.firstEntity == entity:
-		return all.first
-	}
-	return all.others[entity]
-}
-
-// VisitTo returns what the entity with the given persistence id has noted, or the zero Visit.
-func (a *Attempt) VisitTo(entity string) Visit {
+// ProgressOf returns what has been noted for v.
+func (a *Attempt) ProgressOf(v Visitor) Progress {
 	a.stream.mu.Lock()
 	defer a.stream.mu.Unlock()
-	return a.visits.of(entity)
-}
-
-// Note records v for the entity with the given persistence id, if it is the entity's first visit or the
-// first that is stored.
-func (a *Attempt) Note(entity string, v Visit) {
-	a.stream.mu.Lock()
-	defer a.stream.mu.Unlock()
-	earlier := a.visits.of(entity)
-	v.Addressed = v.Addressed || earlier.Addressed // after a passivation, the entity is another actor
 	switch {
-	case earlier.Stored || earlier.Type != nil && !v.Stored:
 	case a.visits == nil:
-		a.visits = &visits{firstEntity: entity, first: v}
-	case a.visits.firstEntity == entity:
-		a.visits.first = v
-	case a.visits.others == nil:
-		a.visits.others = map[string]Visit{entity: v}
+		return Unseen
+	case a.visits.firstVisitor == v:
+		return a.visits.first
+	}
+	return a.visits.others[v]
+}
+
+// Note records progress for v, unless it has come further before.
+func (a *Attempt) Note(v Visitor, progress Progress) {
+	a.stream.mu.Lock()
+	defer a.stream.mu.Unlock()
+	switch all := a.visits; {
+	case all == nil:
+		a.visits = &visits{firstVisitor: v, first: progress}
+	case all.firstVisitor == v:
+		all.first = max(all.first, progress)
+	case all.others == nil:
+		all.others = map[Visitor]Progress{v: progress}
 	default:
-		a.visits.others[entity] = v
+		all.others[v] = max(all.others[v], progress)
 	}
 }

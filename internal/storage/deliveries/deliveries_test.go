@@ -31,19 +31,20 @@ func TestFindReachesADeliveryHoweverACommandHoldsIt(t *testing.T) {
 		loop := &chain{}
 		loop.next = loop
 		for _, command := range []any{
-			wanted, &wanted, struct{ parcel }{wanted}, struct{ *parcel }{&wanted}, struct{ a, b parcel }{other, wanted},
+			wanted, &wanted, struct{ parcel }{wanted}, struct{ *parcel }{&wanted}, struct{ a, b parcel }{wanted, wanted},
 			struct{ absent, present *parcel }{nil, &wanted}, &chain{next: &chain{parcel: wanted}},
-			struct{ held any }{&wanted}, struct{ batch []parcel }{[]parcel{other, wanted}}, struct{ batch [1]any }{[1]any{wanted}},
+			struct{ held any }{&wanted}, struct{ batch []parcel }{[]parcel{wanted, wanted}}, struct{ batch [1]any }{[1]any{wanted}},
 		} {
-			found, _ := finder.Find(command, origin, number)
+			found, several := finder.Find(command, origin, number)
 			require.Same(t, wanted.attempt, found, "%T", command)
+			require.False(t, several, "%T", command)
 		}
 		for _, command := range []any{key, other, parcel{}, (*parcel)(nil), chain{}, struct{ held any }{}, loop} {
 			found, _ := finder.Find(command, origin, number)
 			require.Nil(t, found, "%T", command)
 		}
-		_, others := finder.Find([]parcel{wanted, other, wanted, {}}, origin, number)
-		require.Equal(t, []*deliveries.Attempt{other.attempt}, others)
+		_, several := finder.Find([]parcel{{}, wanted, other}, origin, number)
+		require.True(t, several)
 	}
 }
 

@@ -14,13 +14,16 @@ type Finder struct {
 	paths sync.Map // maps a type to the result of pathsIn
 }
 
-// Find returns the attempt of the delivery in command whose id has the given origin and number, and those of
-// any other deliveries. The command may embed them, or hold them in fields, pointers, interfaces, slices or
-// arrays. identified is nil if the command has only a copy of the id.
-func (f *Finder) Find(command any, origin journals.Origin, number uint64) (identified *Attempt, others []*Attempt) {
-	s := search{finder: f, origin: origin, number: number, left: maxValues}
+// Find returns the attempt of the delivery in command whose id has the given origin and number, or nil if
+// the command has only a copy of that id. It also reports whether the command holds several deliveries. It
+// may embed them, or hold them in fields, pointers, interfaces, slices or arrays.
+func (f *Finder) Find(command any, origin journals.Origin, number uint64) (_ *Attempt, holdsSeveral bool) {
+	s := search{finder: f, left: maxValues}
 	s.in(reflect.ValueOf(command))
-	return s.identified, s.others
+	if s.found == nil || !s.found.hasID(origin, number) {
+		return nil, s.several
+	}
+	return s.found, s.several
 }
 
 // Types may be recursive, and values may have cycles or be huge, so the search is limited.
@@ -31,13 +34,10 @@ const (
 
 // search is one call of [Finder.Find].
 type search struct {
-	finder *Finder
-	origin journals.Origin
-	number uint64
-	left   int // how many more values may be examined
-
-	identified *Attempt
-	others     []*Attempt
+	finder  *Finder
+	left    int      // how many more values may be examined
+	found   *Attempt // the first one
+	several bool     // whether another one belongs to another message
 }
 
 func (s *search) in(v reflect.Value) {
@@ -68,10 +68,10 @@ func (s *search) inField(v reflect.Value) {
 		// v.Interface would panic, because the field is private. pathsIn has checked the field's type.
 		switch a := reflect.NewAt(reflect.TypeFor[Attempt](), v.UnsafePointer()).Interface().(*Attempt); {
 		case a == nil:
-		case !a.hasID(s.origin, s.number):
-			s.others = append(s.others, a)
-		case s.identified == nil:
-			s.identified = a
+		case s.found == nil:
+			s.found = a
+		case a.id != s.found.id || a.stream.producer != s.found.stream.producer:
+			s.several = true
 		}
 	}
 }
