@@ -37,7 +37,7 @@ func (d Dialect) apply(t *Type) error {
 // WithDialect returns a copy of s that decodes payloads in dialect d instead of detecting their
 // dialect. A type that was registered with a [Dialect] keeps that dialect.
 func (s Scope) WithDialect(d Dialect) Scope {
-	s.nesting = uint16(d)<<8 | s.nesting&0xff
+	s.nesting = uint16(d)<<8 | s.nesting&(borrowedBit|0xff)
 	return s
 }
 
@@ -97,9 +97,9 @@ func chooseDialects(reg *Registry, t *Type) error {
 	_ = chooseLegacy(reg, &old)
 	switch {
 	case old.id == IDBinary && t.id != IDBinary:
-		t.legacy = reproducing(&old)
+		t.legacy = owning(reproducing(&old))
 	case old.id != 0 && old.id != t.id:
-		t.legacy = old.dec
+		t.legacy = owning(old.dec)
 	case t.id == IDMsgpack:
 		t.legacy = legacyDecoder(reg, t.goType)
 	}

@@ -49,7 +49,8 @@
 //   - A type registered as T is sent as T. To send pointers, register *T.
 //   - Never change a name. Add fields freely, since structs are encoded as maps of field names;
 //     rename types with [Alias]; give a type that changes in other ways a new name.
-//   - A decoding method must not retain its input.
+//   - A decoding method must not retain its input, which may be a connection's read buffer. Only
+//     within [Scope.WithBorrowedInput] does it receive a copy.
 //   - An UnmarshalMsgpack method must check lengths itself, because msgpack.Unmarshal trusts the
 //     lengths inside extensions. A DecodeMsgpack method needn't check them.
 //

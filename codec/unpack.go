@@ -394,5 +394,6 @@ func (r *packReader) passBytes(v any, method func([]byte) error) error {
 	if !ok {
 		return r.unexpected(reflect.TypeOf(v).Elem())
 	}
-	return method(p)
+	s := r.scope // a copy, because the rest of the input stays borrowed
+	return method(s.own(p))
 }
