@@ -126,7 +126,9 @@ section_tools() {
 	.ci/test tools
 }
 
-# The race detector on the three packages with the most shared state. The section race covers the others.
+# The race detector on the three packages with the most shared state. The section race covers the others,
+# such as the client and the codecs. A race build also overwrites each buffer that is recycled
+# (internal/base/recycle), so both sections notice a message that still refers to one.
 section_quickrace() {
 	need_c_compiler
 	with_cgo compile_tests -race ./actor ./remote ./sharding

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/fanout"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -128,6 +129,7 @@ func (s *decoders) unpacked(frame []byte, bodyAt int) ([]byte, error) {
 	}
 	frame = slices.Concat(frame[:bodyAt], body)
 	frame[0] &^= proto.BodyS2
+	recycle.Put(body)
 	return frame, nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
@@ -22,13 +23,13 @@ import (
 // table of frequent names. delivery resolves and checks each name when it first occurs, and caches
 // the result. Only names that have passed this check are assigned an index.
 type delivery struct {
-	node   *node
-	peer   *peer  // the node that dialed; nil until it has authenticated
-	from   string // network address of the connection's remote end
-	who    proto.Identity
-	class  Class
-	denied codec.Permission
-	lane   proto.LaneID
+	node  *node
+	peer  *peer  // the node that dialed; nil until it has authenticated
+	from  string // network address of the connection's remote end
+	who   proto.Identity
+	class Class
+	scope codec.Scope // scope for decoding, with the permissions that the peer lacks
+	lane  proto.LaneID
 	// got is the number of messages that have arrived on this lane, including on its earlier
 	// connections.
 	got      uint64
@@ -58,7 +59,7 @@ type delivery struct {
 // forDecoder returns a delivery for the same connection with empty caches. It only reads fields that
 // are constant after the handshake, so any goroutine may call it.
 func (d *delivery) forDecoder() *delivery {
-	return &delivery{node: d.node, peer: d.peer, from: d.from, who: d.who, class: d.class, denied: d.denied, lane: d.lane, port: d.node.port}
+	return &delivery{node: d.node, peer: d.peer, from: d.from, who: d.who, class: d.class, scope: d.node.scopeFor(d.class), lane: d.lane, port: d.node.port}
 }
 
 // decoderExit records that a decoder or a tracer has called runtime.Goexit, and that the message in
@@ -93,13 +94,44 @@ func (d *delivery) message(body []byte) error {
 		return err
 	}
 	d.got++
-	if m.Flags&proto.BodyS2 != 0 {
-		var err error
-		if m.Body, err = d.unpack(m.Body); err != nil {
-			return err
-		}
+	switch {
+	case m.Flags&proto.BodyS2 != 0:
+		return d.deliverCompressed(&m)
+	case len(body) >= borrowedFrom && d.recycles(body):
+		return d.deliverBorrowed(&m)
 	}
 	return d.deliver(&m)
+}
+
+// borrowedFrom is the size from which the body of a message frame may be in a recycled buffer. The
+// body lacks the frame's first byte.
+const borrowedFrom = proto.RecycledFrom - 1
+
+// recycles reports whether a buffer that was allocated for b is recycled after its message has been
+// delivered. Recycling can cost a second copy of b; see deliverBorrowed. A peer that isn't trusted
+// must not be able to cause that, so its buffers are left to the garbage collector.
+func (d *delivery) recycles(b []byte) bool { return d.class == Member && len(b) <= recycle.SizeMax }
+
+// deliverCompressed is like deliver for a message whose body is compressed.
+func (d *delivery) deliverCompressed(m *proto.Message) (err error) {
+	if m.Body, err = d.unpack(m.Body); err != nil {
+		return err
+	}
+	if !d.recycles(m.Body) {
+		return d.deliver(m)
+	}
+	err = d.deliverBorrowed(m)
+	recycle.Put(m.Body)
+	return err
+}
+
+// deliverBorrowed is like deliver for a message whose buffer is going to be recycled. Decoders must
+// not keep their input, but one that does would silently corrupt its message, so it gets a copy.
+func (d *delivery) deliverBorrowed(m *proto.Message) error {
+	usual := d.scope
+	defer func() { d.scope = usual }() // deferred, because a decoder may call runtime.Goexit
+	d.scope = usual.WithBorrowedInput()
+	return d.deliver(m)
 }
 
 func (d *delivery) unpack(body []byte) ([]byte, error) {
@@ -364,9 +396,6 @@ func (d *delivery) decode(t *codec.Decoding, to *receiver, m *proto.Message) (ms
 	if t.Type().Permissions()&codec.PermissionStop != 0 && !access.permits(d.class, opStop, to.name()) {
 		return nil, access.lacking(d.class, opStop, to.name())
 	}
-	// The legacy encoding only occurs in stored data.
-	scope := d.node.scope.WithDialect(codec.DialectCurrent)
-	scope.Denied = d.denied
 	returned := false
 	defer func() {
 		if !returned { // only after runtime.Goexit, because the codec recovers panics
@@ -375,10 +404,10 @@ func (d *delivery) decode(t *codec.Decoding, to *receiver, m *proto.Message) (ms
 	}()
 	if d.sampling.due() {
 		from := d.node.clock.Now()
-		msg, err = t.Decode(scope, m.Body)
+		msg, err = t.Decode(d.scope, m.Body)
 		d.peer.instruments.decoding.add(d.node.clock.Now().Sub(from))
 	} else {
-		msg, err = t.Decode(scope, m.Body)
+		msg, err = t.Decode(d.scope, m.Body)
 	}
 	returned = true
 	return msg, err
@@ -448,7 +477,11 @@ func (d *delivery) reject(m *proto.Message, err error) error {
 	r := d.node
 	e.TargetUID = cmp.Or(why.uid, r.self.UID)
 	d.peer.instruments.drop(why.reason)
-	r.deadLetters(r.self.Addr, []proto.Envelope{e}, d.who, why.reason, why.cause)
+	scope := r.scope
+	if d.recycles(e.Body) {
+		scope = scope.WithBorrowedInput()
+	}
+	r.deadLetters(scope, r.self.Addr, []proto.Envelope{e}, d.who, why.reason, why.cause)
 	return why.fatal
 }
 

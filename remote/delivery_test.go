@@ -3,6 +3,8 @@ package remote
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"runtime"
 	"testing"
 
 	"github.com/rs/zerolog"
@@ -36,7 +38,7 @@ func TestNamesForgetTheLeastUsed(t *testing.T) {
 func TestAMessageForTheFormerProcessIsRefused(t *testing.T) {
 	r := guarded(t, Config{})
 	for uid, want := range map[uint64]error{0: nil, r.self.UID: nil, r.self.UID + 1: errIncarnation} {
-		d := &delivery{node: r.node, port: r.port, who: testPeer, class: Member}
+		d := &delivery{node: r.node, port: r.port, who: testPeer, class: Member, scope: r.node.scopeFor(Member)}
 		frame := proto.AppendMessage(nil, testPeer, proto.BareForm, actor.Location{UID: uid, Path: "/user/x"}, actor.Location{}, 0, "string")
 		var m proto.Message
 		require.NoError(t, m.Read(frame[proto.HeaderSize+1:]))
@@ -86,7 +88,7 @@ func BenchmarkDelivery(b *testing.B) {
 	} {
 		b.Run(c.title, func(b *testing.B) {
 			p, _ := r.peer("x:1", Member)
-			d := &delivery{node: r.node, port: r.port, peer: p, who: who, lane: proto.LaneOrdinary}
+			d := &delivery{node: r.node, port: r.port, peer: p, who: who, lane: proto.LaneOrdinary, scope: r.node.scopeFor(Member)}
 			d.indexes.tally = proto.NewTally(proto.TableMax)
 			d.indexes.next = &indexTable{names: proto.NewNameTable(1, keys)}
 			require.NoError(b, d.indexes.taken(r.node, who, 1))
@@ -101,4 +103,38 @@ func BenchmarkDelivery(b *testing.B) {
 			d.flushBatch()
 		})
 	}
+}
+
+// uncopied is a message whose decoder allocates nothing.
+type uncopied struct{}
+
+func (uncopied) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
+func (*uncopied) DecodeWire(codec.Scope, []byte) error              { return nil }
+
+// A member's payload is copied for a decoder of the application, because its buffer is recycled. A
+// client must not be able to cause more than the one buffer into which its body is decompressed.
+func TestAClientsPayloadIsNotCopiedForItsDecoder(t *testing.T) {
+	const size = 1 << 20
+	r := guarded(t, Config{})
+	r.cfg.Access.Exported = []string{"/user/api"}
+	require.NoError(t, codec.Register[uncopied](r.sys.Registry(), "uncopied"))
+	who := testPeer
+	who.Capabilities.Features = proto.FeatureS2
+	d := &delivery{node: r.node, port: r.port, peer: &peer{}, who: who, class: Client, scope: r.scopeFor(Client)}
+	body := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(body[:size/10])
+	for _, path := range []string{"/user/api", "/user/private"} { // the second is decoded for a dead letter
+		for form, buffers := range map[proto.Form]int{{}: 0, {S2: 1}: 1} {
+			header := proto.AppendMessage(nil, who, &form, actor.Location{Path: path}, actor.Location{}, 0, "uncopied")
+			frame, _ := form.Compress(append(header, body...), len(header), nil, nil)
+			runtime.GC() // twice, to empty the pools
+			runtime.GC()
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			require.NoError(t, d.message(frame[proto.HeaderSize+1:]))
+			runtime.ReadMemStats(&after)
+			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(buffers*size+size/2), "%s, %+v", path, form)
+		}
+	}
+	require.EqualValues(t, 2, d.delivered)
 }

@@ -50,7 +50,10 @@
 //     make it allocate at most one frame and a read buffer of 256 KiB per connection, plus four
 //     large messages in total. A connection that a secret encrypts has a second read buffer. For a
 //     member, [Config.Decoders] also hold up to 384 KiB of messages, and two more messages of any
-//     size.
+//     size. Memory is only allocated for bytes that have arrived. A complete message needs a second
+//     copy for a moment, while its pieces are joined.
+//   - Buffers of up to 8 MiB are reused by all connections of the process, until two garbage
+//     collections have found them unused. No decoded message refers to such a buffer.
 //   - With [Config.Secrets] or TLS, a node reads nothing from an unauthenticated peer except a TLS
 //     handshake and two frames, each with a fixed layout and at most 4 KiB. Both ends authenticate
 //     on every connection.
@@ -109,6 +112,12 @@ package remote
 // delivery checks permissions, decodes the messages and puts them into mailboxes, all on the
 // transport's goroutine. While a connection is open, user messages bypass the association.
 // Under load, the reader passes messages for entities and answers on to decoders (decoders.go).
+//
+// Large payloads travel in recycled buffers (internal/base/recycle). The sender picks one by the
+// size of the previous message, and the send queue recycles it when it has been written. On the
+// receiving node, a member's decompressed bodies and long frames are recycled after their delivery,
+// so the codec gives the application's decoders copies (delivery.deliverBorrowed). A race build
+// overwrites each buffer that is recycled, so run the tests with -race after a change to this.
 //
 // Everything else, including system messages, timers and changes of connections, is an input for
 // the association, and goes through peer.post. The goroutine that finds no other goroutine applying

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/actors/component"
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -383,6 +384,9 @@ func (i *inbound) part(body []byte) error {
 		err = fmt.Errorf("%w: kind %d in parts", proto.ErrMalformed, message[0])
 	default:
 		err = i.message(message[1:])
+		if len(message) >= proto.RecycledFrom && i.recycles(message) {
+			recycle.Put(message)
+		}
 	}
 	return err
 }
@@ -504,7 +508,7 @@ func (i *inbound) isLane() bool { return i.open.Load() && !i.lifeline.Load() }
 // the dialer's class conflicts with an earlier connection, or if the dialer is throttled.
 func (i *inbound) requestWelcome(h *proto.Hello) error {
 	i.class = i.greeting.classOf()
-	i.denied = i.node.cfg.Access.denied(i.class)
+	i.scope, i.frames.Recycles = i.node.scopeFor(i.class), i.class == Member
 	p, ok := i.owner.peerAt(h.From.Addr, i.class)
 	if !ok {
 		i.refuse(proto.Refusal{Code: proto.RefusedBusy, UID: i.node.self.UID, Text: "too many peers"})

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/messaging/asks"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
@@ -150,23 +152,47 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 
 // encode encodes msg as a complete frame in s.buf, using the header and compression options in d.
 func (l *link) encode(s *scratchBuffer, d *draft, msg any) error {
-	b := l.appendHeader(s.buf[:0], &l.peer.node.self, d)
-	switch trace := actor.Trace(d.carried.Trace); {
-	case d.carried.Metadata != "":
-		b = proto.AppendExtrasWithMetadata(b, d.carried, d.timeout, d.forwarded)
-	case d.forwarded:
-		b = proto.AppendForwardedExtras(b, trace, d.timeout)
-	case trace != "" || d.timeout != 0:
-		b = proto.AppendExtras(b, trace, d.timeout)
+	p := l.peer
+	expected := p.expected.Load()
+	isExpected := expected != nil && expected.typ == d.typ
+	if isExpected {
+		s.reserve(expected.size)
 	}
-	at := len(b)
-	b, err := l.peer.append(s, d.typ, b, msg)
+	b := l.appendHeader(s.buf[:0], &p.node.self, d)
+	if d.hasExtras() {
+		b = d.appendExtras(b)
+	}
+	s.bodyAt = len(b)
+	b, err := p.append(s, d.typ, b, msg)
 	if err != nil {
 		return err
 	}
-	b, s.packed = d.form.Compress(b, at, s.packed)
+	if len(b) >= expectedFrom && len(b) <= recycle.SizeMax {
+		p.expected.Store(&encodedSize{d.typ, len(b)})
+	} else if isExpected {
+		p.expected.Store(nil)
+	}
+	if d.form.Compresses(len(b) - s.bodyAt) { // saves small messages a call
+		b, s.packed = d.form.Compress(b, s.bodyAt, s.packed, overlap)
+	}
 	s.buf = proto.EndFrame(b, 0)
 	return nil
+}
+
+// hasExtras reports whether the message's frame has optional fields between its header and its body.
+func (d *draft) hasExtras() bool {
+	return d.timeout != 0 || d.forwarded || d.carried.Trace != "" || d.carried.Metadata != ""
+}
+
+// appendExtras appends those optional fields to the frame's header b.
+func (d *draft) appendExtras(b []byte) []byte {
+	switch {
+	case d.carried.Metadata != "":
+		return proto.AppendExtrasWithMetadata(b, d.carried, d.timeout, d.forwarded)
+	case d.forwarded:
+		return proto.AppendForwardedExtras(b, actor.Trace(d.carried.Trace), d.timeout)
+	}
+	return proto.AppendExtras(b, actor.Trace(d.carried.Trace), d.timeout)
 }
 
 // append appends the encoded body of msg to b. It times a sample of the calls for the statistics.
@@ -190,24 +216,49 @@ func (l *link) sendLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, mo
 	var after *actor.Latch
 	ordinary := d.kind
 	if d.lane != nil { // it was encoded for an ordinary connection
-		if err := l.encodeLarge(s, d, msg, from, known); err != nil {
+		if err := l.readdress(s, d, msg, from, known); err != nil {
 			return nil, l.peer.refuseToEncode(l.to, msg, from, err)
 		}
 		if !l.toAsk { // an ask receives only one message, so order is irrelevant
 			to, after = d.receiver(msg), l.peer.receipt(ordinary, true)
 		}
 	}
-	frame := s.buf
-	s.buf = nil // the queue takes ownership of the buffer
-	result := l.peer.large.PutAfter(frame, to, after, mode)
+	s.trim()
+	result := l.peer.large.PutAfter(s.buf, to, after, mode)
+	if result.Status == queue.Queued {
+		s.buf = nil // the queue has taken ownership of the buffer
+	}
 	return l.sent(&result, d, msg, from, known)
 }
 
-// encodeLarge encodes a message again, for the connection of large messages.
-func (l *link) encodeLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, known *incarnations) error {
+// redirect changes d to describe the same message on the connection for large messages, which has no
+// name table.
+func (l *link) redirect(d *draft, from actor.PID, known *incarnations) {
 	d.kind, d.lane, d.form, d.header = proto.LaneLarge, nil, l.peer.largeForm(known), nil
 	d.nameSender(from)
-	return l.encode(s, d, msg)
+}
+
+// readdress converts the frame in s for the connection of large messages. It replaces only the
+// header, because encoding and compressing the body is most of the cost of sending it.
+func (l *link) readdress(s *scratchBuffer, d *draft, msg any, from actor.PID, known *incarnations) error {
+	const flagsAt = proto.HeaderSize + 1
+	triedToCompress := d.form.S2 != 0 // false if the ordinary queue has no connection
+	l.redirect(d, from, known)
+	if triedToCompress && d.form.S2 == 0 { // a new incarnation of the peer doesn't accept compression
+		return l.encode(s, d, msg)
+	}
+	header := l.appendHeader(nil, &l.peer.node.self, d)
+	if d.hasExtras() {
+		header = d.appendExtras(header)
+	}
+	header[flagsAt] |= s.buf[flagsAt] & proto.BodyS2
+	b := slices.Replace(s.buf, 0, s.bodyAt, header...)
+	s.bodyAt = len(header)
+	if !triedToCompress {
+		b, s.packed = d.form.Compress(b, s.bodyAt, s.packed, overlap)
+	}
+	s.buf = proto.EndFrame(b, 0)
+	return nil
 }
 
 // follow keeps a small message from overtaking a large one. If a large message for the same
@@ -220,7 +271,8 @@ func (l *link) follow(s *scratchBuffer, d *draft, msg any, from actor.PID, mode 
 	}
 	large, own := *d, l.peer.node.scratch()
 	defer l.peer.node.release(own)
-	if err := l.encodeLarge(own, &large, msg, from, known); err != nil {
+	l.redirect(&large, from, known)
+	if err := l.encode(own, &large, msg); err != nil {
 		return true, nil, l.peer.refuseToEncode(l.to, msg, from, err)
 	}
 	result := l.peer.large.Follow(own.buf, to, mode)

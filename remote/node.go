@@ -19,10 +19,7 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-const (
-	maxWarned  = 1000
-	maxScratch = 2 * proto.FrameMaxDefault
-)
+const maxWarned = 1000
 
 // node holds the settings, identity and state of the local node, which all parts of remoting share.
 type node struct {
@@ -89,6 +86,13 @@ func newNode(sys *actor.System, cfg Config) *node {
 	return n
 }
 
+// scopeFor returns the scope for decoding the messages from a peer of the given class.
+func (n *node) scopeFor(class Class) codec.Scope {
+	scope := n.scope.WithDialect(codec.DialectCurrent) // the legacy encoding only occurs in stored data
+	scope.Denied = n.cfg.Access.denied(class)
+	return scope
+}
+
 // startConn starts conn with the handler h. If this node's secret may have to encrypt the connection,
 // it first stores the layer that can do so in *layer, because h may be called at once.
 func (n *node) startConn(conn transport.Conn, h transport.Handler, layer **tlslayer.Layer) {
@@ -107,27 +111,6 @@ func (n *node) warnOnce(key string, warn func()) {
 	}
 	if seen, _ := n.warned.ContainsOrAdd(key, struct{}{}); !seen {
 		warn()
-	}
-}
-
-// scratchBuffer is a pooled buffer in which one message is encoded. Messages aren't encoded
-// directly into a send queue, because encoders are user code and must not run under the queue's
-// lock.
-type scratchBuffer struct {
-	buf, packed []byte
-	sampling    sampling
-}
-
-func (n *node) scratch() *scratchBuffer {
-	if s, ok := n.buffers.Get().(*scratchBuffer); ok {
-		return s
-	}
-	return &scratchBuffer{}
-}
-
-func (n *node) release(s *scratchBuffer) {
-	if cap(s.buf) <= maxScratch && cap(s.packed) <= maxScratch {
-		n.buffers.Put(s)
 	}
 }
 
@@ -205,14 +188,14 @@ type Undecodable struct {
 // deadLetters reports encoded messages as dead letters, and decodes them for that purpose if
 // possible. author is the identity of the node that encoded the envelopes, and addr is the address
 // of the node that they were sent to.
-func (n *node) deadLetters(addr string, envelopes []proto.Envelope, author proto.Identity, reason actor.DropReason, cause error) {
+func (n *node) deadLetters(scope codec.Scope, addr string, envelopes []proto.Envelope, author proto.Identity, reason actor.DropReason, cause error) {
 	msgs := make([]any, len(envelopes))
 	// Isolate the decoders: a runtime.Goexit in one of them must not kill the goroutine that
 	// applies a peer's inputs. The outer loop resumes after such a message.
 	for next := 0; next < len(envelopes) && reason != actor.DropDecode && reason != actor.DropOverloaded; next++ {
 		callback.Isolate(func() {
 			for ; next < len(envelopes); next++ {
-				if m, err := n.sys.Registry().Decode(n.scope, string(envelopes[next].Name), envelopes[next].Body); err == nil {
+				if m, err := n.sys.Registry().Decode(scope, string(envelopes[next].Name), envelopes[next].Body); err == nil {
 					msgs[next] = m
 				}
 			}

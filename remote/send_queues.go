@@ -27,6 +27,11 @@ type sendQueues struct {
 
 	answers queue.HeaderCache // cached frame header for answers to the peer's asks
 
+	// expected describes the latest long frame for the peer. It is nil if there was none, or if a
+	// short message of its type has followed. An encoder can't tell its size in advance, so this
+	// selects the recycled buffer for the next message of that type.
+	expected atomic.Pointer[encodedSize]
+
 	instruments instruments
 	// countedSent is subtracted from the queues' message counts to avoid counting twice. It covers
 	// messages that were already added to the node's total, or moved from one queue to another.
@@ -124,7 +129,7 @@ func (b *sendQueues) dropFrames(frames [][]byte, reason actor.DropReason, cause 
 				envelopes = append(envelopes, e)
 			}
 		}
-		b.node.deadLetters(b.addr, envelopes, b.node.self, reason, cause)
+		b.node.deadLetters(b.node.scope, b.addr, envelopes, b.node.self, reason, cause)
 	}
 }
 

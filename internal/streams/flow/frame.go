@@ -94,6 +94,9 @@ func Register(reg *codec.Registry) error {
 	return codec.Register[Frame](reg, "troupe.stream.frame.v1", codec.MaxSize(frameMax))
 }
 
+// BorrowsInput implements wire.Borrower.
+func (Frame) BorrowsInput(wire.Borrower) {}
+
 // AppendWire implements codec.Appender.
 func (f Frame) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(b, byte(f.Kind))

@@ -7,7 +7,7 @@ func core(dir string) bool {
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence",
 		"internal/actors", "internal/base/assertion", "internal/base/concurrent", "internal/base/ending",
-		"internal/base/secret", "internal/clustered/ended", "internal/clustered/owner",
+		"internal/base/recycle", "internal/base/secret", "internal/clustered/ended", "internal/clustered/owner",
 		"internal/clustered/phi", "internal/durablemessages", "internal/failure/clusterclass",
 		"internal/failure/contain", "internal/failure/crashloop", "internal/failure/errclass",
 		"internal/load/overload", "internal/messaging", "internal/ops/logging", "internal/readers",
@@ -43,6 +43,7 @@ type implementation struct {
 var injected = []implementation{
 	{"actor/clock.go", clock, "the production clock"},
 	{"internal/base/ending/ending.go", goroutine, "the context of an ask is the caller's: package context reports its end on a goroutine of its own"},
+	{"remote/scratch.go", goroutine, "it computes half of a result that doesn't depend on scheduling, and its caller waits for it"},
 	{"actor/system.go", chance, "the UID and the seed of a system whose Config names none"},
 	{"actor/sched_group.go", goroutine, "all goroutines of the production executor"},
 	{"actor/sched_executor.go", choice, "with the production executor, an ask waits for its answer or for its context"},

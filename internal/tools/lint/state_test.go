@@ -10,6 +10,7 @@ import (
 var stateful = map[string]string{
 	"actor.segments":                      "a pool of memory without contents",
 	"persistence.checksumBuffers":         "a pool of memory without contents",
+	"internal/base/recycle.pools":         "a pool of memory without contents",
 	"actor.noOptions":                     "the defaults, which never change",
 	"actor.signalsShut":                   "a sentinel, which never changes",
 	"actor.plainStop":                     "a sentinel, which never changes",

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -42,13 +43,13 @@ func AppendPart(b, message []byte, at, n int) []byte {
 }
 
 // Assembly reassembles the large messages that arrive in parts on one connection. It also computes
-// the flow-control credit for the sender. Its buffer grows as bytes arrive, regardless of the
+// the flow-control credit for the sender. Its memory grows as bytes arrive, regardless of the
 // announced length.
 type Assembly struct {
 	max int // maximum size of one message in bytes
 
-	// buf holds the bytes collected so far of the message that is arriving.
-	buf      []byte
+	// parts holds the bytes collected so far of the message that is arriving.
+	parts    recycle.Collector
 	have     int  // bytes of the current message that have arrived
 	total    int  // length of the current message; 0 between messages
 	reserved bool // set once the sender may send the whole current message
@@ -65,7 +66,7 @@ func NewAssembly(max int) *Assembly { return &Assembly{max: max, granted: Initia
 
 // Add handles the body b of the next part frame. After the last part it returns the complete
 // message, as a frame without its length prefix; otherwise it returns nil. For a discarded message
-// it only returns the start. The result is valid until the next call.
+// it only returns the start. The caller owns the result, and may recycle it.
 func (a *Assembly) Add(b []byte) (message []byte, err error) {
 	r := wire.NewReader(b)
 	flags := r.Byte()
@@ -93,16 +94,16 @@ func (a *Assembly) Add(b []byte) (message []byte, err error) {
 	case whole > a.total || (flags&partLast != 0) != (whole == a.total):
 		return nil, fmt.Errorf("%w: %d bytes of a message of %d in parts with flags %d", ErrMalformed, whole, a.total, flags)
 	}
-	if !a.discards {
-		a.buf = append(a.buf, data...)
+	if a.discards {
+		data = nil
 	}
-	a.have = whole
 	if whole < a.total {
+		a.parts.Add(data)
+		a.have = whole
 		return nil, nil
 	}
-	message = a.buf
-	a.buf, a.have, a.total, a.reserved, a.discards = nil, 0, 0, false, false
-	return message, nil
+	a.have, a.total, a.reserved, a.discards = 0, 0, false, false
+	return a.parts.Join(data), nil
 }
 
 // Discard drops the remaining parts of the current message as they arrive, so no memory has to be
@@ -128,8 +129,8 @@ func (a *Assembly) Grant() (uint64, bool) {
 	return upTo, true
 }
 
-// Head returns the bytes collected so far of the message that is arriving.
-func (a *Assembly) Head() []byte { return a.buf }
+// Head returns the start of the message that is arriving, which includes its first part.
+func (a *Assembly) Head() []byte { return a.parts.Head() }
 
 // Length returns the length of the message that is arriving, 0 if there is none.
 func (a *Assembly) Length() int { return a.total }

@@ -40,7 +40,7 @@ func TestAssemblyRejectsOversizedMessagesAndMalformedParts(t *testing.T) {
 				_, err = a.Add(p)
 			}
 			require.ErrorIs(t, err, c.want)
-			require.LessOrEqual(t, cap(a.buf), 2048)
+			require.LessOrEqual(t, cap(a.Head()), 2048)
 		})
 	}
 }
@@ -49,7 +49,7 @@ func FuzzAssembly(f *testing.F) {
 	f.Add([]byte{0, 3, partFirst | partLast, 1, 5})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bound.Allocation(t, len(b), func() { parts(b, func(*Assembly) {}) })
-		parts(b, func(a *Assembly) { require.LessOrEqual(t, len(a.buf), 1000) })
+		parts(b, func(a *Assembly) { require.LessOrEqual(t, a.parts.Len(), 1000) })
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/troupe-go/troupe/internal/base/recycle"
 )
 
 // Magic is the first bytes that each end of a connection sends. It lets a node refuse a program
@@ -13,9 +15,11 @@ const Magic = "TRP1"
 // Sizes in bytes. The frame limits don't include the length prefix.
 const (
 	FrameMaxDefault = 256 << 10
-	SmallFrameMax   = 4 << 10   // size limit for handshake frames and the acceptor's replies
-	HeaderSize      = 4         // size of the length prefix of each frame
-	partialKept     = 128 << 10 // largest buffer for incomplete frames that a Splitter reuses
+	SmallFrameMax   = 4 << 10 // size limit for handshake frames and the acceptor's replies
+	HeaderSize      = 4       // size of the length prefix of each frame
+	// RecycledFrom is the size from which an incoming frame may be in a recycled buffer. A Splitter
+	// collects smaller frames in a buffer of its own.
+	RecycledFrom = 128 << 10
 )
 
 // Kind identifies the type of a frame. It is the first byte after the length prefix, so its values
@@ -72,9 +76,15 @@ func EndFrame(b []byte, start int) []byte {
 // incomplete frame, and only allocates for bytes that have arrived.
 type Splitter struct {
 	Max int // size limit of a frame; it may be raised between frames
+	// Recycles is set if the buffer of a frame of RecycledFrom bytes or more may be recycled once the
+	// frame has been handled.
+	Recycles bool
 
 	greeted bool // set once the Magic prefix has been read
+	// partial holds the bytes of an incomplete frame that have arrived. For a frame of RecycledFrom
+	// bytes or more, it only holds the length prefix, and long holds the rest.
 	partial []byte
+	long    recycle.Collector
 	count   uint64 // number of complete frames read so far
 	// left is the number of unprocessed input bytes that follow the frame which Splitter.Feed is
 	// currently handling.
@@ -107,6 +117,9 @@ func (f *Splitter) Feed(b []byte, each func(frame []byte) error) error {
 		if err != nil {
 			return err
 		}
+		if f.greeted && len(f.partial) == HeaderSize && need >= RecycledFrom {
+			return f.feedLong(b, need-f.long.Len(), each)
+		}
 		n := min(need, len(b))
 		f.partial = append(f.partial, b[:n]...)
 		b = b[n:]
@@ -130,8 +143,27 @@ func (f *Splitter) Feed(b []byte, each func(frame []byte) error) error {
 	return f.direct(b, each)
 }
 
-// missing returns how many more bytes are needed to complete the buffered frame, or its length
-// prefix if even that is incomplete.
+// feedLong is like Feed while a frame of RecycledFrom bytes or more lacks need bytes.
+func (f *Splitter) feedLong(b []byte, need int, each func([]byte) error) error {
+	if len(b) < need {
+		f.long.Add(b)
+		return nil
+	}
+	frame := f.long.Join(b[:need])
+	f.partial, f.left = f.partial[:0], len(b)-need
+	f.count++
+	err := each(frame)
+	if f.Recycles {
+		recycle.Put(frame)
+	}
+	if err != nil {
+		return err
+	}
+	return f.direct(b[need:], each)
+}
+
+// missing returns how many bytes f.partial lacks to be a complete frame, or a complete length
+// prefix if it is shorter than that.
 func (f *Splitter) missing() (int, error) {
 	if !f.greeted {
 		if err := checkMagic(f.partial); err != nil {
@@ -156,7 +188,7 @@ func (f *Splitter) complete(each func([]byte) error) error {
 	f.partial = f.partial[:0]
 	f.count++
 	err := each(frame)
-	if cap(f.partial) > partialKept {
+	if cap(f.partial) > RecycledFrom {
 		f.partial = nil // one large frame must not hold its memory forever
 	}
 	return err
@@ -181,6 +213,10 @@ func (f *Splitter) direct(b []byte, each func([]byte) error) error {
 			return err
 		}
 		if len(b) < HeaderSize+n {
+			if n >= RecycledFrom {
+				f.long.Add(b[HeaderSize:])
+				b = b[:HeaderSize]
+			}
 			break
 		}
 		f.count++

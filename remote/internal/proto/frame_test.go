@@ -1,6 +1,8 @@
 package proto
 
 import (
+	"bytes"
+	"encoding/binary"
 	"math/rand/v2"
 	"testing"
 
@@ -79,4 +81,32 @@ func FuzzFrames(f *testing.F) {
 		require.Equal(t, wantErr == nil, err == nil)
 		require.LessOrEqual(t, len(pieces.partial), 1000+HeaderSize)
 	})
+}
+
+func TestLongFramesArriveWholeWhereverTheStreamIsCut(t *testing.T) {
+	rnd, stream := rand.New(rand.NewPCG(1, 2)), []byte(Magic)
+	var want [][]byte
+	for _, size := range []int{RecycledFrom, 1, RecycledFrom - 1, FrameMaxDefault, RecycledFrom + 1, 10} {
+		frame := make([]byte, size)
+		_, _ = rand.NewChaCha8([32]byte{byte(len(want))}).Read(frame)
+		stream, want = append(binary.BigEndian.AppendUint32(stream, uint32(size)), frame...), append(want, frame)
+	}
+	for _, most := range []int{7, 5000, 300_000, 600_000} {
+		f, got := Splitter{Max: FrameMaxDefault, Recycles: true}, 0
+		for rest := stream; len(rest) > 0; {
+			piece := bytes.Clone(rest[:min(1+rnd.IntN(most), len(rest))])
+			rest = rest[len(piece):]
+			err := f.Feed(piece, func(frame []byte) error {
+				require.True(t, bytes.Equal(want[got], frame), "frame %d", got)
+				got++
+				return nil
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			clear(piece)
+		}
+		require.Equal(t, len(want), got)
+		require.Zero(t, f.Incomplete())
+	}
 }

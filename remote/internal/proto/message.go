@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/klauspost/compress/s2"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -86,26 +84,6 @@ func (f *Form) appendSender(b []byte, self Identity, from actor.Location) ([]byt
 	}
 	flag := b[start]
 	return append(b[:start], b[start+1:]...), flag
-}
-
-// Compress compresses the body b[at:] of a message frame in place, if f allows that and it saves
-// enough space. scratch is a work buffer. Compress returns the frame, and the work buffer to pass
-// to the next call.
-func (f *Form) Compress(b []byte, at int, scratch []byte) (out, used []byte) {
-	body := b[at:]
-	if f.S2 == 0 || len(body) < f.S2 {
-		return b, scratch
-	}
-	if most := s2.MaxEncodedLen(len(body)); cap(scratch) < most {
-		scratch = make([]byte, most)
-	}
-	//lint:ignore SA1019 S2 is the wire format, and the recommended successor writes another
-	packed := s2.Encode(scratch[:cap(scratch)], body)
-	if len(packed) >= len(body)-len(body)/16 || len(body) > maxUnpacked(len(packed)) {
-		return b, scratch // too little gain, or so much that the receiver would refuse to unpack it
-	}
-	b[HeaderSize+1] |= BodyS2
-	return append(b[:at], packed...), scratch
 }
 
 // Message is a parsed message frame. Its receiver, sender and type are each given either in full or
@@ -222,29 +200,6 @@ func (s *Sender) Read(m *Message) error {
 	s.Path, s.ID = r.Bytes(), r.Uvarint()
 	return r.Err()
 }
-
-// Unpack decompresses a message body. The parameter most limits the size of the result, in bytes; a
-// larger result is an error.
-func Unpack(body []byte, most int) ([]byte, error) {
-	n, err := s2.DecodedLen(body)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
-	case n > most:
-		return nil, fmt.Errorf("%w: a compressed body of %d bytes, at most %d", ErrTooLarge, n, most)
-	case n > maxUnpacked(len(body)):
-		return nil, fmt.Errorf("%w: %d bytes are said to be a compressed body of %d", ErrMalformed, len(body), n)
-	}
-	out, err := s2.Decode(nil, body)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
-	}
-	return out, nil
-}
-
-// maxUnpacked returns the largest size to which n compressed bytes may expand. The limit keeps a
-// small frame from causing a huge allocation.
-func maxUnpacked(n int) int { return max(64<<10, 64*n) }
 
 // Rewrite encodes a message frame again for another connection. It replaces the indexes of table by
 // full names, and decompresses the body unless the given capabilities include compression. It

@@ -62,7 +62,7 @@ func TestBodiesAreCompressed(t *testing.T) {
 	start := AppendMessage(nil, goldenSelf, f, actor.Location{Path: "/a"}, actor.Location{}, 0, "m")
 	at := len(start)
 	text := []byte(strings.Repeat("all work and no play makes Jack a dull boy, and "+fmt.Sprint(at), 40))
-	b, scratch := f.Compress(append(start, text...), at, nil)
+	b, scratch := f.Compress(append(start, text...), at, nil, nil)
 	require.Less(t, len(b), at+len(text)/2)
 	require.NotZero(t, b[HeaderSize+1]&BodyS2)
 	m, err := ReadMessage(EndFrame(b, 0)[HeaderSize+1:])
@@ -85,7 +85,7 @@ func TestBodiesAreCompressed(t *testing.T) {
 				body, f = text, BareForm
 			}
 			start := AppendMessage(nil, goldenSelf, f, actor.Location{Path: "/a"}, actor.Location{}, 0, "m")
-			b, _ := f.Compress(append(bytes.Clone(start), body...), len(start), scratch)
+			b, _ := f.Compress(append(bytes.Clone(start), body...), len(start), scratch, nil)
 			require.Equal(t, append(start, body...), b)
 		})
 	}

@@ -3,6 +3,7 @@ package queue
 import (
 	"slices"
 
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
@@ -90,7 +91,7 @@ func (q *backlog) take(flight [][]byte) [][]byte {
 	return flight
 }
 
-// written keeps the written buffer b for reuse, and discards the oldest spare buffers if there are
+// written keeps the written buffer b for reuse, and recycles the oldest spare buffers if there are
 // too many.
 func (q *backlog) written(b []byte) {
 	q.spare = append(q.spare, b[:0])
@@ -98,6 +99,7 @@ func (q *backlog) written(b []byte) {
 	// Keep a quarter more than the high-water mark, because buffers are rarely filled completely.
 	for most := max(q.high+q.high/4, chunkKept); q.kept > most; {
 		q.kept -= cap(q.spare[0])
+		recycle.Put(q.spare[0])
 		q.spare = slices.Delete(q.spare, 0, 1)
 	}
 }

@@ -35,7 +35,7 @@ func TestWaitingMessagesFitTheNextIncarnation(t *testing.T) {
 			l.Open(first, proto.Identity{FrameMax: proto.FrameMaxDefault, Capabilities: able}, f)
 			write := func(body []byte) {
 				b := proto.AppendMessage(nil, testSelf, f, actor.Location{Path: "/a"}, actor.Location{}, 0, "m")
-				b, _ = f.Compress(append(b, body...), len(b), nil)
+				b, _ = f.Compress(append(b, body...), len(b), nil, nil)
 				require.Less(t, len(b), proto.FrameMaxDefault, "it was small enough")
 				require.True(t, l.Put(proto.EndFrame(b, 0), f, 0).Status == Queued)
 			}

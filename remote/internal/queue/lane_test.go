@@ -138,7 +138,7 @@ func TestWaitingMessagesFitTheirReader(t *testing.T) {
 			f := &proto.Form{S2: 10}
 			b := proto.AppendExtras(proto.AppendMessage(nil, testSelf, f, actor.Location{Path: "/p"}, actor.Location{}, 0, "m"), testTrace, 0)
 			at := len(b)
-			b, _ = f.Compress(append(b, text...), at, nil)
+			b, _ = f.Compress(append(b, text...), at, nil, nil)
 			l, large := NewLane(proto.LaneOrdinary, 1<<20, nil, nil), NewLarge(1<<20, 0, nil)
 			require.True(t, l.Put(proto.EndFrame(b, 0), l.Form(), 0).Status == Queued)
 			require.True(t, large.Put(append([]byte(nil), b...), 0).Status == Queued)

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
@@ -101,14 +102,14 @@ func NewLarge(max, maxFollow int, timeout forward.StallTimer) *Large {
 	return &Large{max: max, maxFollow: maxFollow, timeout: timeout}
 }
 
-// Put appends a message that needn't stay in order with the messages in other queues. The queue
-// takes ownership of frame.
+// Put appends a message that needn't stay in order with the messages in other queues. If the queue
+// accepts the message, it takes ownership of frame, and recycles it later.
 func (l *Large) Put(frame []byte, mode Mode) Result {
 	return l.PutAfter(frame, Receiver{}, nil, mode)
 }
 
 // PutAfter appends a large message for the given receiver. If after isn't nil, the message isn't
-// sent until that latch is open. The queue takes ownership of frame.
+// sent until that latch is open. The ownership of frame passes as in [Large.Put].
 func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, mode Mode) Result {
 	l.mu.Lock()
 	fits := l.inParts.messages < maxLargeCount && l.inParts.bytes+len(frame) <= l.max
@@ -473,6 +474,7 @@ func (l *Large) next() []byte {
 				l.pings++
 			}
 		})
+		recycle.Put(l.flight) // the transport has written it, or it wouldn't ask for more
 		l.own, l.flight = nil, nil
 		return b
 	case l.isWholeNext():
@@ -501,16 +503,22 @@ func (l *Large) pop() {
 // part returns the frame with the next part of the first queued message, or nil if the peer's
 // credit is used up.
 func (l *Large) part() []byte {
-	message := l.waiting[0].frame[proto.HeaderSize:]
+	frame := l.waiting[0].frame
+	message := frame[proto.HeaderSize:]
 	n := min(l.partMax, len(message)-l.at, int(min(l.granted-l.taken, proto.PartMax)))
 	if n == 0 {
 		return nil
+	}
+	if size := proto.HeaderSize + 1 + proto.PartHeaderMax + n; cap(l.flight) < size {
+		recycle.Put(l.flight)
+		l.flight = recycle.Get(size)
 	}
 	l.flight = proto.AppendPart(l.flight[:0], message, l.at, n)
 	l.at += n
 	l.taken += uint64(n)
 	if l.at == len(message) {
 		l.pop()
+		recycle.Put(frame)
 	}
 	return l.flight
 }

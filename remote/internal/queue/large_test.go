@@ -27,7 +27,7 @@ func TestLargeMessagesArriveWholeAndWithinTheirCredit(t *testing.T) {
 		var sent, got [][]byte
 		for range 8 {
 			frame := largeMessage(1 + rnd.IntN(1<<(4+rnd.IntN(18))))
-			require.Equal(t, Result{Status: Queued}, l.Put(frame, 0))
+			require.Equal(t, Result{Status: Queued}, l.Put(bytes.Clone(frame), 0))
 			sent = append(sent, frame[proto.HeaderSize:])
 		}
 		pos := taken(l, o)
@@ -61,7 +61,7 @@ func TestLargeMessagesArriveWholeAndWithinTheirCredit(t *testing.T) {
 func TestAMessageCutOffStartsOverOnTheNextStream(t *testing.T) {
 	l := NewLarge(64<<20, 0, nil)
 	frame := largeMessage(100 << 10)
-	require.Equal(t, Result{Status: Queued, Demand: true}, l.Put(frame, 0), "the first asks for a stream")
+	require.Equal(t, Result{Status: Queued, Demand: true}, l.Put(bytes.Clone(frame), 0), "the first asks for a stream")
 	first, second := streamOn(silentConn{}), streamOn(silentConn{})
 	l.Open(first, proto.Identity{FrameMax: proto.FrameMaxDefault}, proto.BareForm)
 	taken(l, first)
@@ -109,8 +109,8 @@ func TestPartsOfRefusedMessagesAreNotKept(t *testing.T) {
 	o := streamOn(silentConn{})
 	l.Open(o, proto.Identity{FrameMax: proto.FrameMaxDefault}, proto.BareForm)
 	refused, accepted := largeMessage(size), largeMessage(size)
-	l.Put(refused, 0)
-	l.Put(accepted, 0)
+	l.Put(bytes.Clone(refused), 0)
+	l.Put(bytes.Clone(accepted), 0)
 	taken(l, o) // discard the initial position frame
 	var got [][]byte
 	for len(got) < 2 {

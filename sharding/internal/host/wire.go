@@ -102,6 +102,9 @@ func readSender(b []byte) Sender {
 // ReceiverKey implements wire.Addressed: a large message delays only its own entity.
 func (e Envelope) ReceiverKey() wire.ReceiverKey { return wire.ReceiverKey(e.ID) }
 
+// BorrowsInput implements wire.Borrower.
+func (Envelope) BorrowsInput(wire.Borrower) {}
+
 // AppendWire appends the entity's id, the hops, the message with its type name, and the sender.
 func (e Envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(wire.AppendString(b, e.ID), e.Hops)

@@ -93,6 +93,9 @@ func (m *States) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
+// BorrowsInput implements wire.Borrower.
+func (StatesPart) BorrowsInput(wire.Borrower) {}
+
 // AppendWire appends the shard, the epoch, the token, the flag and the part.
 func (m StatesPart) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard)))
