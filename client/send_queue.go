@@ -183,10 +183,10 @@ func (o *sendQueue) put(l *framing.Conn, q queued, now time.Time) {
 		l.Put(b)
 		size = len(b) + frameOverhead
 	}
-	b := q.frame.Append(nil)
-	l.Put(b)
+	header := q.frame.Header()
+	l.Put(header, q.frame.Body)
 	if q.needsAck() {
-		o.track(l, q, size+len(b)+frameOverhead)
+		o.track(l, q, size+len(header)+len(q.frame.Body)+frameOverhead)
 	}
 }
 

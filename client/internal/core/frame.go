@@ -184,6 +184,12 @@ func (f Frame) Append(b []byte) []byte {
 	return append(b, f.Body...)
 }
 
+// Header returns the encoding of the frame up to its Body, which is the last field.
+func (f Frame) Header() []byte {
+	f.Body = nil
+	return f.Append(nil)
+}
+
 // Decode parses the frame in b. The result's Actor and Body fields point into b.
 func Decode(b []byte) (Frame, error) {
 	r := wire.NewReader(b)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/recycle"
 	"github.com/troupe-go/troupe/internal/failure/callback"
 	"github.com/troupe-go/troupe/internal/messaging/forward"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -15,7 +16,7 @@ import (
 
 const (
 	lengthSize = 4
-	maxKeep    = 64 << 10 // empty buffers with more capacity than this are freed
+	maxKeep    = 64 << 10 // a Conn keeps no empty send buffer with more capacity than this
 	// maxWrite is the maximum number of bytes passed to the transport at once. Writing in small
 	// chunks makes progress visible, so that a slow peer isn't mistaken for one that has stopped
 	// reading.
@@ -56,9 +57,8 @@ type Conn struct {
 	handled  atomic.Uint64 // number of frames that the handler has processed
 	sent     atomic.Uint64
 	frameMax atomic.Int64
-	in       []byte // receive buffer, which keeps partial frames between Data calls
-	unread   []byte // received bytes not yet handled; accessed only during Data
-	current  []byte // frame being handled; accessed only during Data
+	in       splitter // accessed only during Data
+	current  []byte   // frame being handled; accessed only during Data
 	// idle is true if the last frame arrived on its own and nothing has been sent since. Under such
 	// light traffic there is nothing to batch, so Flush writes on the caller's goroutine, which is
 	// faster than waking the writer.
@@ -133,21 +133,35 @@ func (c *Conn) IsClosed() bool {
 	return c.cause != nil
 }
 
-// Send queues frame and flushes the connection. It does nothing if the connection is closed.
-func (c *Conn) Send(frame []byte) {
-	c.Put(frame)
+// Send is like [Conn.Put], but also flushes the connection.
+func (c *Conn) Send(parts ...[]byte) {
+	c.Put(parts...)
 	c.Flush()
 }
 
-// Put adds a frame to those that the next [Conn.Flush] sends.
-func (c *Conn) Put(frame []byte) {
+// Put adds a frame to those that the next [Conn.Flush] sends. The frame is a copy of all parts in
+// their order, so callers needn't join a large body to its header first. Put does nothing if the
+// connection is closed.
+func (c *Conn) Put(parts ...[]byte) {
+	size := 0
+	for _, part := range parts {
+		size += len(part)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.cause == nil && !c.closeWhenWritten {
-		c.out = binary.BigEndian.AppendUint32(c.out, uint32(len(frame)))
-		c.out = append(c.out, frame...)
-		c.count()
+	if c.cause != nil || c.closeWhenWritten {
+		return
 	}
+	if need := len(c.out) + lengthSize + size; need > cap(c.out) && need > maxKeep {
+		full := c.out
+		c.out = append(recycle.Get(max(need, len(full)+len(full)/4)), full...)
+		recycle.Put(full)
+	}
+	c.out = binary.BigEndian.AppendUint32(c.out, uint32(size))
+	for _, part := range parts {
+		c.out = append(c.out, part...)
+	}
+	c.count()
 }
 
 // count reports the change in the number of unsent bytes to c.Counted. The caller must hold c.mu.
@@ -247,8 +261,7 @@ func (c *Conn) Data(b []byte) {
 	if c.IsClosed() {
 		return
 	}
-	c.in = append(c.in, b...)
-	c.unread = c.in
+	c.in.unread = b
 	returned := false
 	defer func() {
 		for !returned { // the handler called runtime.Goexit; still handle the remaining frames
@@ -279,14 +292,13 @@ func (c *Conn) resume() {
 	c.handleFrames()
 }
 
-// handleFrames passes each complete frame in the receive buffer to the handler, and keeps a
-// trailing partial frame for the next call.
+// handleFrames passes each frame that the input completes to the handler.
 func (c *Conn) handleFrames() {
-	for {
-		frame, after, err := c.next(c.unread)
-		if err == nil && frame != nil {
-			c.idle.Store(len(after) == 0 && len(c.unread) == len(c.in))
-			c.current, c.unread = frame, after
+	for first := true; ; first = false {
+		frame, err := c.in.next(c.frameMax.Load())
+		if frame != nil {
+			c.idle.Store(first && len(c.in.unread) == 0)
+			c.current = frame
 			err = c.handler.Frame(frame)
 			c.current = nil
 			c.handled.Add(1)
@@ -296,36 +308,14 @@ func (c *Conn) handleFrames() {
 			return
 		}
 		if frame == nil {
-			break
+			return
 		}
 	}
-	c.in = append(c.in[:0], c.unread...)
-	if len(c.in) == 0 && cap(c.in) > maxKeep {
-		c.in = nil
-	}
-	c.unread = nil
 }
 
 func (c *Conn) fail(cause error) {
-	c.in, c.unread, c.current = nil, nil, nil
+	c.in, c.current = splitter{}, nil
 	c.Close(cause)
-}
-
-// next returns the first frame in b and the bytes after it. frame is nil if b doesn't hold a
-// complete frame yet.
-func (c *Conn) next(b []byte) (frame, after []byte, err error) {
-	if len(b) < lengthSize {
-		return nil, b, nil
-	}
-	n, frameMax := int64(binary.BigEndian.Uint32(b)), c.frameMax.Load()
-	if n == 0 || n > frameMax {
-		return nil, nil, fmt.Errorf("a frame of %d bytes; from 1 to %d are allowed", n, frameMax)
-	}
-	b = b[lengthSize:]
-	if int64(len(b)) < n {
-		return nil, b, nil
-	}
-	return b[:n:n], b[n:], nil
 }
 
 // Outgoing implements [transport.Handler].
@@ -335,6 +325,7 @@ func (c *Conn) Outgoing() [][]byte {
 	c.written = c.handed
 	if c.written == len(c.writing) {
 		if cap(c.writing) > maxKeep {
+			recycle.Put(c.writing)
 			c.writing = nil
 		}
 		c.writing, c.out, c.written = c.out, c.writing[:0], 0

@@ -3,5 +3,6 @@
 //
 // A Conn delivers frames to its [Handler] one at a time and in order. It calls Handler.Closed
 // exactly once, even if the connection was never established. Sending never blocks. The frame size
-// limit bounds the memory that a peer can make a Conn allocate.
+// limit bounds the memory that a peer can make a Conn allocate, and nothing is allocated for bytes
+// that haven't arrived.
 package framing
