@@ -19,9 +19,9 @@ const (
 
 // chart returns an SVG bar chart of Troupe's speed relative to Pekko's, with one bar per row. A
 // dashed line marks equal speed. The row of the bare channel is left out, because it doesn't
-// measure Troupe.
+// measure Troupe, and so are the rows without Pekko.
 func chart(rows []compare.Row) []byte {
-	rows = slices.DeleteFunc(slices.Clone(rows), func(r compare.Row) bool { return r.ID == bareChannelID })
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r compare.Row) bool { return r.ID == bareChannelID || len(r.Samples[pekkoName]) == 0 })
 	most := 1.0
 	for _, r := range rows {
 		most = max(most, median(speeds(r, pekkoName)))

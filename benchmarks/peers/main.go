@@ -41,7 +41,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
-// These are the names of the two runtimes that run every workload.
+// Troupe runs every workload, and Pekko all except those with large payloads.
 const (
 	pekkoName  = "Pekko"
 	troupeName = "Troupe"

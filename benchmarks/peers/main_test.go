@@ -132,6 +132,16 @@ func TestTroupeIsComparedWithTheBestVariantOfTheBetterPeer(t *testing.T) {
 	}
 }
 
+func TestAPayloadIsReportedInMegabytesAndWithoutPekko(t *testing.T) {
+	all, err := compare.Chosen(workloads(), "B2", func(w workload) string { return w.id })
+	require.NoError(t, err)
+	rows := all[0].rows(results{troupeName: samplesOf("", 1e-3), protoDefault: samplesOf("", 3e-3), hollywoodDefault: samplesOf("", 2e-3)})
+	var out strings.Builder
+	printTable(&out, rows)
+	require.Contains(t, out.String(), "| MB/s | 900 |  | 300 | 450 |  | 2.0 (2.0 to 2.0) |\n")
+	require.NotContains(t, string(chart(rows)), "B2")
+}
+
 func TestTheProjectsReadmeHasTheRowsThatTheCommandPrints(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	require.NoError(t, err)

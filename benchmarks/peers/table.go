@@ -104,6 +104,7 @@ var headlines = []struct{ id, figure, label string }{
 	{"L6", "", "spawning an actor, and its first message"},
 	{"R1", "", "remote tells"},
 	{"R3w", "", "remote asks from 64 goroutines"},
+	{"B2", "", "a remote ask with 900 kB"},
 	{"C2cw", "", "asks of remote entities from 64 goroutines"},
 	{"P", "", "stored commands"},
 	{"Po", "p99", "stored commands at a fixed rate, p99 latency"},

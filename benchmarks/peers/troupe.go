@@ -136,7 +136,7 @@ func withNode(g group, role, where string, use func(*node) error) error {
 }
 
 func (n *node) declare(g group) error {
-	err := n.Register(counter.Register, troupe.Named[deposit]("deposit"), troupe.Named[deposited]("deposited"))
+	err := n.Register(counter.Register, registerPayloads, troupe.Named[deposit]("deposit"), troupe.Named[deposited]("deposited"))
 	switch {
 	case err != nil:
 	case g.isStored():
@@ -145,6 +145,8 @@ func (n *node) declare(g group) error {
 	case g == contender.EntityGroup || g == gapGroup:
 		create := func(*troupe.Entity) actor.Receiver[any] { return counter.New() }
 		n.counters, err = troupe.Sharded(n.Node, "counter", create, sharding.Config[any]{Role: "host"})
+	case g == contender.PayloadGroup:
+		_, err = actor.SpawnTyped(n.System(), "checker", newChecker)
 	default:
 		n.counter, err = actor.SpawnTyped(n.System(), "counter", counter.New)
 	}

@@ -16,7 +16,7 @@ func (g group) isLocal() bool  { return g[0] == 'L' || g.isSavina() }
 func (g group) isSavina() bool { return strings.HasPrefix(string(g), savinaPrefix) }
 func (g group) isStored() bool { return g == "P" }
 
-// workload describes one benchmark that runs on Troupe and Pekko, and possibly on other runtimes.
+// workload describes one benchmark that runs on Troupe and at least one other runtime.
 type workload struct {
 	id         string
 	group      group
@@ -45,7 +45,7 @@ func workloads() []workload {
 		grains   = []string{protoDefault}
 		oneWay   = []string{protoDefault, protoLockFree, protoBounded, hollywoodDefault, hollywoodLarge}
 	)
-	return []workload{
+	all := []workload{
 		{"L1", "L1", "local tells", "M/s", 5_000_000, 0, oneWay},
 		{"L4", "L4", "round trip between two actors", "ns", 500_000, 0, []string{protoDefault, protoLockFree, hollywoodDefault}},
 		{"L6", "L6", "spawn and first message", "ns", 100_000, 0, []string{protoDefault, protoLockFree, hollywoodSmall}},
@@ -63,10 +63,29 @@ func workloads() []workload {
 		{"P", "P", "stored commands from 256 callers", "k/s", 30_000, 0, nil},
 		{"Pc", "P", "P with new entities", "k/s", 10_000, 0, nil},
 	}
+	for _, p := range contender.Payloads() {
+		all = append(all, workload{p.ID, contender.PayloadGroup, p.What, "MB/s", p.Asks, 0, defaults})
+	}
+	return all
+}
+
+// payloadBytes returns the size of the payload of one operation, or 0 if w has no large payloads.
+func (w workload) payloadBytes() int {
+	for _, p := range contender.Payloads() {
+		if p.ID == w.id {
+			return p.Bytes
+		}
+	}
+	return 0
 }
 
 // contenders returns the names of the programs that run w, in the order of their turns.
-func (w workload) contenders() []string { return append([]string{pekkoName, troupeName}, w.goPeers...) }
+func (w workload) contenders() []string {
+	if w.group == contender.PayloadGroup { // Pekko's program lacks these workloads
+		return append([]string{troupeName}, w.goPeers...)
+	}
+	return append([]string{pekkoName, troupeName}, w.goPeers...)
+}
 
 // contendersOf returns the names of the programs that run any of the given workloads.
 func contendersOf(all []workload) (names []string) {
@@ -129,5 +148,8 @@ func (w workload) rows(got results) (rows []compare.Row) {
 
 // inUnit converts the seconds for one operation to the workload's unit.
 func (w workload) inUnit(seconds float64) float64 {
-	return map[string]float64{"ns": seconds * 1e9, "µs": seconds * 1e6, "ms": seconds * 1e3, "k/s": 1e-3 / seconds, "M/s": 1e-6 / seconds}[w.unit]
+	return map[string]float64{
+		"ns": seconds * 1e9, "µs": seconds * 1e6, "ms": seconds * 1e3,
+		"k/s": 1e-3 / seconds, "M/s": 1e-6 / seconds, "MB/s": 1e-6 * float64(w.payloadBytes()) / seconds,
+	}[w.unit]
 }

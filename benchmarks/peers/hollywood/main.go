@@ -34,6 +34,10 @@ func (c *counter) Receive(ctx *actor.Context) {
 		ctx.Respond(&message.Number{Value: c.told + m.Value})
 	case message.LocalNumber:
 		ctx.Respond(message.LocalNumber{N: c.told + m.N})
+	case *message.Upload:
+		ctx.Respond(message.ChecksumOfUpload(m))
+	case *message.Order:
+		ctx.Respond(message.ChecksumOfOrder(m))
 	case *sync.WaitGroup:
 		m.Done()
 	}
@@ -58,17 +62,17 @@ func start(variant string) (contender.Peer, error) {
 // listen replaces the engine with one that has remoting. An engine can't report the port that it has
 // got, so listen must choose a free one first. Another process may take that port before the engine
 // does, and then listen tries another.
-func (p *peer) listen() (err error) {
+func (p *peer) listen(cfg remote.Config) (err error) {
 	const attempts = 5
 	for range attempts {
-		if p.engine, err = engineOnFreePort(); !errors.Is(err, syscall.EADDRINUSE) {
+		if p.engine, err = engineOnFreePort(cfg); !errors.Is(err, syscall.EADDRINUSE) {
 			break
 		}
 	}
 	return err
 }
 
-func engineOnFreePort() (*actor.Engine, error) {
+func engineOnFreePort(cfg remote.Config) (*actor.Engine, error) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
@@ -76,15 +80,31 @@ func engineOnFreePort() (*actor.Engine, error) {
 	if err := free.Close(); err != nil {
 		return nil, err
 	}
-	return actor.NewEngine(actor.NewEngineConfig().WithRemote(remote.New(free.Addr().String(), remote.NewConfig())))
+	return actor.NewEngine(actor.NewEngineConfig().WithRemote(remote.New(free.Addr().String(), cfg)))
 }
 
-func (p *peer) Host(string) (string, error) {
-	if err := p.listen(); err != nil {
+// configFor returns the default settings, except for the size limit that large payloads need.
+func configFor(group string) remote.Config {
+	if group == contender.PayloadGroup {
+		return remote.NewConfig().WithBufferSize(contender.PayloadMax)
+	}
+	return remote.NewConfig()
+}
+
+func (p *peer) Host(group string) (string, error) {
+	if err := p.listen(configFor(group)); err != nil {
 		return "", err
 	}
 	p.engine.Spawn(newCounter, "counter", actor.WithID("1"), p.inbox)
 	return p.engine.Address(), nil
+}
+
+func (p *peer) Uploader(host string) (contender.Uploader, error) {
+	counter := actor.NewPID(host, "counter/1")
+	ask := func(question any) (any, error) {
+		return p.engine.Request(counter, question, contender.Timeout).Result()
+	}
+	return message.Uploader(ask), p.listen(configFor(contender.PayloadGroup))
 }
 
 func (p *peer) Entities(string) (contender.AskEntity, error) {
@@ -97,7 +117,7 @@ func (p *peer) Counter(host string) (contender.Counter, error) {
 	if c.isLocal {
 		c.counter = p.engine.Spawn(newCounter, "counter", p.inbox)
 	} else {
-		if err := p.listen(); err != nil {
+		if err := p.listen(remote.NewConfig()); err != nil {
 			return nil, err
 		}
 		c.counter = actor.NewPID(host, "counter/1")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
+	"google.golang.org/grpc"
 
 	"github.com/troupe-go/troupe/benchmarks/peers/internal/contender"
 	"github.com/troupe-go/troupe/benchmarks/peers/internal/message"
@@ -28,6 +29,10 @@ func (c *counter) Receive(ctx actor.Context) {
 		ctx.Respond(&message.Number{Value: c.told + m.Value})
 	case message.LocalNumber:
 		ctx.Respond(message.LocalNumber{N: c.told + m.N})
+	case *message.Upload:
+		ctx.Respond(message.ChecksumOfUpload(m))
+	case *message.Order:
+		ctx.Respond(message.ChecksumOfOrder(m))
 	case *sync.WaitGroup:
 		m.Done()
 	}
@@ -56,6 +61,15 @@ func start(variant string) (contender.Peer, error) {
 
 func onLoopback() *remote.Config { return remote.Configure("127.0.0.1", 0) }
 
+// configFor is like onLoopback, but raises the size limit for the group with large payloads.
+func configFor(group string) *remote.Config {
+	cfg := onLoopback()
+	if group == contender.PayloadGroup {
+		remote.WithServerOptions(grpc.MaxRecvMsgSize(contender.PayloadMax))(cfg)
+	}
+	return cfg
+}
+
 func (p *peer) spawn(receive actor.ReceiveFunc) *actor.PID {
 	return p.sys.Root.Spawn(actor.PropsFromFunc(receive, p.mailbox))
 }
@@ -64,9 +78,18 @@ func (p *peer) Host(group string) (string, error) {
 	if group == contender.EntityGroup {
 		return p.hostEntities(), nil
 	}
-	remote.NewRemote(p.sys, onLoopback()).Start()
+	remote.NewRemote(p.sys, configFor(group)).Start()
 	_, err := p.sys.Root.SpawnNamed(p.counters, "counter")
 	return p.sys.Address(), err
+}
+
+func (p *peer) Uploader(host string) (contender.Uploader, error) {
+	remote.NewRemote(p.sys, onLoopback()).Start()
+	counter := actor.NewPID(host, "counter")
+	ask := func(question any) (any, error) {
+		return p.sys.Root.RequestFuture(counter, question, contender.Timeout).Result()
+	}
+	return message.Uploader(ask), nil
 }
 
 func (p *peer) Counter(host string) (contender.Counter, error) {

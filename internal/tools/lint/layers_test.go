@@ -245,9 +245,9 @@ var foreign = map[string][]string{
 	"github.com/coder/websocket":                  {"examples/websocket"},
 	"go.opentelemetry.io/otel":                    {"telemetry/otel", "examples/artifactstate", "examples/grpc"},
 	"go.opentelemetry.io/contrib":                 {"telemetry/otel/otlp", "examples/artifactstate"},
-	"go.etcd.io/etcd":                             {"cluster/lease/etcdv3"}, // a module of its own
-	"google.golang.org/grpc":                      {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
-	"go.uber.org/zap":                             {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
+	"go.etcd.io/etcd":                             {"cluster/lease/etcdv3"},                                // a module of its own
+	"google.golang.org/grpc":                      {"cluster/lease/etcdv3", "benchmarks/peers/protoactor"}, // the clients of etcd and Proto.Actor need it anyway
+	"go.uber.org/zap":                             {"cluster/lease/etcdv3"},                                // etcd's client needs it anyway
 	"github.com/HdrHistogram/hdrhistogram":        {"examples"},
 	"go.yaml.in/yaml/v3":                          {"config", "cmd"},
 	"github.com/asynkron/protoactor-go":           {"benchmarks/peers/protoactor"}, // for comparison, in a module that users don't fetch

@@ -24,6 +24,17 @@ func (f *fake) Counter(string) (Counter, error)  { return f, nil }
 func (f *fake) Ask(n int) (int, error)           { return f.told + n + f.mistake, nil }
 func (f *fake) PingPong(rounds int) (int, error) { return rounds + f.mistake, nil }
 
+func (f *fake) Uploader(string) (Uploader, error) { return f, nil }
+func (f *fake) AskBytes(b []byte) (int, error)    { return Checksum(b) + f.mistake, nil }
+
+func (f *fake) Prepare(items []Item) func() (int, error) {
+	sum := f.mistake
+	for _, item := range items {
+		sum += item.Checksum()
+	}
+	return func() (int, error) { return sum, nil }
+}
+
 func (f *fake) Tell(n int) (int, error) {
 	f.told += n
 	return f.Ask(n)
@@ -47,7 +58,7 @@ func twoSamples(t *testing.T, r Runtime, group, id string) error {
 }
 
 func TestAWrongResultFailsEachWorkload(t *testing.T) {
-	for group, ids := range map[string]string{"L1": "L1", "L4": "L4", "L5": "L5 L5w L5cw", "R1": "R1", "R3": "R3w", EntityGroup: "C2 C2o C2cw"} {
+	for group, ids := range map[string]string{"L1": "L1", "L4": "L4", "L5": "L5 L5w L5cw", "R1": "R1", "R3": "R3w", PayloadGroup: "B1 B2 B3 B4", EntityGroup: "C2 C2o C2cw"} {
 		for id := range strings.FieldsSeq(ids) {
 			require.NoError(t, twoSamples(t, &fake{}, group, id), id)
 			require.ErrorContains(t, twoSamples(t, &fake{mistake: -1}, group, id), "wrong result", id)

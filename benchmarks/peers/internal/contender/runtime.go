@@ -30,6 +30,8 @@ type Runtime interface {
 	// Counter starts a counter in this process if host is empty. Otherwise it returns the counter
 	// of the process at that address.
 	Counter(host string) (Counter, error)
+	// Uploader connects to the actor that answers payloads in the process at host.
+	Uploader(host string) (Uploader, error)
 	// Entities joins the cluster of the process at host, which starts a counter for each id that is
 	// asked.
 	Entities(host string) (AskEntity, error)
@@ -68,6 +70,9 @@ func Common(r Runtime, group, host string) (Workloads, error) {
 		ask, err := r.Entities(host)
 		call := ask.InTurn()
 		return Workloads{"C2": Calls(1, call), "C2o": Calls(1, call), "C2cw": Calls(Askers, call)}, err
+	case PayloadGroup:
+		to, err := r.Uploader(host)
+		return payloadWorkloads(to), err
 	case "L1", "L5":
 		host = ""
 	}

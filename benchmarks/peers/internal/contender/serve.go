@@ -53,7 +53,7 @@ func (all Workloads) Serve(in io.Reader, out io.Writer) error {
 type Peer interface {
 	Runtime
 	// Host starts the actors that the workloads of a group call from another process. It returns
-	// the address to pass to [Runtime.Counter] or [Runtime.Entities].
+	// the address to pass to [Runtime.Counter], [Runtime.Uploader] or [Runtime.Entities].
 	Host(group string) (string, error)
 }
 
