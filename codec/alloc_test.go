@@ -3,6 +3,9 @@
 package codec
 
 import (
+	"bytes"
+	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -67,4 +70,52 @@ func TestAReusedDecodingGivesTheSameResultsAsDecode(t *testing.T) {
 	v, err := basic.Decoding().Decode(Scope{}, []byte("text"))
 	require.NoError(t, err)
 	require.Equal(t, "text", v)
+}
+
+// allocated returns how often f allocates, and how many bytes.
+func allocated(f func()) (count, bytes int) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	f() // fills the pools
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return int(after.Mallocs - before.Mallocs), int(after.TotalAlloc - before.TotalAlloc)
+}
+
+func TestCollectionsOfStructsAllocateLittle(t *testing.T) {
+	const n = 10_000
+	list, byText, byNumber := listOf(n, newArticle), mapOf(n, textKey, newArticle), mapOf(n, numberKey, newArticle)
+	for title, c := range map[string]struct {
+		typ              *Type
+		msg              any
+		encoded, decoded int // most allocated bytes per element
+	}{
+		"a list":           {registered(t, list), list, 65, 70},
+		"a map by strings": {registered(t, byText), byText, 150, 150},
+		"a map by numbers": {registered(t, byNumber), byNumber, 140, 120},
+	} {
+		var body []byte
+		var err error
+		count, size := allocated(func() { body, err = c.typ.Append(Scope{}, nil, c.msg) })
+		require.NoError(t, err)
+		require.Less(t, count, 50, title)
+		require.Less(t, size/n, c.encoded, title)
+		count, size = allocated(func() { _, err = c.typ.Decode(Scope{}, body) })
+		require.NoError(t, err)
+		require.Less(t, count, n/6, title)
+		require.Less(t, size/n, c.decoded, title)
+	}
+}
+
+func TestAListOfInvalidElementsFailsBeforeItsMemoryIsAllocated(t *testing.T) {
+	const n, elementSize = 100_000, 1024
+	typ := registered(t, []generic[[elementSize]byte]{})
+	for _, valid := range []int{0, 300} {
+		body := slices.Concat(appendListLen(nil, n), bytes.Repeat([]byte{packedNil}, valid), bytes.Repeat([]byte{packedTrue}, n-valid))
+		var err error
+		_, size := allocated(func() { _, err = typ.Decode(Scope{}.WithDialect(DialectCurrent), body) })
+		require.ErrorIs(t, err, ErrMalformed)
+		require.Less(t, size, max(256, 10*valid)*elementSize)
+	}
 }

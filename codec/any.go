@@ -134,7 +134,7 @@ func (w *packWriter) anyMap(reg *Registry, v reflect.Value) error {
 	case typ == reflect.TypeFor[map[string]any]():
 		return packMapOf(func(w *packWriter, v any) error { return w.anyOf(reg, v) })(w, v)
 	case typ.Key() == reflect.TypeFor[string]():
-		return packStringMap(typ, anyElem(reg, typ.Elem()))(w, v)
+		return packEntries(typ, nil, anyElem(reg, typ.Elem()))(w, v)
 	case v.IsNil():
 		w.buf = append(w.buf, packedNil)
 		return nil
@@ -153,8 +153,9 @@ func (w *packWriter) anyMap(reg *Registry, v reflect.Value) error {
 				return b, err
 			}
 		}
-		in := &packWriter{scope: w.scope, buf: b, start: len(b), sizeMax: w.sizeMax, depth: w.depth}
+		in := &packWriter{scope: w.scope, buf: b, start: len(b), sizeMax: w.sizeMax, depth: w.depth, entries: w.entries}
 		err := packMap(typ, key, elem)(in, v)
+		w.entries = in.entries
 		return in.buf, err
 	})
 }

@@ -62,6 +62,9 @@
 // the tag "-" aren't sent. Two pointers to one value arrive as pointers to two copies. Strings keep
 // bytes that aren't UTF-8, except in JSON, where they are an error.
 //
+// If a msgpack body has more than 64 short strings, the later ones share blocks of 256 bytes. To
+// keep only a few strings of such a message for a long time, copy them with strings.Clone.
+//
 // In msgpack, a field of type any arrives as nil, bool, int64 (or uint64 if it is larger), float64,
 // string, []byte, time.Time, []any for slices and arrays, or map[string]any for maps with string
 // keys. Maps with boolean or numeric keys keep their key type. A value of a registered type, such
@@ -84,6 +87,12 @@ package codec
 // the message, which write to a packWriter and read from a packReader. Simple structs also have a
 // flatPlan, a fast path that falls back to the general plan on anything unexpected. The msgpack
 // library is used only for users' msgpack methods and for the legacy dialect.
+//
+// States and snapshots consist mostly of lists and maps of structs, so the general plans avoid work
+// for each element. A struct expects its keys in the order in which it writes them (struct.go),
+// buffers and slices grow in few steps (list.go), maps are sorted by numbers instead of strings
+// (map_entries.go), and short strings share allocations (string_block.go). Most of the remaining
+// time goes to reflection and to checkStructure.
 //
 // The main invariant is that a body has passed checkStructure before a general plan reads it. Every
 // announced length is then known to be within the body, so the functions in unpack.go don't check

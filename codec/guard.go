@@ -3,6 +3,8 @@ package codec
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
 // checkStructure walks one msgpack value without decoding it. It returns an error for
@@ -32,6 +34,23 @@ func walk(b []byte) (at, deepest int, err error) {
 	open[0] = 1
 	owed := uint64(1)
 	for {
+		// Most values are numbers and short strings, which this loop passes quickly. It leaves all
+		// other values, and every error, to the code below.
+		expected := open[depth]
+		for expected > 0 && at < len(b) {
+			// Each step waits for the previous one. The size of a short string, such as a key, is
+			// therefore computed, which takes less time than reading it from the table.
+			c := b[at]
+			size := 1 + uint64(c&msgpcode.FixedStrMask)
+			if !msgpcode.IsFixedString(c) {
+				size = uint64(fixedSizes[c])
+			}
+			if size == 0 || size+owed-1 > uint64(len(b)-at) {
+				break
+			}
+			at, expected, owed = at+int(size), expected-1, owed-1
+		}
+		open[depth] = expected
 		for open[depth] == 0 {
 			if depth == 0 {
 				return at, deepest, nil
@@ -66,6 +85,17 @@ func walk(b []byte) (at, deepest int, err error) {
 		open[depth] = children
 	}
 }
+
+// fixedSizes holds the size of each msgpack value that has no elements, and whose first byte alone
+// determines its size. The entries of all other first bytes are 0.
+var fixedSizes = func() (sizes [256]uint8) {
+	for c := range sizes {
+		if size, children, ok := header([]byte{byte(c)}); ok && children == 0 {
+			sizes[c] = uint8(size)
+		}
+	}
+	return sizes
+}()
 
 // header parses the start of the msgpack value in b. skip is the value's size in bytes without its
 // elements, and children is the number of elements (for a map, keys plus values) that follow. ok is

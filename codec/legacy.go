@@ -79,7 +79,7 @@ func (pl legacyPlanner) decoder(typ reflect.Type) func(*packReader, reflect.Valu
 	case kind == reflect.Slice && isBytes(typ):
 		return unpackBytes
 	case kind == reflect.Slice:
-		return unpackSlice(pl.plan(typ.Elem()))
+		return unpackSlice(typ, pl.plan(typ.Elem()))
 	case kind == reflect.Array && isBytes(typ):
 		return unpackByteArray
 	case kind == reflect.Array:
@@ -182,7 +182,7 @@ type legacyStruct struct {
 func (pl legacyPlanner) structure(typ reflect.Type) *legacyStruct {
 	s := &legacyStruct{packStruct: packStruct{typ: typ, byName: map[string]*packField{}}, currentOnly: map[string]bool{}}
 	layout := legacyLayoutOf(typ)
-	planned := func(f field) *packField { return &packField{f, legacyStringField(f, pl.plan(f.typ))} }
+	planned := func(f field) *packField { return newPackField(f, legacyStringField(f, pl.plan(f.typ))) }
 	var withMethod []*packField
 	for _, f := range layout.list {
 		s.fields = append(s.fields, planned(f))

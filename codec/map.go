@@ -1,7 +1,6 @@
 package codec
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -17,56 +16,9 @@ func packMap(typ reflect.Type, key, elem *plan) func(w *packWriter, v reflect.Va
 		case typ.ConvertibleTo(reflect.TypeFor[map[string]any]()):
 			return packMapOf(func(w *packWriter, v any) error { return w.anyOf(elem.reg, v) })
 		}
-		return packStringMap(typ, elem)
+		return packEntries(typ, nil, elem)
 	}
-	return func(w *packWriter, v reflect.Value) error {
-		if v.IsNil() {
-			w.buf = append(w.buf, packedNil)
-			return nil
-		}
-		if err := w.enter(v.Len()); err != nil {
-			return err
-		}
-		w.buf = appendMapLen(w.buf, v.Len())
-		begin := len(w.buf)
-		entries := make([][]byte, 0, v.Len())
-		keys := make([]int, 0, v.Len()) // length of each entry's encoded key
-		for it := v.MapRange(); it.Next(); {
-			at := len(w.buf)
-			if err := key.enc(w, it.Key()); err != nil {
-				return err
-			}
-			keys = append(keys, len(w.buf)-at)
-			if err := elem.enc(w, it.Value()); err != nil {
-				return err
-			}
-			if err := w.fits(0); err != nil {
-				return err
-			}
-			entries = append(entries, slices.Clone(w.buf[at:]))
-		}
-		return w.sortEntries(v, begin, entries, keys)
-	}
-}
-
-// sortEntries rewrites the encoded entries of map v, which start at offset begin in w.buf, in the
-// order of their encoded keys. keys[i] is the length of the key at the start of entries[i]. It
-// fails if two keys have the same encoding.
-func (w *packWriter) sortEntries(v reflect.Value, begin int, entries [][]byte, keys []int) error {
-	order := make([]int, len(entries))
-	for i := range order {
-		order[i] = i
-	}
-	keyOf := func(i int) []byte { return entries[i][:keys[i]] }
-	slices.SortFunc(order, func(a, b int) int { return slices.Compare(keyOf(a), keyOf(b)) })
-	w.buf = w.buf[:begin]
-	for n, i := range order {
-		if n > 0 && slices.Equal(keyOf(i), keyOf(order[n-1])) {
-			return fmt.Errorf("two keys of a %v have the same encoding, so one would be lost", v.Type())
-		}
-		w.buf = append(w.buf, entries[i]...)
-	}
-	return w.leave(len(entries))
+	return packEntries(typ, key, elem)
 }
 
 // packMapOf returns an encoder for map[string]V that avoids reflection and allocation for the
@@ -104,14 +56,10 @@ func packMapOf[V any](value func(w *packWriter, v V) error) func(w *packWriter, 
 	}
 }
 
-// packStringMap returns the encoder for the map type typ, whose keys are strings. The encoder sorts
-// the keys, and encodes the values with elem.
-func packStringMap(typ reflect.Type, elem *plan) func(w *packWriter, v reflect.Value) error {
-	type entry struct {
-		key   string
-		value reflect.Value
-	}
-	many := reflect.SliceOf(typ.Elem())
+// packEntries returns an encoder for the map type typ that uses reflection, and so works for all key
+// and element types. If key is nil, the keys are plain strings, and are sorted as such. Other keys are
+// sorted by their encoding.
+func packEntries(typ reflect.Type, key, elem *plan) func(w *packWriter, v reflect.Value) error {
 	return func(w *packWriter, v reflect.Value) error {
 		if v.IsNil() {
 			w.buf = append(w.buf, packedNil)
@@ -123,28 +71,16 @@ func packStringMap(typ reflect.Type, elem *plan) func(w *packWriter, v reflect.V
 		}
 		w.buf = appendMapLen(w.buf, n)
 		if n == 0 {
-			return nil
+			return w.fits(0)
 		}
-		values := reflect.MakeSlice(many, n, n) // a single allocation for all values
-		entries := make([]entry, 0, n)
-		k := reflect.New(typ.Key()).Elem()
-		for it := v.MapRange(); it.Next() && len(entries) < n; {
-			k.SetIterKey(it)
-			value := values.Index(len(entries))
-			value.SetIterValue(it)
-			entries = append(entries, entry{k.String(), value})
+		entries := w.takeEntries(typ, n)
+		err := entries.collect(w, v, key)
+		if err == nil {
+			err = entries.write(w, key != nil, elem)
 		}
-		slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(a.key, b.key) })
-		for _, e := range entries {
-			if err := w.string(e.key); err != nil {
-				return err
-			}
-			if err := elem.enc(w, e.value); err != nil {
-				return within(fmt.Sprintf("%.40q", e.key), err)
-			}
-			if err := w.fits(0); err != nil {
-				return err
-			}
+		entries.release()
+		if err != nil {
+			return err
 		}
 		return w.leave(n)
 	}
@@ -171,7 +107,7 @@ func unpackMapOf[V any](value func(r *packReader) (V, error)) func(r *packReader
 			if err != nil {
 				return within(fmt.Sprintf("%.40q", k), err)
 			}
-			m[string(k)] = e
+			m[r.copyString(k)] = e
 		}
 		if len(m) != n {
 			return fmt.Errorf("duplicate key in a %v", v.Type())

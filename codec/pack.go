@@ -221,35 +221,8 @@ func packTime(w *packWriter, v reflect.Value) error {
 }
 
 func timeIn(v reflect.Value) time.Time {
-	if v.CanAddr() {
-		if p, ok := v.Addr().Interface().(*time.Time); ok { // doesn't allocate
-			return *p
-		}
-	}
-	t, _ := v.Interface().(time.Time)
+	t, _ := reflect.TypeAssert[time.Time](v)
 	return t
-}
-
-// list writes a slice or an array.
-func (w *packWriter) list(v reflect.Value, elem *plan) error {
-	if v.Kind() == reflect.Slice && v.IsNil() {
-		w.buf = append(w.buf, packedNil)
-		return nil
-	}
-	n := v.Len()
-	if err := w.enter(n); err != nil {
-		return err
-	}
-	w.buf = appendListLen(w.buf, n)
-	for i := range n {
-		if err := elem.enc(w, v.Index(i)); err != nil {
-			return err
-		}
-		if err := w.fits(0); err != nil {
-			return err
-		}
-	}
-	return w.leave(n)
 }
 
 // methodsOf returns an encoder and a decoder for typ that call the type's own methods, as

@@ -3,7 +3,6 @@ package codec
 import (
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
 )
 
@@ -18,6 +17,9 @@ type plan struct {
 	empty func(v reflect.Value) bool // reports whether omitempty omits v
 
 	fields *packStruct // the struct's fields; nil unless the type is encoded field by field
+	// scalar is the kind of a boolean, number or string without encoding methods. For all other
+	// types it is reflect.Invalid.
+	scalar reflect.Kind
 }
 
 // planner builds the msgpack plans for a registered type and all types within it. It refuses types
@@ -87,7 +89,7 @@ func scalarPlan(kind reflect.Kind) plan {
 
 func (pl *planner) build(p *plan, path string) error {
 	if scalar := scalarPlan(p.typ.Kind()); scalar.dec != nil {
-		p.enc, p.dec = scalar.enc, scalar.dec
+		p.enc, p.dec, p.scalar = scalar.enc, scalar.dec, p.typ.Kind()
 		return nil
 	}
 	switch p.typ.Kind() {
@@ -161,9 +163,11 @@ func (pl *planner) buildList(p *plan, path string) error {
 	if err != nil {
 		return err
 	}
-	p.enc, p.dec = func(w *packWriter, v reflect.Value) error { return w.list(v, elem) }, unpackSlice(elem)
+	p.enc = func(w *packWriter, v reflect.Value) error { return w.list(v, elem) }
 	if p.typ.Kind() == reflect.Array {
 		p.dec = unpackArray(elem)
+	} else {
+		p.dec = unpackSlice(p.typ, elem)
 	}
 	return nil
 }
@@ -217,180 +221,6 @@ func emptyBy(typ reflect.Type) func(v reflect.Value) bool {
 		return func(v reflect.Value) bool { return v.Len() == 0 }
 	}
 	return reflect.Value.IsZero
-}
-
-type packField struct {
-	field
-	plan *plan
-}
-
-func (pl *planner) buildStruct(p *plan, path string) error {
-	list, asArray, err := fieldsOf(p.typ, path)
-	if err != nil {
-		return err
-	}
-	s := &packStruct{typ: p.typ, asArray: asArray, byName: map[string]*packField{}}
-	for _, f := range list {
-		to, err := pl.plan(f.typ, path+"."+f.goName)
-		if err != nil {
-			return err
-		}
-		s.fields = append(s.fields, &packField{f, detectingInterned(f, to)})
-		s.sparse = s.sparse || f.omitEmpty || f.pointers
-		if !f.marker {
-			s.written = append(s.written, s.fields[len(s.fields)-1])
-		}
-	}
-	for _, f := range s.fields {
-		s.byName[f.name] = f
-	}
-	for _, f := range s.fields {
-		if s.byName[f.alias] == nil && f.alias != "" {
-			s.byName[f.alias] = f
-		}
-	}
-	s.legacyKeys = legacyOnlyKeys(s)
-	p.enc, p.dec, p.fields = s.pack, s.unpack, s
-	if asArray {
-		p.enc = s.packAsArray
-	}
-	return nil
-}
-
-// packStruct encodes a struct: as a map from the names of its fields to their values, or as
-// an array of the values.
-type packStruct struct {
-	typ     reflect.Type
-	fields  []*packField
-	written []*packField // fields written in map form: all except embedded empty structs
-	byName  map[string]*packField
-	asArray bool
-	sparse  bool // whether some fields may be omitted from the encoding
-
-	// legacyKeys lists the map keys that only the legacy encoding of release 0.1 writes for this
-	// struct. They reveal that a payload uses that encoding.
-	legacyKeys []string
-}
-
-// at returns the field of v, or false if a pointer on the path to it is nil.
-func (f *packField) at(v reflect.Value) (reflect.Value, bool) {
-	if len(f.index) == 1 {
-		return v.Field(f.index[0]), true
-	}
-	for _, i := range f.index {
-		if v.Kind() == reflect.Pointer {
-			if v.IsNil() {
-				return v, false
-			}
-			v = v.Elem()
-		}
-		v = v.Field(i)
-	}
-	return v, true
-}
-
-// make returns the field f of struct v, allocating any nil embedded pointers on the path to the
-// field.
-func (f *packField) make(v reflect.Value) reflect.Value {
-	for _, i := range f.index {
-		if v.Kind() == reflect.Pointer {
-			if v.IsNil() {
-				v.Set(reflect.New(v.Type().Elem()))
-			}
-			v = v.Elem()
-		}
-		v = v.Field(i)
-	}
-	return v
-}
-
-func (f *packField) leftOut(v reflect.Value) bool {
-	v, ok := f.at(v)
-	return !ok || f.omitEmpty && f.plan.empty(v)
-}
-
-func (s *packStruct) pack(w *packWriter, v reflect.Value) error {
-	n := len(s.written)
-	if s.sparse {
-		n = 0
-		for _, f := range s.written {
-			if !f.leftOut(v) {
-				n++
-			}
-		}
-	}
-	if err := w.enter(n); err != nil {
-		return err
-	}
-	w.buf = appendMapLen(w.buf, n)
-	for _, f := range s.written {
-		if s.sparse && f.leftOut(v) {
-			continue
-		}
-		w.buf = append(w.buf, f.head...)
-		value, _ := f.at(v)
-		if err := f.plan.enc(w, value); err != nil {
-			return within(f.goName, err)
-		}
-	}
-	return w.leave(n)
-}
-
-func (s *packStruct) packAsArray(w *packWriter, v reflect.Value) error {
-	if err := w.enter(len(s.fields)); err != nil {
-		return err
-	}
-	w.buf = appendListLen(w.buf, len(s.fields))
-	for _, f := range s.fields {
-		value, _ := f.at(v)
-		if err := f.plan.enc(w, value); err != nil {
-			return within(f.goName, err)
-		}
-	}
-	return w.leave(len(s.fields))
-}
-
-// unpack decodes a struct from either a map or an array, so that stored data stays readable when a
-// type switches between the two forms.
-func (s *packStruct) unpack(r *packReader, v reflect.Value) error {
-	if r.null() {
-		return nil
-	}
-	if n, ok := r.listLen(); ok {
-		if n != 0 && n != len(s.fields) {
-			return fmt.Errorf("%d values for the %d fields of %v", n, len(s.fields), s.typ)
-		}
-		for i := range n {
-			if err := s.fields[i].plan.dec(r, s.fields[i].make(v)); err != nil {
-				return within(s.fields[i].goName, err)
-			}
-		}
-		return nil
-	}
-	n, ok := r.mapLen()
-	if !ok {
-		return r.unexpected(s.typ)
-	}
-	for range n {
-		name, ok := r.raw()
-		if !ok {
-			return r.unexpected(reflect.TypeFor[string]())
-		}
-		f := s.byName[string(name)]
-		if f == nil {
-			if r.scope.dialect() == 0 && slices.Contains(s.legacyKeys, string(name)) {
-				return r.foundLegacy()
-			}
-			if err := r.skip(); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := f.plan.dec(r, f.make(v)); err != nil {
-			return within(f.goName, err)
-		}
-	}
-	return nil
 }
 
 // pathError adds the path of the affected field, such as "Order.Price", to an encoding or decoding

@@ -65,7 +65,12 @@ func (r *packReader) listLen() (int, bool) { return r.sized(0x90, 0x0f, 0, 0xdc)
 // raw reads a msgpack string or bin value, and returns its content, which aliases the input. It
 // returns false if the next value has another type.
 func (r *packReader) raw() ([]byte, bool) {
-	n, ok := r.sized(0xa0, 0x1f, 0xd9, 0xda)
+	if c := r.buf[r.off]; msgpcode.IsFixedString(c) { // the usual case, which saves a call
+		begin := r.off + 1
+		r.off = begin + int(c&msgpcode.FixedStrMask)
+		return r.buf[begin:r.off:r.off], true
+	}
+	n, ok := r.sized(0, 0, 0xd9, 0xda)
 	if !ok {
 		n, ok = r.sized(0, 0, 0xc4, 0xc5)
 	}
@@ -139,6 +144,11 @@ func unpackBool(r *packReader, v reflect.Value) error {
 }
 
 func unpackInt(r *packReader, v reflect.Value) error {
+	if c := r.buf[r.off]; c <= msgpcode.PosFixedNumHigh { // fits into every integer type
+		r.off++
+		v.SetInt(int64(c))
+		return nil
+	}
 	bits, negative, ok := r.integer()
 	switch {
 	case !ok && r.null():
@@ -201,7 +211,7 @@ func unpackString(r *packReader, v reflect.Value) error {
 	p, ok := r.raw()
 	switch {
 	case ok:
-		v.SetString(string(p))
+		v.SetString(r.copyString(p))
 		return nil
 	case r.null():
 		return nil
@@ -215,14 +225,16 @@ func (r *packReader) text() (string, error) {
 	if !ok && !r.null() {
 		return "", r.unexpected(reflect.TypeFor[string]())
 	}
-	return string(p), nil
+	return r.copyString(p), nil
 }
 
 func unpackBytes(r *packReader, v reflect.Value) error {
 	p, ok := r.raw()
 	switch {
 	case ok:
-		v.SetBytes(append(make([]byte, 0, len(p)), p...))
+		own := make([]byte, len(p))
+		copy(own, p) // directly after make, so that the compiler doesn't zero the memory first
+		v.SetBytes(own)
 		return nil
 	case r.null():
 		return nil
@@ -289,55 +301,6 @@ func unpackPointer(to *plan) func(r *packReader, v reflect.Value) error {
 		}
 		v.Set(reflect.New(to.typ))
 		return to.dec(r, v.Elem())
-	}
-}
-
-func unpackSlice(elem *plan) func(r *packReader, v reflect.Value) error {
-	return func(r *packReader, v reflect.Value) error {
-		if r.null() {
-			return nil
-		}
-		n, ok := r.listLen()
-		if !ok {
-			return r.unexpected(v.Type())
-		}
-		// Elements take more memory than their encoded bytes, so the slice grows only as
-		// elements are read.
-		const atOnce = 256
-		s := reflect.MakeSlice(v.Type(), min(n, atOnce), min(n, atOnce))
-		v.Set(s)
-		for i := range n {
-			if i == v.Len() {
-				more := min(n, 2*i)
-				v.Grow(more - i)
-				v.SetLen(more)
-			}
-			if err := elem.dec(r, v.Index(i)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-}
-
-func unpackArray(elem *plan) func(r *packReader, v reflect.Value) error {
-	return func(r *packReader, v reflect.Value) error {
-		if r.null() {
-			return nil
-		}
-		n, ok := r.listLen()
-		switch {
-		case !ok:
-			return r.unexpected(v.Type())
-		case n > v.Len():
-			return fmt.Errorf("%d elements do not fit into a %v", n, v.Type())
-		}
-		for i := range n {
-			if err := elem.dec(r, v.Index(i)); err != nil {
-				return err
-			}
-		}
-		return nil
 	}
 }
 
