@@ -106,3 +106,44 @@ func TestASlowMessageIsReportedOnceEvenIfItsQueueIsTakenOver(t *testing.T) {
 		require.EqualValues(t, n, slow.Load())
 	})
 }
+
+func TestOnlyALargeSystemReusesItsLastScanOfTheMailboxes(t *testing.T) {
+	withSlowTurns(t, func(sys *actor.System, _ *atomic.Int32) {
+		release := make(chan struct{})
+		defer close(release)
+		blocked := spawn(t, sys, "blocked", func(*actor.Context) { <-release }, actor.Dedicated{})
+		blocked.Tell("is being handled")
+		tellAndCount := func() (waiting int, running uint64) {
+			blocked.Tell("waits")
+			synctest.Wait()
+			for _, s := range sys.TypeStats() {
+				waiting, running = waiting+s.Waiting, running+s.Created-s.Stopped
+			}
+			return waiting, running
+		}
+		requireWaiting := func(want int, why string) {
+			t.Helper()
+			waiting, running := tellAndCount()
+			require.Equal(t, want, waiting, why)
+			require.EqualValues(t, sys.Actors(), running, "the other figures are always current")
+		}
+		requireWaiting(1, "the first call scans")
+		requireWaiting(2, "a small system scans for each call")
+
+		idle := make([]actor.PID, 25_000)
+		for i := range idle {
+			idle[i] = spawn(t, sys, "", func(*actor.Context) {})
+		}
+		requireWaiting(3, "the scan of a system that was small isn't reused")
+		spawn(t, sys, "later", func(*actor.Context) {})
+		time.Sleep(240 * time.Millisecond)
+		requireWaiting(3, "a scan of 25,000 actors is reused for a quarter of a second")
+		time.Sleep(20 * time.Millisecond)
+		requireWaiting(5, "then it is repeated")
+
+		for _, pid := range idle[:6000] {
+			pid.Tell(actor.PoisonPill{})
+		}
+		requireWaiting(6, "the system has become small again")
+	})
+}

@@ -15,6 +15,20 @@ type backlogs struct {
 	// marks holds timestamped counts of received messages for each actor that had a backlog at the
 	// last scan. They are used to estimate how long messages have waited.
 	marks map[*cell][]mark
+	last  backlogScan
+}
+
+// backlogScan is the result of a visit to every actor.
+type backlogScan struct {
+	ended  time.Time
+	actors int           // number of visited actors
+	types  []typeBacklog // indexed by actor type number
+}
+
+// typeBacklog holds the values of TypeStats.Waiting and TypeStats.Oldest for one actor type.
+type typeBacklog struct {
+	waiting int
+	oldest  time.Duration
 }
 
 // mark records the total number of messages that an actor had received at a given time.
@@ -30,30 +44,54 @@ const (
 	// maxMarked limits the number of actors whose backlog age is estimated. Further actors report
 	// an age of zero.
 	maxMarked = 10_000
+	// maxAlwaysScanned is the number of actors up to which each call of TypeStats scans them. Such a
+	// scan takes a few milliseconds.
+	maxAlwaysScanned = 20_000
+	// reusePerActor is how long a larger scan is reused for each actor that it visited. A visit takes
+	// about 0.4 µs, so scans use about 4 % of one processor at most. The pause depends on a count
+	// instead of a measured duration, so that a simulation repeats exactly.
+	reusePerActor = 10 * time.Microsecond
 )
 
 // addTo adds the number and age of the waiting messages to all, which is indexed by actor type
-// number. It visits every actor below root, which takes a few milliseconds for 100,000 actors; idle
-// mailboxes aren't locked.
-func (b *backlogs) addTo(all []TypeStats, root *cell, now time.Time) {
+// number.
+//
+// Finding the backlogs requires a visit to every actor, because keeping a list of them would slow
+// down each message to an idle actor. So a large system reuses its last scan for a while.
+func (b *backlogs) addTo(all []TypeStats, s *System) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	marks := map[*cell][]mark{}
+	// If most actors have stopped since the last scan, a new one is cheap, and needn't wait as long.
+	actors := min(b.last.actors, s.Actors())
+	if actors <= maxAlwaysScanned || s.clock.Now().Sub(b.last.ended) >= time.Duration(actors)*reusePerActor {
+		b.scan(s, len(all))
+	}
+	for n := range min(len(all), len(b.last.types)) {
+		all[n].Waiting, all[n].Oldest = b.last.types[n].waiting, b.last.types[n].oldest
+	}
+}
+
+// scan visits every actor, and stores the backlogs of the actor types with numbers below types in
+// b.last. It doesn't lock idle mailboxes. The caller must hold b.mu.
+func (b *backlogs) scan(s *System, types int) {
+	found, marks, now := backlogScan{types: make([]typeBacklog, types)}, map[*cell][]mark{}, s.clock.Now()
 	var visit func(c *cell)
 	visit = func(c *cell) {
+		found.actors++
 		if waiting := c.mailbox.backlog() + c.sharedBacklog(); waiting > 0 {
-			// Skip types that were registered after the slice was built.
-			if n := int(c.status.typeNumber()); n < len(all) {
-				all[n].Waiting += waiting
-				all[n].Oldest = max(all[n].Oldest, b.age(c, waiting, now, marks))
+			// Skip types that were registered after the caller counted them.
+			if n := int(c.status.typeNumber()); n < types {
+				t := &found.types[n]
+				t.waiting, t.oldest = t.waiting+waiting, max(t.oldest, b.age(c, waiting, now, marks))
 			}
 		}
 		for _, child := range c.children().all() {
 			visit(child)
 		}
 	}
-	visit(root)
-	b.marks = marks
+	visit(s.root)
+	found.ended = s.clock.Now() // the pause begins now, so that even slow scans don't follow each other
+	b.last, b.marks = found, marks
 }
 
 // age returns a lower bound for how long c's oldest message has been waiting. waiting is the length
@@ -117,7 +155,7 @@ func (c *cell) requestCount() {
 }
 
 // Backlogs is like [System.Tree], but yields only the actors that have least or more waiting
-// messages. It is much cheaper than Tree, and takes a few milliseconds for 100,000 actors.
+// messages. It also visits every actor, but is much cheaper than Tree.
 func (s *System) Backlogs(least int) iter.Seq[ActorInfo] {
 	return func(yield func(ActorInfo) bool) { s.root.visitBacklogs(0, least, yield) }
 }

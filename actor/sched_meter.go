@@ -72,15 +72,18 @@ type meter struct {
 	types [maxTypes + 1]*TypeStats // measurements, indexed by actor type number
 }
 
-// TypeStats returns the statistics of each actor type, sorted by type name. It visits every actor,
-// which takes a few milliseconds for 100,000.
+// TypeStats returns the statistics of each actor type, sorted by type name.
+//
+// Waiting and Oldest require a visit to every actor. In a system with more than 20,000 actors,
+// frequent calls therefore repeat these two figures, for one second per 100,000 actors. All other
+// figures are always current.
 //
 // The first call starts the measurement of message counts and times. One turn in 128 is measured
 // and the results are scaled up, so they are estimates, and may be zero for types with little
 // traffic. They are always zero if Config.Executor is set.
 func (s *System) TypeStats() []TypeStats {
 	all := s.types.stats()
-	s.backlogs.addTo(all, s.root, s.clock.Now())
+	s.backlogs.addTo(all, s)
 	if s.own != nil {
 		s.own.meter.addTo(all)
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// BenchmarkScrape reads /metrics of a node with 100,000 actors and 10,000 entities. It has
-// to take less than 20 ms.
+// BenchmarkScrape reads /metrics of a node with 100,000 actors and 10,000 entities. Most of
+// these scrapes reuse an earlier scan of the mailboxes; see actor.System.TypeStats.
 func BenchmarkScrape(b *testing.B) {
 	log, reg := zerolog.Nop(), codec.NewRegistry()
 	require.NoError(b, codec.Register[add](reg, "test.Add"))
