@@ -50,10 +50,12 @@ var (
 func (e *entity) newStep(ctx *actor.Context, message any, id CommandID, key entryKey) *step {
 	s := &step{key: key, number: id.Number, visitor: deliveries.Visitor{Entity: e.store.cfg.ID}}
 	var holdsSeveral bool
-	if s.attempt, holdsSeveral = e.store.counts.attempts.Find(message, key.origin, id.Number); holdsSeveral {
+	s.attempt, holdsSeveral = e.store.counts.attempts.Find(message, key.origin, id.Number)
+	if holdsSeveral {
 		s.refusal = errSeveralDeliveries
 	}
-	if s.forwarded = s.attempt == nil || !s.attempt.IsAddressedTo(ctx.Self()); s.forwarded {
+	s.forwarded = s.attempt == nil || !s.attempt.IsAddressedTo(ctx.Self())
+	if s.forwarded {
 		s.visitor.Command = reflect.TypeOf(message)
 		s.key.origin = key.origin.For(e.nameOfCommand(s.visitor.Command))
 	}

@@ -58,7 +58,8 @@ func (g Gaps) locate(highest, number uint64) (place, bool) {
 		if distance == 0 || distance > p.upper { // the stored bytes are damaged
 			break
 		}
-		if p.lower = p.upper - distance; number > p.lower {
+		p.lower = p.upper - distance
+		if number > p.lower {
 			return p, true
 		}
 	}
