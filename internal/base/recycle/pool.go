@@ -2,7 +2,6 @@ package recycle
 
 import (
 	"math/bits"
-	"slices"
 	"sync"
 )
 
@@ -40,9 +39,12 @@ func Get(n int) []byte {
 			return *b
 		}
 	}
-	// Unlike make, Grow reports the capacity to which the allocator has rounded n up. The next
-	// message may be a few bytes longer.
-	return slices.Grow([]byte(nil), n)
+	// Go allocates whole pages for a large buffer anyway, and the next message may be a little longer.
+	const pageSize, pagedAbove = 8 << 10, 32 << 10
+	if n > pagedAbove {
+		n = (n + pageSize - 1) / pageSize * pageSize
+	}
+	return make([]byte, 0, n)
 }
 
 // Put gives up the ownership of b, including its unused capacity. b needn't be a result of [Get], and
