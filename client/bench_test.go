@@ -104,3 +104,26 @@ func BenchmarkTell(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkPayload measures asks that carry 900 kB to the cluster and back. Both ends are in this
+// process.
+func BenchmarkPayload(b *testing.B) {
+	inside, outside := newSystem(b, "inside"), newSystem(b, "outside")
+	defer func() {
+		require.NoError(b, outside.Stop(context.Background()))
+		require.NoError(b, inside.Stop(context.Background()))
+	}()
+	_, err := inside.Spawn("api", func() actor.Actor { return actor.Func(func(ctx *actor.Context) { ctx.Reply(ctx.Message()) }) })
+	require.NoError(b, err)
+	gate, err := gateway.Start(inside, gateway.Config{Listen: "127.0.0.1:0", Allow: []gateway.Target{gateway.Actor("/user/api")}})
+	require.NoError(b, err)
+	c, err := client.Start(outside, client.Config{Contacts: []string{gate.Addr()}})
+	require.NoError(b, err)
+	api, payload := client.Actor[any](c, "/user/api"), make([]byte, 900_000)
+	b.SetBytes(2 * int64(len(payload)))
+	b.ReportAllocs()
+	for b.Loop() {
+		_, err := actor.AskAs[[]byte](b.Context(), api, any(payload))
+		require.NoError(b, err)
+	}
+}
