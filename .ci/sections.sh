@@ -56,7 +56,7 @@ concurrent() {
 
 # racing lists the library and the command, without the simulator and its scenarios.
 racing() {
-	go list ./... ./persistence/sqlite/... ./persistence/postgres/... ./persistence/cassandra/... ./telemetry/otel/... ./cluster/lease/etcdv3/... ./kafka/... ./httpapi/... | grep -Ev '/(testkit/simtest|internal/testing/scenarios)$'
+	go list ./... ./codec/protobuf/... ./persistence/sqlite/... ./persistence/postgres/... ./persistence/cassandra/... ./telemetry/otel/... ./cluster/lease/etcdv3/... ./kafka/... ./httpapi/... | grep -Ev '/(testkit/simtest|internal/testing/scenarios)$'
 }
 
 section_gofmt() {
