@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
@@ -143,6 +144,7 @@ func (t till) Receive(ctx *actor.Context, msg any) {
 // office is a node with the entity types till and book.
 type office struct {
 	t            *testing.T
+	cluster      *cluster.Cluster
 	sys          *actor.System
 	store        *persistence.Memory
 	faults       *persistencetest.Faulty // the books' view of store
@@ -172,7 +174,7 @@ func inOffice(t *testing.T, test func(t *testing.T, o *office)) {
 
 func openOffice(t *testing.T, w *clustertest.World, kind string) *office {
 	cl := w.Start("a:1")[0]
-	o := &office{t: t, sys: cl.System(), store: persistence.NewMemory(), probe: testkit.NewProbe(t, cl.System()), remembered: 8}
+	o := &office{t: t, cluster: cl, sys: cl.System(), store: persistence.NewMemory(), probe: testkit.NewProbe(t, cl.System()), remembered: 8}
 	o.faults = persistencetest.NewFaulty(o.store, nil)
 	require.NoError(t, codec.Register[entries](o.sys.Registry(), "entries"))
 	accept := []actor.SpawnOption{testkit.Must(delivery.Accept[int](o.sys, delivery.ConsumerConfig{}))}
@@ -251,4 +253,3 @@ func (o *office) requireEntriesOf(book string, want ...int) {
 	got := testkit.Must(actor.Ask(o.t.Context(), o.books.Ref(book), readBook{})).Amounts
 	require.Equal(o.t, fmt.Sprint(want), fmt.Sprint(slices.DeleteFunc(slices.Clone(got), func(n int) bool { return n == 0 })))
 }
-

@@ -73,14 +73,14 @@ type duplicate struct {
 	delivery confirmer        // the delivery that the duplicate carries, or nil
 	// isHeld is set if the command merely holds the delivery, and has no method Confirm.
 	isHeld bool
-	// isLatestForwarded is set if another actor has forwarded the delivery, and no later one is stored.
-	isLatestForwarded bool
+	// isForwarded is set if another actor has forwarded the delivery, and isLatest if no later one is stored.
+	isForwarded, isLatest bool
 }
 
 func duplicateOf(c *command, message any, known *entry) duplicate {
-	d := duplicate{request: c.request}
+	d := duplicate{request: c.request, isForwarded: c.step != nil && c.step.forwarded}
 	if known != nil && known.Number == c.id.Number {
-		d.original, d.isLatestForwarded = known.outcome, c.step != nil && c.step.forwarded
+		d.original, d.isLatest = known.outcome, true
 	}
 	if delivery, ok := message.(confirmer); ok {
 		d.delivery = delivery
@@ -93,10 +93,10 @@ func duplicateOf(c *command, message any, known *entry) duplicate {
 // answer confirms the duplicate, replies to it, or both.
 func (d duplicate) answer(ctx *actor.Context) {
 	sender := ref.PeekSender(ctx)
-	replies := d.delivery == nil || ref.IsAsker(sender) || d.isHeld && !sender.IsZero() && len(d.original.Values) > 0
+	replies := d.delivery == nil || ref.IsAsker(sender) || d.isHeld && d.isForwarded && !sender.IsZero() && len(d.original.Values) > 0
 	// A forwarder that waits for the reply may have further work to do before the delivery is complete,
 	// such as a request to another entity.
-	senderConfirms := replies && (d.isHeld || d.isLatestForwarded)
+	senderConfirms := replies && (d.isHeld || d.isForwarded && d.isLatest)
 	if d.delivery != nil && !senderConfirms {
 		d.delivery.Confirm()
 	}

@@ -7,14 +7,9 @@ import "github.com/troupe-go/troupe/internal/storage/journals"
 // during a retry. The window therefore also keeps the gaps between the last numbers that are stored.
 // A replay of the journal restores them, and snapshots, durable states and deletions contain them.
 
-const (
-	// maxStoredGaps limits the bytes that the gaps of all senders add to a snapshot or an event. They must
-	// fit into one event beside [maxEntries] ids.
-	maxStoredGaps = 12 << 10
-	// fewGaps is the size of the gaps that a durable state keeps while it stores deliveries as they come from
-	// the consumer. Nothing is overtaken then, and each change stores the gaps again.
-	fewGaps = 32
-)
+// maxStoredGaps limits the bytes that the gaps of all senders add to a snapshot or an event. A durable state
+// stores them with each change, and they must fit into one event beside [maxEntries] ids.
+const maxStoredGaps = 12 << 10
 
 // has reports whether the delivery with the given number certainly is stored. e may be nil.
 func (e *entry) has(number uint64) bool {
@@ -39,15 +34,15 @@ func (e *entry) hasForgotten(number uint64) bool {
 	return !known
 }
 
-// addInAnyOrder is like [dedupWindow.add], for a delivery, and keeps up to size bytes of gaps. The window must
+// addInAnyOrder is like [dedupWindow.add], for a delivery, and updates the gaps. The window must
 // have seen all of the entity's earlier commands, either one by one or as a summary.
-func (w *dedupWindow) addInAnyOrder(o outcome, r *run, size int) {
+func (w *dedupWindow) addInAnyOrder(o outcome, r *run) {
 	if o.Number != 0 {
 		var earlier outcome
 		if e := w.peek(keyOf(o)); e != nil {
 			earlier = e.outcome
 		}
-		o.Gaps = earlier.Gaps.With(earlier.Number, o.Number, size)
+		o.Gaps = earlier.Gaps.With(earlier.Number, o.Number)
 		if o.Number <= earlier.Number { // the entry keeps its highest number, and the reply that belongs to it
 			o.Number, o.Values, o.Request = earlier.Number, earlier.Values, earlier.Request
 		}

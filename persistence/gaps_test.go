@@ -14,7 +14,7 @@ func TestTheGapsOfManySendersShareALimit(t *testing.T) {
 	for sender := range senders {
 		k := idOfKind(journals.DurableProducer, sender, 0).entryKey()
 		for number := uint64(2); number <= highest; number += 2 {
-			w.addInAnyOrder(outcome{Key: k.key, Origin: k.origin, Number: number}, nil, journals.MaxGaps)
+			w.addInAnyOrder(outcome{Key: k.key, Origin: k.origin, Number: number}, nil)
 		}
 	}
 	size := len(w.erasedRecord(true).Append(nil))
@@ -30,7 +30,7 @@ func TestADeliveryThatThePreviousReleaseHasStoredIsNotOvertaken(t *testing.T) {
 	w := dedupWindow{windowLimits: windowLimits{always: 3, most: 3}}
 	k := idOfKind(journals.DurableProducer, 1, 0).entryKey()
 	w.add(outcome{Key: k.key, Number: 5}, nil)
-	w.addInAnyOrder(outcome{Key: k.key, Origin: k.origin, Number: 7}, nil, journals.MaxGaps)
+	w.addInAnyOrder(outcome{Key: k.key, Origin: k.origin, Number: 7}, nil)
 	for number, want := range map[uint64]bool{4: false, 5: false, 6: true, 7: false} {
 		require.Equal(t, want, w.find(idOfKind(journals.DurableProducer, 1, number), k).lacks(number), "number %d", number)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/durablemessages/relay"
 	"github.com/troupe-go/troupe/internal/load/loadshed"
 	"github.com/troupe-go/troupe/internal/messaging/ref"
+	"github.com/troupe-go/troupe/internal/storage/deliveries"
 	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
@@ -60,6 +61,8 @@ type gathering struct {
 	failsAt int
 	// forgetEnd cancels the release of the waiting commands at the end of the incarnation.
 	forgetEnd func() bool
+
+	steps []*step // steps of the commands that have joined with events
 
 	snapshotDue bool
 	// damaged is set if the behaviour has panicked, perhaps while it was changing the state in place.
@@ -193,6 +196,9 @@ func (g *gathering) add(ctx *actor.Context, w *write) {
 	g.events, g.bytes = append(g.events, w.batch.events...), g.bytes+sizeOfEvents(w.batch.events)
 	g.last, g.writes = w, g.writes+1
 	e.adopt(w)
+	if w.step != nil {
+		g.steps = append(g.steps, w.step)
+	}
 	g.join(ctx, &w.command, func() {
 		e.publishEvents(ctx, w)
 		e.reply(ctx, &w.command)
@@ -357,6 +363,12 @@ func (g *gathering) committed(ctx *actor.Context) {
 
 // release passes err, the append's result, to the waiting commands. Only the first result counts.
 func (g *gathering) release(err error) {
+	if err != nil { // the attempts outlive the incarnation, so they must not claim that it has stored them
+		for _, s := range slices.Backward(g.steps) {
+			s.note(deliveries.Decided)
+		}
+	}
+	g.steps = nil
 	for _, done := range g.waiting {
 		done(nil, err)
 	}

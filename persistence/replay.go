@@ -302,7 +302,7 @@ func (r *recovery) readRecord(stored *Event) error {
 	}
 	o.At = journals.MinuteOf(stored.Time)
 	if o.Origin.IsDelivery() {
-		r.window.addInAnyOrder(o, nil, journals.MaxGaps)
+		r.window.addInAnyOrder(o, nil)
 	} else {
 		r.note(o)
 	}

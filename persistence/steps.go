@@ -6,8 +6,8 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/messaging/ref"
 	"github.com/troupe-go/troupe/internal/storage/deliveries"
-	"github.com/troupe-go/troupe/internal/storage/journals"
 )
 
 // A command with the id of a delivery isn't always a duplicate if that delivery is stored, or a later one.
@@ -26,10 +26,20 @@ type step struct {
 	attempt *deliveries.Attempt // nil if the command has only a copy of the id
 	// forwarded is set unless the attempt shows that the consumer has handed the delivery to this entity.
 	forwarded bool
-	visitor   deliveries.Visitor  // under which the entity notes its progress in the attempt
-	earlier   deliveries.Progress // what it has noted there before
+	// earlier is the entity's progress with the attempt before this command. For a forwarded delivery, only
+	// commands of the same type count.
+	earlier deliveries.Progress
+	// ofAnyType is noted for all commands that aren't forwarded. ofType is noted for those that their sender
+	// may repeat: forwarded ones, and asks.
+	ofAnyType, ofType visit
 	// refusal is set if the entity can neither store the command nor drop it without the risk of an error.
 	refusal error
+}
+
+// visit is a note in an attempt. The zero value stands for none.
+type visit struct {
+	visitor deliveries.Visitor
+	before  deliveries.Progress
 }
 
 // run describes the latest deliveries of one entry, which this incarnation of the entity has stored. It
@@ -48,22 +58,32 @@ var (
 
 // newStep returns the step for message, whose id has the given key.
 func (e *entity) newStep(ctx *actor.Context, message any, id CommandID, key entryKey) *step {
-	s := &step{key: key, number: id.Number, visitor: deliveries.Visitor{Entity: e.store.cfg.ID}}
+	s := &step{key: key, number: id.Number}
 	var holdsSeveral bool
 	s.attempt, holdsSeveral = e.store.counts.attempts.Find(message, key.origin, id.Number)
 	if holdsSeveral {
 		s.refusal = errSeveralDeliveries
 	}
 	s.forwarded = s.attempt == nil || !s.attempt.IsAddressedTo(ctx.Self())
-	if s.forwarded {
-		s.visitor.Command = reflect.TypeOf(message)
-		s.key.origin = key.origin.For(e.nameOfCommand(s.visitor.Command))
+	command := reflect.TypeOf(message)
+	if s.forwarded || ref.IsAsker(ref.PeekSender(ctx)) {
+		s.ofType = s.visitBy(deliveries.Visitor{Entity: e.store.cfg.ID, Command: command})
 	}
-	if s.attempt != nil {
-		s.earlier = s.attempt.ProgressOf(s.visitor)
+	if s.forwarded {
+		s.earlier, s.key.origin = s.ofType.before, key.origin.For(e.nameOfCommand(command))
+	} else {
+		s.ofAnyType = s.visitBy(deliveries.Visitor{Entity: e.store.cfg.ID})
+		s.earlier = s.ofAnyType.before
 	}
 	s.known = e.commands.find(id, s.key)
 	return s
+}
+
+func (s *step) visitBy(v deliveries.Visitor) visit {
+	if s.attempt == nil {
+		return visit{}
+	}
+	return visit{v, s.attempt.ProgressOf(v)}
 }
 
 // nameOfCommand returns the wire name of the command type t. Only a type that isn't registered is known by
@@ -89,10 +109,10 @@ func (s *step) wasOvertaken() bool {
 // as handled. s may be nil.
 func (s *step) isNew() bool {
 	switch {
-	case s == nil || s.attempt == nil:
+	case s == nil || s.attempt == nil || s.ofType.before == deliveries.Stored:
 		return false
 	case s.earlier == deliveries.Stored:
-		return !s.forwarded
+		return true
 	case s.known.has(s.number): // another attempt has stored it, or an append that was in doubt
 		return false
 	case s.continuesRun() && s.number > s.known.run.after && s.known.hasForgotten(s.number):
@@ -110,7 +130,7 @@ func (s *step) continuesRun() bool {
 // refuseIfUncertain refuses a command that counts as a duplicate, if it may as well have been overtaken.
 // That is impossible for a delivery that still awaits its confirmation. s may be nil.
 func (s *step) refuseIfUncertain() {
-	if s == nil || s.attempt == nil || !s.forwarded || s.earlier == deliveries.Stored || s.known.has(s.number) {
+	if s == nil || s.attempt == nil || s.earlier == deliveries.Stored || s.known.has(s.number) {
 		return
 	}
 	isUncertain := s.earlier == deliveries.Unseen // a later delivery without events has preceded a deletion
@@ -122,10 +142,16 @@ func (s *step) refuseIfUncertain() {
 	}
 }
 
-// note records progress in the command's attempt, if it has one. s may be nil.
+// note records progress in the command's attempt, if it has one. It replaces what the step has noted before,
+// but not the progress of earlier commands. s may be nil.
 func (s *step) note(progress deliveries.Progress) {
-	if s != nil && s.attempt != nil {
-		s.attempt.Note(s.visitor, progress)
+	if s == nil {
+		return
+	}
+	for _, v := range [...]*visit{&s.ofAnyType, &s.ofType} {
+		if v.visitor.Entity != "" {
+			s.attempt.Note(v.visitor, max(v.before, progress))
+		}
 	}
 }
 
@@ -137,11 +163,7 @@ func (e *entity) rememberStored(w *write) {
 		e.commands.add(w.outcome, nil)
 		return
 	}
-	size := journals.MaxGaps
-	if e.store.durableState && !s.forwarded && s.earlier == deliveries.Unseen {
-		size = fewGaps
-	}
-	e.commands.addInAnyOrder(w.outcome, s.extendRun(), size)
+	e.commands.addInAnyOrder(w.outcome, s.extendRun())
 }
 
 // extendRun returns the run of the command's entry once the command is stored with its id, or nil.

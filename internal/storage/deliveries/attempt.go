@@ -143,10 +143,10 @@ func (a *Attempt) hasID(origin journals.Origin, number uint64) bool {
 	return origin == a.stream.producer.messageOrigin(a.id)
 }
 
-// Visitor identifies the commands with one attempt that count as repetitions of each other.
+// Visitor identifies some of the commands that carry one attempt.
 type Visitor struct {
 	Entity  string       // persistence id of the entity that receives them
-	Command reflect.Type // their type, or nil if the consumer has addressed that entity
+	Command reflect.Type // their type, or nil for all types
 }
 
 // Progress is how far an entity has come with the commands of a [Visitor].
@@ -179,7 +179,7 @@ func (a *Attempt) ProgressOf(v Visitor) Progress {
 	return a.visits.others[v]
 }
 
-// Note records progress for v, unless it has come further before.
+// Note records progress for v.
 func (a *Attempt) Note(v Visitor, progress Progress) {
 	a.stream.mu.Lock()
 	defer a.stream.mu.Unlock()
@@ -187,10 +187,10 @@ func (a *Attempt) Note(v Visitor, progress Progress) {
 	case all == nil:
 		a.visits = &visits{firstVisitor: v, first: progress}
 	case all.firstVisitor == v:
-		all.first = max(all.first, progress)
+		all.first = progress
 	case all.others == nil:
 		all.others = map[Visitor]Progress{v: progress}
 	default:
-		all.others[v] = max(all.others[v], progress)
+		all.others[v] = progress
 	}
 }

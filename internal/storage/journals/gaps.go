@@ -76,19 +76,19 @@ func (g Gaps) Has(highest, number uint64) (stored, known bool) {
 	return ok && number == p.upper, ok
 }
 
-// With returns the list that also contains number, in at most size bytes. highest is the highest number
-// before that, or 0. Call it only once for each value, because the result may share its memory.
-func (g Gaps) With(highest, number uint64, size int) Gaps {
+// With returns the list that also contains number. highest is the highest number before that, or 0. Call it
+// only once for each value, because the result may share its memory.
+func (g Gaps) With(highest, number uint64) Gaps {
 	b := g.Bytes()
 	if number > highest {
-		return GapsOf(newest(binary.AppendUvarint(b, number-highest), size))
+		return GapsOf(newest(binary.AppendUvarint(b, number-highest), MaxGaps))
 	}
 	p, ok := g.locate(highest, number)
 	if !ok || number == p.upper {
 		return g
 	}
 	split := binary.AppendUvarint(binary.AppendUvarint(slices.Clip(b[:p.from]), number-p.lower), p.upper-number)
-	return GapsOf(newest(append(split, b[p.to:]...), size))
+	return GapsOf(newest(append(split, b[p.to:]...), MaxGaps))
 }
 
 // Newest returns the newest part of g that has at most size bytes.

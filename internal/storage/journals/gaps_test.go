@@ -22,7 +22,7 @@ func TestGapsAreExactAsFarAsTheyReachBack(t *testing.T) {
 		stored := map[uint64]bool{}
 		for _, i := range random.Perm(len(numbers)) {
 			before, copied := gaps, slices.Clone(gaps.Bytes())
-			gaps, highest, stored[numbers[i]] = gaps.With(highest, numbers[i], journals.MaxGaps), max(highest, numbers[i]), true
+			gaps, highest, stored[numbers[i]] = gaps.With(highest, numbers[i]), max(highest, numbers[i]), true
 			require.Equal(t, copied, before.Bytes(), "a snapshot may still be reading the earlier value")
 
 			short := gaps.Newest(random.IntN(len(gaps.Bytes())))
@@ -42,13 +42,13 @@ func TestGapsForgetTheOldestNumbers(t *testing.T) {
 	var gaps journals.Gaps
 	const highest = 6000
 	for number := uint64(2); number <= highest; number += 2 {
-		gaps = gaps.With(number-2, number, journals.MaxGaps)
+		gaps = gaps.With(number-2, number)
 	}
 	require.Len(t, gaps.Bytes(), journals.MaxGaps)
 	const oldest = highest - 2*journals.MaxGaps
 	_, known := gaps.Has(highest, oldest+1)
 	require.True(t, known)
-	_, known = gaps.With(highest, oldest-1, journals.MaxGaps).Has(highest, oldest-1)
+	_, known = gaps.With(highest, oldest-1).Has(highest, oldest-1)
 	require.False(t, known)
 }
 
