@@ -195,10 +195,10 @@ func (g *gathering) add(ctx *actor.Context, w *write) {
 	e := g.entity
 	g.events, g.bytes = append(g.events, w.batch.events...), g.bytes+sizeOfEvents(w.batch.events)
 	g.last, g.writes = w, g.writes+1
-	e.adopt(w)
 	if w.step != nil {
 		g.steps = append(g.steps, w.step)
 	}
+	e.adopt(w)
 	g.join(ctx, &w.command, func() {
 		e.publishEvents(ctx, w)
 		e.reply(ctx, &w.command)

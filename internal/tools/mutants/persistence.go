@@ -77,8 +77,8 @@ var persistence = area{
 		breaks: "a forwarded message is confirmed without being stored",
 	}, {
 		name: "second-step-is-a-duplicate", file: "persistence/steps.go",
-		old:    "\t\treturn isNextStep\n",
-		new:    "\t\treturn false\n",
+		old:    "\tcase s.earlier == deliveries.Stored:\n\t\treturn true\n",
+		new:    "\tcase s.earlier == deliveries.Stored:\n\t\treturn false\n",
 		breaks: "the second command that carries a delivery is dropped",
 	}, {
 		name: "stripes-in-a-simulation", file: "persistence/stripe.go",
