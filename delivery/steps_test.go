@@ -38,9 +38,10 @@ func TestAnAskersSecondStepIsStoredOnce(t *testing.T) {
 		fault persistencetest.Fault
 		want  []int
 	}{
-		"the failed append is kept":                    {-1, persistencetest.DoubtKept(), []int{7}},
-		"the failed append is lost":                    {-1, persistencetest.DoubtLost(), []int{7}},
-		"the failed append follows a stored first one": {1, persistencetest.DoubtLost(), []int{1, 7}},
+		"the failed append is kept":            {-1, persistencetest.DoubtKept(), []int{7}},
+		"the failed append is lost":            {-1, persistencetest.DoubtLost(), []int{7}},
+		"it is lost after a stored first step": {1, persistencetest.DoubtLost(), []int{1, 7}},
+		"it is kept after a stored first step": {1, persistencetest.DoubtKept(), []int{1, 7}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inOffice(t, func(t *testing.T, o *office) {
@@ -59,8 +60,9 @@ func TestAnAskersSecondStepIsStoredOnce(t *testing.T) {
 						require.Equal(t, 7, reply)
 					}
 				}
+				o.tell(settles{&d, 8})
 				require.NoError(t, p.Close(t.Context()))
-				o.requireEntries(c.want...)
+				o.requireEntries(append(c.want, 8)...)
 			})
 		})
 	}

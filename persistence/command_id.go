@@ -27,9 +27,9 @@ import (
 // data in the meantime.
 //
 // A delivery.Delivery that the actor has stored or confirmed isn't its own duplicate, so a second command
-// may carry the same value. If another actor has forwarded it, that command must have another type than
-// the first. So must a command that has only a copy of the id. The actor refuses a command that holds
-// several deliveries, and has the id of one.
+// may carry the same value. Of the commands that another actor forwards or asks, and of those with only a
+// copy of the id, the actor stores one of each type. It refuses a command that holds several deliveries,
+// and has the id of one.
 //
 // Replicas, and actors with SkipRecovery, can't remember ids. They log the mistake "command-id" once
 // for each type of command that has one.

@@ -56,7 +56,7 @@ func deliveryPosition(c *command) logPosition {
 	log := deliveryPrefix + digest(k.key)
 	// The numbers ascend only for each addressed entity, so each forwarder needs a log of its own. The
 	// addressed entity itself uses the log that release 0.10 knows.
-	if number != 0 && c.step != nil && c.step.forwarded {
+	if number != 0 && c.step != nil && c.step.byType {
 		log += string(k.origin.Append(nil))
 	}
 	return logPosition{log, relay.Position{Epoch: int32(number >> 63), Offset: int64(number & math.MaxInt64)}}

@@ -14,8 +14,9 @@ import (
 // Dropping such a command would lose work silently:
 //
 //   - The program may handle one delivery in several steps. A consumer hands each attempt over only once, so
-//     the entity that it addresses recognises a second step by the attempt. A forwarder may repeat its
-//     commands, and a copy of the id has no attempt, so each type of such a command has an entry of its own.
+//     the entity that it addresses recognises a second step by the attempt. But a forwarder or an asker
+//     may repeat its commands, and a copy of the id has no attempt, so each type of such a command has an
+//     entry of its own.
 //   - The program may confirm a delivery early, and let a later one overtake it; see gaps.go.
 
 // step is a command whose id is that of a reliable delivery.
@@ -26,20 +27,11 @@ type step struct {
 	attempt *deliveries.Attempt // nil if the command has only a copy of the id
 	// forwarded is set unless the attempt shows that the consumer has handed the delivery to this entity.
 	forwarded bool
-	// earlier is the entity's progress with the attempt before this command. For a forwarded delivery, only
-	// commands of the same type count.
-	earlier deliveries.Progress
-	// ofAnyType is noted for all commands that aren't forwarded. ofType is noted for those that their sender
-	// may repeat: forwarded ones, and asks.
-	ofAnyType, ofType visit
+	byType    bool                // whether key and visitor are specific to the type of the command
+	visitor   deliveries.Visitor  // under which the entity notes its progress in the attempt
+	earlier   deliveries.Progress // what it has noted there before
 	// refusal is set if the entity can neither store the command nor drop it without the risk of an error.
 	refusal error
-}
-
-// visit is a note in an attempt. The zero value stands for none.
-type visit struct {
-	visitor deliveries.Visitor
-	before  deliveries.Progress
 }
 
 // run describes the latest deliveries of one entry, which this incarnation of the entity has stored. It
@@ -58,32 +50,23 @@ var (
 
 // newStep returns the step for message, whose id has the given key.
 func (e *entity) newStep(ctx *actor.Context, message any, id CommandID, key entryKey) *step {
-	s := &step{key: key, number: id.Number}
+	s := &step{key: key, number: id.Number, visitor: deliveries.Visitor{Entity: e.store.cfg.ID}}
 	var holdsSeveral bool
 	s.attempt, holdsSeveral = e.store.counts.attempts.Find(message, key.origin, id.Number)
 	if holdsSeveral {
 		s.refusal = errSeveralDeliveries
 	}
 	s.forwarded = s.attempt == nil || !s.attempt.IsAddressedTo(ctx.Self())
-	command := reflect.TypeOf(message)
-	if s.forwarded || ref.IsAsker(ref.PeekSender(ctx)) {
-		s.ofType = s.visitBy(deliveries.Visitor{Entity: e.store.cfg.ID, Command: command})
+	s.byType = s.forwarded || ref.IsAsker(ref.PeekSender(ctx))
+	if s.byType {
+		s.visitor.Command = reflect.TypeOf(message)
+		s.key.origin = key.origin.For(e.nameOfCommand(s.visitor.Command))
 	}
-	if s.forwarded {
-		s.earlier, s.key.origin = s.ofType.before, key.origin.For(e.nameOfCommand(command))
-	} else {
-		s.ofAnyType = s.visitBy(deliveries.Visitor{Entity: e.store.cfg.ID})
-		s.earlier = s.ofAnyType.before
+	if s.attempt != nil {
+		s.earlier = s.attempt.ProgressOf(s.visitor)
 	}
 	s.known = e.commands.find(id, s.key)
 	return s
-}
-
-func (s *step) visitBy(v deliveries.Visitor) visit {
-	if s.attempt == nil {
-		return visit{}
-	}
-	return visit{v, s.attempt.ProgressOf(v)}
 }
 
 // nameOfCommand returns the wire name of the command type t. Only a type that isn't registered is known by
@@ -102,24 +85,24 @@ func (e *entity) nameOfCommand(t reflect.Type) string {
 // of its sender. That doesn't count for a delivery that comes straight from the consumer: it is the
 // redelivery of one that has stored nothing, and would now take effect out of order. s may be nil.
 func (s *step) wasOvertaken() bool {
-	return s != nil && s.known.lacks(s.number) && (s.forwarded || s.earlier != deliveries.Unseen || s.attempt.IsConfirmed())
+	return s != nil && s.known.lacks(s.number) && (s.byType || s.earlier != deliveries.Unseen || s.attempt.IsConfirmed())
 }
 
 // isNew reports whether the command's attempt proves that it has yet to take effect, although its id counts
 // as handled. s may be nil.
 func (s *step) isNew() bool {
 	switch {
-	case s == nil || s.attempt == nil || s.ofType.before == deliveries.Stored:
+	case s == nil || s.attempt == nil:
 		return false
 	case s.earlier == deliveries.Stored:
-		return true
+		return !s.byType
 	case s.known.has(s.number): // another attempt has stored it, or an append that was in doubt
 		return false
 	case s.continuesRun() && s.number > s.known.run.after && s.known.hasForgotten(s.number):
 		return true // later messages of its stream have overtaken it
 	}
 	// The entity has put the message aside. Unless it is confirmed, a redelivery may have been stored since.
-	return !s.forwarded && s.earlier == deliveries.Decided && s.attempt.IsConfirmed()
+	return !s.byType && s.earlier == deliveries.Decided && s.attempt.IsConfirmed()
 }
 
 // continuesRun reports whether the stream of the command's attempt has delivered the entry's latest command.
@@ -145,13 +128,8 @@ func (s *step) refuseIfUncertain() {
 // note records progress in the command's attempt, if it has one. It replaces what the step has noted before,
 // but not the progress of earlier commands. s may be nil.
 func (s *step) note(progress deliveries.Progress) {
-	if s == nil {
-		return
-	}
-	for _, v := range [...]*visit{&s.ofAnyType, &s.ofType} {
-		if v.visitor.Entity != "" {
-			s.attempt.Note(v.visitor, max(v.before, progress))
-		}
+	if s != nil && s.attempt != nil {
+		s.attempt.Note(s.visitor, max(s.earlier, progress))
 	}
 }
 

@@ -77,7 +77,7 @@ var persistence = area{
 		breaks: "a forwarded message is confirmed without being stored",
 	}, {
 		name: "second-step-is-a-duplicate", file: "persistence/steps.go",
-		old:    "\tcase s.earlier == deliveries.Stored:\n\t\treturn true\n",
+		old:    "\tcase s.earlier == deliveries.Stored:\n\t\treturn !s.byType\n",
 		new:    "\tcase s.earlier == deliveries.Stored:\n\t\treturn false\n",
 		breaks: "the second command that carries a delivery is dropped",
 	}, {
