@@ -670,8 +670,9 @@ cluster:
     decoders: 0
     # compressFrom is the minimum size of a message body that is compressed with S2. A body is only
     # sent compressed if that makes it smaller and the peer accepts compression. A lower value saves
-    # bandwidth and costs processor time. Default 1 KiB; negative: never, and nothing compressed is
-    # accepted.
+    # bandwidth and costs processor time. On a network with more than a few Gbit/s, compressing text
+    # takes longer than sending it, so large texts arrive sooner without compression. Default 1 KiB;
+    # negative: never, and nothing compressed is accepted.
     compressFrom: 1KiB
     # backpressureTimeout is how long Tell waits when the buffer for a peer is full and the peer
     # reads no messages. As long as the peer keeps reading, however slowly, Tell waits without a
