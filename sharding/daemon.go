@@ -36,6 +36,11 @@ type DaemonConfig[M any] struct {
 	// worker that fails or stops is restarted after a backoff, and a worker whose node has gone
 	// is started elsewhere, without waiting for the next check.
 	KeepAliveEvery time.Duration
+	// Backups, BackupEvery and AnswerBeforeBackup let a worker's warm state survive the loss of its
+	// node, as in [Config]. After a change of Count, all workers start cold.
+	Backups            int
+	BackupEvery        time.Duration
+	AnswerBeforeBackup bool
 }
 
 // Worker identifies the worker that [DaemonConfig].New is to create.
@@ -76,8 +81,11 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	if newWorker := cfg.New; newWorker != nil {
 		factory = factoryOf(func(e *Entity) actor.Receiver[M] { return newWorker(workerOf(e)) })
 	}
-	given := DaemonConfig[any]{Name: cfg.Name, Role: cfg.Role, Count: cfg.Count, KeepAliveEvery: cfg.KeepAliveEvery}
-	d, err := startDaemon(cl, given, reflect.TypeFor[M](), isMessage[M], factory)
+	given := DaemonConfig[any]{
+		Name: cfg.Name, Role: cfg.Role, Count: cfg.Count, KeepAliveEvery: cfg.KeepAliveEvery,
+		Backups: cfg.Backups, BackupEvery: cfg.BackupEvery, AnswerBeforeBackup: cfg.AnswerBeforeBackup,
+	}
+	d, err := startDaemon(cl, given, reflect.TypeFor[M](), isMessage[M], factory, func() any { return cfg.New(Worker{Count: cfg.Count}) })
 	if err != nil {
 		return nil, err
 	}
@@ -91,8 +99,8 @@ func workerOf(e *Entity) Worker {
 }
 
 // startDaemon is the part of [StartDaemon] that doesn't depend on the type of the messages. factory
-// replaces cfg.New, and is nil if the user's config has none.
-func startDaemon(cl *cluster.Cluster, cfg DaemonConfig[any], messages reflect.Type, accepts func(msg any) bool, factory host.Factory) (daemonOperations, error) {
+// replaces cfg.New, and is nil if the user's config has none. sample calls it for the first worker.
+func startDaemon(cl *cluster.Cluster, cfg DaemonConfig[any], messages reflect.Type, accepts func(msg any) bool, factory host.Factory, sample func() any) (daemonOperations, error) {
 	fail := func(err error) (daemonOperations, error) {
 		return nil, fmt.Errorf("start daemon %s: %w", wire.Excerpt(cfg.Name), err)
 	}
@@ -104,9 +112,15 @@ func startDaemon(cl *cluster.Cluster, cfg DaemonConfig[any], messages reflect.Ty
 	case cfg.KeepAliveEvery < 0:
 		return fail(fmt.Errorf("KeepAliveEvery %v: want a positive time, or 0 for the default", cfg.KeepAliveEvery))
 	}
+	if cfg.Backups > 0 {
+		if err := checkBackedUp(sample); err != nil {
+			return fail(err)
+		}
+	}
 	cfg.KeepAliveEvery = cmp.Or(cfg.KeepAliveEvery, 10*time.Second)
 	e, err := startEngine(cl, cfg.Count, &settings{
 		Name: cfg.Name, Role: cfg.Role, Shards: maxWorkers, PassivateAfter: -1, Placement: LeastShards{Relative: 0.5},
+		Backups: cfg.Backups, BackupEvery: cfg.BackupEvery, AnswerBeforeBackup: cfg.AnswerBeforeBackup,
 		ShardOf: func(id string) int {
 			_, index, err := parseWorker(id)
 			if err != nil {

@@ -25,6 +25,13 @@ type (
 		// being told to.
 		After time.Duration
 	}
+	// CopyLost is published when a shard with [Config].Backups starts on this node without its states,
+	// because its copy was lost together with its host, or may be outdated. Its entities start cold.
+	CopyLost struct {
+		Sharding string
+		Shard    int
+		Epoch    actor.Epoch
+	}
 	// ShardStuck is published when a shard should stop, but some of its entities don't return from
 	// Receive. Those entities stay on this node until they return. With [Config].WholeShards, their
 	// whole shard stays, unless another node already hosts it under a newer epoch.

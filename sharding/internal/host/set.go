@@ -33,10 +33,12 @@ type entitySet struct {
 
 	// These fields are for taking over the shard from former hosts; see set_takeover.go.
 	formerHosts
-	inheriting bool          // set while the previous host may still send its backlog
-	inherited  []Message     // the backlog that former hosts have sent so far
-	previous   actor.Epoch   // the epoch of the previous host's grant
-	assembly   warm.Assembly // receives the previous host's warm states
+	// earlierHosts holds the formerHosts that the set had when it became a linger group.
+	earlierHosts formerHosts
+	inheriting   bool          // set while the previous host may still send its backlog
+	inherited    []Message     // the backlog that former hosts have sent so far
+	previous     actor.Epoch   // the epoch of the previous host's grant
+	assembly     warm.Assembly // receives the previous host's warm states
 
 	// These fields are for handing off the shard; see shard_handoff.go.
 	handOff     handoff.State

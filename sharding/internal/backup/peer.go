@@ -1,0 +1,158 @@
+package backup
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// peer is another member that has the type's role.
+type peer struct {
+	membership.Node
+	status        membership.Status
+	support       Support
+	leaving, left bool // set by its messages Leaving and Bye
+	// quiet is the number of ticks since its last message, or since a probe last found it absent.
+	quiet     int
+	wasAbsent bool // whether a probe has found it absent
+	silent    bool // it has failed to confirm a copy, and has sent nothing since
+}
+
+func (p *peer) isGone() bool       { return p.left || p.status == membership.Down }
+func (p *peer) keepsBackups() bool { return p.support == With && !p.isGone() }
+func (p *peer) isStranger() bool   { return p.support == Absent || p.support == Without }
+
+// isOnItsWayOut reports whether the member is leaving the cluster, or has been downed.
+func (p *peer) isOnItsWayOut() bool {
+	return p.status == membership.Leaving || p.status == membership.Exiting || p.status == membership.Down
+}
+
+// heard records a message of p, and reports whether that may affect the choice of holders.
+func (p *peer) heard(k Kind) (changed bool) {
+	p.quiet = 0
+	before := *p
+	p.support, p.silent = With, false
+	p.leaving, p.left = p.leaving || k == Leaving, p.left || k == Bye
+	return before != *p
+}
+
+func (n *Node) peer(node membership.Node) *peer {
+	for _, p := range n.peers {
+		if p.Node == node {
+			return p
+		}
+	}
+	return nil
+}
+
+// mayAnswer reports whether it makes sense to wait for an answer of node.
+func (n *Node) mayAnswer(node membership.Node) bool {
+	p := n.peer(node)
+	return node == n.self || p != nil && !p.isGone()
+}
+
+// isMixed reports whether a host is known to run the type without backups.
+func (n *Node) isMixed() bool {
+	return slices.ContainsFunc(n.peers, func(p *peer) bool { return p.support == Without && !p.isGone() })
+}
+
+// strangers returns the members that may run shards without claiming them.
+func (n *Node) strangers() (all []membership.Node) {
+	for _, p := range n.peers {
+		if p.isStranger() && !p.isGone() {
+			all = append(all, p.Node)
+		}
+	}
+	return all
+}
+
+// willing returns the hosts that a new term may name.
+func (n *Node) willing() (hosts []membership.Node) {
+	if n.isMixed() {
+		return nil
+	}
+	for _, p := range n.peers {
+		if p.keepsBackups() && p.status == membership.Up && !p.leaving {
+			hosts = append(hosts, p.Node)
+		}
+	}
+	return hosts
+}
+
+func (n *Node) setMembers(members Members) {
+	var peers []*peer
+	vanished := false
+	for _, m := range members {
+		if m.Node == n.self || m.Status == membership.Removed {
+			continue
+		}
+		p := n.peer(m.Node)
+		isNew := p == nil
+		if isNew {
+			p = &peer{Node: m.Node}
+		}
+		changed := isNew || p.status != m.Status
+		p.status, peers = m.Status, append(peers, p)
+		vanished = vanished || changed && p.isStranger() && p.isGone()
+		if changed && p.support == Absent && !p.isGone() {
+			n.do(Effect{Action: Probe, To: p.Node})
+		}
+	}
+	// The removal of a downed member counts again, because the coordinator may have learned of it late.
+	vanished = vanished || slices.ContainsFunc(n.peers, func(p *peer) bool { return p.isStranger() && !slices.Contains(peers, p) })
+	n.peers = peers
+	if vanished {
+		n.doubtCopies()
+	}
+	n.review()
+}
+
+func (n *Node) probed(e Probed) {
+	p := n.peer(e.Node)
+	if p == nil || p.support != Absent || p.isGone() {
+		return
+	}
+	p.support = e.Support
+	switch e.Support {
+	case Absent:
+		// A member that has stopped running the type is absent too. But it can't have started it, received
+		// a shard and handed that over since the previous probe.
+		if p.isOnItsWayOut() && p.wasAbsent && p.quiet <= 2*patience {
+			p.support = Never
+		}
+		p.wasAbsent, p.quiet = true, 0
+	case With:
+		n.send(p.Node, Message{Kind: Hello})
+	case Without:
+		for _, s := range n.slotOrder {
+			n.setCopy(s, nil)
+			s.named = false
+		}
+	}
+	for _, o := range n.ownerOrder {
+		switch {
+		case o.phase != claiming || !slices.Contains(o.waiting, p.Node):
+		case e.Support == With:
+			n.send(p.Node, o.message(Claim))
+		default:
+			o.waiting = without(o.waiting, p.Node)
+		}
+	}
+	n.review()
+}
+
+func (n *Node) tickPeers() {
+	for _, p := range n.peers {
+		p.quiet++
+		switch {
+		case p.isGone():
+		case p.support == Absent && (!p.wasAbsent || p.quiet >= patience):
+			n.do(Effect{Action: Probe, To: p.Node})
+		case p.support != With:
+		case n.leaving:
+			n.send(p.Node, Message{Kind: Leaving})
+		case p.silent:
+			n.send(p.Node, Message{Kind: Hello})
+		}
+	}
+}

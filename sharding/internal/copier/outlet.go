@@ -1,0 +1,241 @@
+package copier
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/actors/lifecycle"
+	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/sharding/internal/backup"
+)
+
+// Outlet copies the state of one incarnation of an entity, and holds back its answers until then. It
+// implements lifecycle.Outlet.
+type Outlet struct {
+	shard    *Shard
+	id       string
+	variable warm.State
+	pid      actor.PID
+	capture  func(lifecycle.Hosted[actor.PID]) // o.captureOnTurn, which would be allocated for each visit
+	last     []byte                            // the latest state that was put; only for the entity's turn
+
+	mu sync.Mutex
+	// copies counts the states that were put, and settled those that are safe or have failed.
+	copies, settled uint64
+	dirty           bool        // whether the state may have changed since the latest copy
+	overdue         bool        // whether it must be copied although no answer waits
+	timer           actor.Timer // makes it overdue; nil unless it is running
+	visiting        bool        // whether the entity has been asked for its state
+	ended           bool
+	err             error // why no further answer can become safe, or nil
+	answers         []heldAnswer
+	sending         bool // whether a goroutine is sending the first answers, or waits to do so
+}
+
+// heldAnswer is an answer that waits for a copy.
+type heldAnswer struct {
+	lifecycle.Answer[actor.PID]
+	copy uint64 // the number of that copy
+	size int    // bytes that are counted against the memory limit
+	err  error  // set if the copy has failed
+}
+
+var errEntityFailed = errors.New("the entity has failed")
+
+// Attach gives the entity of turn an outlet. variable holds its state. Call it before the entity's PreStart.
+func (s *Shard) Attach(turn lifecycle.Hosted[actor.PID], pid actor.PID, id string, variable warm.State) *Outlet {
+	o := &Outlet{shard: s, id: id, variable: variable, pid: pid, last: s.State(id)}
+	o.capture = o.captureOnTurn
+	turn.SetOutlet(o)
+	o.Touch() // its first answer also waits for earlier changes, such as the removal of its predecessor's state
+	return o
+}
+
+// Touch implements lifecycle.Outlet.
+func (o *Outlet) Touch() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.dirty = true
+	if o.timer == nil {
+		o.timer = o.shard.copier.sys.Clock().AfterFunc(o.shard.copier.settings.Every, o.intervalOver)
+	}
+}
+
+func (o *Outlet) intervalOver() {
+	o.mu.Lock()
+	o.timer, o.overdue = nil, o.dirty
+	o.unlockAndContinue()
+}
+
+// Hold implements lifecycle.Outlet.
+func (o *Outlet) Hold(a lifecycle.Answer[actor.PID]) bool {
+	c := o.shard.copier
+	if c.settings.AnswerEarly {
+		return false
+	}
+	size := int(c.account.SizeOf(a.Msg))
+	o.mu.Lock()
+	if !o.dirty && o.settled == o.copies && len(o.answers) == 0 && !o.sending && o.err == nil {
+		o.mu.Unlock()
+		return false
+	}
+	held := heldAnswer{Answer: a, copy: o.copies, size: size, err: o.err}
+	if o.dirty && o.err == nil {
+		held.copy++
+	}
+	o.answers = append(o.answers, held)
+	c.count(&c.owned, size)
+	o.unlockAndContinue()
+	return true
+}
+
+// unlockAndContinue asks the entity for its state if a copy is needed and none is on its way, and sends the
+// answers that are settled.
+func (o *Outlet) unlockAndContinue() {
+	isNeeded := o.overdue || len(o.answers) > 0 && o.answers[len(o.answers)-1].copy > o.copies
+	visits := isNeeded && !o.ended && !o.visiting && o.settled == o.copies
+	sends := !o.sending && o.hasSettledAnswer()
+	o.visiting, o.sending = o.visiting || visits, o.sending || sends
+	o.mu.Unlock()
+	if visits {
+		o.shard.copier.visitor.Visit(o.pid, o.capture)
+	}
+	if sends {
+		o.sendSettled()
+	}
+}
+
+func (o *Outlet) hasSettledAnswer() bool { return len(o.answers) > 0 && o.answers[0].copy <= o.settled }
+
+// sendSettled sends the settled answers in their order. If a receiver has no capacity, it continues later,
+// because the calling goroutine serves other entities too.
+func (o *Outlet) sendSettled() {
+	c := o.shard.copier
+	o.mu.Lock()
+	for o.hasSettledAnswer() {
+		a := o.answers[0]
+		o.mu.Unlock()
+		if retry := c.visitor.Release(a.Answer, a.err); retry != nil {
+			retry(func() { c.sys.Clock().AfterFunc(0, o.sendSettled) })
+			return
+		}
+		c.count(&c.owned, -a.size)
+		o.mu.Lock()
+		o.answers[0] = heldAnswer{}
+		if len(o.answers) == 1 {
+			o.answers = o.answers[:0] // an entity with one caller keeps using this place
+		} else {
+			o.answers = o.answers[1:]
+		}
+	}
+	o.sending = false
+	o.mu.Unlock()
+}
+
+// captureOnTurn runs between two messages of the entity.
+func (o *Outlet) captureOnTurn(turn lifecycle.Hosted[actor.PID]) {
+	if !turn.IsRunning() {
+		o.mu.Lock()
+		o.visiting = false // End follows, or the entity is still starting
+		o.mu.Unlock()
+		return
+	}
+	if err := o.put(turn.IsDone()); err != nil {
+		turn.Fail(err)
+	}
+}
+
+// put copies the entity's state, or its removal if drop is set. It fails if the state can't be encoded.
+func (o *Outlet) put(drop bool) (err error) {
+	var state []byte
+	if !drop {
+		// The state has probably grown a little at most, so one allocation suffices.
+		state, err = warm.Append(o.shard.copier.sys, make([]byte, 0, len(o.last)+len(o.last)/64+32), o.variable)
+	}
+	if err != nil {
+		o.fail(err)
+		return notBackedUp(err)
+	}
+	o.mu.Lock()
+	o.copies++
+	o.dirty, o.overdue, o.visiting = false, false, false
+	w := waiter{outlet: o, copy: o.copies}
+	o.mu.Unlock()
+	if bytes.Equal(state, o.last) { // the answers still need the proof that this host owns the entity
+		o.shard.put(w)
+		return nil
+	}
+	o.last = state
+	o.shard.put(w, backup.Change{ID: o.id, State: state})
+	return nil
+}
+
+func notBackedUp(cause error) error {
+	return fmt.Errorf("the entity's state can't be backed up: %w", cause)
+}
+
+// copied is called when the copy with the given number is safe, or has failed with err.
+func (o *Outlet) copied(number uint64, err error) {
+	o.mu.Lock()
+	if err != nil {
+		err = notBackedUp(err)
+		for i := range o.answers {
+			if a := &o.answers[i]; a.copy > o.settled && a.copy <= number {
+				a.err = err
+			}
+		}
+		o.dirty = true // later answers reveal the same change
+		if o.ended {
+			o.failLocked(err)
+		}
+	}
+	o.settled = max(o.settled, number)
+	o.unlockAndContinue()
+}
+
+// fail fails the answers that wait for a copy that hasn't been made, and all later ones.
+func (o *Outlet) fail(cause error) {
+	o.mu.Lock()
+	o.failLocked(notBackedUp(cause))
+	o.unlockAndContinue()
+}
+
+func (o *Outlet) failLocked(err error) {
+	if o.err == nil {
+		o.err = err
+	}
+	for i := range o.answers {
+		if a := &o.answers[i]; a.copy > o.copies {
+			a.copy, a.err = o.copies, o.err
+		}
+	}
+}
+
+// Ending specifies what becomes of the state of an entity that has stopped.
+type Ending uint8
+
+// The endings.
+const (
+	Failed  Ending = iota // the state may be half changed, so the latest copy remains
+	Kept                  // the next incarnation continues from it
+	Dropped               // the next incarnation starts cold
+)
+
+// End is called on the entity's turn when it has stopped.
+func (o *Outlet) End(how Ending) {
+	o.mu.Lock()
+	o.ended = true
+	if o.timer != nil {
+		o.timer.Stop()
+	}
+	o.mu.Unlock()
+	if how == Failed {
+		o.fail(errEntityFailed)
+	} else {
+		_ = o.put(how == Dropped) // the waiting answers receive the error
+	}
+	o.variable, o.last = warm.State{}, nil // a Responder may keep the outlet for long
+}

@@ -1,0 +1,149 @@
+package copier
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/backup"
+)
+
+// Shard is the backup of a shard under one grant. It is safe for concurrent use.
+type Shard struct {
+	copier   *Copier
+	grant    backup.Grant
+	restored func()
+
+	// The copier's lock guards these fields.
+	waiters []waiter // sorted by seq
+	closed  bool
+}
+
+// waiter is an outlet that waits until a change is safe.
+type waiter struct {
+	seq    uint64
+	outlet *Outlet
+	copy   uint64 // the outlet's number for the change
+	err    error  // set when the wait has failed
+}
+
+// Shard returns the backup for a new grant. It has no effect before [Shard.Claim].
+func (c *Copier) Shard(number uint32, epoch actor.Epoch) *Shard {
+	return &Shard{copier: c, grant: backup.Grant{Shard: number, Epoch: epoch}}
+}
+
+// Claim collects the states of the shard's former hosts, and then calls restored, which must not block.
+// lingering lists the epochs of the shard's linger groups.
+func (s *Shard) Claim(lingering []actor.Epoch, restored func()) {
+	c := s.copier
+	c.mu.Lock()
+	s.restored, c.shards[s.grant] = restored, s
+	c.node.Step(backup.Start{Grant: s.grant, Lingering: lingering})
+	c.unlockAndPerform()
+}
+
+// LingerOver reports that the entities of a linger group may now start on this host.
+func (s *Shard) LingerOver(of actor.Epoch) { s.copier.Step(backup.LingerOver{Grant: s.grant, Of: of}) }
+
+// End reports the end of the grant. Some of its entities may still linger.
+func (s *Shard) End() { s.copier.Step(backup.End{Grant: s.grant}) }
+
+// Close reports that the grant has ended, and all its entities have stopped.
+func (s *Shard) Close() {
+	c := s.copier
+	c.mu.Lock()
+	s.closed = true
+	s.forgetIfOver()
+	c.node.Step(backup.End{Grant: s.grant, Closed: true})
+	c.unlockAndPerform()
+}
+
+func (s *Shard) forgetIfOver() {
+	if s.closed && len(s.waiters) == 0 {
+		delete(s.copier.shards, s.grant)
+	}
+}
+
+// takeWaiters moves the waiters up to seq to taken, and gives them the result err. s may be nil. The caller
+// must hold the copier's lock.
+func (s *Shard) takeWaiters(taken []waiter, seq uint64, err error) []waiter {
+	if s == nil {
+		return taken
+	}
+	n := 0
+	for ; n < len(s.waiters) && s.waiters[n].seq <= seq; n++ {
+		s.waiters[n].err = err
+	}
+	taken = append(taken, s.waiters[:n]...)
+	s.waiters = slices.Delete(s.waiters, 0, n)
+	s.forgetIfOver()
+	return taken
+}
+
+// put records changes. If w has an outlet, that is told when they are safe, or can't be.
+func (s *Shard) put(w waiter, changes ...backup.Change) {
+	c := s.copier
+	c.mu.Lock()
+	w.seq, w.err = c.node.Put(s.grant, changes...)
+	if w.outlet != nil && w.err == nil {
+		s.waiters = append(s.waiters, w)
+	}
+	c.unlockAndPerform()
+	if w.outlet != nil && w.err != nil {
+		w.outlet.copied(w.copy, w.err)
+	}
+}
+
+// State returns the latest encoded state of an entity, or nil.
+func (s *Shard) State(id string) []byte {
+	s.copier.mu.Lock()
+	defer s.copier.mu.Unlock()
+	return s.copier.node.State(s.grant, id)
+}
+
+// States returns the latest encoded states, sorted by id.
+func (s *Shard) States() []backup.Change {
+	s.copier.mu.Lock()
+	defer s.copier.mu.Unlock()
+	return s.copier.node.States(s.grant)
+}
+
+// Adopt adds the states of a warm hand-off, whose entities must not be running. It ignores them if the
+// claim has found a copy: all former hosts then keep backups, and have passed on states that are at least
+// as new.
+func (s *Shard) Adopt(states map[string][]byte) {
+	c := s.copier
+	c.mu.Lock()
+	if len(states) > 0 && !c.node.HasContinued(s.grant) {
+		changes := make([]backup.Change, 0, len(states))
+		for _, id := range slices.Sorted(maps.Keys(states)) {
+			changes = append(changes, backup.Change{ID: id, State: states[id]})
+		}
+		_, _ = c.node.Put(s.grant, changes...) // it fails only if another host has taken the shard over
+	}
+	c.unlockAndPerform()
+}
+
+// Drop removes the states of entities that don't run.
+func (s *Shard) Drop(states []backup.Change) {
+	for i := range states {
+		states[i].State = nil
+	}
+	if len(states) > 0 {
+		s.put(waiter{}, states...)
+	}
+}
+
+// IsPassedOn reports whether a lingering entity may start on the shard's next host.
+func (s *Shard) IsPassedOn(id string) bool {
+	s.copier.mu.Lock()
+	defer s.copier.mu.Unlock()
+	return s.copier.node.IsPassedOn(s.grant, id)
+}
+
+// NeedsHandOff reports whether the states must also be offered to the next host as without backups.
+func (s *Shard) NeedsHandOff() bool {
+	s.copier.mu.Lock()
+	defer s.copier.mu.Unlock()
+	return s.copier.node.NeedsHandOff(s.grant)
+}
