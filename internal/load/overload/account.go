@@ -148,6 +148,17 @@ func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
 	return true
 }
 
+// TakeLasting is like [Account.TakeFor] for n bytes that stay in memory instead of being consumed. It also
+// refuses them if they would fill the heap, because waiting wouldn't free it again.
+func (a *Account) TakeLasting(q *Queue, n int64) bool {
+	h := &a.Heap
+	fits := func() bool { return h.limit == 0 || n <= a.grain || h.latest()+n <= h.level(fullPercent) }
+	if !fits() {
+		h.Verify()
+	}
+	return fits() && a.TakeFor(q, n, []byte(nil), n)
+}
+
 // isWithinLimit reports whether the explicitly configured limit allows q to grow by n bytes. If q
 // is empty and the account is almost empty, one message of any size is allowed.
 func (a *Account) isWithinLimit(q *Queue, n int64) bool {

@@ -9,9 +9,9 @@ import (
 )
 
 func (n *Node) start(e Start) {
-	o := &owner{Grant: e.Grant, dirty: map[string]Change{}, lingering: map[actor.Epoch]uint64{}, waiting: []membership.Node{n.self}}
+	o := &owner{Grant: e.Grant, dirty: map[string]Change{}, lingering: map[actor.Epoch]*lingerGroup{}, waiting: []membership.Node{n.self}}
 	for _, epoch := range e.Lingering {
-		o.lingering[epoch] = 0
+		o.lingering[epoch] = &lingerGroup{}
 	}
 	for _, p := range n.peers {
 		if !p.isGone() && (p.support == With || p.support == Absent) {
@@ -24,6 +24,8 @@ func (n *Node) start(e Start) {
 
 // endClaim chooses the states from which the shard continues, and begins its first term.
 func (n *Node) endClaim(o *owner) {
+	// If a host was downed after its answer, the former owner may have continued without it.
+	o.answers = slices.DeleteFunc(o.answers, func(a received) bool { return n.isDowned(a.from) })
 	var known Term
 	for _, a := range o.answers {
 		if known.compare(a.Other) < 0 {
@@ -45,7 +47,7 @@ func (n *Node) endClaim(o *owner) {
 	} else if !best.Full && known != (Term{}) {
 		n.do(Effect{Action: Lost, Grant: o.Grant})
 	}
-	o.answers, o.continued = nil, best.Full
+	o.answers, o.source, o.sourceSeq = nil, best.CopyOf, best.Seq
 	n.setStates(o, tableOf(best.Changes))
 	n.do(Effect{Action: Restored, Grant: o.Grant})
 	n.beginTerm(o, n.willing())

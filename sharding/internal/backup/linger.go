@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"math"
 	"slices"
 
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -9,6 +8,12 @@ import (
 
 // Busy entities linger on their former host after their shard has moved. Their changes go to the new owner,
 // which copies them together with its own.
+
+// lingerGroup describes the entities that linger on one former host.
+type lingerGroup struct {
+	latest uint64 // number of their latest change
+	over   bool   // whether they may now start here
+}
 
 // lateAnswer is an answer to a former owner, which is due when the change seq is safe.
 type lateAnswer struct {
@@ -27,11 +32,14 @@ func (n *Node) replace(o *owner, s *slot) {
 		return
 	case replaced:
 	default:
-		s.term, s.seq, s.witnesses = Term{o.Epoch, o.round}, math.MaxUint64, nil
+		// These states include changes whose answers are still to come, so no other copy may replace them.
+		s.outdate(o.Epoch)
+		s.term, s.seq, s.witnesses = lastTermOf(o.Epoch), o.seq, nil
 		n.setCopy(s, o.states)
 		n.setStates(o, nil)
 		// The new owner still has to confirm what isn't safe yet, although it receives it with the copy.
 		o.phase, o.full, o.acked, o.waiting, o.late = replaced, false, o.safe, nil, nil
+		o.offered = o.seq
 		clear(o.dirty)
 	}
 	o.holder, o.successor, o.inFlight = s.claimant, s.fence, false
@@ -52,29 +60,46 @@ func (n *Node) successorAnswered(o *owner, m *Message) {
 // acceptLate handles the changes of a former owner.
 func (n *Node) acceptLate(from membership.Node, m *Message) {
 	o := n.owners[Grant{m.Shard, m.Other.Epoch}]
-	// If the sender is gone, the claim may have ended without its states.
-	if o == nil || o.phase >= replaced || !n.mayAnswer(from) {
+	answer := Message{Kind: LateSafe, Shard: m.Shard, Term: m.Term, Other: m.Other, Seq: m.Seq}
+	switch {
+	case !n.mayAnswer(from): // the claim may have ended without its states
 		return
-	}
-	if o.phase == claiming {
+	case o == nil || o.phase == void:
+		if n.slot(m.Shard).fence == m.Other.Epoch { // the shard has gone on to a host without backups
+			n.send(from, answer)
+		}
+		return
+	case o.phase >= replaced:
+		return
+	case o.phase == claiming:
 		o.early = slices.DeleteFunc(o.early, func(e received) bool { return e.Term == m.Term })
 		o.early = append(o.early, received{from, *m})
 		return
 	}
-	answer := Message{Kind: LateSafe, Shard: m.Shard, Term: m.Term, Other: m.Other, Seq: m.Seq}
-	latest, lingers := o.lingering[m.Term.Epoch]
-	if !lingers && len(m.Changes) > 0 {
+	if !o.mayAccept(m) {
 		answer.Kind = LateLost
 		n.send(from, answer)
 		return
 	}
-	if lingers {
-		o.lingering[m.Term.Epoch] = max(latest, m.Seq)
+	var fresh []Change
+	if group := o.lingering[m.Term.Epoch]; group != nil {
+		// A repeated change must not be applied again, because its entity may have continued here.
+		fresh = slices.DeleteFunc(slices.Clone(m.Changes), func(c Change) bool { return c.Seq <= group.latest })
+		group.latest = max(group.latest, m.Seq)
 	}
-	// A repeated change must not be applied again, because its entity may have continued here.
-	n.record(o, slices.DeleteFunc(slices.Clone(m.Changes), func(c Change) bool { return c.Seq <= latest }))
+	n.record(o, fresh)
 	o.late = append(o.late, lateAnswer{from, answer, o.seq})
 	n.advance(o)
+}
+
+// mayAccept reports whether o has, or may still apply, all changes that the message Late covers.
+func (o *owner) mayAccept(m *Message) bool {
+	isSource := o.source == lastTermOf(m.Term.Epoch)
+	group := o.lingering[m.Term.Epoch]
+	if group == nil {
+		return isSource && m.Seq <= o.sourceSeq
+	}
+	return (isSource || !m.Full) && (!group.over || len(m.Changes) == 0)
 }
 
 func (n *Node) answerLate(o *owner) {

@@ -51,6 +51,12 @@ func (n *Node) mayAnswer(node membership.Node) bool {
 	return node == n.self || p != nil && !p.isGone()
 }
 
+// isDowned reports whether node has been downed or removed.
+func (n *Node) isDowned(node membership.Node) bool {
+	p := n.peer(node)
+	return node != n.self && (p == nil || p.status == membership.Down)
+}
+
 // isMixed reports whether a host is known to run the type without backups.
 func (n *Node) isMixed() bool {
 	return slices.ContainsFunc(n.peers, func(p *peer) bool { return p.support == Without && !p.isGone() })

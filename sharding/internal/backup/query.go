@@ -25,7 +25,7 @@ func (n *Node) States(g Grant) []Change {
 // HasContinued reports whether the claim of a grant has found a copy.
 func (n *Node) HasContinued(g Grant) bool {
 	o := n.owners[g]
-	return o != nil && o.continued
+	return o != nil && o.source != Term{}
 }
 
 // IsPassedOn reports whether the shard's next owner has all changes of a lingering entity.
@@ -55,10 +55,7 @@ func (n *Node) IsNeeded() bool {
 
 // AwaitsFailover reports whether this host has duties for a shard whose owner has been downed.
 func (n *Node) AwaitsFailover() bool {
-	return len(n.willing()) > 0 && slices.ContainsFunc(n.slotOrder, func(s *slot) bool {
-		p := n.peer(s.claimant)
-		return n.isOrphan(s) && (p == nil || p.status == membership.Down)
-	})
+	return len(n.willing()) > 0 && slices.ContainsFunc(n.slotOrder, func(s *slot) bool { return s.hasDuties() && n.isDowned(s.claimant) })
 }
 
 // Protection specifies whether a shard has a copy, or why not. The values are sent to other nodes.

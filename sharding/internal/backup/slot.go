@@ -37,6 +37,13 @@ func (n *Node) setCopy(s *slot, states *table) {
 	s.states = states
 }
 
+// outdate makes the slot's answer to a claim rule out the copies of all terms up to an epoch.
+func (s *slot) outdate(epoch actor.Epoch) {
+	if last := lastTermOf(epoch); s.known.compare(last) < 0 {
+		s.known = last
+	}
+}
+
 func (s *slot) hasDuties() bool { return s.named || s.states != nil }
 
 // isOrphan reports whether this host has duties for a shard whose owner is gone or leaving.

@@ -126,7 +126,7 @@ func (c *Copier) reserve(bytes int) bool {
 
 // take counts bytes of copies against the memory limit, if they fit.
 func (c *Copier) take(bytes int) bool {
-	return c.account.Limit() == 0 || c.account.TakeFor(&c.held, int64(bytes), []byte(nil), int64(bytes))
+	return c.account.Limit() == 0 || c.account.TakeLasting(&c.held, int64(bytes))
 }
 
 // count changes the bytes that q counts against the memory limit, without any check.

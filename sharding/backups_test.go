@@ -1,0 +1,151 @@
+package sharding_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/handoff"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/sharding/remember"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+// This file tests the setting Backups together with other features. Package internal/testing/backups tests
+// its guarantee under faults.
+
+// notebook appends each number that it receives to its text as many times, and answers with the text's
+// length. It reports its starts.
+type notebook struct {
+	text    string
+	started func(length int)
+}
+
+func (n *notebook) WarmState() handoff.State { return handoff.Of(&n.text) }
+
+func (n *notebook) PreStart(*actor.Context) error {
+	if n.started != nil {
+		n.started(len(n.text))
+	}
+	return nil
+}
+
+func (n *notebook) Receive(ctx *actor.Context, msg any) {
+	if count, ok := msg.(int); ok {
+		n.text += strings.Repeat("x", count)
+		ctx.Reply(len(n.text))
+	}
+}
+
+func notebooks(started func(int)) sharding.Config[any] {
+	return sharding.Config[any]{Name: "notebook", Shards: 4, Backups: 1, New: func(*sharding.Entity) actor.Receiver[any] { return &notebook{started: started} }}
+}
+
+// ownerAndOther returns the node that runs the entity "n", and another one with its Sharding.
+func ownerAndOther(t *testing.T, w *clustertest.World, cfg sharding.Config[any]) (owner *cluster.Cluster, other *sharding.Sharding[any]) {
+	nodes, regions := w.Start("a:1", "b:1", "c:1"), map[*cluster.Cluster]*sharding.Sharding[any]{}
+	for _, n := range nodes {
+		regions[n] = testkit.Must(sharding.Start(n, cfg))
+	}
+	require.Equal(t, 1, testkit.Must(actor.AskAs[int](t.Context(), regions[nodes[0]].Ref("n"), 1)))
+	time.Sleep(time.Minute) // any rebalance is over
+	require.Equal(t, 1, testkit.Must(actor.AskAs[int](t.Context(), regions[nodes[0]].Ref("n"), 0)))
+	for _, n := range nodes {
+		if n.Self() == regions[nodes[0]].Locate("n").Node {
+			owner = n
+		} else {
+			other = regions[n]
+		}
+	}
+	return owner, other
+}
+
+type stateless struct{}
+
+func (stateless) Receive(*actor.Context, any) {}
+
+type emptyLog struct{ persistence.Effects[int, int] }
+
+func (l emptyLog) Decide(int, any) persistence.Effect[int, int] { return l.None() }
+func (emptyLog) Evolve(s, _ int) int                            { return s }
+
+func TestStartRefusesBackupsOfEntitiesWithoutAWarmState(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		node := w.Start("a:1")[0]
+		for cause, change := range map[string]func(*sharding.Config[any]){
+			"a method WarmState": func(c *sharding.Config[any]) {
+				c.New = func(*sharding.Entity) actor.Receiver[any] { return stateless{} }
+			},
+			"are persistent": func(c *sharding.Config[any]) {
+				c.New = func(e *sharding.Entity) actor.Receiver[any] {
+					return persistence.New(emptyLog{}, persistence.Config[int]{ID: e.ID(), Journal: persistence.NewMemory()})
+				}
+			},
+			"want 0 or 1":      func(c *sharding.Config[any]) { c.Backups = 2 },
+			"set Backups to 1": func(c *sharding.Config[any]) { c.Backups, c.AnswerBeforeBackup = 0, true },
+		} {
+			cfg := notebooks(nil)
+			change(&cfg)
+			_, err := sharding.Start(node, cfg)
+			require.ErrorContains(t, err, cause)
+		}
+		_, err := sharding.StartDaemon(node, sharding.DaemonConfig[any]{Name: "d", Count: 1, Backups: 1, New: func(sharding.Worker) actor.Receiver[any] { return stateless{} }})
+		require.ErrorContains(t, err, "a method WarmState")
+	})
+}
+
+func TestARememberedEntityRestartsWithItsStateAfterACrash(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		starts := make(chan int, 10)
+		cfg := notebooks(func(length int) { starts <- length })
+		cfg.Remember = remember.InCluster
+		owner, other := ownerAndOther(t, w, cfg)
+		require.Equal(t, 5, testkit.Must(actor.AskAs[int](t.Context(), other.Ref("n"), 4)))
+		for len(starts) > 0 {
+			<-starts
+		}
+		w.Crash(owner)
+		w.Until("the entity has started again", 2*time.Minute, func() bool { return len(starts) > 0 })
+		require.Equal(t, 5, <-starts)
+	})
+}
+
+func TestAStateThatIsTooLargeFailsItsAskAndLeavesTheLastCopy(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		owner, other := ownerAndOther(t, w, notebooks(nil))
+		const large = handoff.SizeMax - 1000
+		require.Equal(t, 1+large, testkit.Must(actor.AskAs[int](t.Context(), other.Ref("n"), large)))
+		_, err := actor.AskAs[int](t.Context(), other.Ref("n"), 2000)
+		require.ErrorContains(t, err, "can't be backed up")
+		w.Crash(owner)
+		time.Sleep(time.Minute)
+		require.Equal(t, 1+large, testkit.Must(actor.AskAs[int](t.Context(), other.Ref("n"), 0)))
+	})
+}
+
+func TestTheWorkersOfADaemonKeepTheirStatesThroughACrash(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		nodes, cfg := w.Start("a:1", "b:1", "c:1"), sharding.DaemonConfig[any]{
+			Name: "scribes", Count: 6, Backups: 1, New: func(sharding.Worker) actor.Receiver[any] { return &notebook{} },
+		}
+		var daemon *sharding.Daemon[any]
+		for _, n := range nodes {
+			daemon = testkit.Must(sharding.StartDaemon(n, cfg))
+		}
+		for round := 1; round <= 2; round++ {
+			time.Sleep(time.Minute) // the workers start, or start again
+			for index := range cfg.Count {
+				require.Equal(t, round, testkit.Must(actor.AskAs[int](t.Context(), daemon.Ref(index), 1)))
+			}
+			if round == 1 {
+				w.Crash(nodes[0])
+			}
+		}
+	})
+}
