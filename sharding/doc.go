@@ -10,7 +10,9 @@
 // the role or sets [Config].ProxyOnly sends messages but hosts no shards. [Sharding.State] reports
 // which node hosts which shards.
 //
-// Entities can keep their in-memory state when they move; see package handoff.
+// Entities can keep their in-memory state when they move; see package handoff. With
+// [Config].Backups, that state is also copied to a second host, and survives a crash.
+// docs/guides/backups.md explains the limits and the costs.
 //
 // [Region] is exported for Troupe's own package management. It keeps working like every other
 // exported name, but no methods will be added to it.
@@ -89,6 +91,24 @@
 //     actor.RequestTraits), and asks from entities on any node that are themselves being handed
 //     off. Other messages wait for the next host.
 //
+// Backups, while the type has two or more hosts, and all its hosts set [Config].Backups:
+//
+//   - Whatever an entity has answered survives the loss of any one node, and the entity's own panic.
+//     The next node may be lost once the failover has finished, and new copies are made.
+//   - After greater losses, an entity has all that it has answered, or starts cold. It never
+//     continues from an older state. [CopyLost] reports each shard whose copy is known to be lost.
+//   - An answer is a message sent with Reply, ReplyError or a Responder. Tells, forwards and calls
+//     don't wait for the copy. Changes without an answer are copied within [Config].BackupEvery and
+//     one transfer. With [Config].AnswerBeforeBackup, that applies to all changes, so a crash or a
+//     panic can lose answered ones.
+//   - An entity that is passivated or stops itself loses its state. The state stays dropped once its
+//     removal is copied, and all later answers wait for that. Idle entities are passivated only if
+//     [Config].PassivateAfter is set.
+//   - An answer whose copy can't be made is replaced by an error with the cause, and the outcome of
+//     its request is unknown. That happens if the entity fails first, if its state can't be encoded
+//     or exceeds handoff.SizeMax, and while no other host has the memory for the copy.
+//   - A shard doesn't start while any host is silent, until that host responds or is declared dead.
+//
 // Placement and memory:
 //
 //   - A new host receives its share of the shards as fast as their entities recover: within
@@ -115,19 +135,23 @@
 //
 // Register message types with the system's codec registry before they are sent to another node.
 //
-// Persist any state that an entity must not lose, together with its epoch: entities move, are
-// passivated when idle, and start again with the next message. An entity should handle the messages
-// in its mailbox within [Config].HandOffTimeout. A node stays in the cluster as long as one of its
-// entities doesn't return from Receive, even if it is told to leave.
+// Persist any state that an entity must never lose, together with its epoch: even backups survive
+// neither passivation nor a stop of all hosts. With backups, an answer is sent after its handler has
+// returned, so it must not share memory with the state, and PreStart must resume the calls that the
+// state records as open.
+//
+// An entity should handle the messages in its mailbox within [Config].HandOffTimeout. A node stays in
+// the cluster as long as one of its entities doesn't return from Receive, even if it is told to leave.
 package sharding
 
 // Design
 //
 // Sharding must keep each entity on one node and its messages in order while shards move. The work
-// is divided among five internal packages. Package internal/core decides which node hosts each
+// is divided among seven internal packages. Package internal/core decides which node hosts each
 // shard. Package internal/host routes messages and runs the entities. Package internal/life defines
 // the life cycle of one entity, internal/handoff that of a shard's hand-off, and internal/move decides
-// when a busy entity follows its shard. This package connects them to the cluster, and provides the
+// when a busy entity follows its shard. Package internal/backup is the protocol of backups, and
+// internal/copier performs its effects. This package connects them to the cluster, and provides the
 // API.
 //
 // For each entity type, every node has an engine, which holds the long-lived parts, and a region
@@ -143,6 +167,12 @@ package sharding
 // entities. The shard is then granted to a new host under a new epoch, and the regions send their
 // buffered messages there. Busy entities linger on the former host, to which the new host forwards
 // their messages, until their first idle moment.
+//
+// With backups, each host also has a copier actor for the type. It sends the states of each shard to
+// one other host, and holds the entities' answers back until that host has confirmed them. Before a
+// shard starts, its host asks all hosts for their copies. The coordinator takes no part in this; the
+// region only supplies the membership, and delays a leave while its copies are needed
+// (region_backups.go).
 //
 // A daemon is an entity type with one worker per shard. A second singleton, the keeper, decides the
 // number of workers. Messages for other zones go through the zoneRouter.

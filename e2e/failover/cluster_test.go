@@ -1,11 +1,12 @@
 //go:build linux
 
 // Package failover_test runs the README's first program on real processes, with default settings.
-// It checks that a killed node is replaced within a second, and that the exit of a transparent proxy
-// isn't mistaken for the exit of a node.
+// It checks that a killed node is replaced within a second without the loss of a total, and that the
+// exit of a transparent proxy isn't mistaken for the exit of a node.
 package failover_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"flag"
@@ -59,17 +60,33 @@ func skipUnlessEnabled(t *testing.T) {
 	}
 }
 
-var firstProgram = regexp.MustCompile("(?s)<!-- file main.go -->\n```go\n(.*?)```")
+var programBlock = regexp.MustCompile("(?s)<!-- file main.go -->\n```go\n(.*?)```")
 
-// build compiles the first program of the working tree's README with the Troupe in tree.
-func build(t *testing.T, tree baseline.Tree) (executable string) {
+// firstProgram returns the source of the first program in the working tree's README.
+func firstProgram(t *testing.T) []byte {
 	readme, err := os.ReadFile(baseline.Working(t).Folder("README.md"))
 	require.NoError(t, err)
-	program := firstProgram.FindSubmatch(readme)
-	require.NotNil(t, program, "the README has no main.go")
+	block := programBlock.FindSubmatch(readme)
+	require.NotNil(t, block, "the README has no main.go")
+	return block[1]
+}
+
+// forgetfulProgram returns the first program without its backups and its warm state. A player's total then
+// shows whether the player has moved.
+func forgetfulProgram(t *testing.T) []byte {
+	program := firstProgram(t)
+	for _, edit := range [][2]string{{", Backups: 1", ""}, {"handoff.Of(&p.total)", "handoff.State{}"}} {
+		require.Contains(t, string(program), edit[0], "the README's program has changed")
+		program = bytes.Replace(program, []byte(edit[0]), []byte(edit[1]), 1)
+	}
+	return program
+}
+
+// build compiles a program with the Troupe in tree.
+func build(t *testing.T, tree baseline.Tree, program []byte) (executable string) {
 	dir := t.TempDir()
 	source, executable := filepath.Join(dir, "main.go"), filepath.Join(dir, "words")
-	require.NoError(t, os.WriteFile(source, program[1], 0o644))
+	require.NoError(t, os.WriteFile(source, program, 0o644))
 	cmd := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", executable, source)
 	cmd.Dir, cmd.Env = string(tree), append(os.Environ(), "GOWORK="+tree.Folder("go.work"), "PWD="+string(tree))
 	out, err := cmd.CombinedOutput()
@@ -220,7 +237,8 @@ func (c *cluster) score(ctx context.Context, player int) (total int, err error) 
 	return total, err
 }
 
-// kill kills a node as kill -9 does, and returns the time until every player has answered again.
+// kill kills a node as kill -9 does, and returns the time until every player has answered again. It checks
+// that every player still has the point from the start.
 func (c *cluster) kill(victim int) (gap time.Duration) {
 	killed := time.Now()
 	c.nodes[victim].Kill()
@@ -232,6 +250,7 @@ func (c *cluster) kill(victim int) (gap time.Duration) {
 	all.Wait()
 	gap = time.Since(killed)
 	require.NotContains(c.t, totals, 0, "a player hasn't answered")
+	require.NotContains(c.t, totals, 1, "a player has lost its total")
 	require.Contains(c.t, c.nodes[web].Output(), "the process of a member has ended")
 	return gap
 }

@@ -101,7 +101,7 @@ const clampSegments = `table inet clamp {
 
 func TestAKillAcrossARouterFailsOverWithinASecond(t *testing.T) {
 	skipWithoutNamespaces(t)
-	words := multinode.Program{Path: build(t, baseline.Working(t)), Env: []string{secret}}
+	words := multinode.Program{Path: build(t, baseline.Working(t), firstProgram(t)), Env: []string{secret}}
 	for name, prepare := range map[string]func(*cluster){
 		"a secret": func(c *cluster) { c.route(ipv4) },
 		"a secret without encryption": func(c *cluster) {
@@ -198,8 +198,8 @@ func TestTheRestartOfATransparentProxyMovesNothing(t *testing.T) {
 	skipWithoutNamespaces(t)
 	// However long the restart takes on a slow machine, only a false proof can remove a member.
 	env := []string{secret, "TROUPE_CLUSTER_DOWNING_KEEP_MAJORITY_STABLE_AFTER=10m"}
-	working := multinode.Program{Path: build(t, baseline.Working(t)), Env: env}
-	released := multinode.Program{Path: build(t, baseline.Released(t)), Env: env, Args: []string{"-proof-of-death"}}
+	working := multinode.Program{Path: build(t, baseline.Working(t), forgetfulProgram(t)), Env: env}
+	released := multinode.Program{Path: build(t, baseline.Released(t), forgetfulProgram(t)), Env: env, Args: []string{"-proof-of-death"}}
 	for name, programs := range map[string]struct{ behindProxy, others multinode.Program }{
 		"one release":                           {working, working},
 		"the previous release behind the proxy": {released, working},

@@ -18,7 +18,7 @@ var kills = flag.Int("failover.kills", 1, "how often to kill each kind of node, 
 // With -v, this test prints the times that the manual states.
 func TestTheFirstProgramAnswersAgainWithinASecond(t *testing.T) {
 	skipUnlessEnabled(t)
-	words := multinode.Program{Path: build(t, baseline.Working(t))}
+	words := multinode.Program{Path: build(t, baseline.Working(t), firstProgram(t))}
 	for _, victim := range []struct {
 		name     string
 		position int

@@ -33,7 +33,7 @@ The game is running, with %d bots. To play, open another terminal:
 Each node has printed its process id above, and restarts after you have stopped it.
 
   kill a world node         its rooms move, and you keep playing
-  kill -9 a world node      its rooms start afresh, and you are back at {0 0}
+  kill -9 a world node      its rooms continue from their backups on the other one
   kill a compute node       the other one moves the monsters
   kill -9 gateway-2         its bots vanish from the rooms, until they reconnect
 

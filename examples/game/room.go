@@ -41,7 +41,7 @@ type (
 	tick struct{ actor.MessageOf[RoomMessage] }
 )
 
-// Board is the state of a room. It moves to the next node, so its fields are exported.
+// Board is the state of a room. It is sent to other nodes, so its fields are exported.
 type Board struct {
 	Tick, Steps int // Steps counts the monster's moves
 	Monster     Point
@@ -62,11 +62,12 @@ type room struct {
 	hunters actor.Ref[Hunt]
 }
 
-// WarmState makes the board move with the room. After a crash, the room starts with an empty one.
+// WarmState names the field that moves with the room, and that is copied to a second node.
 func (r *room) WarmState() handoff.State { return handoff.Of(&r.board) }
 
-// PreStart also runs after each move, which takes neither timers nor watches along.
+// PreStart also runs after a move or a crash, which the board survives, but no timer, watch or call.
 func (r *room) PreStart(ctx *actor.Context) error {
+	r.board.Hunting = false // the copy may record a call whose callback will never run
 	ctx.AtFixedRate(time.Second/ticksPerSecond, tick{})
 	for _, p := range r.board.Players {
 		ctx.WatchWith(p.Session, Leave{Session: p.Session})
@@ -128,8 +129,7 @@ func (r *room) tick(ctx *actor.Context, b *Board) {
 	}
 	if !b.Hunting && b.Tick%2 == 0 { // the monster is half as fast as a player
 		b.Hunting = true
-		// The room keeps ticking during the call. A move waits for the callback, or else Hunting
-		// would stay set for ever on the next node. After an error, a later tick asks again.
+		// The room keeps ticking during the call. After an error, a later tick asks again.
 		actor.CallThen(ctx, r.hunters, hunt, func(to Point, err error) {
 			b.Hunting = false
 			if err == nil {

@@ -22,6 +22,7 @@ func startRooms(n *troupe.Node) *troupe.Entities[RoomMessage] {
 	newRoom := func(*troupe.Entity) actor.Receiver[RoomMessage] { return &room{hunters: hunters} }
 	return troupe.Must(troupe.Sharded(n, "room", newRoom, sharding.Config[RoomMessage]{
 		Role:          "world",
+		Backups:       1,                  // a confirmed order survives the crash of a node
 		Remember:      remember.InCluster, // rooms run without messages
 		LingerTimeout: 10 * time.Second,   // rebalance even a room that is never idle
 	}))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -47,6 +48,7 @@ func (s *simulation) add(name, role string) *simtest.Node {
 
 // A viewer holds the latest frame that a simulated player has seen.
 type viewer struct {
+	session     actor.Ref[SessionMessage]
 	frame       string
 	tick, steps int
 }
@@ -74,15 +76,14 @@ func (v *viewer) until(holds func() bool) simtest.Cond {
 // play starts a session without a socket, whose player joins the lobby and walks to {7 7}.
 func (s *simulation) play(gateway *simtest.Node, name string) *viewer {
 	v := &viewer{}
-	var player actor.Ref[SessionMessage]
 	gateway.Do(func() {
-		player = troupe.Must(actor.SpawnTyped(gateway.System(), "", func() actor.Receiver[SessionMessage] {
+		v.session = troupe.Must(actor.SpawnTyped(gateway.System(), "", func() actor.Receiver[SessionMessage] {
 			return &session{rooms: s.rooms[s.Node(gateway)], write: v.write, fast: true}
 		}))
-		player.Tell(command{line: "join lobby " + name})
+		v.session.Tell(command{line: "join lobby " + name})
 	})
 	s.w.Until(name+" has joined", time.Minute, v.sees(name))
-	gateway.Do(func() { player.Tell(command{line: "go 7 7"}) })
+	gateway.Do(func() { v.session.Tell(command{line: "go 7 7"}) })
 	s.w.Until(name+" has arrived", time.Minute, v.sees(name+" {7 7}"))
 	return v
 }
@@ -117,8 +118,28 @@ func TestThePlayersOfACrashedGatewayAreRemovedAlsoAfterAMove(t *testing.T) {
 	})
 }
 
+// crashHostOfLobby crashes the one of the world nodes that runs the lobby.
+func (s *simulation) crashHostOfLobby(worlds ...*simtest.Node) {
+	for _, n := range worlds {
+		if rooms := s.rooms[s.Node(n)]; len(rooms.EntityIDs(rooms.ShardOf("lobby"))) > 0 {
+			s.w.Crash(n)
+			return
+		}
+	}
+	s.w.Failf("no node runs the lobby")
+}
+
+// order sends a line to a player's session, and checks how the answer begins.
+func (s *simulation) order(v *viewer, line, want string) {
+	s.gateway.Do(func() {
+		if answer, err := actor.Call(context.Background(), v.session, command{line: line}); !strings.HasPrefix(answer, want) {
+			s.w.Failf("the answer to %q is %q (error: %v), but should begin with %q", line, answer, err, want)
+		}
+	})
+}
+
 // With -v, this test prints the waiting times that the tutorial states. They are in virtual time.
-func TestPlayersReturnToAnEmptyRoomAfterACrash(t *testing.T) {
+func TestAConfirmedOrderSurvivesACrash(t *testing.T) {
 	for name, limit := range map[string]time.Duration{"with proof of death": time.Second, "without": 14 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			var cfg troupetest.Config
@@ -134,15 +155,40 @@ func TestPlayersReturnToAnEmptyRoomAfterACrash(t *testing.T) {
 				s.add("gateway2", "gateway")
 				other := s.add("world2", "world")
 				w.Run(15 * time.Second)
-				host := s.world
-				if rooms := s.rooms[s.Node(other)]; len(rooms.EntityIDs(rooms.ShardOf("lobby"))) > 0 {
-					host = other
-				}
-				crashed := w.Elapsed()
-				w.Crash(host)
-				w.Until("ada is back at the start", limit, ada.sees("ada {0 0}"))
+				s.order(ada, "go 20 20", "order 2 ")
+				crashed, tick := w.Elapsed(), ada.tick
+				s.crashHostOfLobby(s.world, other)
+				// One frame of the crashed node may still be on its way.
+				w.Until("the room ticks again", limit, ada.until(func() bool { return ada.tick > tick+1 }))
 				t.Log("the player has waited for", w.Elapsed()-crashed)
+				w.Until("ada has arrived", time.Minute, ada.sees("ada {20 20}"))
+				s.order(ada, "go 7 7", "order 3 ")
 			})
 		})
 	}
+}
+
+func TestTheMonsterMovesOnIfACrashHasInterruptedItsHunt(t *testing.T) {
+	simtest.Run(t, 3, func(w *simtest.World) {
+		s := simulate(w)
+		other := s.add("world2", "world")
+		ada := s.play(s.gateway, "ada")
+		w.Pause(s.compute, time.Second)
+		tick := ada.tick
+		w.Until("a call of the worker is open", time.Second, ada.until(func() bool { return ada.tick > tick+2 }))
+		s.order(ada, "go 20 20", "order 2 ") // its copy records the open call
+		s.crashHostOfLobby(s.world, other)
+		steps := ada.steps
+		w.Until("the monster moves again", time.Minute, ada.until(func() bool { return ada.steps > steps+10 }))
+	})
+}
+
+func TestPlayersReturnToAnEmptyRoomIfItHadNoBackup(t *testing.T) {
+	simtest.Run(t, 3, func(w *simtest.World) {
+		s := simulate(w)
+		ada := s.play(s.gateway, "ada")
+		w.Crash(s.world)
+		s.Add("world2", "world")
+		w.Until("ada is back at the start", time.Minute, ada.sees("ada {0 0}"))
+	})
 }
