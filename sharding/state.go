@@ -20,6 +20,8 @@ type ShardState struct {
 	Epoch actor.Epoch
 	// Waits is set while the shard is waiting for its lease, so none of its entities are running.
 	Waits bool
+	// Backup describes the copy of the shard's states. It is zero without [Config].Backups.
+	Backup Backup
 }
 
 // RegionState describes the shards and entities of one node.
@@ -38,6 +40,9 @@ type RegionState struct {
 	// Why[i] explains why the shard Shards[i] was placed on this node, and what prevents it from
 	// moving.
 	Why []string
+	// Backups[i] describes the copy of the shard Shards[i]. Backups is nil if the node didn't
+	// answer, or if no host that answered has [Config].Backups.
+	Backups []Backup
 }
 
 // State describes a type of entities in the whole cluster.
@@ -56,9 +61,15 @@ func (e *engine) hostedShards() []ShardState {
 	e.need.NoteQuery()
 	var shards []ShardState
 	for shard := range e.config.Shards {
-		if route := e.host.Route(uint32(shard)); route.Hosted {
-			shards = append(shards, ShardState{Shard: shard, Entities: route.Entities, Epoch: route.Epoch, Waits: route.WaitsForLease})
+		route := e.host.Route(uint32(shard))
+		if !route.Hosted {
+			continue
 		}
+		s := ShardState{Shard: shard, Entities: route.Entities, Epoch: route.Epoch, Waits: route.WaitsForLease}
+		if e.copier != nil {
+			s.Backup = copyOf(e.copier, uint32(shard), route.Epoch).describe()
+		}
+		shards = append(shards, s)
 	}
 	return shards
 }
@@ -139,7 +150,7 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 	for _, m := range e.cluster.State().Unreachable() {
 		unreachable[m.Node] = true // don't ask these nodes, which would only time out
 	}
-	why := map[uint32]string{}
+	why, answers := map[uint32]string{}, map[membership.Node]counts{}
 	for _, account := range a.Accounts {
 		why[account.Shard] = account.String()
 	}
@@ -150,12 +161,14 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 		}
 		if !unreachable[l.Node] {
 			if c, err := actor.AskAs[counts](ctx, e.regionAt(l.Node), any(getCounts{})); err == nil {
+				answers[l.Node] = c
 				r.count(c)
 				explainNeverIdle(why, l.Node, c)
 			}
 		}
 		state.Regions = append(state.Regions, r)
 	}
+	state.addBackups(answers)
 	for i := 0; i < len(state.Regions) && len(why) > 0; i++ {
 		r := &state.Regions[i]
 		for _, shard := range r.Shards {
@@ -214,9 +227,17 @@ type Stats struct {
 	// time that those shards took to stop their entities.
 	HandOffs   uint64
 	HandingOff time.Duration
+	// HeldBytes is the size of the copies that this node holds for other hosts. CopiesLost counts
+	// the events [CopyLost] of this node. Both are 0 without [Config].Backups.
+	HeldBytes  int
+	CopiesLost uint64
 }
 
 func (e *engine) stats() Stats {
 	e.need.NoteQuery()
-	return Stats(e.host.Stats())
+	stats := Stats(e.host.Stats())
+	if e.copier != nil {
+		stats.HeldBytes, stats.CopiesLost = e.copier.HeldBytes(), e.copier.Lost()
+	}
+	return stats
 }

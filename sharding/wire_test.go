@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/testing/wiretest"
 	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/sharding/internal/backup"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -38,6 +39,15 @@ var golden = []wiretest.Message{
 	{"troupe.sharding.Counts.v1", counts{Shards: []uint32{1, 300}, Entities: []uint32{5, 6}}, "0201ac02" + "020506"},
 	{"troupe.sharding.Counts.v1", counts{Shards: []uint32{1}, Entities: []uint32{5}, NeverIdle: []host.NeverIdle{{Shard: 2, Count: 4, IDs: []string{"e"}}}},
 		"0101" + "0105" + "01" + "01" + "0204" + "010165"},
+	{"troupe.sharding.Counts.v1", counts{Deduplicates: true, Support: backup.Never}, "00" + "00" + "01" + "00" + "01" + "03"},
+	{"troupe.sharding.Counts.v1", counts{Support: backup.With}, "00" + "00" + "01" + "00" + "00" + "02" + "00"},
+	{"troupe.sharding.Counts.v1", counts{
+		Shards: []uint32{1, 2, 3, 4, 5, 6}, Entities: make([]uint32, 6), Support: backup.With,
+		Copies: []shardCopy{
+			{backup.Protected, membership.Node{Addr: "b:2", UID: 1}}, {backup.Protected, membership.Node{Addr: "b:2", UID: 1}},
+			{Protection: backup.Pending}, {Protection: backup.NoOtherHost}, {Protection: backup.MixedHosts}, {Protection: backup.HostsFull},
+		},
+	}, "06010203040506" + "06000000000000" + "01" + "00" + "00" + "02" + "01" + "03623a320000000000000001" + "0101" + "0101" + "0200" + "0300" + "0400" + "0500"},
 	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}},
 		"ac02" + "00000000000000030405" + "01"},
 	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, AcceptsParts: true},
@@ -79,6 +89,14 @@ func TestMalformedMessagesAreRefused(t *testing.T) {
 		_, err = s.Registry.Decode(s, name, b)
 		require.ErrorIs(t, err, codec.ErrMalformed, name)
 	}
+}
+
+func TestCountsWithAnUnlistedHolderAreRefused(t *testing.T) {
+	s := wireScope(t)
+	b, err := hex.DecodeString("0101" + "0105" + "01" + "00" + "00" + "02" + "00" + "0101")
+	require.NoError(t, err)
+	_, err = s.Registry.Decode(s, "troupe.sharding.Counts.v1", b)
+	require.ErrorIs(t, err, codec.ErrMalformed)
 }
 
 func FuzzDecode(f *testing.F) { wiretest.Fuzz(f, wireScope(f), golden) }

@@ -67,6 +67,9 @@ type Stats struct {
 	FindingHomes                              time.Duration
 	HandOffs                                  uint64
 	HandingOff                                time.Duration
+	// Package sharding fills in these two from the copier.
+	HeldBytes  int
+	CopiesLost uint64
 }
 
 // Stats returns the current statistics.
