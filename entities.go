@@ -277,6 +277,9 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 		return nil, err
 	}
 	cfg.Sharding = config.Entities(cfg.Sharding, n.settings.Config)
+	if err := checkNoBackups(name, cfg.Sharding.Backups); err != nil {
+		return nil, entitiesError(name, err)
+	}
 	// No field of the config depends on S. Converting it to Config[any] lets all entity types share
 	// the non-generic code that fills it in.
 	stored := newStoredType(name, reflect.TypeFor[S](), event, persistence.Config[any](cfg.Persistence))
@@ -302,6 +305,18 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 	}
 	newActor := func(e *Entity, c persistence.Config[any]) any { return newEntity(e, persistence.Config[S](c)) }
 	return entities, stored.startReading(n, cfg.Sharding.Role, cfg.Sharding.ProxyOnly, newActor)
+}
+
+// checkNoBackups returns an error if the named type of persistent entities has backups. Package sharding
+// checks that too, but it doesn't know that the setting may come from a file, and it can't check a proxy.
+//
+//go:noinline
+func checkNoBackups(name string, backups int) error {
+	if backups == 0 {
+		return nil
+	}
+	return fmt.Errorf("Backups: the entities are persistent, and recover from their journal: leave Backups out. "+
+		"If the section sharding sets it for all types, set backups to 0 in the section entityTypes.%s", name)
 }
 
 // checkTypeCall validates a call that starts a persistent entity type, and stores name in

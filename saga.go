@@ -69,6 +69,9 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 		return err
 	}
 	entities = config.Entities(entities, n.settings.Config)
+	if err := checkNoBackups(entities.Name, entities.Backups); err != nil {
+		return err
+	}
 	entities.Name, entities.Remember = given.Name, given.Remember
 	if err := n.fillLeases(entities.Role, *journal, &entities.LeaseFailover, &entities.Leases); err != nil {
 		return err

@@ -24,7 +24,9 @@ const (
 // of c.Sharding.
 //
 // Remembered entities don't inherit the passivation settings of c.Sharding. Passivation settings in
-// their own section cause an error when the entity type starts.
+// their own section cause an error when the entity type starts. Passivation would also drop the
+// states of a type with Backups, so such a type inherits those settings only if c.Sharding sets
+// Backups too.
 func Entities[M any](own sharding.Config[M], c Config) sharding.Config[M] {
 	c.fillEntities(&own, own.Name, &own.Remember)
 	return own
@@ -40,11 +42,17 @@ func (c *Config) fillEntities(config any, name string, remember *sharding.Entity
 	if general.EntitiesMax == 0 && c.Sharding.EntitiesMax != 0 {
 		general.Passivation = nil // the section has removed the limit that the strategy enforces
 	}
+	if general.Backups == 0 && c.Sharding.Backups != 0 {
+		general.AnswerBeforeBackup = false // the section has turned off the backups, without which it is an error
+	}
 	own, given := reflect.ValueOf(config).Elem(), *remember
 	*remember = nil // otherwise fill would skip the section's passivation settings
 	fill(own, reflect.ValueOf(section))
 	if given != nil {
 		*remember = given
+	}
+	if c.Sharding.Backups == 0 && !own.FieldByName("Backups").IsZero() {
+		general.PassivateAfter, general.EntitiesMax, general.Passivation = 0, 0, nil
 	}
 	fill(own, reflect.ValueOf(general))
 }

@@ -838,9 +838,9 @@ sharding:
   # proxyOnly makes this node send to entities without hosting any, whatever its roles.
   proxyOnly: false
   # passivateAfter is how long an entity may be idle before it is stopped; the stop may happen up to
-  # 50 % later. Default 2 minutes; negative means never. A higher value keeps more entities in
-  # memory; with a lower one, entities are started more often. Unless the value is negative, idle
-  # persistent entities also stop when three quarters of the memory limit are in use.
+  # 50 % later. Default 2 minutes, or never with backups; negative means never. A higher value keeps
+  # more entities in memory; with a lower one, entities are started more often. Unless the value is
+  # negative, idle persistent entities also stop when three quarters of the memory limit are in use.
   passivateAfter: 2m
   # workMax is how long background work can prevent an entity's passivation, counted from the
   # entity's last message. Background work means the calls of actor.Go, actor.GoWith and
@@ -926,6 +926,19 @@ sharding:
     # min and max are the first and the longest delay.
     min:
     max:
+  # backups is the number of other hosts that keep a copy of each entity's warm state (see package
+  # handoff): 0 or 1. With 1, an entity's answers wait until the copy is made, and whatever it has
+  # answered survives the loss of any one node. That holds while the type has two or more hosts, all
+  # with this setting, and until the entity is passivated. Start calls new once with a placeholder
+  # id, to check that the actor has a warm state. Default 0.
+  backups: 0
+  # backupEvery is how long a change may wait for its copy if no answer depends on it, as with the
+  # changes of timers and told messages. Default 1 s.
+  backupEvery: 1s
+  # answerBeforeBackup sends answers at once, so that a state is copied only once in backupEvery. A
+  # crash then loses the changes of that time, even if they were answered. Use it for large states
+  # that change often. Default false.
+  answerBeforeBackup: false
   # placement is the strategy that assigns shards to hosts. Default leastShards. It should be the
   # same on all nodes, because the coordinator uses its own node's placement.
   #placement:

@@ -266,6 +266,9 @@ func samePort(a, b string) bool {
 // because the program sets the real one in code.
 func validateEntities(c *Config, entities sharding.Config[any]) error {
 	entities.New = func(*sharding.Entity) actor.Receiver[any] { return nil }
+	if entities.AnswerBeforeBackup && entities.Backups == 0 {
+		entities.Backups = 1 // the program may set it in code; if it doesn't, the type refuses to start
+	}
 	if entities.HandOffTimeout <= 0 || entities.ProxyOnly {
 		return entities.Validate()
 	}

@@ -139,6 +139,8 @@ func (c *settings) check() error {
 		return errors.New("the store of Reminders is missing; use a reminder.SQL, or a reminder.Memory in tests")
 	case c.Sharding.Name != "" || c.Sharding.New != nil:
 		return errors.New("leave Sharding.Name and Sharding.New out; Start and troupe.Saga set them")
+	case c.Sharding.Backups != 0:
+		return errors.New("sagas are persistent, and recover from their journal: leave Sharding.Backups out")
 	}
 	if err := checkJSON(c.state); err != nil {
 		return fmt.Errorf("the state: %w", err)
